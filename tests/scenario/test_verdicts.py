@@ -38,3 +38,8 @@ def test_a_timeout_includes_the_slack():
     target = SimTarget(scenario, 1)
     target.slack = 5.0
     assert run(scenario, target, 1, print).problem.endswith("timed out after 5 s (1 s times 5)")
+
+
+def test_writes_that_a_restore_discarded_are_not_counted():
+    scenario = scenario_of("{save: a}, {put: 5}, {restore: a}, {put: 2}", "expect: {acked: present}")
+    assert play_simulated(scenario, 1, print).checked.acknowledged_writes == 2

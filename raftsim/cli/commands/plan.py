@@ -83,7 +83,7 @@ def plan(
     TELL means that the model lacks a fact that matters, or that a step isn't verified for the product.
 
     For each step, the table shows the number of voters, how many are up, how many more failures the cluster can
-    tolerate, and the range of write downtime with and without an additional failure. The loss of an entire zone is
+    tolerate, and the likely write downtime with and without an additional failure. The loss of an entire zone is
     reported separately and doesn't affect the exit code. If the plan isn't safe, raftsim saves the shortest scenario
     that demonstrates the gravest problem and prints the command to reproduce it.
 

@@ -83,7 +83,7 @@ class Assessment:
     def longest_downtime(self) -> Downtime | None:
         """The simulated downtime of the worst step, or None unless every step has a prediction."""
         downtimes = [row.downtime for row in self.rows if row.downtime] if self.works else []
-        return max(downtimes) if len(downtimes) == len(self.rows) else None
+        return Downtime(*map(max, zip(*downtimes, strict=True))) if len(downtimes) == len(self.rows) else None
 
 
 def assess(plan: Plan, seeds: Sequence[int], workers: int, progress: Callable[[int], None]) -> Assessment:

@@ -65,7 +65,14 @@ class Row:
         """The simulated downtime that the step causes, or None if writes stop or it can't be predicted."""
         if self.pause is None:
             return None
-        return predict_downtime(self.failover) if self.failover else Downtime.of(self.planned_pauses_s)
+        planned = Downtime.of(self.planned_pauses_s)
+        if self.failover is None:
+            return planned
+        sampled = predict_downtime(self.failover)
+        if sampled and self.failover.cause == Cause.TRANSFER:
+            # Only the plan's own runs have the transfer's real target and the non-voters.
+            return Downtime(*map(max, sampled, planned))
+        return sampled
 
     @property
     def downtime_with_failure(self) -> Downtime | None:
@@ -135,17 +142,19 @@ def _row(step: Step | None, scenario: Scenario, moments: Sequence[tuple[int, Mom
     cluster = scenario.cluster
     cause = _cause(verb, cluster.product) if new_leader else None
     members = min((moment.members for _, moment in moments), key=lambda members: members.tolerance)
+    failover = _failover_before(members, cause, scenario) if cause else None
+    next_failover = Failover(scenario.text, Cause.SILENCE, len(members.voters), tuple(sorted(members.zones)))
     return Row(
         step="" if step is None else words(step),
         verb=verb,
         members=members,
         pauses_s=pauses,
         problem=problem,
-        pause=None if stops else _pause(cause, cluster, max(planned)),
+        pause=None if stops else _including_p95(_pause(cause, cluster, max(planned)), failover),
         planned_pauses_s=planned,
-        failover=_failover_before(members, cause, scenario) if cause else None,
-        next_failover=Failover(scenario.text, Cause.SILENCE, len(members.voters), tuple(sorted(members.zones))),
-        with_failure=None if problem else _election(cluster, max(pauses)),  # the worst failure is a leader crash
+        failover=failover,
+        next_failover=next_failover,
+        with_failure=None if problem else _including_p95(_election(cluster, max(pauses)), next_failover),
         zone_pauses_s=zone_pauses,
         lost_zone=next((problem for problem in problems if _is_zone(problem.failure)), None),
     )
@@ -178,6 +187,11 @@ def _pause(cause: Cause | None, cluster: ScenarioCluster, simulated_s: float) ->
     if cause == Cause.TRANSFER:
         return Pause(0.0, simulated_s + cluster.product.transfer_s)
     return _election(cluster, simulated_s)
+
+
+def _including_p95(pause: Pause, failover: Failover | None) -> Pause:
+    downtime = predict_downtime(failover) if failover else None
+    return Pause(pause.least_s, max(pause.most_s, downtime.p95_s)) if downtime else pause
 
 
 def _election(cluster: ScenarioCluster, simulated_s: float) -> Pause:

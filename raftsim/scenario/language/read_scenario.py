@@ -40,7 +40,13 @@ CHOICE_KEYS: Final[dict[str, Schema]] = {  # keys of an entry in `vary`
     "at_least": {"type": "integer"},
 }
 _NEEDS: Final = tuple(need.value for need in Need)
-_OPTIONAL: Final = ("election", "prevote", "check_quorum", "raft_protocol", *read_settings.SETTINGS)
+_OPTIONAL: Final = (
+    "election",
+    "prevote",
+    "check_quorum",
+    "raft_protocol",
+    *(key for key in read_settings.SETTINGS if key not in ("autopilot", "stickiness")),
+)
 KEYS: Final[dict[str, Schema]] = {
     "name": {"type": "string", "pattern": f"^{NAME.pattern}$"},
     **dict.fromkeys(("about", "paper", "violates"), schemas.TEXT),

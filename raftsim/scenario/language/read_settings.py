@@ -16,6 +16,7 @@ from raftsim.scenario.language.yaml_fields import MAX_NUMBER, Field
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 from raftsim.server.node_settings import NodeSettings
 
+SETUP_TIMEOUTS: Final = 5  # With a longer setup, the default waits would mistake a failover for an outage.
 EXCLUDED_FIELDS: Final = (  # configured in the `cluster` section instead
     "election_timeout_min_s",
     "election_timeout_max_s",
@@ -36,6 +37,10 @@ def settings(field: Field, cluster: ScenarioCluster) -> ScenarioCluster:
         value = block.get(key, read, None)
         if value is not None:
             changes[settings_class][name] = value
+    longest_setup_s = SETUP_TIMEOUTS * cluster.settings.election_timeout_min_s
+    for key in ("leader_setup", "member_wait"):
+        if changes[NodeSettings].get(f"{key}_s", 0.0) > longest_setup_s:
+            raise field.problem(f"'{key}' can be at most {SETUP_TIMEOUTS} election timeouts ({longest_setup_s:g} s)")
     try:
         return replace(
             cluster,

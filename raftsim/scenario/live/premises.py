@@ -18,7 +18,7 @@ from raftsim.scenario.live.on_product import pre_vote_on, product_of, refusal
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Latency, Unavailable
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.steps.operator_actions import Join
+from raftsim.scenario.steps.operator_actions import Join, Leave, Promote, Remove
 from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps
 from raftsim.sim.workload import Mix
 
@@ -55,9 +55,22 @@ def _unmet_premises(scenario: Scenario) -> Iterator[str]:
             yield f"the scenario needs {need}, but {product.name} {difference}"
     if _depends_on_timeouts(scenario) and not _keeps_timeouts(scenario):
         yield f"the scenario depends on its exact timeouts, but {product.name} would use {_timeouts(scenario)}"
-    joins = [step.action for step in all_steps(scenario.steps) if isinstance(step.action, Join)]
-    if product.has_one_learner and any(len(join.names) > 1 and not join.voter for join in joins):
+    if product.has_one_learner and _has_several_learners(scenario):
         yield f"the scenario adds several non-voters at once, but {product.name} allows only one by default"
+
+
+def _has_several_learners(scenario: Scenario) -> bool:
+    """Return whether a server joins, which it does as a learner, while there must still be another learner."""
+    learners = 0
+    for step in all_steps(scenario.steps):
+        if isinstance(step.action, Join):
+            joining = 1 if step.action.voter else len(step.action.names)
+            if learners + joining > 1:
+                return True
+            learners = 0 if step.action.voter else 1
+        elif isinstance(step.action, Promote | Remove | Leave):
+            learners = 0
+    return False
 
 
 def _dropped_settings(scenario: Scenario) -> dict[str, str]:
@@ -75,9 +88,10 @@ def _dropped_settings(scenario: Scenario) -> dict[str, str]:
         "leader_lease": (settings.leader_lease, product.leader_lease),
         "raft_protocol": (cluster.raft_protocol, 3),
     }
-    passed_on = {"autopilot", *_snapshot_settings(scenario)}
+    # The setup times only describe the product, so there's nothing to configure.
+    passed_on = {"autopilot", "leader_setup", "member_wait", *_snapshot_settings(scenario)}
     dropped = {}
-    for key in cluster.settings_given:
+    for key in (*cluster.settings_given, *_implied_by_product(scenario)):
         if key in requested_and_actual:
             requested, actual = requested_and_actual[key]
             if requested != actual:
@@ -85,6 +99,17 @@ def _dropped_settings(scenario: Scenario) -> dict[str, str]:
         elif key not in passed_on:
             dropped[key] = f"raftsim can't configure {product.name} with that value"
     return dropped
+
+
+def _implied_by_product(scenario: Scenario) -> Iterator[str]:
+    """Yield the election rules that aren't raftsim's defaults, because the file's `product` may have selected them."""
+    settings = scenario.cluster.settings
+    rules = {
+        "prevote": not settings.pre_vote,
+        "own_timeout": settings.own_timeout,
+        "leader_lease": settings.leader_lease,
+    }
+    return (key for key, differs in rules.items() if differs)
 
 
 def _depends_on_timeouts(scenario: Scenario) -> bool:

@@ -51,9 +51,13 @@ class Durable:
         final = {key: await _read(context, key) for key in sorted({operation.key for operation in history})}
         for violation in lost_writes(history, final, context.target.now(), Map()):
             raise context.violated(violation.sentence, DURABILITY)
-        _, client_writes = _count_completed(history)
+        client_writes = sum(
+            operation.function in ("put", "delete") and operation.returned is not None for operation in history
+        )
         checked = context.report.checked
-        checked.acknowledged_writes = client_writes + sum(batch.counts()[OK] for batch in context.batches)
+        checked.acknowledged_writes = client_writes + sum(
+            batch.acknowledged_since_restore() for batch in context.batches
+        )
         checked.keys_read_back = len(expected.keys() | final.keys())
         _resume_clients(context)
 

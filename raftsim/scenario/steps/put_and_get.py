@@ -99,6 +99,14 @@ class Batch:
         """Return the number of writes with each outcome."""
         return Counter(kind for results in self._results.values() for _, kind in results)
 
+    def acknowledged_since_restore(self) -> int:
+        """Return the number of acknowledged writes that no snapshot restore can have discarded."""
+        return sum(
+            kind == OK and value not in self._in_flight_at_restore
+            for path, results in self._results.items()
+            for value, kind in results[self._completed_at_restore.get(path, 0) :]
+        )
+
     def expect(self, values: dict[str, list[str]]) -> None:
         """Add to `values` the possible values of every path that has an acknowledged write.
 

@@ -24,10 +24,10 @@ EXPECTATION = "expectation"  # any other condition in the file failed
 
 @dataclass(slots=True)
 class Checked:
-    """The evidence behind a verdict. A count of 0 means that the check wasn't made."""
+    """The evidence behind a verdict. Requests to a custom state machine aren't counted."""
 
     invariants: int = 0  # Raft invariants that were checked after every event
-    acknowledged_writes: int = 0  # writes covered by `acked: present`, which reads the last value of each key
+    acknowledged_writes: int = 0  # unconditional writes covered by `acked: present`, which reads each key
     keys_read_back: int = 0
     linearizable_reads: int = 0  # completed operations in the client history that was found to be linearizable
     linearizable_writes: int = 0

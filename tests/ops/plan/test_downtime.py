@@ -6,6 +6,7 @@ import pytest
 
 from raftsim.ops.plan.downtime import Cause, Downtime, Failover, predict_downtime
 from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.runner import play_simulated
 
 
@@ -62,3 +63,8 @@ def test_a_leader_with_a_lease_steps_down_before_an_election_timeout(product, ve
         steps: [{{until: {{leader: one}}}}, {{isolate: leader}}, {{until: {{leader: none}}, within: 800ms}}]
     """
     assert play_simulated(parse(text, "x"), 1, print).verdict == verdict
+
+
+def test_a_setup_that_would_look_like_an_outage_is_rejected():
+    with pytest.raises(BadScenario, match="at most 5 election timeouts"):
+        predict("product: vault", head="settings: {leader_setup: 20s}")

@@ -121,3 +121,12 @@ def test_a_plan_promises_no_refusal_that_only_raftsim_gives(planned: Planned, cl
     told = planned(cluster, f"stop n3; wait 3s; {step} n2")
     assert told.startswith(f"OUTAGE: writes stop at step 2 ({step} n2)")
     assert "nothing was changed" not in told
+
+
+def test_a_distant_zone_lengthens_the_prediction_and_its_range(planned: Planned) -> None:
+    nodes = "[{id: n1, zone: a}, {id: n2, zone: a}, {id: n3, zone: b}]"
+    model = f"name: x\ncluster: {{product: etcd, election: [1s, 2s], leader: n1, nodes: {nodes}}}\n"
+    model += "network: {zones: {a-b: {delay: 150ms}}}\nsteps: [{run: 1s}]"
+    start, transfer = json.loads(planned(model, "transfer n3", "-json"))["steps"]
+    assert transfer["downtime"]["median_s"] > 0.3
+    assert start["pause_with_failure_s"][1] >= start["downtime_with_failure"]["p95_s"]

@@ -30,6 +30,7 @@ BUDGET = "clients: [{name: a}]\nexpect: {unavailable: {client: a, max: 2s}}"
         ("cluster: {prevote: true}", "consul", "consul-1.22", "Consul 1.7.3 runs with 'prevote: false'"),
         ("cluster: {prevote: false}", "nomad", "etcd", "runs with 'prevote: true'"),
         ("settings: {own_timeout: true}", "etcd", "vault", "runs with 'own_timeout: false'"),
+        ("cluster: {product: consul, version: 1.7.3}", "nomad", "consul", "runs with 'prevote: true'"),
         (SNAPSHOTS, "nomad-1.4", "nomad", "sets snapshot_threshold_entries"),
         ("needs: removed_server_keeps_running", "etcd", "nomad", "shuts down a removed member"),
         ("needs: [removed_server_stays_removed]", "nomad", "etcd", "adds a removed server back"),
@@ -63,6 +64,7 @@ def test_a_setting_is_only_dropped_if_it_is_optional(programs, head, key):
 
 def test_etcd_takes_several_voters_but_one_non_voter(programs):
     assert skip_reason(scenario_on(programs / "etcd", "{join: 2}")) == ""
+    assert "several" in skip_reason(scenario_on(programs / "etcd", "{join: {count: 1, voter: false}}, {join: 1}"))
     assert "several non-voters" in skip_reason(scenario_on(programs / "etcd", "{join: {count: 2, voter: false}}"))
 
 
