@@ -19,15 +19,17 @@ if TYPE_CHECKING:
     from raftsim.testing.strategies import TestedCluster as TestedCluster
     from raftsim.testing.strategies import clusters as clusters
     from raftsim.testing.strategies import faults as faults
+    from raftsim.testing.virtual.failure import StandsStill as StandsStill
     from raftsim.testing.virtual.isolation import OutsideSimulation as OutsideSimulation
+    from raftsim.testing.virtual.isolation import SimulationWarning as SimulationWarning
     from raftsim.testing.virtual.simulate import simulate as simulate
-    from raftsim.testing.virtual.threads import StandsStill as StandsStill
     from raftsim.testing.virtual.virtual_cluster import VirtualCluster as VirtualCluster
 
 # These are imported on first use, because tests with live servers don't need the simulator or Hypothesis.
 _LAZY_IMPORTS: Final = {
     "OutsideSimulation": "virtual.isolation",
-    "StandsStill": "virtual.threads",
+    "SimulationWarning": "virtual.isolation",
+    "StandsStill": "virtual.failure",
     "TestedCluster": "strategies",
     "VirtualCluster": "virtual.virtual_cluster",
     "clusters": "strategies",

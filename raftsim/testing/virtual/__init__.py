@@ -3,11 +3,25 @@
 - `simulate.py`: the function that tests call
 - `virtual_cluster.py`: the interface that tests use to inspect servers and inject faults
 - `server_ports.py`: the servers' HTTP and RPC ports
-- `schedule.py`: advances time while the program and the servers are waiting
-- `event_loop.py`, `sockets.py`, `socket_selectors.py`: asyncio and blocking I/O on top of `sim/connections.py`
-- `threads.py`: threads that run one at a time
-- `process_patches.py`: replaces standard library functions during a simulation
-- `isolation.py`: rejects calls that would reach the real world
 
-Only the first three modules import the simulator. The rest use the `Simulation`, `Connections`, and `End` protocols.
+Only those modules import the simulator. The rest use the `Simulation`, `Connections`, and `End` protocols.
+
+Running the program:
+
+- `schedule.py`: advances time while the program and the servers are waiting
+- `actions.py`: the actions that a test schedules with `after`
+- `event_loop.py`, `sockets.py`, `socket_selectors.py`: asyncio and blocking I/O on top of `sim/connections.py`
+- `threads.py`, `locks.py`: threads that run one at a time
+- `failure.py`: stops a run in a way that the program can't ignore
+- `watchdog.py`: handles real-time limits and calls that block in real time
+- `call_stacks.py`: locates the program, and detects debuggers
+
+Patching the process:
+
+- `replacements.py`: what each standard library function does in virtual time
+- `stand_ins.py`: chooses between the real function and its replacement on every call
+- `captured_references.py`: finds the references to those functions that were stored before the run
+- `process_patches.py`: installs and removes the stand-ins
+- `isolation.py`: rejects calls that would reach the real world
+- `cpython_internals.py`: every use of CPython's private interfaces
 """

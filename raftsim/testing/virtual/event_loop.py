@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from collections.abc import Callable
 from concurrent.futures import Executor, ProcessPoolExecutor
 from contextvars import Context
 from typing import Any, NoReturn, Protocol, Self, TypeVar
 
-from raftsim.testing.virtual.isolation import OutsideSimulation
+from raftsim.testing.virtual.failure import Failure, Stop
+from raftsim.testing.virtual.isolation import is_simulated, note_leak, outside_simulation, simulated
 from raftsim.testing.virtual.socket_selectors import Ready, Selector
 from raftsim.testing.virtual.sockets import Network
 
@@ -93,7 +95,10 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     `wait` advances time by the given number of seconds, or until the loop is woken.
     """
 
-    def __init__(self, simulation: Simulation, network: Network, wait: Callable[[float | None], None]) -> None:
+    def __init__(
+        self, simulation: Simulation, network: Network, failure: Failure, wait: Callable[[float | None], None]
+    ) -> None:
+        self._failure = failure
         self.alarm = _Selector(network, wait)
         self._simulation = simulation
         self._network = network
@@ -114,7 +119,19 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         self, callback: Any, *args: Any, context: Context | None = None
     ) -> asyncio.Handle:
         self.alarm.awake = True
-        return super().call_soon_threadsafe(callback, *args, context=context)
+        if not is_simulated() and self.is_running():
+            note_leak(
+                f"the thread {threading.current_thread().name} woke the event loop. That thread started before the "
+                "run, so it uses real time. Start it inside the test."
+            )
+        with simulated(yes=False):  # asyncio writes to a real socket to wake the loop.
+            return super().call_soon_threadsafe(callback, *args, context=context)
+
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        error = context.get("exception")
+        is_reported = isinstance(error, Stop) or (error is not None and error is self._failure.error)
+        if not is_reported and not self._failure.record_uncaught(error):
+            super().call_exception_handler(context)
 
     def call_at(  # type: ignore[override]
         self, when: float, callback: Any, *args: Any, context: Context | None = None
@@ -138,13 +155,13 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         return str(sockaddr[0]), str(sockaddr[1])
 
     async def create_datagram_endpoint(self, *_: Any, **__: Any) -> NoReturn:
-        raise OutsideSimulation("create_datagram_endpoint isn't allowed in virtual time: only TCP is simulated")
+        raise outside_simulation("create_datagram_endpoint isn't allowed in virtual time: only TCP is simulated")
 
     def run_in_executor(  # type: ignore[override]
         self, executor: Executor | None, func: Callable[..., T], *args: Any
     ) -> asyncio.Future[T]:
         if isinstance(executor, ProcessPoolExecutor):
-            raise OutsideSimulation("ProcessPoolExecutor isn't allowed in virtual time: use a thread instead")
+            raise outside_simulation("ProcessPoolExecutor isn't allowed in virtual time: use a thread instead")
         return super().run_in_executor(executor, func, *args)
 
     # Signals sent to the real process

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import sys
 import threading
+import warnings
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
+
+from raftsim.testing.virtual.call_stacks import is_debugger_calling
 
 _PROCESS: Final = "another process would run in real time. Start it before simulate(), or mock it in the test."
 _SOCKET: Final = (
@@ -19,9 +22,11 @@ _REASONS: Final = {
     **{f"socket.{call}": _SOCKET for call in ("bind", "connect", "sendmsg", "sendto")},
     **{f"socket.{call}": _SOCKET for call in ("getaddrinfo", "gethostbyaddr", "gethostbyname", "getnameinfo")},
 }
+_LEAKS_SHOWN: Final = 5
 
 _this_thread = threading.local()  # Its `simulated` attribute is true if the thread belongs to a simulation.
 _hooked = threading.Event()
+_leaks: dict[str, None] = {}  # ordered set of the messages that `leaks_reported` will report
 
 
 class OutsideSimulation(RuntimeError):
@@ -31,9 +36,13 @@ class OutsideSimulation(RuntimeError):
     """
 
 
+class SimulationWarning(RuntimeWarning):
+    """Warns that something outside the simulation may have affected a run."""
+
+
 def is_simulated() -> bool:
-    """Return whether the current thread belongs to a simulation."""
-    return getattr(_this_thread, "simulated", False)
+    """Return whether the current thread is running code that belongs to a simulation."""
+    return getattr(_this_thread, "simulated", False) and not is_debugger_calling()
 
 
 @contextmanager
@@ -42,7 +51,7 @@ def simulated(*, yes: bool = True) -> Iterator[None]:
     if not _hooked.is_set():
         _hooked.set()
         sys.addaudithook(_reject)  # This is permanent, because Python can't remove audit hooks.
-    previous, _this_thread.simulated = is_simulated(), yes
+    previous, _this_thread.simulated = getattr(_this_thread, "simulated", False), yes
     try:
         yield
     finally:
@@ -55,4 +64,37 @@ def _reject(event: str, _: tuple[Any, ...]) -> None:
 
 
 def refusal(call: str, reason: str) -> OutsideSimulation:
-    return OutsideSimulation(f"{call} isn't allowed in virtual time: {reason}")
+    return outside_simulation(f"{call} isn't allowed in virtual time: {reason}")
+
+
+def outside_simulation(message: str) -> OutsideSimulation:
+    """Return the exception to raise, and remember its message in case the program catches it."""
+    note_leak(message)
+    return OutsideSimulation(message)
+
+
+def note_leak(message: str) -> None:
+    _leaks[message] = None
+
+
+@contextmanager
+def leaks_reported() -> Iterator[None]:
+    """Report the run's contacts with the real world, as notes if the block fails and as warnings otherwise."""
+    _leaks.clear()
+    try:
+        yield
+    except BaseException as error:
+        for message in list(_leaks)[:_LEAKS_SHOWN]:
+            if message not in str(error):
+                error.add_note(f"Earlier in the run: {message}")
+        raise
+    for message in list(_leaks)[:_LEAKS_SHOWN]:
+        warn(f"the run passed despite this problem: {message}")
+
+
+def warn(message: str) -> None:
+    """Show a SimulationWarning. The run may well be valid, so `-W error` doesn't turn this into a failure."""
+    try:
+        warnings.warn(message, SimulationWarning, stacklevel=1)
+    except SimulationWarning as warning:
+        warnings.showwarning(warning, SimulationWarning, __file__, 0)

@@ -8,16 +8,21 @@ from __future__ import annotations
 
 import asyncio
 import gc
-import os
-from collections.abc import Callable, Coroutine, Iterator
-from contextlib import contextmanager, suppress
+import threading
+from collections.abc import Callable, Coroutine
+from functools import partial
 from math import inf
-from typing import Any, Final, TypeVar
+from typing import Any, Final, NoReturn, TypeVar
+from weakref import WeakSet, WeakValueDictionary
 
+from raftsim.testing.virtual.actions import Actions
+from raftsim.testing.virtual.call_stacks import call_program, coroutine_location, thread_location
+from raftsim.testing.virtual.cpython_internals import open_transports, outside_running_loop, unbind_from_closed_loop
 from raftsim.testing.virtual.event_loop import Simulation, VirtualLoop
+from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
 from raftsim.testing.virtual.isolation import simulated
 from raftsim.testing.virtual.sockets import Network
-from raftsim.testing.virtual.threads import StandsStill, Threads, Wait, wait
+from raftsim.testing.virtual.threads import Threads, Wait, wait
 
 T = TypeVar("T")
 
@@ -30,61 +35,128 @@ _CLOSE_S: Final = 60.0  # time for canceled tasks to finish
 _LOCATIONS_SHOWN: Final = 5  # number of code locations to report when a program doesn't finish
 
 
+class _BusyTurns:
+    """Counts consecutive turns between which the program let no time pass."""
+
+    def __init__(self) -> None:
+        self.count = 0
+        self._last_turn_s = 0.0
+
+    def add(self, now: float) -> None:
+        is_consecutive = now <= self._last_turn_s + _TURN_S * 1.5
+        self.count = self.count + 1 if is_consecutive else 1
+        self._last_turn_s = now
+
+
 class Schedule:
     """Runs the `program` and `servers` event loops, and advances time while both are waiting.
 
     The program must finish within `limit_s` virtual seconds.
     """
 
-    def __init__(self, simulation: Simulation, network: Network, limit_s: float) -> None:
-        self.program = VirtualLoop(simulation, network, self._wait)
-        self.servers = VirtualLoop(simulation, network, self._end_turn)
-        self.threads = Threads(self.program.time, self._block)
-        self.error: BaseException | None = None  # Setting this aborts the program.
+    def __init__(self, simulation: Simulation, network: Network, failure: Failure, limit_s: float) -> None:
+        self.program = VirtualLoop(simulation, network, failure, self._wait)
+        self.servers = VirtualLoop(simulation, network, failure, self._end_turn)
+        self.threads = Threads(self.program.time, failure)
+        self.actions = Actions(self.program, failure)
+        self.bound_primitives: WeakValueDictionary[int, Any] = WeakValueDictionary()  # asyncio locks and queues in use
+        self._failure = failure
         self._limit_s = limit_s
         self._simulation = simulation
         self._network = network
+        self._other_loops: WeakSet[VirtualLoop] = WeakSet()
         self._due = 0.0  # when the servers' loop next needs to run
         self._turns = 0
-        self._busy_since = 0.0
-        self._busy_turns = 0
+        self._loop_turns = _BusyTurns()  # also counts clock readings
+        self._thread_turns = _BusyTurns()
         self._is_advancing = False
+        self._is_closing = False
 
-    def run(self, program: Coroutine[Any, Any, T]) -> T:
-        """Run the program to completion and return its result."""
-        result = self.program.run_until_complete(program)
-        self._raise_error()  # An error may have been set just as the program finished.
-        return result
+    def run(self, program: Coroutine[Any, Any, T], close_ports: Callable[[], None]) -> T:
+        """Run the program, clean up after it, and return its result or raise the run's first error."""
 
-    def _raise_error(self) -> None:
-        error, self.error = self.error, None
-        if error is not None:
-            raise error
+        async def main() -> T:
+            result = await program
+            self.actions.finish()
+            return result
+
+        task = self.program.create_task(main())
+        with self.threads.scheduled_by(self._block):
+            self._attempt(partial(self._complete, task))
+            self.actions.finish()
+            self._is_closing = True
+            self._limit_s = self._simulation.now + _CLOSE_S
+            for step in (close_ports, self._stop_tasks, self.threads.end, self._stop_servers, self._release):
+                self._attempt(step)
+        if self._failure.error is not None:
+            raise self._failure.error
+        return task.result()
+
+    def _attempt(self, step: Callable[[], None]) -> None:
+        """Run one step. A failure, even a timeout, must not skip the later steps, or it would affect later tests."""
+        self._failure.must_stop = False
+        try:
+            call_program(step)
+        except Stop:
+            pass
+        except BaseException as error:  # noqa: BLE001 - raised by `run`
+            self._failure.record(error)
+
+    def _complete(self, task: asyncio.Task[Any]) -> None:
+        """Run the program's loop until `task` is done.
+
+        Unlike `run_until_complete`, an interrupted call leaves nothing behind that would stop the next call early.
+        """
+        is_waiting = True
+
+        def stop_loop(_: object) -> None:
+            if is_waiting:
+                self.program.stop()
+
+        task.add_done_callback(stop_loop)
+        try:
+            self.program.run_forever()
+        finally:
+            is_waiting = False
+        if not task.done():
+            raise RuntimeError("the program stopped the event loop before it finished")
+        task.result()
 
     def _wait(self, timeout: float | None) -> None:
         """Block the program's event loop while virtual time advances."""
         self._turns += 1
         if self._turns % _COLLECT_TURNS == 0:
             gc.collect()
-        self._raise_error()
-        if self._is_busy():
-            self._advance(_TURN_S, _never)
-        wait(lambda: self.program.alarm.awake, timeout)
+        self._spend_turn(self._loop_turns)
+        deadline = inf if timeout is None else self._simulation.now + timeout
+        self._run_until(Wait(lambda: self.program.alarm.awake, deadline))
 
     def _block(self, pending: Wait) -> None:
-        """Block the program's event loop thread, while its other threads and the servers keep running."""
+        """Handle a blocking call on the event loop's thread."""
+        self._spend_turn(self._thread_turns)
+        self._run_until(pending)
+
+    def _run_until(self, pending: Wait) -> None:
+        """Run the actions, the program's other threads, and the servers until the wait is over."""
         simulation = self._simulation
         threads = self.threads
         alarm = self.servers.alarm
         while True:
+            self._failure.check()
             has_run = threads.run()
-            if alarm.awake or self._due <= simulation.now:
-                self.run_servers()
+            if has_run or self.actions.deadline <= simulation.now:
+                self._spend_turn(self._thread_turns)
+                self.actions.run()
+                has_run = True
+            # The servers' loop is already running if one of their log messages is waiting for a handler's lock.
+            can_serve = not self.servers.is_running()
+            if can_serve and (alarm.awake or self._due <= simulation.now):
+                self._run_servers()
                 has_run = True
             if pending.is_over(simulation.now):
                 return
             if not has_run:
-                end = min(pending.deadline, self._due, threads.deadline)
+                end = min(pending.deadline, self._due if can_serve else inf, threads.deadline, self.actions.deadline)
                 self._advance(
                     end - simulation.now, lambda: pending.is_over(simulation.now) or alarm.awake or threads.can_run()
                 )
@@ -96,17 +168,15 @@ class Schedule:
             wait(lambda: loop.alarm.awake, timeout)
 
         with simulated(yes=False):  # The constructor opens real file descriptors, although the loop never uses them.
-            loop = VirtualLoop(self._simulation, self._network, wait_here)
+            loop = VirtualLoop(self._simulation, self._network, self._failure, wait_here)
+        self._other_loops.add(loop)
         return loop
 
     def _advance(self, seconds: float, until: Callable[[], bool]) -> None:
         """Advance time by `seconds`, stopping early if `until()` returns true."""
         simulation = self._simulation
         if simulation.now >= self._limit_s:
-            locations = "; ".join(_wait_locations(self.program)) or "a call that blocks the event loop"
-            raise StandsStill(
-                f"the program didn't finish within {self._limit_s:g} s of virtual time. It's waiting at {locations}"
-            )
+            self._give_up(self._limit_error())
         self._is_advancing = True
         try:
             if simulation.advance(min(simulation.now + seconds, self._limit_s), until):
@@ -117,40 +187,48 @@ class Schedule:
 
     def clock(self) -> float:
         """Return the current time, as seen by the program."""
-        if not self._is_advancing and self._is_busy():
+        if not self._is_advancing and self._is_busy(self._loop_turns) and not self.servers.is_running():
             wait(_never, _TURN_S)
         return self._simulation.now
 
-    def _is_busy(self) -> bool:
-        """Return whether the program is busy-waiting, by repeatedly running its loop or reading the clock."""
-        now = self._simulation.now
-        if now > self._busy_since + _TURN_S * 1.5:
-            self._busy_turns = 0
-        self._busy_since = now
-        self._busy_turns += 1
-        if self._busy_turns > MAX_BUSY_TURNS:
-            self._busy_turns = 0
-            raise StandsStill("the program is stuck in a busy loop. Await something that takes time.")
-        return self._busy_turns > _FREE_TURNS
+    def _spend_turn(self, turns: _BusyTurns) -> None:
+        """Advance time a little if the program is busy-waiting, so that whatever it's waiting for can happen."""
+        if self._is_busy(turns):
+            self._advance(_TURN_S, _never)
 
-    def close(self) -> None:
-        """Cancel all remaining tasks, as `asyncio.run` does, and close both loops."""
-        self.error = None
-        self._limit_s = self._simulation.now + _CLOSE_S
-        with suppress(StandsStill):
-            self.program.run_until_complete(_cancel_all(self.program))
-            self.program.run_until_complete(self.program.shutdown_asyncgens())
-            self.program.run_until_complete(self.program.shutdown_default_executor())
-        self.threads.end()
-        for task in asyncio.all_tasks(self.servers):
-            task.cancel()
-        self.run_servers()
-        self.program.close()
-        self.servers.close()
+    def _is_busy(self, turns: _BusyTurns) -> bool:
+        turns.add(self._simulation.now)
+        if turns.count > MAX_BUSY_TURNS:
+            turns.count = 0
+            self._give_up(StandsStill("the program is stuck in a busy loop. Await something that takes time."))
+        return turns.count > _FREE_TURNS
 
-    def run_servers(self) -> None:
+    def _give_up(self, error: StandsStill) -> NoReturn:
+        if not self._is_closing:  # A task that ignores its cancellation doesn't fail the run.
+            self._failure.record(error)
+        self._failure.must_stop = True
+        raise Stop
+
+    def _limit_error(self) -> StandsStill:
+        if blocking_call := thread_location(threading.get_ident()):
+            loop_locations = [f"{blocking_call}, in a call that blocks the event loop"]
+        else:
+            tasks = sorted(asyncio.all_tasks(self.program), key=hash)  # The main task comes first.
+            loop_locations = [coroutine_location(task.get_coro()) for task in tasks]
+        locations = "; ".join([*_first_distinct(loop_locations), *_first_distinct(self.threads.locations())])
+        error = StandsStill(
+            f"the program didn't finish within {self._limit_s:g} s of virtual time. It's waiting at {locations}"
+        )
+        if outsiders := _first_distinct(self.threads.outsiders()):
+            error.add_note(
+                f"These threads started before this run, so they aren't part of it: {', '.join(outsiders)}. "
+                "If the program needs one of them, start it inside the test."
+            )
+        return error
+
+    def _run_servers(self) -> None:
         """Let the servers process everything they've received."""
-        with _outside_running_loop():
+        with outside_running_loop():
             self.servers.run_forever()
 
     def _end_turn(self, timeout: float | None) -> None:
@@ -159,51 +237,45 @@ class Schedule:
             self._due = inf if timeout is None else self._simulation.now + timeout
             self.servers.stop()
 
+    def _stop_tasks(self) -> None:
+        self._complete(self.program.create_task(_shut_down(self.program)))
 
-@contextmanager
-def _outside_running_loop() -> Iterator[None]:
-    """Suspend this thread's running event loop and current task, so that another loop can run.
+    def _stop_servers(self) -> None:
+        for task in asyncio.all_tasks(self.servers):
+            task.cancel()
+        self._run_servers()
 
-    Since Python 3.14, asyncio tracks the current task per thread instead of per loop. The other loop can't run its
-    tasks until we leave the current task.
-    """
-    loop = asyncio._get_running_loop()
-    if loop is None:
-        yield
-        return
-    task = asyncio.current_task(loop)
-    if task is not None:
-        asyncio._leave_task(loop, task)
-    asyncio._set_running_loop(None)
-    try:
-        yield
-    finally:
-        asyncio._set_running_loop(loop)
-        if task is not None:
-            asyncio._enter_task(loop, task)
+    def _release(self) -> None:
+        """Detach everything that may outlive the run, such as a global connection pool or asyncio lock."""
+        for loop in (self.program, self.servers, *self._other_loops):
+            if not loop.is_running():  # An abandoned thread may still be inside its loop.
+                loop.close()
+        self._network.close()
+        for primitive in self.bound_primitives.values():
+            unbind_from_closed_loop(primitive)
 
 
 def _never() -> bool:
     return False
 
 
-def _wait_locations(loop: VirtualLoop) -> list[str]:
-    """Return the first few distinct locations where the program's tasks are waiting, starting with the main task."""
-    tasks = sorted(asyncio.all_tasks(loop), key=hash)
-    locations = dict.fromkeys(", ".join(_lines(task.get_coro())) for task in tasks)
-    return list(filter(None, locations))[:_LOCATIONS_SHOWN]
+def _first_distinct(texts: list[str]) -> list[str]:
+    return list(filter(None, dict.fromkeys(texts)))[:_LOCATIONS_SHOWN]
 
 
-def _lines(coroutine: Any) -> Iterator[str]:
-    """Yield the source lines where a coroutine is suspended, from the outermost frame to the innermost."""
-    while (frame := getattr(coroutine, "cr_frame", None)) is not None:
-        if not frame.f_globals["__name__"].startswith("raftsim."):
-            yield f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}"
-        coroutine = coroutine.cr_await
-
-
-async def _cancel_all(loop: VirtualLoop) -> None:
+async def _shut_down(loop: VirtualLoop) -> None:
+    """Clean up as `asyncio.run` does. Also close any pooled connections, which can't be closed without their loop."""
     await asyncio.sleep(_LINGER_S)
+    await _cancel_other_tasks(loop)
+    await loop.shutdown_asyncgens()
+    for transport in open_transports(loop):
+        transport.abort()
+    await asyncio.sleep(0)
+    await _cancel_other_tasks(loop)  # Losing a connection can start a task that reconnects.
+    await loop.shutdown_default_executor()
+
+
+async def _cancel_other_tasks(loop: VirtualLoop) -> None:
     tasks = asyncio.all_tasks(loop) - {asyncio.current_task(loop)}
     for task in tasks:
         task.cancel()

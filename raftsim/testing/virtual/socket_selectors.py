@@ -36,7 +36,7 @@ class Selector(SelectSelector):
 
     def unregister(self, fileobj: Any) -> SelectorKey:
         key = super().unregister(fileobj)
-        if (sock := self._sockets.get(key.fd)) is not None:
+        if (sock := self._sockets.get(key.fd)) is not None and self.notice in sock.watchers:
             sock.watchers.remove(self.notice)
         return key
 

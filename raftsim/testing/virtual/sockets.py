@@ -6,8 +6,8 @@ and with blocking clients and servers that run on threads.
 
 from __future__ import annotations
 
-import _socket
 import errno
+import itertools
 import os
 import socket
 from collections import deque
@@ -16,7 +16,8 @@ from random import Random
 from typing import Any, Final, NoReturn, Protocol
 from weakref import WeakValueDictionary
 
-from raftsim.testing.virtual.isolation import OutsideSimulation, is_simulated
+from raftsim.testing.virtual.cpython_internals import SocketWithoutFile
+from raftsim.testing.virtual.isolation import outside_simulation
 from raftsim.testing.virtual.threads import wait
 
 CLIENT: Final = "client"  # the host that the program runs on
@@ -28,6 +29,10 @@ _BUFFER: Final = 1 << 18  # bytes that a connection buffers until the receiver r
 _SEGMENT: Final = 1448  # typical TCP segment size, in bytes
 
 Address = tuple[str, int]
+
+# Sockets that outlived their run, such as in a global connection pool. They get descriptors that no run assigns.
+_expired: WeakValueDictionary[int, TcpSocket] = WeakValueDictionary()
+_expired_files = itertools.count(_FIRST_FD - 1, -1)
 
 
 class End(Protocol):
@@ -64,20 +69,16 @@ class Network:
     def __init__(self, connections: Connections, servers: Mapping[str, str], rng: Random) -> None:
         self.connections = connections
         self.rng = rng
-        self.open: WeakValueDictionary[int, TcpSocket] = WeakValueDictionary()  # keyed by file descriptor
+        self.open: WeakValueDictionary[int, TcpSocket] = WeakValueDictionary(_expired)  # keyed by file descriptor
         self._servers = servers
         self._port = _FIRST_PORT
         self._file = _FIRST_FD
 
-    def make_socket(self, kind: type, family: int = -1, type: int = -1, proto: int = -1, fileno: Any = None) -> Any:  # noqa: ARG002
-        """Create a simulated TCP socket inside a simulation, or a real socket otherwise.
-
-        This replaces `socket.socket.__new__`.
-        """
-        is_tcp = family in (-1, socket.AF_INET, socket.AF_INET6) and type in (-1, socket.SOCK_STREAM) and fileno is None
-        if kind is not socket.socket or not is_tcp or not is_simulated():
-            return _socket.socket.__new__(kind)
-        return self.new_socket()
+    def close(self) -> None:
+        """Reset the sockets that are still open, so that their owners reconnect if they're used after this run."""
+        for file, sock in list(self.open.items()):
+            if file not in _expired:
+                sock.expire()
 
     def new_socket(self) -> TcpSocket:
         self._file += 1
@@ -92,7 +93,7 @@ class Network:
             return _LOCAL
         if name in self._servers:
             return str(name)
-        raise OutsideSimulation(
+        raise outside_simulation(
             f"{name} is outside the simulation: a program in virtual time can only reach the simulated servers "
             f"({', '.join(self._servers)}) and its own servers on localhost"
         )
@@ -110,7 +111,7 @@ class Network:
         return self._port
 
 
-class TcpSocket(socket.socket):
+class TcpSocket(SocketWithoutFile):
     """A simulated TCP socket. Its file descriptor is fake, and only identifies it to asyncio, `select`, and `poll`."""
 
     family = socket.AF_INET
@@ -118,10 +119,10 @@ class TcpSocket(socket.socket):
     proto = socket.IPPROTO_TCP
 
     def __init__(self, *_: object, **__: object) -> None:
-        """Do nothing, because `Network.make_socket` has already initialized the socket."""
+        """Do nothing, because `Network.new_socket` has already initialized the socket."""
 
     def begin(self, network: Network, file: int) -> None:
-        self._io_refs, self._closed = 0, False  # the only attributes that `socket.socket` defines
+        self.mark_open()
         self.watchers: list[Callable[[int], None]] = []  # called with the descriptor when the socket may be ready
         self._network = network
         self._file = file
@@ -188,6 +189,8 @@ class TcpSocket(socket.socket):
         self._network.connections.listen(self._network.name(host), port, self._queue_connection)
 
     def accept(self) -> tuple[socket.socket, Address]:
+        if self._file in _expired:
+            raise outside_simulation("this server's socket belongs to an earlier run: start the server inside the test")
         self._wait(lambda: bool(self._accepted))
         accepted = self._accepted.popleft()
         return accepted, accepted.getpeername()
@@ -215,7 +218,7 @@ class TcpSocket(socket.socket):
 
     def recv(self, size: int, flags: int = 0) -> bytes:
         if flags:
-            raise OutsideSimulation("recv flags aren't supported in virtual time")
+            raise outside_simulation("recv flags aren't supported in virtual time")
         self._wait(lambda: self.is_readable)
         if not self._arrived:
             if error := self._take_error():
@@ -248,6 +251,8 @@ class TcpSocket(socket.socket):
         return len(data)
 
     def send(self, data: Any, _: int = 0) -> int:
+        if self._file in _expired:
+            raise _os_error(errno.EPIPE)
         end = self._connected()
         self._wait(lambda: self.is_writable)
         if self._error or self._is_shut:
@@ -273,12 +278,13 @@ class TcpSocket(socket.socket):
             end.finish()
 
     def detach(self) -> NoReturn:
-        raise OutsideSimulation("TLS isn't simulated for blocking sockets: use asyncio or an http:// URL instead")
+        raise outside_simulation("TLS isn't simulated for blocking sockets: use asyncio or an http:// URL instead")
 
-    def _real_close(self) -> None:
+    def release(self) -> None:
         """Release the socket, once it and all of its `makefile` objects are closed."""
         file, self._file = self._file, -1
         self._network.open.pop(file, None)
+        _expired.pop(file, None)
         if self._is_listening:
             self._network.connections.stop_listening(self._network.name(self._address[0]), self._address[1])
         for sock in self._accepted:
@@ -290,9 +296,19 @@ class TcpSocket(socket.socket):
         else:
             self._end.close()
 
+    def expire(self) -> None:
+        """Detach the socket from its run, which has ended. From now on, it acts like a connection that was reset."""
+        self._file = next(_expired_files)
+        _expired[self._file] = self
+        self._end = None
+        self._is_connecting = self._is_listening = False
+        self._arrived.clear()
+        self.watchers.clear()
+        self.lose(errno.ECONNRESET)
+
     def __del__(self) -> None:
         if self._file >= 0:
-            self._real_close()
+            self.release()
 
     def _connected(self) -> End:
         if self._file < 0:

@@ -175,15 +175,11 @@ class VirtualCluster:
             self._world.link(src, dst, NetworkModel(delay=Uniform(shortest, longest), loss=loss))
 
     def after(self, seconds: float, action: Callable[..., object], *args: Any) -> None:
-        """Call `action(*args)` after `seconds` of virtual time. If it raises an exception, the whole run fails."""
+        """Call `action(*args)` after `seconds` of virtual time, even if the program is in a blocking call.
 
-        def act() -> None:
-            try:
-                action(*args)
-            except Exception as error:  # noqa: BLE001 - raised by `simulate`
-                self._schedule.error = error
-
-        self._schedule.program.call_later(seconds, act)
+        An async action runs as a task. The whole run fails if the action raises an exception or can't run on time.
+        """
+        self._schedule.actions.add(seconds, action, args)
 
     async def wait_for_leader(self, other_than: str = "", timeout_s: float = LEADER_S) -> str:
         """Wait for a leader that isn't `other_than` and can reach a majority, and return its name."""

@@ -8,7 +8,9 @@ import asyncio
 import datetime as dt
 import gc
 import os
+import queue
 import random
+import re
 import secrets
 import select
 import socket
@@ -19,7 +21,7 @@ import time
 import uuid
 from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import ProcessPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 from datetime import datetime
 from time import monotonic
 from types import ModuleType
@@ -30,13 +32,14 @@ import pytest
 import uvloop
 
 from raftsim.base.system import IS_LINUX
-from raftsim.testing import OutsideSimulation, StandsStill, VirtualCluster, simulate
+from raftsim.testing import OutsideSimulation, SimulationWarning, StandsStill, VirtualCluster, simulate
 
 
 def observations(seed: int) -> list[object]:
     async def main(_: VirtualCluster) -> list[object]:
         await asyncio.sleep(1)
         futures = {asyncio.get_running_loop().create_future() for _ in range(20)}
+        random.seed()
         numbers = [random.random(), random.Random().random(), random.SystemRandom().random(), secrets.token_hex()]
         clocks = [
             time.time(),
@@ -112,7 +115,8 @@ def test_everything_is_undone_even_after_an_error() -> None:
 
     def functions() -> list[object]:
         names = "connect", "recv", "fileno", "_real_close"
-        return [time.time, monotonic, datetime, os.urandom, random.Random.seed, socket.getaddrinfo] + [
+        methods = [_thread.LockType.acquire, _thread.RLock.__enter__, queue.SimpleQueue.get, datetime.now]
+        return [*methods, time.time, monotonic, datetime, os.urandom, random.Random.seed, socket.getaddrinfo] + [
             getattr(socket.socket, name) for name in names
         ]
 
@@ -187,8 +191,84 @@ def test_a_real_server_is_out_of_reach(elsewhere: tuple[str, int]) -> None:
             unpatched.connect(elsewhere)
 
     unpatched = _socket.socket()
-    simulate(main)
-    unpatched.close()
+    with closing(unpatched), pytest.warns(SimulationWarning, match="passed despite this problem: socket.connect"):
+        simulate(main)
+
+
+@pytest.mark.parametrize(("method", "argument"), [("sendall", b"x"), ("send", b"x"), ("recv", 1)])
+def test_a_connection_from_before_the_run_is_rejected(method: str, argument: object) -> None:
+    with (
+        socket.create_server(("127.0.0.1", 0)) as listener,
+        socket.create_connection(listener.getsockname()) as client,
+        listener.accept()[0] as server,
+    ):
+        server.sendall(b"y")
+        with pytest.raises(OutsideSimulation, match=f"socket.{method} isn't allowed .* the real network"):
+            simulate(lambda _: asyncio.to_thread(getattr(client, method), argument))
+        assert client.recv(1) == b"y"
+
+
+def test_an_event_loop_from_before_the_run_is_rejected() -> None:
+    with closing(asyncio.new_event_loop()) as loop:
+        loop.call_soon(loop.stop)
+        with pytest.raises(OutsideSimulation, match="from before the run"):
+            simulate(lambda _: asyncio.to_thread(loop.run_forever))
+
+
+def test_a_rejection_that_the_program_hides_explains_its_failure() -> None:
+    async def main(_: VirtualCluster) -> None:
+        with suppress(Exception):
+            socket.gethostbyname("localhost.localdomain")
+        raise LookupError("no server is available")
+
+    with pytest.raises(LookupError, match=r"Earlier in the run: localhost\.localdomain is outside"):
+        simulate(main)
+
+
+def test_work_on_a_thread_from_before_the_run_is_reported() -> None:
+    loops: queue.SimpleQueue[asyncio.AbstractEventLoop] = queue.SimpleQueue()
+    thread = threading.Thread(target=lambda: loops.get(timeout=60).call_soon_threadsafe(int), name="early")
+    thread.start()
+
+    async def main(_: VirtualCluster) -> None:
+        loops.put(asyncio.get_running_loop())
+        thread.join(60)
+
+    with pytest.warns(SimulationWarning, match="the thread early woke the event loop"):
+        simulate(main)
+
+
+def test_simulated_servers_bypass_a_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
+    async def main(cluster: VirtualCluster) -> int:
+        async with (
+            aiohttp.ClientSession(trust_env=True) as session,
+            session.get(f"{cluster.address}/v1/status/leader") as response,
+        ):
+            return response.status
+
+    monkeypatch.setenv("http_proxy", "http://127.0.0.1:3128")
+    monkeypatch.setenv("no_proxy", "localhost")
+    monkeypatch.delenv("NO_PROXY", raising=False)
+    environment = dict(os.environ)
+    assert simulate(main) == 200
+    assert os.environ == environment
+
+
+def test_every_calendar_function_uses_virtual_time() -> None:
+    async def main(_: VirtualCluster) -> set[object]:
+        nanoseconds = time.clock_gettime_ns(time.CLOCK_REALTIME)
+        dates = [time.gmtime(), time.localtime(), time.gmtime(nanoseconds / 1e9), dt.date.today().timetuple()]  # noqa: DTZ011
+        return {*(str(date.tm_year) for date in dates), time.strftime("%Y"), time.ctime()[-4:], time.asctime()[-4:]}
+
+    assert simulate(main) == {"2023"}
+
+
+def test_the_default_pool_has_the_same_size_on_every_machine() -> None:
+    async def main(_: VirtualCluster) -> list[int]:
+        barrier = threading.Barrier(32)
+        return await asyncio.gather(*(asyncio.to_thread(barrier.wait, 1) for _ in range(32)))
+
+    assert sorted(simulate(main)) == list(range(32))
 
 
 def test_other_hosts_are_rejected() -> None:
@@ -203,7 +283,8 @@ def test_other_hosts_are_rejected() -> None:
         with pytest.raises(OutsideSimulation, match=r"localhost.localdomain is outside the simulation"):
             socket.gethostbyname("localhost.localdomain")
 
-    simulate(main)
+    with pytest.warns(SimulationWarning):
+        simulate(main)
 
 
 def test_datagrams_are_rejected() -> None:
@@ -218,7 +299,8 @@ def test_datagrams_are_rejected() -> None:
     with ExitStack() as stack:
         receiver = stack.enter_context(socket.socket(type=socket.SOCK_DGRAM))
         receiver.bind(("127.0.0.1", 0))
-        simulate(main)
+        with pytest.warns(SimulationWarning):
+            simulate(main)
         receiver.settimeout(0)
         with pytest.raises(BlockingIOError):
             receiver.recv(10)
@@ -298,7 +380,7 @@ async def turn_for_ever() -> None:
     [
         (wait_for_ever, r"within 50 s .* It's waiting at test_process_patches.py:\d+, test_process_patches.py:\d+$"),
         (wait_for_each_other, r"waiting at test_process_patches.py:\d+, test_process_patches.py:\d+; locks.py:\d+$"),
-        (block_the_loop, "It's waiting at a call that blocks the event loop$"),
+        (block_the_loop, r"waiting at test_process_patches.py:\d+, .*, in a call that blocks the event loop$"),
         (turn_for_ever, "stuck in a busy loop"),
     ],
 )
@@ -308,21 +390,7 @@ def test_a_program_that_never_finishes(
     async def main(_: VirtualCluster) -> None:
         await act()
 
-    monkeypatch.setattr("raftsim.testing.virtual.schedule.MAX_BUSY_TURNS", 1000)
-    with pytest.raises(StandsStill, match=message):
+    monkeypatch.setattr("raftsim.testing.virtual.schedule.MAX_BUSY_TURNS", 1100)
+    with pytest.raises(StandsStill) as failure:
         simulate(main, limit_s=50)
-
-
-def test_a_lock_from_outside_that_another_thread_holds(monkeypatch: pytest.MonkeyPatch) -> None:
-    lock = threading.Lock()
-
-    def hold() -> None:
-        with lock:
-            time.sleep(1)
-
-    async def main(_: VirtualCluster) -> None:
-        await asyncio.gather(asyncio.to_thread(hold), asyncio.to_thread(hold))
-
-    monkeypatch.setattr("raftsim.testing.virtual.threads.TURN_TIMEOUT_S", 0.1)
-    with pytest.raises(StandsStill, match="a lock that was created before the simulation"):
-        simulate(main)
+    assert re.search(message, str(failure.value))

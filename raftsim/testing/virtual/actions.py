@@ -1,0 +1,88 @@
+"""The actions that a test schedules with `after`.
+
+They don't use the timers of the program's event loop, because those can't fire while a blocking client holds the loop.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import heapq
+import inspect
+from collections.abc import Callable, Coroutine
+from contextvars import Context, copy_context
+from dataclasses import dataclass, field
+from itertools import count
+from math import inf
+from typing import Any, Final
+
+from raftsim.testing.virtual.failure import Failure
+
+_LATE_S: Final = 0.001  # An async action may start this late, because a busy event loop consumes virtual time.
+
+
+@dataclass(order=True)
+class _Action:
+    due: float
+    number: int
+    function: Callable[..., object]
+    args: tuple[Any, ...]
+    context: Context = field(default_factory=copy_context)
+
+    def __str__(self) -> str:
+        name = getattr(self.function, "__name__", None) or repr(self.function)
+        return f"the action {name}, which after() scheduled for {self.due:.3f} s,"
+
+
+class Actions:
+    """The pending actions. Async actions become tasks on `loop`."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, failure: Failure) -> None:
+        self._loop = loop
+        self._failure = failure
+        self._numbers = count()
+        self._pending: list[_Action] = []  # a heap
+        self._tasks: list[asyncio.Task[Any]] = []  # asyncio itself only keeps weak references
+
+    def add(self, seconds: float, function: Callable[..., object], args: tuple[Any, ...]) -> None:
+        due = self._loop.time() + max(seconds, 0)
+        heapq.heappush(self._pending, _Action(due, next(self._numbers), function, args))
+
+    @property
+    def deadline(self) -> float:
+        """The time at which the next action is due."""
+        return self._pending[0].due if self._pending else inf
+
+    def run(self) -> None:
+        """Run the actions that are due. If one raises an exception, stop the program."""
+        # An action that reschedules itself without a delay must not keep the program from running.
+        first_new_number = next(self._numbers)
+        while self.deadline <= self._loop.time() and self._pending[0].number < first_new_number:
+            action = heapq.heappop(self._pending)
+            try:
+                result = action.context.run(action.function, *action.args)
+            except BaseException as error:  # noqa: BLE001 - raised by `simulate`
+                self._failure.stop(error)
+            if inspect.iscoroutine(result):
+                self._start_task(action, result)
+
+    def _start_task(self, action: _Action, coroutine: Coroutine[Any, Any, object]) -> None:
+        def check_start() -> None:
+            if self._loop.time() > action.due + _LATE_S:
+                advice = "Use a regular function as the action, or move the blocking call to asyncio.to_thread."
+                self._failure.record(RuntimeError(f"{action} was late because the event loop was blocked. {advice}"))
+
+        def check_result(task: asyncio.Task[object]) -> None:
+            if not task.cancelled() and (error := task.exception()) is not None:
+                self._failure.record(error)
+
+        self._loop.call_soon(check_start)
+        task = self._loop.create_task(coroutine, context=action.context)
+        task.add_done_callback(check_result)
+        self._tasks.append(task)
+
+    def finish(self) -> None:
+        """Discard the remaining actions because the program has finished. Fail the run if one is overdue."""
+        if self.deadline <= self._loop.time():
+            advice = "Actions run while the program waits, so wait for something after you schedule one."
+            self._failure.record(RuntimeError(f"{self._pending[0]} was due but never ran. {advice}"))
+        self._pending.clear()

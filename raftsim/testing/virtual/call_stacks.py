@@ -1,0 +1,94 @@
+"""Inspects call stacks to find out where the program is, and whether a debugger has stopped it."""
+
+from __future__ import annotations
+
+import inspect
+import os
+import sys
+from collections.abc import Callable, Iterable, Iterator
+from types import FrameType
+from typing import Any, Final, TypeVar
+
+T = TypeVar("T")
+
+# pdb, ipdb, and PuDB are built on bdb. PyCharm and VS Code use pydevd.
+_DEBUGGER_FILES: Final = ("bdb.py", "pydevd")
+_TYPED_CODE: Final = ("<stdin>", "<string>")  # filenames of expressions that are evaluated at a breakpoint
+_HIDDEN_MODULES: Final = ("raftsim.", "asyncio.base_events", "asyncio.events")
+
+
+def call_program(function: Callable[[], T]) -> T:
+    """Call `function`. This frame separates the program from the test runner and any debugger that launched it."""
+    return function()
+
+
+def _program_frames(frame: FrameType | None) -> Iterator[FrameType]:
+    """Yield `frame` and its callers within the program."""
+    while frame is not None and frame.f_code is not call_program.__code__:
+        yield frame
+        frame = frame.f_back
+
+
+def thread_frames(thread_id: int) -> list[FrameType]:
+    """Return a thread's frames within the program, starting with the innermost.
+
+    Only call this for a thread that's waiting or seems stuck. A reference to a running frame can delay the finalizers
+    of its variables, which would change the run.
+    """
+    return list(_program_frames(sys._current_frames().get(thread_id)))
+
+
+def thread_location(thread_id: int) -> str:
+    """Return the source lines that a thread is running, from the outermost frame to the innermost."""
+    frames = thread_frames(thread_id)
+    is_acquiring = any(frame.f_code.co_name == "acquire" for frame in frames)
+    return _source_lines(reversed(frames)) + (" (waiting for a lock or an event)" if is_acquiring else "")
+
+
+def coroutine_location(coroutine: Any) -> str:
+    """Return the source lines where a coroutine is suspended, from the outermost frame to the innermost."""
+    frames = []
+    while (frame := getattr(coroutine, "cr_frame", None)) is not None:
+        frames.append(frame)
+        coroutine = coroutine.cr_await
+    return _source_lines(frames)
+
+
+def _source_lines(frames: Iterable[FrameType]) -> str:
+    return ", ".join(
+        f"{_filename(frame)}:{frame.f_lineno}"
+        for frame in frames
+        if not frame.f_globals.get("__name__", "").startswith(_HIDDEN_MODULES)
+    )
+
+
+def _filename(frame: FrameType) -> str:
+    return os.path.basename(frame.f_code.co_filename)
+
+
+def is_importing() -> bool:
+    """Return whether the program is running a module's top-level code on this thread."""
+    return any(frame.f_code.co_name == "<module>" for frame in _program_frames(inspect.currentframe()))
+
+
+def is_at_breakpoint(thread_id: int) -> bool:
+    return any(_filename(frame).startswith(_DEBUGGER_FILES) for frame in thread_frames(thread_id))
+
+
+def is_debugger_calling() -> bool:
+    """Return whether the current call is a debugger's own work, such as waiting for your next command."""
+    if not _is_debugger_attached():  # This avoids walking the stack on every patched call.
+        return False
+    for frame in _program_frames(inspect.currentframe()):
+        filename = _filename(frame)
+        if filename in _TYPED_CODE:
+            return False
+        if filename.startswith(_DEBUGGER_FILES):
+            return True
+    return False
+
+
+def _is_debugger_attached() -> bool:
+    if sys.version_info >= (3, 12) and sys.monitoring.get_tool(sys.monitoring.DEBUGGER_ID):
+        return True
+    return "pydevd" in sys.modules or inspect.ismethod(sys.gettrace())

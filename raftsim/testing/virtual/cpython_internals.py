@@ -1,0 +1,225 @@
+"""Everything that virtual time needs from CPython beyond its documented interfaces.
+
+CI runs the virtual-time tests on each of `CHECKED_VERSIONS`. Before the first run, `check_interpreter` also probes each
+assumption, so that an incompatible Python fails with an explanation. Importing this module relies on none of them.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures.thread
+import datetime as dt
+import gc
+import platform
+import queue
+import socket
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from functools import cache
+from typing import Any, Final
+
+CHECKED_VERSIONS: Final = ("3.11", "3.12", "3.13", "3.14")
+
+RLOCK_REACQUIRE: Final = "_acquire_restore"  # the RLock method that `Condition.wait` calls when it wakes up
+BIND_TO_LOOP: Final = "_get_loop"  # the method that ties an asyncio lock or queue to the first loop that waits on it
+_POOL_WORKERS: Final = ("_threads", "_work_queue", "_idle_semaphore")
+_IMMUTABLE_TYPE: Final = 1 << 8  # Py_TPFLAGS_IMMUTABLETYPE
+
+
+# Classes and references
+
+
+def class_namespace(cls: type) -> dict[str, Any]:
+    """Return the dictionary behind a class's read-only `__dict__`."""
+    namespace: dict[str, Any] = gc.get_referents(type.__getattribute__(cls, "__dict__"))[0]
+    return namespace
+
+
+def set_class_attribute(cls: type, name: str, value: object) -> None:
+    """Set an attribute without involving the metaclass, even if the class is built in.
+
+    Substituting another class for `datetime` or a lock type wouldn't reach existing instances. The substitute would
+    also stay in the subclasses and type registries of every module that's imported during a run.
+    """
+    if not cls.__flags__ & _IMMUTABLE_TYPE:
+        type.__setattr__(cls, name, value)
+        return
+    import ctypes  # optional in CPython, so a probe reports its absence
+
+    namespace = class_namespace(cls)
+    previous = namespace[name]  # Attribute caches point to this object, so it must live until they're invalidated.
+    try:
+        namespace[name] = value
+    finally:
+        ctypes.pythonapi.PyType_Modified(ctypes.py_object(cls))
+    del previous
+
+
+def reference_count(value: object) -> int:
+    """Return a number that increases whenever something stores a reference to `value`."""
+    return sys.getrefcount(value)
+
+
+# asyncio
+
+
+@contextmanager
+def outside_running_loop() -> Iterator[None]:
+    """Suspend this thread's running event loop and current task, so that another loop can run.
+
+    Since Python 3.14, asyncio tracks the current task per thread instead of per loop. The other loop can't run its
+    tasks until we leave the current task.
+    """
+    loop = asyncio._get_running_loop()
+    if loop is None:
+        yield
+        return
+    task = asyncio.current_task(loop)
+    if task is not None:
+        asyncio._leave_task(loop, task)
+    asyncio._set_running_loop(None)
+    try:
+        yield
+    finally:
+        asyncio._set_running_loop(loop)
+        if task is not None:
+            asyncio._enter_task(loop, task)
+
+
+def open_transports(loop: Any) -> list[asyncio.Transport]:
+    return [transport for transport in loop._transports.values() if not transport.is_closing()]
+
+
+def unbind_from_closed_loop(primitive: Any) -> None:
+    """Let another event loop use an asyncio lock or queue, if its own loop is closed."""
+    if primitive._loop is not None and primitive._loop.is_closed():
+        primitive._loop = None
+
+
+# Sockets
+
+
+class SocketWithoutFile(socket.socket):
+    """A `socket.socket` that has no operating system socket behind it."""
+
+    def mark_open(self) -> None:
+        """Set the attributes that `socket.socket.__init__` would set."""
+        self._io_refs, self._closed = 0, False
+
+    def release(self) -> None:
+        """Release the socket, once it and all of its `makefile` objects are closed."""
+        raise NotImplementedError
+
+    def _real_close(self) -> None:
+        self.release()
+
+
+# Threads
+
+
+def owns_rlock(lock: Any) -> bool:
+    return bool(lock._is_owned())
+
+
+def start_as_daemon(thread: Any, start: Callable[[threading.Thread], None]) -> None:
+    """Start a thread that Python won't wait for on exit, without changing what `thread.daemon` reports."""
+    is_daemon, thread._daemonic = thread._daemonic, True
+    try:
+        start(thread)
+    finally:
+        thread._daemonic = is_daemon
+
+
+def forget_pool_worker(thread: threading.Thread) -> None:
+    """Keep `concurrent.futures` from waiting for a thread on exit, which it does even for daemon threads."""
+    concurrent.futures.thread._threads_queues.pop(thread, None)  # type: ignore[attr-defined]
+
+
+def detach_workers(pool: ThreadPoolExecutor) -> dict[str, object]:
+    """Make a pool start new threads for new work, and return the attributes that restore its previous threads."""
+    previous = {name: getattr(pool, name) for name in _POOL_WORKERS}
+    is_custom_queue = isinstance(pool._work_queue, queue.Queue)
+    pool._threads = set()
+    pool._idle_semaphore = threading.Semaphore(0)
+    if not is_custom_queue:  # Some subclasses install a bounded queue or a priority queue.
+        pool._work_queue = queue.SimpleQueue()
+    return previous
+
+
+def raise_in_thread(thread_id: int, error: type[BaseException]) -> None:
+    """Raise an exception in another thread, as soon as that thread runs Python code."""
+    import ctypes
+
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread_id), ctypes.py_object(error))
+
+
+# Probes
+
+
+def _can_patch_builtin_classes() -> bool:
+    original = vars(dt.date)["today"]
+
+    def today(cls: type[dt.date]) -> Any:
+        return original.__get__(None, cls)()
+
+    cached = dt.date.today
+    set_class_attribute(dt.date, "today", classmethod(today))
+    try:
+        return dt.date.today != cached
+    finally:
+        set_class_attribute(dt.date, "today", original)
+
+
+def _can_find_references() -> bool:
+    count = reference_count(time.get_clock_info)
+    holder = [time.get_clock_info]
+    is_found = any(referrer is holder for referrer in gc.get_referrers(time.get_clock_info))
+    return is_found and reference_count(time.get_clock_info) > count
+
+
+def _can_nest_event_loops() -> bool:
+    async def leave_task() -> bool:
+        with outside_running_loop():
+            return asyncio._get_running_loop() is None and asyncio.current_task(loop) is None
+
+    with closing(asyncio.SelectorEventLoop()) as loop:
+        return loop.run_until_complete(leave_task()) and not open_transports(loop)
+
+
+def _has(value: object, *names: str) -> bool:
+    return all(hasattr(value, name) for name in names)
+
+
+_PROBES: Final[dict[str, Callable[[], bool]]] = {
+    "patch built-in classes": _can_patch_builtin_classes,
+    "find references to clocks": _can_find_references,
+    "nest event loops": _can_nest_event_loops,
+    "reuse asyncio locks": lambda: _has(asyncio.Lock(), BIND_TO_LOOP, "_loop"),
+    "simulate sockets": lambda: _has(socket.socket, "_io_refs", "_closed", "_real_close"),
+    "simulate locks": lambda: _has(threading.RLock(), RLOCK_REACQUIRE, "_is_owned"),
+    "simulate threads": lambda: _has(threading.current_thread(), "_daemonic"),
+    "simulate thread pools": lambda: (
+        _has(ThreadPoolExecutor(1, "probe"), *_POOL_WORKERS) and _has(concurrent.futures.thread, "_threads_queues")
+    ),
+}
+
+
+@cache
+def check_interpreter() -> None:
+    """Raise RuntimeError if this Python lacks something that virtual time relies on."""
+    for ability, probe in _PROBES.items():
+        unsupported = RuntimeError(
+            f"virtual time doesn't support {platform.python_implementation()} {platform.python_version()}, because "
+            f"raftsim can't {ability} there. Upgrade raftsim, or use a standard build of CPython "
+            f"{CHECKED_VERSIONS[0]} to {CHECKED_VERSIONS[-1]}."
+        )
+        try:
+            is_able = probe()
+        except Exception as error:
+            raise unsupported from error
+        if not is_able:
+            raise unsupported

@@ -1,0 +1,71 @@
+"""Makes Python's own locks and simple queues wait in virtual time, no matter when they were created.
+
+Python builds events, conditions, queues, futures, and thread pools on these, so they all wait in virtual time.
+"""
+
+from __future__ import annotations
+
+import _thread
+import queue
+from collections.abc import Callable
+from functools import partial
+from typing import Any, Final
+from weakref import WeakKeyDictionary
+
+from raftsim.testing.virtual.cpython_internals import owns_rlock
+from raftsim.testing.virtual.threads import wait
+
+OUTSIDE_HOLDER_S: Final = 2.0  # real time to wait for a lock that a thread outside the simulation may be holding
+
+_ACQUIRE_LOCK: Final[Callable[..., bool]] = _thread.LockType.acquire
+_ACQUIRE_RLOCK: Final[Callable[..., bool]] = _thread.RLock.acquire
+
+
+class Locks:
+    """The locks that threads use during one run."""
+
+    def __init__(self) -> None:
+        self._is_shared: WeakKeyDictionary[Any, bool] = WeakKeyDictionary()  # whether outside threads also use a lock
+
+    def note_outside_use(self, lock: Any) -> None:
+        self._is_shared[lock] = True
+
+    def acquire(self, lock: Any, blocking: bool = True, timeout: float = -1) -> bool:
+        """Acquire a Lock or an RLock, and let other threads run while it's held."""
+        real = _ACQUIRE_LOCK if isinstance(lock, _thread.LockType) else _ACQUIRE_RLOCK
+        if real(lock, blocking=False):
+            self._is_shared.setdefault(lock, False)
+            return True
+        if not blocking:
+            return False
+        # If an outside thread holds, say, a log handler's lock, virtual time must stand still to keep runs repeatable.
+        if self._is_shared.get(lock, True):
+            if real(lock, timeout=OUTSIDE_HOLDER_S if timeout < 0 else min(timeout, OUTSIDE_HOLDER_S)):
+                return True
+            self._is_shared[lock] = False
+        return wait(partial(_is_free, lock), None if timeout < 0 else timeout) and real(lock)
+
+    def reacquire(self, real: Callable[[Any, object], None], lock: Any, state: object) -> None:
+        """Restore an RLock's recursion level at the end of `Condition.wait`."""
+        self.acquire(lock)
+        lock.release()
+        real(lock, state)
+
+
+def _is_free(lock: Any) -> bool:
+    if isinstance(lock, _thread.LockType):
+        return not lock.locked()
+    # RLock has no `locked` before Python 3.14. The scheduler's thread evaluates this, and may be the owner itself.
+    if owns_rlock(lock) or not _ACQUIRE_RLOCK(lock, blocking=False):
+        return False
+    lock.release()
+    return True
+
+
+def get_item(items: queue.SimpleQueue[object], block: bool = True, timeout: float | None = None) -> object:
+    """Replace `SimpleQueue.get`."""
+    if block and timeout is not None and timeout < 0:
+        raise ValueError("'timeout' must be a non-negative number")
+    if block and items.empty():
+        wait(lambda: not items.empty(), timeout)
+    return items.get_nowait()

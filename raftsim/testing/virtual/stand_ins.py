@@ -1,0 +1,124 @@
+"""Stand-ins for functions and methods. Each calls its replacement on simulation threads, and the original elsewhere.
+
+A program can keep a stand-in indefinitely, for example by importing a module during a run. So a stand-in doesn't belong
+to any one run, and looks up the active run on every call.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import wraps
+from pkgutil import resolve_name
+from random import Random
+from types import BuiltinFunctionType, ClassMethodDescriptorType, ModuleType
+from typing import Any
+
+from raftsim.testing.virtual.isolation import is_simulated
+from raftsim.testing.virtual.locks import Locks
+from raftsim.testing.virtual.schedule import Schedule
+from raftsim.testing.virtual.sockets import Network
+
+Function = Callable[..., Any]
+
+
+@dataclass(frozen=True)
+class Run:
+    """The state that replacements use."""
+
+    schedule: Schedule
+    network: Network
+    epoch_ns: int  # the wall-clock time at which the simulation starts
+    rng: Random
+    import_rng: Random
+    locks: Locks = field(default_factory=Locks)
+
+
+class _Active:
+    run: Run | None = None
+
+
+_active = _Active()
+
+
+@contextmanager
+def activated(run: Run) -> Iterator[None]:
+    _active.run = run
+    try:
+        yield
+    finally:
+        _active.run = None
+
+
+class StandIn:
+    """A stand-in for a module's function. `replacement` receives the run, followed by the call's arguments.
+
+    Like a built-in function, and unlike a Python function, it doesn't turn into a method when a class stores it.
+    """
+
+    __slots__ = ("__weakref__", "module", "name", "real", "replacement")
+
+    def __init__(self, module: ModuleType, name: str, replacement: Function) -> None:
+        self.module = module
+        self.name = name
+        self.real = _original(module, name)
+        self.replacement = replacement
+
+    def __call__(self, *args: Any, **options: Any) -> Any:
+        run = _active.run
+        if run is not None and is_simulated():
+            return self.replacement(run, *args, **options)
+        return self.real(*args, **options)
+
+    def __getattr__(self, name: str) -> Any:
+        return self.real if name == "__wrapped__" else getattr(self.real, name)
+
+    def __eq__(self, other: object) -> bool:
+        return other is self or other is self.real
+
+    def __hash__(self) -> int:
+        return hash(self.real)
+
+    def __reduce__(self) -> tuple[Function, tuple[str]]:
+        return resolve_name, (f"{self.module.__name__}:{self.name}",)
+
+    def __repr__(self) -> str:
+        return f"<raftsim's stand-in for {self.module.__name__}.{self.name}>"
+
+
+def _original(module: ModuleType, name: str) -> Function:
+    """Return a module's function. A clock is found even if a test has mocked it by the time raftsim is imported."""
+    current: Function = getattr(module, name)
+    if module.__name__ != "time" or type(current) is BuiltinFunctionType:
+        return current
+    builtins = (value for value in gc.get_referrers(module) if type(value) is BuiltinFunctionType)
+    return next((function for function in builtins if function.__name__ == name), current)
+
+
+@dataclass(frozen=True)
+class Method:
+    """A method to patch. `replacement` receives the run and the real method, followed by the call's arguments."""
+
+    owner: type
+    name: str
+    replacement: Function
+    on_outside_call: Callable[[Run, Any], None] | None = None  # receives the run and `self`
+
+    def stand_in(self) -> object:
+        """Return a stand-in for the method that the class currently has, which another library may have wrapped."""
+        declared = vars(self.owner).get(self.name)
+        is_class_method = isinstance(declared, ClassMethodDescriptorType)
+        real: Any = declared if is_class_method else getattr(self.owner, self.name)
+
+        @wraps(real)
+        def method(instance: Any, /, *args: Any, **options: Any) -> Any:
+            run = _active.run
+            if run is not None and is_simulated():
+                return self.replacement(run, real, instance, *args, **options)
+            if run is not None and self.on_outside_call is not None:
+                self.on_outside_call(run, instance)
+            return real(instance, *args, **options)
+
+        return classmethod(method) if is_class_method else method

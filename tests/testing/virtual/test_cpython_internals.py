@@ -1,0 +1,48 @@
+"""An incompatible Python is reported before a run starts, and CI covers every version that's listed as checked."""
+
+from __future__ import annotations
+
+import ast
+import asyncio
+import re
+from pathlib import Path
+
+import pytest
+
+from raftsim.testing import simulate
+from raftsim.testing.virtual import cpython_internals
+from tests.interpreters import ROOT, SUPPORTED
+
+
+@pytest.mark.parametrize(
+    ("owner", "name", "ability"),
+    [
+        (asyncio, "_leave_task", "nest event loops"),
+        (asyncio.mixins._LoopBoundMixin, "_get_loop", "reuse asyncio locks"),
+    ],
+)
+def test_a_missing_internal_is_explained(
+    owner: object, name: str, ability: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delattr(owner, name)
+    cpython_internals.check_interpreter.cache_clear()
+    with pytest.raises(RuntimeError, match=rf"doesn't support CPython 3\..* can't {ability} .* CPython 3\.11 to 3\."):
+        simulate(lambda _: asyncio.sleep(0))
+
+
+def test_ci_runs_every_checked_version() -> None:
+    (versions,) = re.findall(r"(?m)^versions=\((.*)\)$", (ROOT / ".ci" / "virtual-time").read_text())
+    assert tuple(versions.split()) == cpython_internals.CHECKED_VERSIONS == SUPPORTED
+
+
+def test_no_other_module_uses_private_names_of_imported_modules() -> None:
+    internals = Path(cpython_internals.__file__)
+    private_names = set()
+    for path in set(internals.parent.glob("*.py")) - {internals}:
+        nodes = list(ast.walk(ast.parse(path.read_text())))
+        modules = {alias.asname or alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names}
+        lookups = [
+            ast.unparse(node) for node in nodes if isinstance(node, ast.Attribute) and re.match("_[^_]", node.attr)
+        ]
+        private_names |= {lookup for lookup in lookups if lookup.partition(".")[0] in modules}
+    assert private_names == {"sys._current_frames"}  # documented, despite its name

@@ -1,0 +1,200 @@
+"""Objects that outlive a run keep working, both in later runs and in real time."""
+
+from __future__ import annotations
+
+import asyncio
+import copy
+import datetime as dt
+import importlib
+import os
+import pickle
+import queue
+import socket
+import subprocess
+import sys
+import threading
+import time
+import weakref
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+import requests
+
+from raftsim.testing import OutsideSimulation, StandsStill, VirtualCluster, simulate
+
+SEEDS = range(3)
+
+
+def leader_url(cluster: VirtualCluster) -> str:
+    return f"{cluster.http_address('n1')}/v1/status/leader"
+
+
+@pytest.mark.parametrize("create", [requests.Session, httpx.Client])
+def test_a_connection_pool_reconnects(create: Any, tmp_path: Path) -> None:
+    async def main(cluster: VirtualCluster) -> int:
+        return client.get(leader_url(cluster), timeout=5).status_code
+
+    traces = [tmp_path / "first.jsonl", tmp_path / "second.jsonl"]
+    with create() as client:
+        assert [simulate(main, trace=trace) for trace in traces] == [200, 200]
+    assert traces[0].read_text() == traces[1].read_text()
+
+
+def test_an_async_connection_pool_reconnects() -> None:
+    client = httpx.AsyncClient(trust_env=False)
+    responses = [simulate(lambda cluster: client.get(leader_url(cluster)), seed) for seed in SEEDS]
+    assert {response.status_code for response in responses} == {200}
+    asyncio.run(client.aclose())
+
+
+def test_sockets_from_an_earlier_run_fail_immediately() -> None:
+    async def connect(_: VirtualCluster) -> tuple[socket.socket, socket.socket]:
+        listener = socket.create_server(("127.0.0.1", 0))
+        return listener, socket.create_connection(listener.getsockname())
+
+    listener, client = simulate(connect)
+    with listener, client:
+        with pytest.raises(ConnectionResetError):
+            client.recv(1)
+        with pytest.raises(BrokenPipeError):
+            simulate(lambda _: asyncio.to_thread(client.send, b"x"))
+        with pytest.raises(OutsideSimulation, match="belongs to an earlier run"):
+            simulate(lambda _: asyncio.to_thread(listener.accept))
+
+
+@pytest.mark.parametrize("has_real_worker", [False, True])
+def test_a_thread_pool_works_in_virtual_and_real_time(has_real_worker: bool) -> None:
+    get_pool = cache(lambda: ThreadPoolExecutor(1))
+
+    def year_on_worker() -> int:
+        return get_pool().submit(lambda: dt.datetime.now(dt.UTC).year).result(30)
+
+    if has_real_worker:
+        assert year_on_worker() != 2023
+    assert {simulate(lambda _: asyncio.to_thread(year_on_worker), seed) for seed in SEEDS} == {2023}
+    assert year_on_worker() != 2023
+    get_pool().shutdown()
+
+
+@pytest.mark.parametrize("create", [asyncio.Lock, asyncio.Semaphore])
+def test_a_global_asyncio_lock(create: Any) -> None:
+    lock = create()
+
+    async def hold(name: str) -> str:
+        async with lock:
+            return await asyncio.sleep(0, name)
+
+    async def contend(_: object = None) -> list[str]:
+        return await asyncio.gather(*map(hold, "ab"))
+
+    assert simulate(contend) == simulate(contend) == asyncio.run(contend()) == ["a", "b"]
+
+
+def test_waiting_for_a_thread_from_an_earlier_run_is_explained() -> None:
+    jobs: queue.Queue[threading.Event] = queue.Queue()
+
+    def work() -> None:
+        while True:
+            jobs.get().set()
+
+    worker = threading.Thread(target=work, name="A worker")
+
+    async def main(_: VirtualCluster) -> None:
+        if worker.ident is None:
+            worker.start()
+        is_done = threading.Event()
+        jobs.put(is_done)
+        is_done.wait()
+
+    simulate(main)
+    with pytest.raises(StandsStill, match="they aren't part of it: A worker"):
+        simulate(main, limit_s=5)
+
+
+LIBRARY = """
+import os, queue, selectors
+from datetime import datetime
+from time import monotonic
+
+SALT = os.urandom(4)
+ENCODERS = {datetime: str}
+Jobs = queue.SimpleQueue[int]
+
+class Timestamp(datetime): ...
+class Selector(selectors.DefaultSelector):
+    def __init__(self, name):
+        super().__init__()
+        self.name = name
+
+class Lease:
+    clock = monotonic
+"""
+
+
+@pytest.fixture
+def library_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
+    (tmp_path / "late_library.py").write_text(LIBRARY)
+    monkeypatch.syspath_prepend(tmp_path)
+    yield "late_library"
+    sys.modules.pop("late_library", None)
+
+
+def test_a_module_that_is_first_imported_during_a_run(library_name: str) -> None:
+    async def main(cluster: VirtualCluster) -> bytes:
+        library = importlib.import_module(library_name)
+        assert library.monotonic() == library.Lease().clock() == cluster.now
+        assert type(library.Timestamp.now()) is library.Timestamp
+        with library.Selector("mine") as selector:
+            assert isinstance(selector, library.Selector)
+            assert selector.select(1) == []
+        return os.urandom(8)
+
+    first, other, repeated = (simulate(main, seed) for seed in (0, 1, 0))
+    assert first == repeated != other
+    library = sys.modules[library_name]
+    assert library.monotonic is time.monotonic
+    assert dt.datetime in library.ENCODERS
+    assert copy.deepcopy(library.Lease.clock) is pickle.loads(pickle.dumps(library.Lease.clock)) is time.monotonic
+
+
+def test_a_mock_that_is_removed_after_the_run() -> None:
+    real = time.monotonic
+
+    async def uses_this_runs_clock(cluster: VirtualCluster) -> bool:
+        return time.monotonic() == real() == cluster.now
+
+    with pytest.MonkeyPatch.context() as patch:
+        simulate(lambda _: asyncio.to_thread(patch.setattr, time, "monotonic", float))
+    assert simulate(uses_this_runs_clock, seed=1)
+    assert time.monotonic is real
+
+
+MOCKED_DURING_IMPORT = """
+import time
+from unittest import mock
+with mock.patch("time.time", lambda: 0.0):
+    from raftsim.testing import simulate
+async def main(_, clock=time.time):
+    print(time.gmtime(clock()).tm_year)
+simulate(main)
+"""
+
+
+def test_a_clock_that_is_mocked_while_raftsim_is_imported() -> None:
+    assert subprocess.check_output([sys.executable, "-c", MOCKED_DURING_IMPORT], text=True) == "2023\n"
+
+
+def test_a_run_leaves_no_garbage_for_later_tests() -> None:
+    class Cycle:
+        def __init__(self) -> None:
+            self.itself = self
+
+    async def main(cluster: VirtualCluster) -> list[weakref.ref[object]]:
+        return [weakref.ref(Cycle()), weakref.ref(cluster)]
+
+    assert [reference() for reference in simulate(main)] == [None, None]
