@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import runpy
+import sys
 from pathlib import Path
 
 import pytest
+
+from raftsim import pytest_plugin
 
 pytest_plugins = ["pytester"]
 
@@ -175,6 +179,24 @@ def test_a_fixture_that_ran_in_real_time_is_reported(pytester: pytest.Pytester) 
     result.stdout.fnmatch_lines(["E *The session fixture has module scope, so it ran in real time.*"])
 
 
+GLOBAL_LOOP = """
+import asyncio, functools, pytest
+
+first_loop = functools.cache(asyncio.get_running_loop)
+
+@pytest.mark.virtual(seeds=2)
+async def test_it(virtual_cluster):
+    first_loop().call_soon(int)
+"""
+
+
+def test_an_object_that_is_tied_to_an_earlier_run_is_explained(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(GLOBAL_LOOP)
+    result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
+    result.stdout.fnmatch_lines(["E *Failed with seed 1.*", "E *Each run has its own event loop.*"])
+    assert "During handling of the above exception" not in result.stdout.str()
+
+
 MISTAKES = """
 import asyncio
 import pytest
@@ -207,3 +229,175 @@ def test_usage_errors_have_short_messages(pytester: pytest.Pytester) -> None:
             "Failed with seed 0. To reproduce, run: *",
         ]
     )
+
+
+def run_with_plugins(pytester: pytest.Pytester, *plugins: str) -> pytest.RunResult:
+    """Run the project's tests with only these plugins, loaded in this order."""
+    options = [option for plugin in plugins for option in ("-p", plugin)]
+    return pytester.runpytest_inprocess("--disable-plugin-autoload", *OWN, *options)
+
+
+FOREIGN_FIXTURE = """
+import pytest
+
+@pytest.fixture
+def virtual_cluster():
+    return "foreign"
+"""
+ANYIO_FIXTURES = """
+import pytest
+
+@pytest.fixture
+def anyio_backend():
+    return "asyncio"
+
+@pytest.fixture
+async def year():
+    import datetime
+    yield datetime.datetime.now().year
+"""
+FOREIGN_TESTS = """
+def test_regular(virtual_cluster):
+    assert virtual_cluster == "foreign"
+
+@pytest.mark.anyio
+async def test_async(year, virtual_cluster):
+    assert virtual_cluster == "foreign" and year > 2023
+
+@pytest.mark.parametrize("virtual_cluster", [1])
+def test_parameter(virtual_cluster):
+    assert virtual_cluster == 1
+"""
+
+
+@pytest.mark.parametrize(
+    "plugins", [["raftsim"], ["foreign", "raftsim"], ["raftsim", "foreign"]], ids=["conftest", "earlier", "later"]
+)
+def test_a_foreign_fixture_with_the_same_name_is_left_alone(pytester: pytest.Pytester, plugins: list[str]) -> None:
+    module = "foreign" if "foreign" in plugins else "conftest"
+    pytester.makepyfile(ANYIO_FIXTURES + FOREIGN_TESTS, **{module: FOREIGN_FIXTURE})
+    pytester.syspathinsert()
+    run_with_plugins(pytester, "anyio", *plugins).assert_outcomes(passed=3)
+
+
+WITH_ANYIO = """
+@pytest.mark.anyio
+async def test_marked(year, virtual_cluster):
+    assert virtual_cluster.leader and year == 2023
+
+class TestOverride:
+    @pytest.fixture
+    def virtual_cluster(self, virtual_cluster):
+        return virtual_cluster.names
+
+    @pytest.mark.anyio
+    async def test_extended(self, year, virtual_cluster):
+        assert virtual_cluster == ["n1", "n2", "n3"] and year == 2023
+"""
+
+
+@pytest.mark.parametrize("plugins", [["anyio", "raftsim"], ["raftsim", "anyio"]], ids=" then ".join)
+def test_the_anyio_marker_keeps_a_test_in_virtual_time(pytester: pytest.Pytester, plugins: list[str]) -> None:
+    pytester.makepyfile(ANYIO_FIXTURES + WITH_ANYIO)
+    run_with_plugins(pytester, *plugins).assert_outcomes(passed=2)
+
+
+def test_nothing_is_registered_with_an_old_pluggy(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pytest, "hookimpl", lambda hookwrapper=False: hookwrapper)
+    plugin = runpy.run_path(pytest_plugin.__file__)
+    assert [name for name in plugin if name.startswith("pytest_")] == ["pytest_report_header"]
+    assert "fixtures are disabled" in plugin["pytest_report_header"]()
+
+
+SHARED_FIXTURES = """
+import logging, os, time, warnings
+import pytest
+
+class Lazy:
+    @property
+    def __class__(self):
+        raise RuntimeError("not configured")
+
+@pytest.fixture
+def settings(monkeypatch):
+    monkeypatch.setenv("FROM_FIXTURE", "1")
+    return Lazy()
+
+@pytest.mark.virtual(seeds=3)
+async def test_each_seed_starts_clean(virtual_cluster, settings, monkeypatch, caplog, capsys, recwarn):
+    assert "FROM_FIXTURE" in os.environ and "FROM_TEST" not in os.environ
+    assert time.monotonic() == virtual_cluster.now
+    assert "logged" not in caplog.text
+    assert not capsys.readouterr().out
+    assert UserWarning not in [warning.category for warning in recwarn]
+    monkeypatch.setenv("FROM_TEST", "1")
+    monkeypatch.setattr(time, "monotonic", lambda: 5.0)
+    logging.getLogger("app").error("logged")
+    print("printed")
+    warnings.warn("warned")
+
+def test_the_real_clock_is_back():
+    assert type(time.monotonic) is type(len)
+
+async def test_undo_includes_fixtures(virtual_cluster, settings, monkeypatch):
+    monkeypatch.undo()
+    assert "FROM_FIXTURE" not in os.environ
+"""
+
+
+def test_pytest_fixtures_do_not_leak_between_seeds(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(SHARED_FIXTURES)
+    run_with_plugins(pytester, "raftsim").assert_outcomes(passed=3)
+
+
+HANGS = """
+import asyncio, os, signal, time
+import pytest
+
+runs = []
+
+def spin():
+    while True:
+        abs(0)
+
+def time_out(then):
+    signal.setitimer(signal.ITIMER_REAL, 0.05)  # Make pytest-timeout's timer expire early.
+    then()
+
+async def test_in_the_test(virtual_cluster):
+    time_out(spin)
+
+async def test_in_a_callback(virtual_cluster):
+    asyncio.get_running_loop().call_soon(time_out, spin)
+    await asyncio.sleep(1)
+
+async def test_on_a_thread_that_never_exits(virtual_cluster):
+    await asyncio.to_thread(time_out, lambda: os.read(os.pipe()[0], 1))
+
+@pytest.mark.timeout(0)
+async def test_in_the_replay(virtual_cluster):
+    runs.append(1)
+    assert len(runs) > 1
+    spin()
+
+async def test_a_later_test_is_unaffected(virtual_cluster):
+    assert await asyncio.to_thread(time.monotonic) == virtual_cluster.now
+"""
+
+
+@pytest.mark.slow
+def test_pytest_timeout_always_ends_a_test(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(HANGS)
+    options = ("--disable-plugin-autoload", "-p", "raftsim", "-p", "timeout", "--timeout=100", "--tb=short")
+    result = pytester.runpytest_subprocess(*options, timeout=200)
+    result.assert_outcomes(passed=1, failed=4)
+    result.stdout.fnmatch_lines([*["E * Timeout *"] * 3, "*a second run with this seed timed out."])
+
+
+@pytest.mark.slow
+def test_a_debugged_test_is_not_replayed(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile("async def test_it(virtual_cluster):\n    breakpoint()\n    assert not virtual_cluster")
+    command = (sys.executable, "-m", "pytest", "--disable-plugin-autoload", "-p", "raftsim", "-s")
+    result = pytester.run(*command, stdin=b"continue\n", timeout=200)
+    result.assert_outcomes(failed=1)
+    assert "raftsim cluster" not in result.stdout.str()
