@@ -32,3 +32,8 @@ def test_a_stage_that_does_not_fit_is_reported():
 
 def test_a_failure_inside_a_stage_fails_the_run():
     assert run("steps() { false; true; }; extra_stage broken 100 steps", CI="true").returncode == 1
+
+
+def test_the_virtual_time_tests_are_not_an_extra_stage():
+    mandatory_part, _ = FUNCTIONS.with_name("run").read_text().split("source .ci/extra-stages")
+    assert ".ci/virtual-time" in mandatory_part.splitlines()
