@@ -128,6 +128,8 @@ class VirtualLoop(asyncio.SelectorEventLoop):
             return super().call_soon_threadsafe(callback, *args, context=context)
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
+        if self._failure.error is not None and self.is_closed():
+            return  # A failed run's traceback keeps its tasks alive, so they'd be reported during some later test.
         error = context.get("exception")
         is_reported = isinstance(error, Stop) or (error is not None and error is self._failure.error)
         if not is_reported and not self._failure.record_uncaught(error):

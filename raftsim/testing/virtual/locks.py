@@ -33,13 +33,17 @@ class Locks:
     def acquire(self, lock: Any, blocking: bool = True, timeout: float = -1) -> bool:
         """Acquire a Lock or an RLock, and let other threads run while it's held."""
         real = _ACQUIRE_LOCK if isinstance(lock, _thread.LockType) else _ACQUIRE_RLOCK
+        # The bookkeeping comes first, because a timeout between acquiring and returning would leave the lock held.
+        is_first_use = lock not in self._is_shared
+        self._is_shared.setdefault(lock, False)
         if real(lock, blocking=False):
-            self._is_shared.setdefault(lock, False)
             return True
+        if is_first_use:
+            self._is_shared[lock] = True
         if not blocking:
             return False
         # If an outside thread holds, say, a log handler's lock, virtual time must stand still to keep runs repeatable.
-        if self._is_shared.get(lock, True):
+        if self._is_shared[lock]:
             if real(lock, timeout=OUTSIDE_HOLDER_S if timeout < 0 else min(timeout, OUTSIDE_HOLDER_S)):
                 return True
             self._is_shared[lock] = False

@@ -239,6 +239,8 @@ class Schedule:
 
     def _stop_tasks(self) -> None:
         self._complete(self.program.create_task(_shut_down(self.program)))
+        if not self._failure.is_interrupted:  # A thread in a retry loop could take minutes to reach the time limit.
+            self._complete(self.program.create_task(self.program.shutdown_default_executor()))
 
     def _stop_servers(self) -> None:
         for task in asyncio.all_tasks(self.servers):
@@ -272,7 +274,6 @@ async def _shut_down(loop: VirtualLoop) -> None:
         transport.abort()
     await asyncio.sleep(0)
     await _cancel_other_tasks(loop)  # Losing a connection can start a task that reconnects.
-    await loop.shutdown_default_executor()
 
 
 async def _cancel_other_tasks(loop: VirtualLoop) -> None:

@@ -85,10 +85,11 @@ class _Thread:
         """Force the thread to exit in the middle of its turn, or abandon it if that fails."""
         self.must_exit = True
         forget_pool_worker(self.thread)
-        if not self.has_exited:
-            raise_in_thread(self.id, Stop)
         self._may_run.put(None)
         self.join(_EXIT_S)
+        if not self.has_exited:  # This comes last because an exception at a random point can leave a lock held.
+            raise_in_thread(self.id, Stop)
+            self.join(_EXIT_S)
         self._is_abandoned = True
 
     def join(self, timeout: float) -> None:

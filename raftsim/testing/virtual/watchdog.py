@@ -17,7 +17,7 @@ from functools import partial
 from types import FrameType
 from typing import Final
 
-from raftsim.testing.virtual import threads
+from raftsim.testing.virtual import locks, replacements, stand_ins, threads
 from raftsim.testing.virtual.call_stacks import is_at_breakpoint, thread_frames
 from raftsim.testing.virtual.cpython_internals import raise_in_thread
 from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
@@ -26,6 +26,9 @@ from raftsim.testing.virtual.isolation import simulated
 CLEANUP_S: Final = 3.0  # real time for an interrupted program to clean up before it's interrupted again
 _IDLE_CPU_S: Final = 0.001  # A thread that uses less CPU time than this between two checks isn't computing anything.
 _INTERRUPTIONS: Final = ("SIGALRM", "SIGINT", "SIGTERM", "SIGPROF", "SIGVTALRM")
+# An exception in these modules could land after `with lock` has acquired the lock, but before it's set to release it.
+# The program stops at its next wait instead.
+_LOCKING_MODULES: Final = (locks.__name__, replacements.__name__, stand_ins.__name__)
 
 Handler = Callable[[int, FrameType | None], object]
 
@@ -44,7 +47,8 @@ def interruptions_recorded(failure: Failure) -> Iterator[None]:
                 handler(number, frame)
         except BaseException as error:
             failure.record_interruption(error)
-            raise
+            if frame is None or frame.f_globals.get("__name__") not in _LOCKING_MODULES:
+                raise
 
     with ExitStack() as undo:
         for name in _INTERRUPTIONS:
@@ -90,6 +94,7 @@ class Watchdog:
         try:
             self._wait_for_interruption()
             while not self._is_finished.wait(CLEANUP_S):
+                self._failure.must_stop = True
                 if not self._threads.has_turn and not is_at_breakpoint(self._thread_id):
                     self._stop_program()
         finally:
@@ -134,7 +139,6 @@ class Watchdog:
         return self._threads.now(), [(frame.f_code, frame.f_lasti) for frame in thread_frames(self._thread_id)]
 
     def _stop_program(self) -> None:
-        self._failure.must_stop = True
         if sys.platform != "win32" and self._receives_signals:
             self._is_stop_requested = True
             signal.pthread_kill(self._thread_id, signal.SIGURG)

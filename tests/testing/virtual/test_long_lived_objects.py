@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import copy
 import datetime as dt
+import gc
 import importlib
 import os
 import pickle
@@ -187,6 +188,18 @@ simulate(main)
 
 def test_a_clock_that_is_mocked_while_raftsim_is_imported() -> None:
     assert subprocess.check_output([sys.executable, "-c", MOCKED_DURING_IMPORT], text=True) == "2023\n"
+
+
+def test_a_failed_run_logs_nothing_during_later_tests(caplog: pytest.LogCaptureFixture) -> None:
+    async def main(_: VirtualCluster) -> None:
+        task = asyncio.create_task(asyncio.to_thread(int, "forgotten"))
+        await asyncio.wait([task])
+        raise LookupError
+
+    with pytest.raises(LookupError):
+        simulate(main)
+    gc.collect()
+    assert "forgotten" not in caplog.text
 
 
 def test_a_run_leaves_no_garbage_for_later_tests() -> None:

@@ -109,6 +109,42 @@ def test_a_timeout_in_a_finalizer_after_the_program_is_not_lost(time_out: Callab
         run_in("test", Cycle)
 
 
+@on_each_thread
+@pytest.mark.usefixtures("time_out")
+def test_a_timeout_does_not_leave_a_lock_held(place: str) -> None:
+    lock = threading.Lock()
+
+    def work() -> None:
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0.005)
+        while True:
+            for _ in range(100):
+                with lock:
+                    abs(0)
+            time.sleep(0)
+
+    for _ in range(25):  # The timeout lands at a different point each time.
+        with pytest.raises(TimeoutError, match="out of real time"):
+            run_in(place, work)
+        assert not lock.locked()
+
+
+def test_a_pool_thread_stops_retrying_after_a_timeout(time_out: Callable[[], None]) -> None:
+    attempts: list[str] = []
+
+    def retry() -> None:
+        while True:
+            attempts.append("request")
+            time.sleep(1)
+
+    async def main(cluster: VirtualCluster) -> None:
+        cluster.after(0.5, time_out)
+        await asyncio.to_thread(retry)
+
+    with pytest.raises(TimeoutError, match="out of real time"):
+        simulate(main)
+    assert attempts == ["request"]
+
+
 @everywhere
 def test_pytest_fail_ends_the_run(place: str) -> None:
     with pytest.raises(pytest.fail.Exception, match="from the program"):
