@@ -25,12 +25,36 @@ _UV_CACHE_DIRECTORIES: Final = ("archive-v", "builds-v", "environments-v")
 def install_hint(extra: str) -> str:
     """Return a sentence about how to get the extra's dependency, followed by the command on its own line."""
     requirement = REQUIREMENTS[extra]
-    environment = Path(sys.prefix)
-    if environment.parent.name.startswith(_UV_CACHE_DIRECTORIES) and (source := _source()):
-        # uvx can discard its environment at any time, so the dependency has to be part of the command.
-        command = _shell("uvx", "--with", requirement, "--from", source, "raftsim", *sys.argv[1:])
-        return f"To include it, run:\n    {command}"
-    return f"To install it, run:\n    {_install_command(requirement, environment)}"
+    if uvx := _uvx_with(requirement):
+        return f"To include it, run:\n    {_shell(*uvx, *sys.argv[1:])}"
+    return f"To install it, run:\n    {_install_command(requirement, Path(sys.prefix))}"
+
+
+def setup_commands(extra: str, subcommand: str, *, is_installed: bool) -> list[str]:
+    """Return the shell commands that run a subcommand with the extra, so that the current command can benefit."""
+    requirement = REQUIREMENTS[extra]
+    if uvx := _uvx_with(requirement):
+        return [_shell(*uvx, subcommand), _shell(*uvx, *sys.argv[1:])]
+    install = [] if is_installed else [_install_command(requirement, Path(sys.prefix))]
+    return [*install, _shell(*_own_command(), subcommand)]
+
+
+def _uvx_with(requirement: str) -> tuple[str, ...]:
+    """Return the uvx command that runs raftsim with a requirement, or () unless uvx started this process.
+
+    uvx can discard its environment at any time, so the requirement has to be part of every command.
+    """
+    if Path(sys.prefix).parent.name.startswith(_UV_CACHE_DIRECTORIES) and (source := _source()):
+        return "uvx", "--with", requirement, "--from", source, "raftsim"
+    return ()
+
+
+def _own_command() -> tuple[str, ...]:
+    """Return the command that runs this installation of raftsim, which may not be the one on the PATH."""
+    on_path = shutil.which("raftsim")
+    if on_path and Path(on_path).resolve().is_relative_to(Path(sys.prefix).resolve()):
+        return ("raftsim",)
+    return sys.executable, "-m", "raftsim"
 
 
 def _install_command(requirement: str, environment: Path) -> str:

@@ -10,6 +10,8 @@ from typing import Final
 from raftsim import __version__
 
 _PROGRAM: Final = ".py"
+_BUILD_S: Final = 120.0  # roughly how long `raftsim compile` takes on two cores
+_ESTIMATE_AFTER_S: Final = 10.0  # before this, starting the workers distorts a sweep's rate
 
 
 def builds_folder() -> Path:
@@ -35,6 +37,20 @@ def use_compiled_form(scenarios: Sequence[str] = (), mutant: str = "") -> bool:
     except ImportError as error:
         print(f"==> Can't load the compiled build ({error}). Run 'raftsim compile' to rebuild it.", file=sys.stderr)
         return False
+
+
+def compile_hint(elapsed_s: float, seeds_left: int, seeds_per_s: float) -> str:
+    """Return how to compile the simulator if the rest of a sweep would take longer than that, or else ""."""
+    if elapsed_s < _ESTIMATE_AFTER_S or not 0 < seeds_per_s * _BUILD_S < seeds_left:
+        return ""
+    from raftsim.base import extras, system
+    from raftsim.compiled.build import has_mypyc
+
+    if system.IS_WINDOWS:
+        return ""
+    minutes = seeds_left / seeds_per_s / 60
+    advice = f"this sweep has about {minutes:,.0f} minutes left. To make simulations several times faster, run:"
+    return "\n    ".join([advice, *extras.setup_commands("compiled", "compile", is_installed=has_mypyc())])
 
 
 def simulation_form() -> str:

@@ -1,7 +1,7 @@
 """Compiles the current sources into a build directory.
 
-With GCC, the sources are compiled twice for profile-guided optimization. The first build is instrumented and runs a few
-simulations to collect a profile. Using that profile makes the second build more than 10% faster.
+The default build is a single lightly optimized pass. For profile-guided optimization, GCC compiles the sources twice.
+The first build is instrumented and runs a few simulations to collect a profile, which the second build uses.
 """
 
 from __future__ import annotations
@@ -25,6 +25,8 @@ from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerpri
 
 KEPT: Final = 3  # number of builds to keep, since each checkout and Python version needs its own
 _SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that only use `bisect_left` on lists of floats
+_QUICK: Final = ("-O1",)
+_PROFILE_GUIDED_MARKER: Final = "profile-guided"  # a file in the build's directory
 _PROFILE_GENERATE: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
 _PROFILE_USE: Final = (
     "-flto=auto",
@@ -41,19 +43,25 @@ class CannotBuild(Exception):
     """Raised when the build fails. The message says why and how to fix it."""
 
 
-def build(builds: Path, on_progress: Callable[[str], None]) -> Path:
+def build(builds: Path, on_progress: Callable[[str], None], *, profile_guided: bool = False) -> Path:
     """Compile the modules into a new directory under `builds`, and return its path.
 
     The directory only appears once the build is complete. `on_progress` is called with status messages. Raises
     CannotBuild.
     """
     _check_tools()
+    if profile_guided and not _has_gcc():
+        raise CannotBuild("a profile-guided build requires GCC. Set CC to select it, or use the default build")
     builds.mkdir(parents=True, exist_ok=True)
     directory = builds / fingerprint()
     with TemporaryDirectory(prefix="new-", dir=builds) as work_dir:
         _copy_sources(Path(work_dir))
-        profile_options = _collect_profile(work_dir, on_progress) if _has_gcc() else ()
-        _compile(work_dir, "built", profile_options, on_progress)
+        if profile_guided:
+            _collect_profile(work_dir, on_progress)
+            _compile(work_dir, "built", _PROFILE_USE, on_progress)
+            Path(work_dir, "built", _PROFILE_GUIDED_MARKER).touch()
+        else:
+            _compile(work_dir, "built", _QUICK, on_progress)
         if directory.exists():
             shutil.rmtree(directory)
         os.rename(Path(work_dir, "built"), directory)
@@ -63,10 +71,19 @@ def build(builds: Path, on_progress: Callable[[str], None]) -> Path:
     return directory
 
 
+def is_profile_guided(builds: Path) -> bool:
+    """Return whether `builds` has a profile-guided build of the current sources."""
+    return (builds / fingerprint() / _PROFILE_GUIDED_MARKER).exists()
+
+
+def has_mypyc() -> bool:
+    return find_spec("mypyc") is not None and find_spec("setuptools") is not None
+
+
 def _check_tools() -> None:
     if system.IS_WINDOWS:
         raise CannotBuild(system.NEEDS_UNIX)
-    if find_spec("mypyc") is None or find_spec("setuptools") is None:
+    if not has_mypyc():
         raise CannotBuild(f"mypyc isn't installed. {extras.install_hint('compiled')}")
     compiler = _compiler()[0]
     if shutil.which(compiler) is None:
@@ -108,20 +125,12 @@ def _copy_sources(work_dir: Path) -> None:
         copy.write_text(source, encoding="utf-8")
 
 
-def _collect_profile(work_dir: str, on_progress: Callable[[str], None]) -> Sequence[str]:
-    """Collect a profile and return the compiler options that use it.
-
-    Returns no options if the compiler can't produce an instrumented build.
-    """
-    try:
-        _compile(work_dir, "instrumented", _PROFILE_GENERATE, on_progress)
-    except CannotBuild:
-        return ()  # if the failure isn't related to profiling, the second build will also fail and report it
+def _collect_profile(work_dir: str, on_progress: Callable[[str], None]) -> None:
+    _compile(work_dir, "instrumented", _PROFILE_GENERATE, on_progress)
     on_progress("running simulations")
     instrumented = str(Path(work_dir, "instrumented").resolve())
     # Run next to the full package, because the work directory only has part of it.
     _run([sys.executable, "-m", f"{PACKAGE}.compiled.training_run", instrumented], SOURCES.parent)
-    return _PROFILE_USE
 
 
 def _compile(work_dir: str, directory: str, options: Sequence[str], on_progress: Callable[[str], None]) -> None:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import importlib
 import os
+import shlex
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from raftsim.cli.compiled_form import compile_hint
 from raftsim.compiled import build as building
 from raftsim.compiled import import_hook, modules
 
@@ -74,12 +76,40 @@ def test_only_gcc_builds_with_counts(tmp_path: Path, monkeypatch: pytest.MonkeyP
     assert found == {"Apple": False, "gcc": True}
 
 
-def test_without_counts_the_build_goes_on(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    def fail(*_: object) -> None:
-        raise building.CannotBuild("cannot find -lgcov")
+@pytest.mark.parametrize(("profile_guided", "passes"), [(False, ["built"]), (True, ["instrumented", "built"])])
+def test_only_a_profile_guided_build_compiles_twice(tmp_path, monkeypatch, profile_guided, passes) -> None:
+    compiled = []
 
-    monkeypatch.setattr(building, "_compile", fail)
-    assert building._collect_profile(str(tmp_path), lambda _: None) == ()
+    def compile_into(work_dir, directory, *_):
+        compiled.append(directory)
+        Path(work_dir, directory).mkdir()
+
+    for name in ("_check_tools", "_has_gcc", "_copy_sources", "_run"):
+        monkeypatch.setattr(building, name, lambda *_: True)
+    monkeypatch.setattr(building, "_compile", compile_into)
+    building.build(tmp_path, print, profile_guided=profile_guided)
+    assert (compiled, building.is_profile_guided(tmp_path)) == (passes, profile_guided)
+
+
+def test_a_profile_guided_build_requires_gcc(tmp_path, monkeypatch) -> None:
+    for name in ("_check_tools", "_has_gcc"):
+        monkeypatch.setattr(building, name, lambda: False)
+    with pytest.raises(building.CannotBuild, match="requires GCC"):
+        building.build(tmp_path, print, profile_guided=True)
+
+
+@pytest.mark.parametrize("progress", [(1.0, 1000, 1.0), (600.0, 10, 1.0), (600.0, 1000, 0.0)])
+def test_compiling_is_not_suggested_without_a_long_remaining_time(progress) -> None:
+    assert compile_hint(*progress) == ""
+
+
+def test_the_suggested_commands_use_this_environment(monkeypatch) -> None:
+    monkeypatch.setattr(building, "has_mypyc", lambda: False)
+    monkeypatch.setenv("PATH", "")
+    advice, install, command = compile_hint(20.0, 600, 1.0).splitlines()
+    assert "about 10 minutes left" in advice
+    assert "mypy[mypyc]" in install
+    assert shlex.split(command) == [sys.executable, "-m", "raftsim", "compile"]
 
 
 @pytest.mark.parametrize(("missing", "hint"), [("mypyc", "mypy[mypyc]>="), ("compiler", "'nocc' not found")])

@@ -21,8 +21,9 @@ from raftsim.local_cluster.state_dir import unwritable
     ("Check whether the compiled build is in use", "raftsim version"),
     ("Switch back to pure Python", "raftsim compile -remove"),
 )
+@option("pgo", help="Use profile-guided optimization, which is faster but takes much longer to build. Requires GCC.")
 @option("remove", help="Delete the compiled build.")
-def compile_(*, remove: bool) -> int:
+def compile_(*, pgo: bool, remove: bool) -> int:
     """Compile the simulator to make it several times faster.
 
     After you compile, 'run', 'sweep', 'shrink', 'explore', and 'mutants -search' use the compiled build and produce the
@@ -34,7 +35,7 @@ def compile_(*, remove: bool) -> int:
 
     The exit code is 0 if the compiled build is ready and 1 if the build fails.
     """
-    from raftsim.compiled.build import CannotBuild, build
+    from raftsim.compiled.build import CannotBuild, build, is_profile_guided
     from raftsim.compiled.import_hook import use_compiled
 
     builds = builds_folder()
@@ -43,13 +44,13 @@ def compile_(*, remove: bool) -> int:
         print("Simulations will run in pure Python.")
         return 0
     with suppress(ImportError):  # A build that fails to import is corrupt, so rebuild it.
-        if use_compiled(builds):
+        if (not pgo or is_profile_guided(builds)) and use_compiled(builds):
             print("The compiled build is already up to date.")
             return 0
     start = time.monotonic()
     try:
         with Progress() as progress:
-            directory = build(builds, progress.show)
+            directory = build(builds, progress.show, profile_guided=pgo)
             progress.show("comparing results")
             check_same_digests(directory)
     except CannotBuild as problem:

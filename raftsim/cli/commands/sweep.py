@@ -15,7 +15,7 @@ from raftsim.cli.arguments.file_arguments import check_report_file, check_writab
 from raftsim.cli.arguments.go_style_options import command, jobs_option, option
 from raftsim.cli.arguments.scenario_arguments import machine_option, mutant_option
 from raftsim.cli.arguments.sweep_arguments import load_subject, parse_seeds
-from raftsim.cli.compiled_form import use_compiled_form
+from raftsim.cli.compiled_form import compile_hint, use_compiled_form
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.tables import show_json
@@ -29,8 +29,6 @@ VIOLATED: Final = 1
 VACUOUS: Final = 3
 WORKERS_FAILED: Final = 4
 INTERRUPTED: Final = 130
-COMPILE_HINT_AFTER_S: Final = 60.0  # how long a sweep runs before it suggests `raftsim compile`
-COMPILE_HINT: Final = "to make simulations several times faster, run:\n    raftsim compile"
 KEEP: Final = ("failures", "all", "none")
 
 
@@ -173,8 +171,9 @@ def _run(job: SweepJob, executor: str, workers: int, *, suggests_compile: bool) 
         nonlocal suggests_compile
         failures = counted(job.tally.count(FAILED), "failure")
         progress.show(f"{len(job.tally.done):,} of {len(job.seeds):,} seeds, {failures}, {job.seeds_per_s:.1f} seeds/s")
-        if suggests_compile and job.elapsed_s > COMPILE_HINT_AFTER_S:
-            progress.hint(COMPILE_HINT)
+        seeds_left = len(job.seeds) - len(job.tally.done)
+        if suggests_compile and (hint := compile_hint(job.elapsed_s, seeds_left, job.seeds_per_s)):
+            progress.hint(hint)
             suggests_compile = False
 
     code = 0
