@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import errno
 import os
-import struct
 import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -49,11 +48,6 @@ SIOCGIFADDR: Final = 0x8915 if IS_LINUX else 0xC0206921  # `ioctl` requests; see
 SIOCGIFFLAGS: Final = 0x8913 if IS_LINUX else 0xC0206911
 _PR_SET_PDEATHSIG: Final = 1
 _PARENT_POLL_S: Final = 0.1
-_PROC_PIDTBSDINFO: Final = 3  # macOS: <sys/proc_info.h>
-_BSD_INFO: Final = struct.Struct("=4xI112xQQ")  # from `struct proc_bsdinfo`: the status, and the start time (s, µs)
-_PROC_PIDTASKINFO: Final = 4
-_TASK_INFO: Final = struct.Struct("=8xQ80x")  # from `struct proc_taskinfo`: the resident size in bytes
-_SSTOP: Final = 4  # macOS: <sys/proc.h>
 _MACOS_SAFE_FILE_LIMIT: Final = 10_240
 
 
@@ -87,13 +81,17 @@ def process_info(pid: int) -> ProcessInfo | None:
     On macOS, this also returns None for a process that has exited but hasn't been reaped by its parent.
     """
     if sys.platform == "darwin":
-        import ctypes  # imported lazily, which saves most commands a few milliseconds
+        import psutil  # only installed on macOS
 
-        info = ctypes.create_string_buffer(_BSD_INFO.size)
-        if ctypes.CDLL(None).proc_pidinfo(pid, _PROC_PIDTBSDINFO, ctypes.c_uint64(0), info, len(info)) != len(info):
+        try:
+            process = psutil.Process(pid)
+            status = process.status()
+            if status == psutil.STATUS_ZOMBIE and process.num_threads() <= 1:
+                return None
+            started = round(process.create_time() * 1_000_000)
+        except (psutil.Error, ValueError):
             return None
-        status, seconds, microseconds = _BSD_INFO.unpack(info)
-        return ProcessInfo(seconds * 1_000_000 + microseconds, is_paused=status == _SSTOP, has_ended=False)
+        return ProcessInfo(started, is_paused=status == psutil.STATUS_STOPPED, has_ended=False)
     try:
         with open(f"/proc/{pid}/stat", "rb") as file:
             # The process name precedes these fields and can contain any character.
@@ -178,11 +176,9 @@ def resident_memory() -> int:
     if sys.platform == "win32":
         return 0
     if sys.platform == "darwin":
-        import ctypes
+        import psutil
 
-        info = ctypes.create_string_buffer(_TASK_INFO.size)
-        ctypes.CDLL(None).proc_pidinfo(os.getpid(), _PROC_PIDTASKINFO, ctypes.c_uint64(0), info, len(info))
-        return int(_TASK_INFO.unpack(info)[0])
+        return int(psutil.Process().memory_info().rss)
     try:
         with open("/proc/self/statm", "rb") as file:
             return int(file.read().split()[1]) * resource.getpagesize()

@@ -3,7 +3,7 @@
 Only the code in raftsim/ sees the other system. Tests and libraries go on seeing Linux, so a test may look into /proc.
 
 Both systems: `sys.platform`, the names that Python lacks there (by typeshed), and workers that start by `spawn`.
-macOS: no /proc and no prctl, but libproc; F_FULLFSYNC; 127.0.0.1 as the only loopback address; at most 10,240 open
+macOS: no /proc and no prctl; F_FULLFSYNC; 127.0.0.1 as the only loopback address; at most 10,240 open
 files; `ru_maxrss` in bytes.
 Windows: no /proc and /dev, no `pass_fds`, no directory can be opened, no rename over a file, no open file can be
 removed, and text needs an encoding.
@@ -146,31 +146,12 @@ def name_of(path):
 # macOS
 
 
-def proc_pidinfo(pid, flavor, argument, info, size):
-    """Fills in the status and the start of a `struct proc_bsdinfo`, or the resident size of a `proc_taskinfo`."""
-    if (flavor, argument.value, size) == (4, 0, 96):
-        with open(f"//proc/{pid}/statm", "rb") as file:
-            info[8:16] = (int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")).to_bytes(8, sys.byteorder)
-        return size
-    assert (flavor, argument.value, size) == (3, 0, 136)
-    try:
-        with open(f"//proc/{pid}/stat", "rb") as file:  # `audit_macos` lets the two slashes pass
-            fields = file.read().rpartition(b")")[2].split()
-    except OSError:
-        return 0
-    if fields[0] in b"ZX" and int(fields[17]) <= 1:
-        return 0
-    info[4:8] = (4 if fields[0] in b"Tt" else 2).to_bytes(4, sys.byteorder)
-    info[120:136] = b"".join(part.to_bytes(8, sys.byteorder) for part in divmod(int(fields[19]), 1_000_000))
-    return size
-
-
 def macos_ctypes(ctypes):
     class Library(ctypes.CDLL):
         def __getattr__(self, name):
             if name == "prctl":
                 raise AttributeError("dlsym(RTLD_DEFAULT, prctl): symbol not found")
-            return proc_pidinfo if name == "proc_pidinfo" else super().__getattr__(name)
+            return super().__getattr__(name)
 
     return {"CDLL": Library}
 
