@@ -56,12 +56,14 @@ def test_json_output(capsys: pytest.CaptureFixture[str]) -> None:
         "seed": 42,
         "story": one["story"],
         "faults": one["faults"],
+        "checked": one["checked"],
         "digest": one["digest"],
         "events": one["events"],
         "virtual_s": one["virtual_s"],
     }
     assert all(fault["felt"] for fault in one["faults"])
     assert one["story"].startswith("No leader for ")
+    assert one["checked"]["acknowledged_writes"] >= 40
     assert len(one["digest"]) == 32
     assert one["events"] > 100
     assert one["virtual_s"] > 0.5
