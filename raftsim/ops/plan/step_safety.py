@@ -185,7 +185,8 @@ def _pause(cause: Cause | None, cluster: ScenarioCluster, simulated_s: float) ->
     if cause is None:
         return Pause(0.0, simulated_s)
     if cause == Cause.TRANSFER:
-        return Pause(0.0, simulated_s + cluster.product.transfer_s)
+        unsimulated_s = cluster.product.transfer_s - cluster.product.leader_setup_s
+        return Pause(0.0, simulated_s + unsimulated_s)
     return _election(cluster, simulated_s)
 
 
