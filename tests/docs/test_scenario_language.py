@@ -26,10 +26,9 @@ from raftsim.scenario.language import yaml_fields as reading
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_settings import SETTINGS
-from raftsim.scenario.language.step_table import DEFAULT_WITHIN_S
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.partition_shapes import SHAPES
-from raftsim.scenario.model.scenario_model import ScenarioCluster
+from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, ScenarioCluster
 from raftsim.scenario.steps.run_report import Report
 from raftsim.scenario.verdicts import EXIT_CODES, LABELS, WORST_FIRST
 from raftsim.server.faults.delays import Uniform
@@ -83,7 +82,7 @@ def test_the_background() -> None:
 
 
 def test_the_settings() -> None:
-    section = TEXT.partition("### settings")[2].partition("### network")[0]
+    section = TEXT.partition("### settings")[2].partition("### needs and optional")[0]
     assert set(marked(section.partition("The available settings are")[2])) == set(SETTINGS)
 
 
