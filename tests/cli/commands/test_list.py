@@ -41,7 +41,7 @@ def test_only_changed_scenarios_are_read(
     (tmp_path / DIRECTORY / "changed.yaml").write_text(f"{text}# changed\n")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(command, "summarize", lambda _: {"title": "read"})
-    command.list_.callback(as_json=True)
+    command.list_.callback(as_json=True, on="")
     rows = {row["name"]: row["title"] for row in json.loads(capsys.readouterr().out)}
     assert rows["changed"] == "read" != rows["same"]
 

@@ -15,7 +15,7 @@ from raftsim.scenario.language.read_scenario import KEYS
 from raftsim.scenario.language.read_settings import EXCLUDED_FIELDS, SETTINGS
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.language.simulated_only import only_simulated
-from raftsim.scenario.language.step_table import DEFAULT_WITHIN_S
+from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 from raftsim.scenario.steps.basic_actions import Crash, Put, Run, Until
 from raftsim.scenario.steps.final_checks import Durable
 from raftsim.server.faults.delays import Exponential, LongTail, Normal, Uniform
