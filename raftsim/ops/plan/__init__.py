@@ -5,6 +5,7 @@
   `server_choices.py` of each step, in `step_effects.py`.
 - `rehearsal.py` simulates the plan with one seed, and tries each of the `further_failures.py` from a `checkpoint.py`.
   `step_safety.py` rates each step from all seeds, and `downtime.py` simulates its leader changes many times.
+  `leader_changes.py` finds the steps that may replace the leader, although the simulations didn't.
 - `assessment.py` takes the worse of the two results, and decides on one of the `outcomes.py`. `unknowns.py` finds the
   missing facts that matter, and `assumptions.py` lists the simplifications.
 - `safe_order.py` searches for a safe order.

@@ -10,6 +10,7 @@ from raftsim.ops.plan.cluster_state import ClusterState
 from raftsim.ops.plan.downtime import Downtime
 from raftsim.ops.plan.forecast import Forecast, Prediction, forecast_plan
 from raftsim.ops.plan.further_failures import DIES, Failure, lost_zones
+from raftsim.ops.plan.leader_changes import uncertain_leader_changes
 from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN, Outcome
 from raftsim.ops.plan.plan import Plan
 from raftsim.ops.plan.rehearsal import Members
@@ -100,7 +101,8 @@ def assess(plan: Plan, seeds: Sequence[int], workers: int, progress: Callable[[i
     if forecast.rejected:
         checked_plan = plan.truncated(verified_steps + 1)
     known_unsafe = forecast.outcome not in (SAFE, UNKNOWN)
-    simulated_rows = simulate(checked_plan, seeds[:1] if known_unsafe else seeds, workers, progress)
+    may_replace_leader = set(uncertain_leader_changes(cluster.leader, forecast.predictions))
+    simulated_rows = simulate(checked_plan, seeds[:1] if known_unsafe else seeds, workers, progress, may_replace_leader)
     rows = list(_worse_rows(simulated_rows, forecast, is_simulated=is_simulated))
     unknowns = list(missing_facts(plan, forecast))
     last_problem = rows[-1].problem

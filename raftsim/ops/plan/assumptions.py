@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from raftsim.ops.plan.forecast import Forecast, Prediction
+from raftsim.ops.plan.leader_changes import uncertain_leader_changes
 from raftsim.ops.plan.plan import Plan
 from raftsim.ops.plan.step_effects import Move
 from raftsim.products.facts import Product, release
@@ -20,7 +21,7 @@ def assumptions_of(plan: Plan, forecast: Forecast, checked_rows: int) -> list[st
     sentences = [
         "Each step starts only after the previous one has taken effect, as the checks in -runbook ensure.",
         *_about_model(cluster),
-        *_about_leader(plan, cluster),
+        *_about_leader(plan, predictions),
         *_about_release(cluster.product),
         *_about_autopilot(cluster, predictions),
         *_about_moves(cluster.product, moves),
@@ -41,10 +42,14 @@ def _about_model(cluster: ScenarioCluster) -> Iterator[str]:
         yield f"Sealed servers are treated as down until a 'start' step unseals them: {', '.join(cluster.sealed)}."
 
 
-def _about_leader(plan: Plan, cluster: ScenarioCluster) -> Iterator[str]:
+def _about_leader(plan: Plan, predictions: Sequence[Prediction]) -> Iterator[str]:
+    cluster = plan.cluster
     selectors = {word for step in plan.steps if verb_of(step) != "until" for word in scalars(step[verb_of(step)])}
     if cluster.leader and not selectors.isdisjoint({"leader", "follower"}):
         yield f"{cluster.leader} is still the leader when the plan starts."
+    if numbers := [str(number) for number in uncertain_leader_changes(cluster.leader, predictions)]:
+        steps = f"step {numbers[0]}" if len(numbers) == 1 else f"steps {', '.join(numbers)}"
+        yield f"The leader isn't known before {steps}, so the table shows the downtime of a leader change."
 
 
 def _about_release(product: Product) -> Iterator[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import as_completed
 from dataclasses import dataclass
 from typing import Final, NamedTuple
@@ -97,10 +97,17 @@ class Row:
         return max(*self.pauses_s, *(self.pause or ()), *(self.with_failure or ()), 0.0)
 
 
-def simulate(plan: Plan, seeds: Sequence[int], workers: int, progress: Callable[[int], None]) -> tuple[Row, ...]:
+def simulate(
+    plan: Plan,
+    seeds: Sequence[int],
+    workers: int,
+    progress: Callable[[int], None],
+    may_replace_leader: Collection[int] = (),
+) -> tuple[Row, ...]:
     """Simulate the plan with the first seed and, if that finds no problem, with the others.
 
-    Calls `progress` with the number of failures simulated so far.
+    Calls `progress` with the number of failures simulated so far. The steps whose numbers are in `may_replace_leader`
+    get the downtime of a leader change, even if none of the runs had one.
     """
     parts = min(workers, MAX_PARTS)
     text = plan.scenario(plan.steps)
@@ -111,24 +118,31 @@ def simulate(plan: Plan, seeds: Sequence[int], workers: int, progress: Callable[
             for future in as_completed(seed_of):
                 runs.append((seed_of[future], future.result()))
                 progress(sum(len(moment.attempts) for _, moments in runs for moment in moments))
-            rows = _rows(plan, sorted(runs, key=lambda run: run[0]))
+            rows = _rows(plan, sorted(runs, key=lambda run: run[0]), may_replace_leader)
             if any(row.problem for row in rows):
                 break
     return rows
 
 
-def _rows(plan: Plan, runs: Sequence[tuple[int, list[Moment]]]) -> tuple[Row, ...]:
+def _rows(plan: Plan, runs: Sequence[tuple[int, list[Moment]]], may_replace_leader: Collection[int]) -> tuple[Row, ...]:
     steps = [None, *(plan.steps[number] for number in plan.acts)]
     assert all(len(moments) <= len(steps) for _, moments in runs)
     count = min(len(moments) for _, moments in runs)
     scenario = parse(plan.scenario(()), "")
     return tuple(
-        _row(step, scenario, [(seed, moments[number]) for seed, moments in runs])
+        _row(
+            step,
+            scenario,
+            [(seed, moments[number]) for seed, moments in runs],
+            may_replace_leader=number in may_replace_leader,
+        )
         for number, step in enumerate(steps[:count])
     )
 
 
-def _row(step: Step | None, scenario: Scenario, moments: Sequence[tuple[int, Moment]]) -> Row:
+def _row(
+    step: Step | None, scenario: Scenario, moments: Sequence[tuple[int, Moment]], *, may_replace_leader: bool
+) -> Row:
     attempts = [attempt for _, moment in moments for attempt in moment.attempts]
     recoveries = [(attempt.failure, attempt.pause_s) for attempt in attempts if attempt.pause_s is not None]
     zone_pauses = tuple(pause_s for failure, pause_s in recoveries if _is_zone(failure))
@@ -136,7 +150,7 @@ def _row(step: Step | None, scenario: Scenario, moments: Sequence[tuple[int, Mom
     planned = tuple(pause_s for failure, pause_s in recoveries if failure is None)
     problems = sorted(_problems(moments), key=_order)
     problem = next((problem for problem in problems if not _is_zone(problem.failure)), None)
-    new_leader = any(moment.new_leader for _, moment in moments)
+    new_leader = may_replace_leader or any(moment.new_leader for _, moment in moments)
     stops = not planned or any(moment.stops for _, moment in moments)
     verb = "" if step is None else verb_of(step)
     cluster = scenario.cluster
@@ -144,13 +158,16 @@ def _row(step: Step | None, scenario: Scenario, moments: Sequence[tuple[int, Mom
     members = min((moment.members for _, moment in moments), key=lambda members: members.tolerance)
     failover = _failover_before(members, cause, scenario) if cause else None
     next_failover = Failover(scenario.text, Cause.SILENCE, len(members.voters), tuple(sorted(members.zones)))
+    pause = None if stops else _including_p95(_pause(cause, cluster, max(planned)), failover)
+    if pause and may_replace_leader:
+        pause = Pause(0.0, pause.most_s)
     return Row(
         step="" if step is None else words(step),
         verb=verb,
         members=members,
         pauses_s=pauses,
         problem=problem,
-        pause=None if stops else _including_p95(_pause(cause, cluster, max(planned)), failover),
+        pause=pause,
         planned_pauses_s=planned,
         failover=failover,
         next_failover=next_failover,

@@ -147,3 +147,14 @@ def test_a_step_that_older_releases_lack_requires_a_version() -> None:
     head = model("consul")
     del head["cluster"]["version"]
     assert verdict(assessed(head, "transfer n2")) == "CAN'T TELL: the outcome depends on the Consul version"
+
+
+@pytest.mark.parametrize("server", ["n1", "n2", "n3"])
+def test_any_voter_may_be_the_leader_if_the_model_has_none(server: str) -> None:
+    head = model("etcd")
+    del head["cluster"]["leader"]
+    assessment = assessed(head, f"crash {server}")
+    row = assessment.rows[1]
+    assert row.downtime.median_s > 1
+    assert row.pause.least_s == 0
+    assert any("leader isn't known before step 1," in sentence for sentence in assessment.assumptions)
