@@ -1,4 +1,4 @@
-"""How the Vault adapter unseals a server."""
+"""How the Vault adapter unseals a server and finds its role."""
 
 from __future__ import annotations
 
@@ -92,3 +92,15 @@ def test_initialization_is_not_retried(server):
     server._keys = dict
     with pytest.raises(ClusterError, match="can't initialize n2: timed out"):
         server.retry_prepare()
+
+
+def test_a_leader_that_removes_itself_loses_its_role(server, monkeypatch):
+    monkeypatch.setattr(server, "ask", lambda *_: {"is_self": False, "leader_cluster_address": ""})
+    server.directory.mkdir()
+    roles = []
+    for message in ("entering candidate state", "election won: term=3 tally=2", "removed ourself, shutting down"):
+        with server.log_path.open("a") as log:
+            log.write(f"2026-01-01T00:00:00.000Z [INFO]  storage.raft: {message}\n")
+        state = server.raft_state(1.0)
+        roles.append((state.role, state.term))
+    assert roles == [("candidate", 0), ("leader", 3), ("follower", 3)]

@@ -36,7 +36,10 @@ from raftsim.products.registered_node import RegisteredNode
 from raftsim.products.vault import endpoints
 from raftsim.raft.roles import FOLLOWER, LEADER
 
-_ROLE: Final = re.compile(rb"storage\.raft: (?:entering (follower|candidate) state|election won: term=(\d+))")
+# A leader that removes itself doesn't enter the follower state, although Vault's API may keep responding.
+_ROLE_CHANGE: Final = re.compile(
+    rb"storage\.raft: (?:entering (?P<role>follower|candidate) state|election won: term=(?P<term>\d+)|removed ourself)"
+)
 # For this long after a takeover, a standby may still redirect clients to the previous active server.
 _REDIRECT_SETTLE_S: Final = 1.0
 _log_lock: Final = Lock()
@@ -228,9 +231,11 @@ class Vault(RegisteredNode):
             offset, role, won_term = self._logged
             log.seek(offset)
             lines = log.read().rpartition(b"\n")[0]
-            for entered, term in _ROLE.findall(lines):
-                role = entered.decode() or LEADER
-                won_term = int(term or won_term)
+            for change in _ROLE_CHANGE.finditer(lines):
+                if change["term"]:
+                    role, won_term = LEADER, int(change["term"])
+                else:
+                    role = change["role"].decode() if change["role"] else FOLLOWER
             self._logged = offset + len(lines), role, won_term
         return role, won_term
 
