@@ -183,6 +183,10 @@ class ProductNode(ClusterNode, ABC):
     def client_environment(self) -> dict[str, str]:
         """Return the environment variables that point the product's CLI at this server."""
 
+    def server_environment(self) -> dict[str, str]:
+        """Return the environment variables that the server needs, besides the ones that it inherits."""
+        return {}
+
     def listed_id(self) -> str:
         """Return the ID that the product's CLI knows this server by. Raises LookupError if it doesn't have one yet."""
         return self.plan.id
@@ -205,6 +209,11 @@ class ProductNode(ClusterNode, ABC):
     def election_s(cls, requested_s: float) -> float:
         """Return the supported minimum election timeout that best fits `requested_s`. The maximum is twice as long."""
         return min(10, ceil(requested_s))  # hashicorp/raft uses multiples of 1 s
+
+    @classmethod
+    def heartbeat_s(cls, requested_s: float, election_s: float) -> float:  # noqa: ARG003 - only etcd has a setting
+        """Return the supported heartbeat interval that best fits `requested_s`, given the minimum election timeout."""
+        return election_s / 10
 
     @classmethod
     @cache
@@ -261,7 +270,7 @@ class ProductNode(ClusterNode, ABC):
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
-                env=_environment() | {"PYTHONPATH": os.pathsep.join(sys.path)},
+                env=_environment() | self.server_environment() | {"PYTHONPATH": os.pathsep.join(sys.path)},
                 start_new_session=True,
             )
         write_atomically(self.directory / "pid", f"{ProcessId.of(self._child.pid)}\n")

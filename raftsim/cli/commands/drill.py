@@ -99,6 +99,7 @@ def drill(
     unwind_on_signals()
     try:
         drills.cut_before_repair(loaded, 0.0)  # reject an unsuitable scenario before choosing ports for it
+        _warn_about_premises(loaded)
         http_port, rpc_port = _choose_ports(loaded, http_port, rpc_port)
         with drills.drill(loaded, seed, _directory(http_port), http_port, rpc_port) as running:
             course, gave_up = _conduct(running, loaded, limit, limit_s)
@@ -132,6 +133,15 @@ def _invalid_drill(reason: str, on: str) -> Failure:
     from raftsim.ops.drill.session import available_drills
 
     return Failure(f"{reason}\nAvailable drills: {', '.join(available_drills(on))}", code=BAD_INPUT)
+
+
+def _warn_about_premises(scenario: Scenario) -> None:
+    """Say how a product differs from the scenario. The drill still runs, because it only grades the repair."""
+    from raftsim.cli.printing.drill_output import say
+    from raftsim.scenario.live.premises import unmet_premises
+
+    if scenario.on and (differences := "; ".join(unmet_premises(scenario))):
+        say(f"This drill may not behave as the scenario describes: {differences}.", style=Style.WARNING)
 
 
 def _choose_ports(scenario: Scenario, http_port: int | None, rpc_port: int | None) -> tuple[int, int]:

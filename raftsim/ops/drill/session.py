@@ -194,7 +194,7 @@ def drill(scenario: Scenario, seed: int, directory: Path, http_port: int, rpc_po
     cut_before_repair(scenario, 0.0)
     remove_abandoned(directory)
     spec = spec_of(scenario)
-    config = {} if scenario.on else {**spec.config, "log_level": "DEBUG"}  # logs the trainee's requests
+    config = spec.config if scenario.on else {**spec.config, "log_level": "DEBUG"}  # logs the trainee's requests
     cluster = LocalCluster.create(
         directory,
         replace(spec, http_port=http_port, rpc_port=rpc_port, config=config),

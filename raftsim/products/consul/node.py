@@ -46,6 +46,10 @@ class Consul(GossipNode):
             "retry_interval": "1s",
         }
 
+    def server_environment(self) -> dict[str, str]:
+        # Recent releases can query an agent for its IP version. The default address could be the user's own agent.
+        return {self.facts.address_variable: self.plan.http_address}
+
     def raft_state(self, timeout_s: float) -> RaftState:
         stats = self.ask("GET", AGENT_SELF, None, timeout_s)["Stats"]
         return self.state_of(stats["raft"], stats["consul"]["leader_addr"])

@@ -49,6 +49,11 @@ class Etcd(RegisteredNode):
         return min(50, max(0.1, requested_s))
 
     @classmethod
+    def heartbeat_s(cls, requested_s: float, election_s: float) -> float:
+        longest_ms = round(1000 * election_s) // 5
+        return max(1, min(round(1000 * requested_s), longest_ms)) / 1000
+
+    @classmethod
     def accepts_id(cls, id: str) -> bool:  # noqa: ARG003 - etcd assigns its own IDs
         return False
 
@@ -63,7 +68,7 @@ class Etcd(RegisteredNode):
 
     def configuration(self) -> dict[str, Any]:
         plan = self.plan
-        election_ms = round(1000 * self.election_s(self.spec.election_timeout_min_s))
+        election_s = self.election_s(self.spec.election_timeout_min_s)
         bootstraps = self.process() is None and self.is_initial
         members = [self, *self.peers] if bootstraps or self.raft_dir.exists() else self._add_as_learner()
         return {
@@ -75,8 +80,8 @@ class Etcd(RegisteredNode):
             "advertise-client-urls": f"http://{plan.http_address}",
             "initial-cluster": ",".join(f"{node.plan.name}=http://{node.plan.rpc_address}" for node in members),
             "initial-cluster-state": "new" if bootstraps else "existing",
-            "election-timeout": election_ms,
-            "heartbeat-interval": max(1, min(round(1000 * self.spec.heartbeat_interval_s), election_ms // 5)),
+            "election-timeout": round(1000 * election_s),
+            "heartbeat-interval": round(1000 * self.heartbeat_s(self.spec.heartbeat_interval_s, election_s)),
             "pre-vote": self.spec.pre_vote,
             "enable-grpc-gateway": True,
         }

@@ -1,4 +1,4 @@
-"""Adapt a scenario to a product's real servers, and list the parts of the scenario that they can't run."""
+"""Adapt a scenario to a product's real servers, and list the parts of the scenario that can't run on them."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from raftsim.products.programs import adapter_of
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.change_ops import REMOVE
 from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.raft.settings import Settings
 from raftsim.scenario.model.conditions import Condition, Number, OperatorResponseCheck, Relative, Role, Unchanged
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
@@ -62,12 +63,22 @@ def as_simulated(scenario: Scenario) -> Scenario:
     if not scenario.on:
         return scenario
     cluster, product = scenario.cluster, product_of(scenario.on)
-    min_timeout_s = adapter_of(scenario.on).election_s(cluster.settings.election_timeout_min_s)
-    times = replace(cluster.settings, election_timeout_min_s=min_timeout_s, election_timeout_max_s=2 * min_timeout_s)
-    settings = replace(times, pre_vote=pre_vote_on(scenario), check_quorum=True)
+    settings = replace(with_product_timeouts(scenario), pre_vote=pre_vote_on(scenario), check_quorum=True)
     product = replace(product, adds_before_start=cluster.product.adds_before_start)
     model = replace(cluster, settings=settings, product=product, raft_protocol=3)
     return replace(scenario, on="", cluster=model.with_election_rules())
+
+
+def with_product_timeouts(scenario: Scenario) -> Settings:
+    """Return the scenario's Raft settings, with the closest timeouts that its product supports."""
+    adapter, requested = adapter_of(scenario.on), scenario.cluster.settings
+    election_s = adapter.election_s(requested.election_timeout_min_s)
+    return replace(
+        requested,
+        election_timeout_min_s=election_s,
+        election_timeout_max_s=2 * election_s,
+        heartbeat_interval_s=adapter.heartbeat_s(requested.heartbeat_interval_s, election_s),
+    )
 
 
 def slack_of(program: str) -> float:
@@ -81,7 +92,7 @@ def pre_vote_on(scenario: Scenario) -> bool:
 
 
 def impossible(scenario: Scenario) -> list[str]:
-    """Return the scenario keys that the product doesn't support, apart from those that `only_simulated` reports."""
+    """Return the scenario keys that don't work with the product, apart from those that `only_simulated` reports."""
     if not scenario.on:
         return []
     adapter = adapter_of(scenario.on)
@@ -114,9 +125,12 @@ def impossible(scenario: Scenario) -> list[str]:
 
 
 def refusal(scenario: Scenario) -> str:
-    """Return an error message that lists the keys the product doesn't support, or "" if there are none."""
+    """Return an error message that lists the keys that don't work with the product, or "" if there are none.
+
+    The limit is often raftsim's. For example, Nomad can restore a snapshot, but raftsim can't check the result.
+    """
     keys = impossible(scenario)
-    return f"{product_of(scenario.on).name} doesn't support {', '.join(keys)}" if keys else ""
+    return f"on {product_of(scenario.on).name}, raftsim doesn't support {', '.join(keys)}" if keys else ""
 
 
 def _step_features(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[str]:

@@ -14,7 +14,7 @@ from raftsim.products.needs import Need
 from raftsim.products.programs import adapter_of
 from raftsim.scenario.language.read_cluster import SNAPSHOT
 from raftsim.scenario.language.simulated_only import only_simulated
-from raftsim.scenario.live.on_product import pre_vote_on, product_of, refusal
+from raftsim.scenario.live.on_product import pre_vote_on, product_of, refusal, with_product_timeouts
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Latency, Unavailable
 from raftsim.scenario.model.scenario_model import Scenario
@@ -40,10 +40,11 @@ def skip_reason(scenario: Scenario) -> str:
         return unsupported
     if keys := only_simulated(scenario):
         return f"live servers don't support {', '.join(keys)} (virtual time only)"
-    return "; ".join(_unmet_premises(scenario))
+    return "; ".join(unmet_premises(scenario))
 
 
-def _unmet_premises(scenario: Scenario) -> Iterator[str]:
+def unmet_premises(scenario: Scenario) -> Iterator[str]:
+    """Yield a clause for each of the scenario's settings and needs that its product lacks."""
     product = product_of(scenario.on)
     for key, reason in _dropped_settings(scenario).items():
         if key not in scenario.optional:
@@ -118,19 +119,16 @@ def _depends_on_timeouts(scenario: Scenario) -> bool:
     return Need.EXACT_TIMEOUTS in scenario.needs or (has_time_budget and "election" not in scenario.optional)
 
 
-def _min_timeout_s(scenario: Scenario) -> float:
-    return adapter_of(scenario.on).election_s(scenario.cluster.settings.election_timeout_min_s)
-
-
 def _keeps_timeouts(scenario: Scenario) -> bool:
-    settings = scenario.cluster.settings
-    min_s = _min_timeout_s(scenario)
-    return isclose(min_s, settings.election_timeout_min_s) and isclose(2 * min_s, settings.election_timeout_max_s)
+    requested, actual = scenario.cluster.settings, with_product_timeouts(scenario)
+    names = ("election_timeout_min_s", "election_timeout_max_s", "heartbeat_interval_s")
+    return all(isclose(getattr(requested, name), getattr(actual, name)) for name in names)
 
 
 def _timeouts(scenario: Scenario) -> str:
-    min_s = _min_timeout_s(scenario)
-    return f"election timeouts of {min_s:g} to {2 * min_s:g} s"
+    actual = with_product_timeouts(scenario)
+    election = f"{actual.election_timeout_min_s:g} to {actual.election_timeout_max_s:g} s"
+    return f"{1000 * actual.heartbeat_interval_s:g} ms heartbeats, election timeouts of {election}"
 
 
 def _snapshot_settings(scenario: Scenario) -> dict[str, int]:
@@ -150,8 +148,8 @@ def product_config(scenario: Scenario) -> dict[str, Any]:
 
 
 def settings_on(scenario: Scenario) -> str:
-    """Describe the election timeouts that the product will use, and the optional settings that it ignores."""
-    text = f"{_timeouts(scenario)} and every 'within' multiplied by {adapter_of(scenario.on).slack:g}"
+    """Describe the timeouts that the product will use, and the optional settings that it ignores."""
+    text = f"{_timeouts(scenario)}, and every 'within' multiplied by {adapter_of(scenario.on).slack:g}"
     if ignored := _dropped_settings(scenario):
         text += f" (ignored settings: {', '.join(ignored)})"
     return text

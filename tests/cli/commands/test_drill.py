@@ -12,6 +12,9 @@ from raftsim.ops.drill.progress import Progress
 from raftsim.scenario.load_by_name import load_one
 from tests.cli.pseudo_terminal import CTRL_C, PseudoTerminal
 from tests.cli.terminal import COMMAND, run
+from tests.scenario.live.stub_programs import programs
+
+__all__ = ["programs"]
 
 SHORT_WARMUP = "-seed=31"  # the outage starts after about five seconds
 DRILL = (*COMMAND, "drill", "lost-quorum", SHORT_WARMUP, "-http-port=0", "-rpc-port=0")
@@ -85,3 +88,16 @@ def test_giving_up_shows_the_debrief(tmp_path):
         assert "Detected        never" in terminal.transcript  # the drill's own requests don't count
         assert "Grade           F" in terminal.transcript
     assert not list(tmp_path.glob("clusters/*"))
+
+
+@pytest.mark.linux
+def test_a_drill_warns_about_premises_that_the_product_lacks(programs, tmp_path):
+    ended = run(
+        "drill",
+        "leader-isolated",
+        f"-on={programs / 'consul'}",
+        "-http-port=0",
+        "-rpc-port=0",
+        RAFTSIM_HOME=str(tmp_path),
+    )
+    assert "Consul 1.7.3 runs with 'prevote: false'" in " ".join(ended.err.split())

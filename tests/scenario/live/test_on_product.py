@@ -77,12 +77,12 @@ def test_an_unsupported_vary_value_is_reported(programs):
     scenario = scenario_on(programs / "etcd", head="vary: {loss: {choose: [0%, 5%]}}\nnetwork: {loss: $loss}")
     seed = next(seed for seed in range(99) if resolve_vary(scenario, seed).network.model.loss)
     report = play_live(scenario, seed, 1.0, print)
-    assert (report.verdict, report.reason) == ("invalid", "etcd 3.4.23 doesn't support network.loss")
+    assert (report.verdict, report.reason) == ("invalid", "on etcd 3.4.23, raftsim doesn't support network.loss")
 
 
 def test_the_simulation_uses_the_products_timeouts(programs):
     scenario = scenario_on(programs / "consul", head="cluster: {election: [500ms, 1s]}\nsettings: {dead_after: 2s}")
-    assert settings_on(scenario).endswith("1 to 2 s and every 'within' multiplied by 5 (ignored settings: dead_after)")
+    assert settings_on(scenario).endswith("1 to 2 s, and every 'within' multiplied by 5 (ignored settings: dead_after)")
     settings = as_simulated(scenario).cluster.settings
     assert (settings.election_timeout_min_s, settings.election_timeout_max_s, settings.pre_vote) == (1, 2, False)
     assert (settings.own_timeout, settings.leader_lease, settings.fast_failover) == (True, True, False)
@@ -99,7 +99,7 @@ def test_the_simulation_uses_the_products_timeouts(programs):
         ("run leader-crash -live -on=zookeeper", "expected nomad, consul, vault, bao, etcd"),
         ("run leader-crash -live -on=nomad-other", "doesn't appear to be nomad"),
         ("run leader-crash -on=nomad", "-on requires -live"),
-        ("run slow-disks -live -on=nomad", "Nomad 1.11.3 doesn't support"),
+        ("run slow-disks -live -on=nomad", "on Nomad 1.11.3, raftsim doesn't support"),
         ("demo -on=etcd -tls", "-tls only applies to raftsim servers"),
     ],
 )
@@ -243,3 +243,13 @@ def test_a_write_is_only_resent_if_it_was_not_forwarded(programs, tmp_path, erro
     responses = iter([(500, b"rpc error making call: " + error), (200, b'{"Results": [{"KV": {"ModifyIndex": 9}}]}')])
     node.send = lambda *_: next(responses)
     assert ask_product(node, Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind
+
+
+def test_a_consul_server_never_queries_the_default_address(programs, tmp_path):
+    program = tmp_path / "consul"
+    program.write_text(f'{(programs / "consul-1.22").read_text()}echo "address: $CONSUL_HTTP_ADDR"\n')
+    program.chmod(0o755)
+    server = cluster_of(program, tmp_path).nodes["n1"]
+    server.launch()
+    assert server.wait(30)
+    assert f"address: {server.plan.http_address}" in server.log_path.read_text()

@@ -21,6 +21,7 @@ __all__ = ["programs"]
 pytestmark = pytest.mark.linux
 
 SNAPSHOTS = "cluster: {snapshot: {threshold: 30, trailing: 5}}"
+EXACT_HEARTBEAT = "cluster: {heartbeat: 200ms, election: [1s, 2s]}\nneeds: [exact_timeouts]"
 BUDGET = "clients: [{name: a}]\nexpect: {unavailable: {client: a, max: 2s}}"
 
 
@@ -34,7 +35,8 @@ BUDGET = "clients: [{name: a}]\nexpect: {unavailable: {client: a, max: 2s}}"
         (SNAPSHOTS, "nomad-1.4", "nomad", "sets snapshot_threshold_entries"),
         ("needs: removed_server_keeps_running", "etcd", "nomad", "shuts down a removed member"),
         ("needs: [removed_server_stays_removed]", "nomad", "etcd", "adds a removed server back"),
-        ("needs: [exact_timeouts]", "nomad", "etcd", "would use election timeouts of 1 to 2 s"),
+        ("needs: [exact_timeouts]", "nomad", "etcd", "election timeouts of 1 to 2 s"),
+        (EXACT_HEARTBEAT, "nomad", "etcd", "would use 100 ms heartbeats"),
         (BUDGET, "vault", "etcd", "depends on its exact timeouts"),
     ],
 )
