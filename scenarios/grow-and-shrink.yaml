@@ -9,7 +9,7 @@ about: >
 paper: "Raft section 6 (membership changes); dissertation sections 4.1 (one at a time) and 4.2.1 (catching up)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
-needs: [removed_server_stays_removed]
+needs: [removed_server_stays_removed, linearizable_reads]
 
 steps:
   - until: {leader: one, voters: 3}

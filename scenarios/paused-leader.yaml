@@ -9,7 +9,7 @@ about: >
 paper: "Raft section 8 and dissertation section 6.4 (a leader confirms its leadership before serving a read)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
-needs: [linearizable_reads]
+needs: [reads_confirm_leadership, linearizable_reads]
 
 steps:
   - until: {leader: one}

@@ -8,6 +8,7 @@ about: >
 paper: "Raft dissertation section 3.10 (leadership transfer for maintenance); Nomad's upgrade guide"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
+needs: [linearizable_reads]
 
 steps:
   - until: {leader: one}

@@ -251,6 +251,13 @@ class LocalCluster:
             self._start([node])
         return self._log_node_action(action_log.RESTART, node)
 
+    def start_together(self, names: Sequence[str]) -> None:
+        """Launch these stopped nodes at the same time, and wait until they're ready, with or without a leader."""
+        self._require_unowned()
+        with self._locked():
+            self._start([self.nodes[name] for name in names])
+        self._log_action(action_log.START, *names)
+
     def pause(self, selector: str) -> str:
         """Pause a node's process with SIGSTOP. Its connections stay open."""
         return self._log_node_action(action_log.PAUSE, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))

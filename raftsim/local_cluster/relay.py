@@ -57,6 +57,7 @@ class Relay(Thread):
     def __init__(self, node: ClusterNode, nodes: Callable[[], Iterable[ClusterNode]]) -> None:
         super().__init__(name=f"relay for {node.plan.name}", daemon=True)
         self.effects: Counter[tuple[str, str, str]] = Counter()  # indexed by source, target, and effect
+        self.longest_stall_s = 0.0  # the longest time that all links to the server were delayed without a fault
         self._node = node
         self._nodes = nodes
         self._rng = Random()
@@ -100,7 +101,9 @@ class Relay(Thread):
         asyncio.get_running_loop().add_reader(self.packets, self._forward_packet)
         servers = [await asyncio.start_server(self._connected, sock=listener) for listener in self._listeners]
         while process is not None and process.state() != DEAD:
+            due = time.monotonic() + _POLL_S
             await asyncio.sleep(_POLL_S)
+            self.longest_stall_s = max(self.longest_stall_s, time.monotonic() - due)
             if time.monotonic() > read_at + _RELOAD_S:
                 read_at = time.monotonic()
                 await asyncio.to_thread(self.read_faults)

@@ -10,7 +10,7 @@ from typing import Final
 from raftsim.measure.fidelity import CLIENTS, GROUP, longest_outage
 from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.live.on_product import as_simulated, on_product, slack_of
-from raftsim.scenario.live.premises import with_probes
+from raftsim.scenario.live.probes import with_probe_clients
 from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLeader
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, Scenario, Step
@@ -74,7 +74,7 @@ def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[RunSummary, R
             *(replace(step, action=_replace_converged(step.action)) for step in scenario.steps),
             wait_for_responses,
         ),
-        clients=(*with_probes(scenario).clients, FEW_CLIENTS),
+        clients=(*with_probe_clients(scenario).clients, FEW_CLIENTS),
         expect=expect,
     )
     model = as_simulated(comparable)

@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from raftsim.scenario.live.live_target import LiveTarget
 
 _SIGNAL_EXIT_BASE: Final = 128  # Exit codes above 128 indicate a signal, which must terminate the whole process.
+_HARMFUL_STALL_S: Final = 0.3  # A leader's lease can be 0.5 s, and up to 0.2 s pass between its heartbeats.
 Tell = Callable[[Line], None]
 
 
@@ -196,7 +197,8 @@ def play_live(
     from raftsim.agent.deferred_signals import DeferredSignals
     from raftsim.scenario.live.live_target import live_target
     from raftsim.scenario.live.on_product import on_product
-    from raftsim.scenario.live.premises import skip_reason, with_probes
+    from raftsim.scenario.live.premises import skip_reason
+    from raftsim.scenario.live.probes import with_probes
 
     scenario = on_product(resolve_vary(scenario, seed), scenario.on)
     if reason := skip_reason(scenario):  # This seed may have chosen values that weren't checked earlier.
@@ -211,11 +213,20 @@ def play_live(
             report = interrupts.during(lambda: run(scenario, target, seed, tell, look, until_s))
             if Need.SNAPSHOT_INSTALL in needs:
                 _require_snapshot(report, target.snapshot_installs() - initial_installs)
+            _mention_stall(report, target.longest_relay_stall_s())
             if at_end is not None:
                 at_end(target)
     except TargetError as error:
         return Report(scenario.name, scenario.file, seed, UNREACHABLE, str(error))
     return report
+
+
+def _mention_stall(report: Report, stall_s: float) -> None:
+    """Point out that raftsim itself may have caused a failure. A delay never excuses a lost write or a stale read."""
+    if report.judge in {EXPECTATION, LIVENESS} and stall_s >= _HARMFUL_STALL_S:
+        report.problem += (
+            f". raftsim's relays stalled for {stall_s:.1f} s, which can cause an election. Rerun on an idle machine"
+        )
 
 
 def _require_snapshot(report: Report, installs: int) -> None:

@@ -84,7 +84,7 @@ FACTS: Final = Product(
         Need.REMOVED_SERVER_KEEPS_RUNNING: "shuts down a removed member",
         Need.WRITES_WAIT_FOR_TRANSFER: "rejects writes during a leadership transfer",
         Need.CHANGES_ARE_QUEUED: "drops a membership change while another one is pending",
-        Need.WIPED_SERVER_LOSES_VOTE: "can't start a member whose data directory is empty",
+        Need.WIPED_SERVER_LOSES_VOTE: "lets a wiped member vote",
         Need.JOIN_WHILE_DEGRADED: "rejects the new member with 'unhealthy cluster'",
     },
     members=_MEMBERS,

@@ -49,16 +49,20 @@ hashicorp_product = partial(
     refuse_change=refuse_quorum_loss,
 )
 
+# Nomad and Vault serve reads without contacting a majority, so a read can beat a resumed leader's lease check.
+LEASE_READS: Final = {Need.READS_CONFIRM_LEADERSHIP: "can serve a stale read just after its leader resumes"}
+GOSSIP_DIFFERENCES: Final = {
+    Need.REMOVED_SERVER_STAYS_REMOVED: "adds a removed server back if it's running",
+    Need.MOVED_SERVER_KEEPS_VOTE: "only accepts a server at a new address after removing it",
+    Need.JOIN_FINDS_MOVED_SERVERS: "doesn't regain its quorum when moved servers are joined by hand",
+    Need.WIPED_SERVER_LOSES_VOTE: "lets a wiped server vote if it has the same ID",
+}
+
 gossip_product = partial(
     hashicorp_product,
     takeover_s=2.0,
     readds_running_servers=True,
-    differences={
-        Need.REMOVED_SERVER_STAYS_REMOVED: "adds a removed server back if it's running",
-        Need.MOVED_SERVER_KEEPS_VOTE: "only accepts a server at a new address after removing it",
-        Need.JOIN_FINDS_MOVED_SERVERS: "doesn't regain its quorum when moved servers are joined by hand",
-        Need.WIPED_SERVER_LOSES_VOTE: "lets a wiped server vote if it has the same ID",
-    },
+    differences=GOSSIP_DIFFERENCES,
     member_columns=PEER_COLUMNS,
     rejections={
         "remove running": "the leader re-adds a running server within 60 s. Use 'leave {name}', or stop it first"

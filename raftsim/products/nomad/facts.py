@@ -5,7 +5,14 @@ from __future__ import annotations
 from typing import Final
 
 from raftsim.products.facts import Before
-from raftsim.products.hashicorp.facts import LEAVE_ON_TERMINATE, agent_procedures, gossip_product, peers_json_recovery
+from raftsim.products.hashicorp.facts import (
+    GOSSIP_DIFFERENCES,
+    LEASE_READS,
+    LEAVE_ON_TERMINATE,
+    agent_procedures,
+    gossip_product,
+    peers_json_recovery,
+)
 
 _REMOVE: Final = "nomad operator raft remove-peer -peer-id={id}"
 
@@ -20,6 +27,7 @@ FACTS: Final = gossip_product(
     removes_dead_s=40.0,
     removal_window_s=(25.0, 60.0),
     verified_on="1.11",
+    differences=GOSSIP_DIFFERENCES | LEASE_READS,
     members="nomad operator raft list-peers",
     status_command="nomad server members",
     health="nomad operator autopilot health",

@@ -141,8 +141,17 @@ class LiveTarget:
         self._cluster.kill(name)
         self.discard_statuses()
 
-    def restart(self, name: str) -> None:
-        self.faults.fault_state.before_restart(name)
+    def restart(self, *names: str) -> None:
+        for name in names:
+            self.faults.fault_state.before_restart(name)
+        if self._cluster.plan.spec.program and len(names) > 1:
+            # A product starts slowly, so the first servers would elect a leader before the last one is launched.
+            self._cluster.start_together(names)
+            return
+        for name in names:
+            self._restart(name)
+
+    def _restart(self, name: str) -> None:
         try:
             self._cluster.restart(name)
         except ClusterError:
@@ -181,6 +190,11 @@ class LiveTarget:
     def snapshot_installs(self) -> int:
         """Return the number of snapshots that a product's servers have installed so far."""
         return sum(node.snapshot_installs() for node in self._cluster.nodes.values() if isinstance(node, ProductNode))
+
+    def longest_relay_stall_s(self) -> float:
+        """Return the longest time that a product's relays have delayed its traffic because they couldn't run."""
+        relays = (node.relay for node in self._cluster.nodes.values() if isinstance(node, ProductNode))
+        return max((relay.longest_stall_s for relay in relays if relay is not None), default=0.0)
 
     def digest(self) -> str | None:
         return None

@@ -20,6 +20,8 @@ from raftsim.scenario.steps.fault_actions import Link
 from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
 from raftsim.scenario.steps.operator_actions import Change, Join, Operator
 from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.peer_messages import PEER_PROTOCOL
 
 # Steps that need access to a server's internals or its messages.
 _NEEDS_INTERNALS: Final = ("hold", "deliver", "drop", "duplicate", "disk", "clock", "slow", "save", "restore")
@@ -104,7 +106,9 @@ def impossible(scenario: Scenario) -> list[str]:
         "clocks": scenario.clocks,
         "disks": scenario.disks.given,
         "voter: false": cluster.non_voters,
-        "transfer": cluster.leader,
+        "cluster.leader": cluster.leader and _lacks_transfer(scenario.on),
+        "peer_protocol": cluster.peer_protocol != PEER_PROTOCOL,
+        "network.queue_bytes": any(model.queue_bytes != NetworkModel().queue_bytes for model in models),
         "settings.autopilot": "autopilot" in cluster.settings_given and cluster.node_settings.autopilot,
         "clients: same_id": any(group.same_id for group in scenario.clients),
         **{f"network.{key}": any(getattr(model, key) for model in models) for key in _NOT_ON_TCP},
@@ -117,11 +121,15 @@ def impossible(scenario: Scenario) -> list[str]:
         *_condition_features(all_conditions(scenario), adapter.paths),
     ]
     lacks = set(adapter.lacks)
-    if not product_of(scenario.on).commands["transfer"]:
+    if _lacks_transfer(scenario.on):
         lacks.add("transfer")
     if "role: candidate" in lacks and not pre_vote_on(scenario):  # a candidate would look like a follower
         lacks.add(_FOLLOWER)
     return [key for key in dict.fromkeys(keys) if key in lacks or key not in _OPTIONAL]
+
+
+def _lacks_transfer(program: str) -> bool:
+    return "transfer" in adapter_of(program).lacks or not product_of(program).commands["transfer"]
 
 
 def refusal(scenario: Scenario) -> str:
@@ -143,7 +151,7 @@ def _step_features(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[st
 def _action_features(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
     match action:
         case Link():
-            yield from (f"link: {key}" for key in _NOT_ON_TCP if action.changes.get(key))
+            yield from (f"link: {key}" for key in (*_NOT_ON_TCP, "queue_bytes") if action.changes.get(key))
         case Restart() if action.peer_protocol is not None or not action.starts:
             yield "restart: with a protocol, or without a start"
         case Join(member=False):

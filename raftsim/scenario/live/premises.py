@@ -6,30 +6,18 @@ A premise is a setting that the file specifies, unless it's listed in `optional`
 from __future__ import annotations
 
 from collections.abc import Iterator
-from dataclasses import replace
 from math import isclose
-from typing import Any, Final
+from typing import Any
 
 from raftsim.products.needs import Need
 from raftsim.products.programs import adapter_of
 from raftsim.scenario.language.read_cluster import SNAPSHOT
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.live.on_product import pre_vote_on, product_of, refusal, with_product_timeouts
-from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Latency, Unavailable
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.steps.operator_actions import Join, Leave, Promote, Remove
 from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps
-from raftsim.sim.workload import Mix
-
-_PROBE_WRITES: Final = Mix("probe/", keys=1, gets=0, puts=1, cas=0, deletes=0)
-_PROBE_READS: Final = replace(_PROBE_WRITES, gets=1, puts=0)
-# Reads aren't retried. A retry keeps the start time of its first attempt, which would excuse an old value.
-_PROBES: Final = (
-    ClientGroup("probe_writer", count=2, mix=_PROBE_WRITES, rate=5.0),
-    ClientGroup("probe_any_server", count=2, mix=_PROBE_READS, rate=5.0, patience_s=0.0),
-    ClientGroup("probe_first_leader", count=2, mix=_PROBE_READS, rate=10.0, patience_s=0.0, sticky=True),
-)
 
 
 def skip_reason(scenario: Scenario) -> str:
@@ -58,6 +46,19 @@ def unmet_premises(scenario: Scenario) -> Iterator[str]:
         yield f"the scenario depends on its exact timeouts, but {product.name} would use {_timeouts(scenario)}"
     if product.has_one_learner and _has_several_learners(scenario):
         yield f"the scenario adds several non-voters at once, but {product.name} allows only one by default"
+    if product.has_autopilot and _keeps_non_voter(scenario):
+        yield f"the scenario keeps a new server as a non-voter, but autopilot promotes it in {product.name}"
+
+
+def _keeps_non_voter(scenario: Scenario) -> bool:
+    """Return whether a server joins as a non-voter, and no later step promotes any server."""
+    awaits_promotion = False
+    for step in all_steps(scenario.steps):
+        if isinstance(step.action, Join) and not step.action.voter:
+            awaits_promotion = True
+        elif isinstance(step.action, Promote):
+            awaits_promotion = False
+    return awaits_promotion
 
 
 def _has_several_learners(scenario: Scenario) -> bool:
@@ -88,9 +89,10 @@ def _dropped_settings(scenario: Scenario) -> dict[str, str]:
         "own_timeout": (settings.own_timeout, product.own_timeout),
         "leader_lease": (settings.leader_lease, product.leader_lease),
         "raft_protocol": (cluster.raft_protocol, 3),
+        "leader_setup": (f"{cluster.node_settings.leader_setup_s:g}s", f"{product.leader_setup_s:g}s"),
+        "member_wait": (f"{cluster.node_settings.member_wait_s:g}s", f"{product.member_wait_s:g}s"),
     }
-    # The setup times only describe the product, so there's nothing to configure.
-    passed_on = {"autopilot", "leader_setup", "member_wait", *_snapshot_settings(scenario)}
+    passed_on = {"autopilot", *_snapshot_settings(scenario)}
     dropped = {}
     for key in (*cluster.settings_given, *_implied_by_product(scenario)):
         if key in requested_and_actual:
@@ -153,9 +155,3 @@ def settings_on(scenario: Scenario) -> str:
     if ignored := _dropped_settings(scenario):
         text += f" (ignored settings: {', '.join(ignored)})"
     return text
-
-
-def with_probes(scenario: Scenario) -> Scenario:
-    """Add clients that detect stale reads. Some of them stay with the first leader, even after it's deposed."""
-    names = {group.name for group in scenario.clients}
-    return replace(scenario, clients=(*scenario.clients, *(probe for probe in _PROBES if probe.name not in names)))

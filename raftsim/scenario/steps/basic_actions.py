@@ -130,11 +130,14 @@ class Restart:
             where=lambda name: not context.target.is_up(name),
             qualifier=" that is down. To restart a running server, use 'reboot'",
         )
-        for name in servers:
-            if self.peer_protocol is not None:
+        if self.peer_protocol is None:
+            context.target.restart(*servers)
+        else:
+            for name in servers:
                 context.target.faults.set_peer_protocol(name, self.peer_protocol)
-            context.target.restart(name)
-            if self.starts:
+                context.target.restart(name)
+        if self.starts:
+            for name in servers:
                 context.fault_table.forget(context.fault_table.of("down", name))
 
         def all_exited(_: ObservedState) -> bool:

@@ -1,11 +1,21 @@
-"""The statuses of real servers."""
+"""The statuses, restarts, and relays of live servers."""
 
 from __future__ import annotations
 
 import time
+from contextlib import closing
 from types import SimpleNamespace
 
+import pytest
+
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.product_node import ProductNode
+from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.live_target import LiveTarget
+from raftsim.scenario.runner import play_live
+from tests.scenario.live.stub_programs import cluster_of, programs, scenario_on
+
+__all__ = ["programs"]
 
 
 def test_followers_are_read_again_after_a_new_leader() -> None:
@@ -30,3 +40,29 @@ def test_discarded_statuses_are_polled_again() -> None:
     assert target.statuses()["n1"] == {"commit_index": 9}
     target.discard_statuses()
     assert target.statuses()["n1"] == {"commit_index": 10}
+
+
+@pytest.mark.linux
+def test_a_products_servers_are_launched_before_any_is_awaited(programs, tmp_path, monkeypatch) -> None:
+    cluster = cluster_of(programs / "etcd", tmp_path, nodes=3)
+    calls = []
+    for method in ("launch", "await_ready"):
+        monkeypatch.setattr(ProductNode, method, lambda *_, method=method: calls.append(method))
+    faults = LiveFaults(cluster, scenario_on(programs / "etcd"))
+    with closing(LiveTarget(cluster, faults, 0, 1.0)) as target:
+        target.restart(*cluster.nodes)
+    assert calls == 3 * ["launch"] + 3 * ["await_ready"]
+
+
+@pytest.mark.linux
+@pytest.mark.parametrize(("stall_s", "is_mentioned"), [(0.01, False), (0.7, True)])
+def test_a_failure_mentions_a_stall_of_the_relays(programs, monkeypatch, stall_s, is_mentioned) -> None:
+    def start(cluster):
+        for node in cluster.nodes.values():
+            node.log_path.touch()
+        cluster.nodes["n1"].relay = SimpleNamespace(longest_stall_s=stall_s, effects={}, join=list, read_faults=list)
+
+    monkeypatch.setattr(LocalCluster, "start", start)
+    report = play_live(scenario_on(programs / "etcd", "{check: {leader: one}}"), 0, 1.0, print)
+    assert report.verdict == "violated"
+    assert ("relays stalled" in report.reason) == is_mentioned

@@ -12,7 +12,8 @@ from raftsim.local_cluster.cluster_spec import with_dotted_keys
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.live.live_target import spec_of
-from raftsim.scenario.live.premises import skip_reason, with_probes
+from raftsim.scenario.live.premises import skip_reason
+from raftsim.scenario.live.probes import with_probes
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.steps.run_report import Report
 from tests.scenario.live.stub_programs import cluster_of, programs, scenario_on
@@ -37,6 +38,10 @@ BUDGET = "clients: [{name: a}]\nexpect: {unavailable: {client: a, max: 2s}}"
         ("needs: [removed_server_stays_removed]", "nomad", "etcd", "adds a removed server back"),
         ("needs: [exact_timeouts]", "nomad", "etcd", "election timeouts of 1 to 2 s"),
         (EXACT_HEARTBEAT, "nomad", "etcd", "would use 100 ms heartbeats"),
+        ("settings: {member_wait: 1s}", "etcd", "nomad", "runs with 'member_wait: 0s'"),
+        ("cluster: {leader: n2}", "vault", "etcd", "doesn't support cluster.leader"),
+        ("needs: [reads_confirm_leadership]", "nomad", "consul", "can serve a stale read"),
+        ("needs: [reads_confirm_leadership]", "vault", "etcd", "can serve a stale read"),
         (BUDGET, "vault", "etcd", "depends on its exact timeouts"),
     ],
 )
@@ -62,6 +67,24 @@ def test_a_setting_is_only_dropped_if_it_is_optional(programs, head, key):
     assert report.verdict == "invalid"
     assert key in report.reason
     assert skip_reason(scenario_on(programs / "nomad", head=f"{head}\noptional: [{key}]")) == ""
+
+
+@pytest.mark.parametrize(
+    ("head", "key"),
+    [
+        ("cluster: {peer_protocol: 7}", "peer_protocol"),
+        ("network: {bandwidth: 8mbit, queue_bytes: 4096}", "queue_bytes"),
+    ],
+)
+def test_a_setting_that_only_raftsim_has_is_not_dropped(programs, head, key):
+    assert key in skip_reason(scenario_on(programs / "etcd", head=head))
+
+
+def test_autopilot_does_not_keep_a_non_voter(programs):
+    join = "{join: {count: 1, voter: false}, as: new}"
+    assert "autopilot promotes it" in skip_reason(scenario_on(programs / "nomad", join))
+    assert skip_reason(scenario_on(programs / "nomad", f"{join}, {{promote: new}}")) == ""
+    assert skip_reason(scenario_on(programs / "etcd", join)) == ""
 
 
 def test_etcd_takes_several_voters_but_one_non_voter(programs):
@@ -95,17 +118,31 @@ def test_snapshot_settings_are_merged_into_their_block(programs, tmp_path):
     assert expected.items() <= config["storage"]["raft"].items()
 
 
-def test_probes_detect_a_deposed_leader_that_still_serves_reads(monkeypatch):
+@pytest.mark.parametrize(
+    "ending",
+    [
+        "{run: 5s}",
+        "{until: {leader: one, not: [old]}}, {heal: all}",
+        "{repeat: 1, steps: [{pause: old}, {until: {leader: one, not: [old]}}, {resume: old}]}, {run: 20ms}",
+    ],
+)
+def test_probes_detect_a_deposed_leader_that_still_serves_reads(monkeypatch, ending):
     text = """
         name: x
         cluster: {lease_reads: true, check_quorum: false}
-        steps: [{until: {leader: one}}, {run: 1s}, {isolate: leader}, {run: 5s}]
+        steps: [{until: {leader: one}}, {run: 1s}, {isolate: leader, as: old}, ENDING]
     """
-    scenario = with_probes(parse(text, "x"))
+    scenario = with_probes(parse(text.replace("ENDING", ending), "x"))
     assert play_simulated(scenario, 1, print).verdict == "pass"
     monkeypatch.setattr("raftsim.raft.settings.Settings.lease_s", 1000.0)
     monkeypatch.setattr("raftsim.scenario.simulated.sim_target.SimTarget.stops_at_violation", False)
     assert play_simulated(scenario, 1, print).judge == "linearizability"
+
+
+def test_probes_do_not_prolong_a_fault_without_an_election():
+    steps = "{until: {leader: one}}, {run: 1s}, {isolate: leader}, {run: 150ms}, {heal: all}, {run: 2s}"
+    report = play_simulated(with_probes(parse(f"name: x\nsteps: [{steps}]", "x")), 1, print)
+    assert (report.verdict, report.elections) == ("pass", 1)
 
 
 def test_list_and_check_give_the_same_reason(programs, capsys):
