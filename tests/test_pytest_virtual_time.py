@@ -158,6 +158,7 @@ def test_user_fixtures(pytester: pytest.Pytester, plugin: str) -> None:
 
 
 WIDE = """
+import asyncio
 import aiohttp
 import pytest
 import pytest_asyncio
@@ -167,16 +168,27 @@ async def session():
     async with aiohttp.ClientSession() as session:
         yield session
 
+@pytest_asyncio.fixture(scope="module", loop_scope="module")
+async def task():
+    task = asyncio.create_task(asyncio.Event().wait())
+    yield task
+    task.cancel()
+
+@pytest.mark.virtual(seeds=2)
 async def test_a_session_from_real_time(virtual_cluster, session):
-    await session.get(virtual_cluster.address)
+    async with session.get(f"{virtual_cluster.address}/v1/status/leader") as response:
+        assert response.status == 200
+
+async def test_a_task_from_real_time(virtual_cluster, task):
+    await task
 """
 
 
 def test_a_fixture_that_ran_in_real_time_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(WIDE)
     result = pytester.runpytest_inprocess("-p", "asyncio", *OWN)
-    result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["E *The session fixture has module scope, so it ran in real time.*"])
+    result.assert_outcomes(passed=1, failed=1)
+    result.stdout.fnmatch_lines(["E *The task fixture has module scope, so it ran in real time.*"])
 
 
 GLOBAL_LOOP = """

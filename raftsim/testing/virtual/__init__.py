@@ -12,6 +12,9 @@ Running the program:
 - `actions.py`: the actions that a test schedules with `after`
 - `event_loop.py`, `sockets.py`, `socket_selectors.py`: asyncio and blocking I/O on top of `sim/connections.py`
 - `threads.py`, `locks.py`: threads that run one at a time
+- `timeline.py`: converts monotonic timestamps from earlier runs and from real time
+- `stale_timestamps.py`: reports such timestamps for the wall clock, where they can't be converted
+- `aiohttp_sessions.py`: lends long-lived aiohttp sessions to a run's event loop
 - `failure.py`: stops a run in a way that the program can't ignore
 - `watchdog.py`: handles real-time limits and calls that block in real time
 - `call_stacks.py`: locates the program, and detects debuggers

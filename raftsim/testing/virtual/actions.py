@@ -36,15 +36,16 @@ class _Action:
 class Actions:
     """The pending actions. Async actions become tasks on `loop`."""
 
-    def __init__(self, loop: asyncio.AbstractEventLoop, failure: Failure) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop, now: Callable[[], float], failure: Failure) -> None:
         self._loop = loop
+        self._now = now
         self._failure = failure
         self._numbers = count()
         self._pending: list[_Action] = []  # a heap
         self._tasks: list[asyncio.Task[Any]] = []  # asyncio itself only keeps weak references
 
     def add(self, seconds: float, function: Callable[..., object], args: tuple[Any, ...]) -> None:
-        due = self._loop.time() + max(seconds, 0)
+        due = self._now() + max(float(seconds), 0)
         heapq.heappush(self._pending, _Action(due, next(self._numbers), function, args))
 
     @property
@@ -56,7 +57,7 @@ class Actions:
         """Run the actions that are due. If one raises an exception, stop the program."""
         # An action that reschedules itself without a delay must not keep the program from running.
         first_new_number = next(self._numbers)
-        while self.deadline <= self._loop.time() and self._pending[0].number < first_new_number:
+        while self.deadline <= self._now() and self._pending[0].number < first_new_number:
             action = heapq.heappop(self._pending)
             try:
                 result = action.context.run(action.function, *action.args)
@@ -67,7 +68,7 @@ class Actions:
 
     def _start_task(self, action: _Action, coroutine: Coroutine[Any, Any, object]) -> None:
         def check_start() -> None:
-            if self._loop.time() > action.due + _LATE_S:
+            if self._now() > action.due + _LATE_S:
                 advice = "Use a regular function as the action, or move the blocking call to asyncio.to_thread."
                 self._failure.record(RuntimeError(f"{action} was late because the event loop was blocked. {advice}"))
 
@@ -82,7 +83,7 @@ class Actions:
 
     def finish(self) -> None:
         """Discard the remaining actions because the program has finished. Fail the run if one is overdue."""
-        if self.deadline <= self._loop.time():
+        if self.deadline <= self._now():
             advice = "Actions run while the program waits, so wait for something after you schedule one."
             self._failure.record(RuntimeError(f"{self._pending[0]} was due but never ran. {advice}"))
         self._pending.clear()

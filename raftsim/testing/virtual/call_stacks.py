@@ -66,6 +66,12 @@ def _filename(frame: FrameType) -> str:
     return os.path.basename(frame.f_code.co_filename)
 
 
+def callers() -> Iterator[FrameType]:
+    """Yield the program's frames on this thread, starting with the innermost one that isn't part of virtual time."""
+    frames = _program_frames(inspect.currentframe())
+    return (frame for frame in frames if frame.f_globals.get("__package__") != __package__)
+
+
 def is_importing() -> bool:
     """Return whether the program is running a module's top-level code on this thread."""
     return any(frame.f_code.co_name == "<module>" for frame in _program_frames(inspect.currentframe()))

@@ -47,9 +47,9 @@ class Captured:
     unwritable: list[tuple[int, str]] = field(default_factory=list)  # (function's id, name of the holder's type)
 
 
-def find_captured(functions: tuple[object, ...], ignored_type: type) -> Captured:
-    """Search the heap for references to `functions`, except in instances of `ignored_type`."""
-    search = _Search(functions, ignored_type)
+def find_captured(functions: tuple[object, ...], ignored_type: type, ignored_holder: object) -> Captured:
+    """Search the heap for references to `functions`, except in `ignored_holder` and instances of `ignored_type`."""
+    search = _Search(functions, ignored_type, ignored_holder)
     targets = functions
     while targets:
         targets = search.visit_holders(targets)
@@ -80,10 +80,11 @@ def subclasses(root: type) -> list[type]:
 
 
 class _Search:
-    def __init__(self, functions: tuple[object, ...], ignored_type: type) -> None:
+    def __init__(self, functions: tuple[object, ...], ignored_type: type, ignored_holder: object) -> None:
         self.captured = Captured()
         self._function_ids = set(map(id, functions))
         self._ignored_types = (Reference, ignored_type)
+        self._ignored_holder = ignored_holder
         self._visited_tuples: set[int] = set()
         self._classes_by_namespace = {id(class_namespace(cls)): cls for cls in subclasses(object)}
 
@@ -95,7 +96,7 @@ class _Search:
         target_ids = set(map(id, targets))
         tuples = []
         for holder in gc.get_referrers(*targets):
-            if holder is targets or issubclass(type(holder), self._ignored_types):
+            if holder is targets or holder is self._ignored_holder or issubclass(type(holder), self._ignored_types):
                 continue
             if not issubclass(type(holder), tuple):
                 self._visit(holder, target_ids)

@@ -14,6 +14,7 @@ import platform
 import queue
 import socket
 import sys
+import sysconfig
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -44,24 +45,38 @@ def set_class_attribute(cls: type, name: str, value: object) -> None:
 
     Substituting another class for `datetime` or a lock type wouldn't reach existing instances. The substitute would
     also stay in the subclasses and type registries of every module that's imported during a run.
+
+    For a built-in class, this follows the C API's rule for changing a type by hand, which is to call `PyType_Modified`
+    afterward. It doesn't depend on any memory layout. It does depend on the GIL, and it can't replace a method that
+    CPython calls through a slot, such as `__new__`.
     """
     if not cls.__flags__ & _IMMUTABLE_TYPE:
         type.__setattr__(cls, name, value)
         return
     import ctypes  # optional in CPython, so a probe reports its absence
 
+    invalidate_caches = ctypes.pythonapi.PyType_Modified
     namespace = class_namespace(cls)
     previous = namespace[name]  # Attribute caches point to this object, so it must live until they're invalidated.
     try:
         namespace[name] = value
     finally:
-        ctypes.pythonapi.PyType_Modified(ctypes.py_object(cls))
+        invalidate_caches(ctypes.py_object(cls))
     del previous
 
 
 def reference_count(value: object) -> int:
     """Return a number that increases whenever something stores a reference to `value`."""
     return sys.getrefcount(value)
+
+
+def objects_newer_than(marker: object) -> list[object] | None:
+    """Return a short list that includes every container created after `marker`, or None if that's no longer possible.
+
+    The garbage collector promotes objects in order of age. While `marker` is young, newer objects are too.
+    """
+    young_objects = gc.get_objects(generation=0) + gc.get_objects(generation=1)
+    return young_objects if id(marker) in map(id, young_objects) else None
 
 
 # asyncio
@@ -174,6 +189,23 @@ def _can_patch_builtin_classes() -> bool:
         set_class_attribute(dt.date, "today", original)
 
 
+def _can_patch_with_statements() -> bool:
+    lock = threading.Lock()
+    real_enter = vars(type(lock))["__enter__"]
+    entered_locks = []
+
+    def enter(instance: object) -> Any:
+        entered_locks.append(instance)
+        return real_enter(instance)
+
+    set_class_attribute(type(lock), "__enter__", enter)
+    try:
+        with lock:
+            return lock in entered_locks
+    finally:
+        set_class_attribute(type(lock), "__enter__", real_enter)
+
+
 def _can_find_references() -> bool:
     count = reference_count(time.get_clock_info)
     holder = [time.get_clock_info]
@@ -195,7 +227,10 @@ def _has(value: object, *names: str) -> bool:
 
 
 _PROBES: Final[dict[str, Callable[[], bool]]] = {
+    # This comes first, because the next probes would be unsafe without the GIL.
+    "rely on the global interpreter lock": lambda: not sysconfig.get_config_var("Py_GIL_DISABLED"),
     "patch built-in classes": _can_patch_builtin_classes,
+    "patch locks": _can_patch_with_statements,
     "find references to clocks": _can_find_references,
     "nest event loops": _can_nest_event_loops,
     "reuse asyncio locks": lambda: _has(asyncio.Lock(), BIND_TO_LOOP, "_loop"),

@@ -13,6 +13,7 @@ from raftsim.testing.virtual.failure import Failure, Stop
 from raftsim.testing.virtual.isolation import is_simulated, note_leak, outside_simulation, simulated
 from raftsim.testing.virtual.socket_selectors import Ready, Selector
 from raftsim.testing.virtual.sockets import Network
+from raftsim.testing.virtual.timeline import Seconds, Timeline
 
 T = TypeVar("T")
 
@@ -92,12 +93,19 @@ class _Deadline(float):
 class VirtualLoop(asyncio.SelectorEventLoop):
     """An event loop that runs in virtual time.
 
-    `wait` advances time by the given number of seconds, or until the loop is woken.
+    `wait` advances time by the given number of seconds, or until the loop is woken. The servers' loop has no
+    `timeline`, because its timestamps never outlive the run.
     """
 
     def __init__(
-        self, simulation: Simulation, network: Network, failure: Failure, wait: Callable[[float | None], None]
+        self,
+        simulation: Simulation,
+        network: Network,
+        failure: Failure,
+        wait: Callable[[float | None], None],
+        timeline: Timeline | None = None,
     ) -> None:
+        self._timeline = timeline
         self._failure = failure
         self.alarm = _Selector(network, wait)
         self._simulation = simulation
@@ -107,7 +115,8 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         self.set_task_factory(self._make_task)
 
     def time(self) -> float:
-        return self._simulation.now
+        now = self._simulation.now
+        return now if self._timeline is None else Seconds.on(self._timeline, now)
 
     def call_soon(  # type: ignore[override]
         self, callback: Any, *args: Any, context: Context | None = None
@@ -140,6 +149,8 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     ) -> asyncio.TimerHandle:
         self.alarm.awake = True
         self._sequence += 1
+        if self._timeline is not None:
+            when = Seconds.on(self._timeline, 0).convert(when)
         return super().call_at(_Deadline(when, self._sequence), callback, *args, context=context)
 
     def create_future(self) -> asyncio.Future[Any]:

@@ -20,6 +20,9 @@ from concurrent.futures import ThreadPoolExecutor
 from types import ModuleType
 from typing import Any, Final, NoReturn
 
+import aiohttp
+
+from raftsim.testing.virtual.aiohttp_sessions import START_REQUEST
 from raftsim.testing.virtual.call_stacks import is_importing
 from raftsim.testing.virtual.cpython_internals import BIND_TO_LOOP, RLOCK_REACQUIRE
 from raftsim.testing.virtual.event_loop import VirtualLoop
@@ -29,6 +32,7 @@ from raftsim.testing.virtual.socket_selectors import Poll, Selector, make_select
 from raftsim.testing.virtual.sockets import TcpSocket
 from raftsim.testing.virtual.stand_ins import Function, Method, Run, StandIn
 from raftsim.testing.virtual.threads import sleep
+from raftsim.testing.virtual.timeline import Nanoseconds, Seconds
 
 _PROCESSORS: Final = 28  # enough for `asyncio.to_thread` to get Python's maximum of 32 threads
 _SOCKET_IO: Final = ("accept", "recv", "recv_into", "recvfrom", "recvfrom_into", "send", "sendall", "sendfile")
@@ -51,19 +55,21 @@ def _rejecting(call: str, reason: str) -> Function:
 
 
 def _monotonic(run: Run) -> float:
-    return run.schedule.clock()
+    return Seconds.on(run.schedule.timeline, run.schedule.clock())
 
 
 def _monotonic_ns(run: Run) -> int:
-    return round(_monotonic(run) * 1e9)
+    return Nanoseconds.on(run.schedule.timeline, round(run.schedule.clock() * 1e9))
 
 
 def _time(run: Run) -> float:
-    return run.epoch_ns / 1e9 + _monotonic(run)
+    run.stale_timestamps.check_caller()
+    return run.epoch_ns / 1e9 + run.schedule.clock()
 
 
 def _time_ns(run: Run) -> int:
-    return run.epoch_ns + _monotonic_ns(run)
+    run.stale_timestamps.check_caller()
+    return run.epoch_ns + round(run.schedule.clock() * 1e9)
 
 
 def _by_clock_id(wall_clock: Function, monotonic: Function) -> Function:
@@ -75,17 +81,17 @@ def _converting_now(name: str) -> Function:
     """Return the replacement for a function whose argument defaults to the current time in seconds."""
 
     def convert(run: Run, seconds: float | None = None) -> Any:
-        return _real(time, name)(_time(run) if seconds is None else seconds)
+        return real_function(time, name)(_time(run) if seconds is None else seconds)
 
     return convert
 
 
 def _asctime(_: Run, fields: time.struct_time | None = None) -> Any:
-    return _real(time, "asctime")(time.localtime() if fields is None else fields)
+    return real_function(time, "asctime")(time.localtime() if fields is None else fields)
 
 
 def _strftime(_: Run, template: str, fields: time.struct_time | None = None) -> Any:
-    return _real(time, "strftime")(template, time.localtime() if fields is None else fields)
+    return real_function(time, "strftime")(template, time.localtime() if fields is None else fields)
 
 
 def _now(_: Run, __: Function, cls: type[dt.datetime], tz: dt.tzinfo | None = None) -> Any:
@@ -118,7 +124,7 @@ def _seed(run: Run, real: Function, generator: random.Random, a: Any = None, ver
 
 
 def _seed_global(run: Run, a: Any = None, version: int = 2) -> None:
-    _real(random, "seed")(_entropy(run).getrandbits(64) if a is None else a, version)
+    real_function(random, "seed")(_entropy(run).getrandbits(64) if a is None else a, version)
 
 
 # Sockets and event loops
@@ -170,6 +176,11 @@ def _run_on_virtual_loop(
 def _bind_to_loop(run: Run, real: Function, primitive: object) -> Any:
     run.schedule.bound_primitives[id(primitive)] = primitive
     return real(primitive)
+
+
+def _start_request(run: Run, real: Function, session: aiohttp.ClientSession, /, *args: Any, **options: Any) -> Any:
+    run.sessions.adopt(session)
+    return real(session, *args, **options)
 
 
 # Threads
@@ -238,7 +249,7 @@ STAND_INS: Final = {
 }
 
 
-def _real(module: ModuleType, name: str) -> Function:
+def real_function(module: ModuleType, name: str) -> Function:
     return STAND_INS[module, name].real
 
 
@@ -256,6 +267,7 @@ def _io_methods() -> Iterator[Method]:
     for name in ("read", "write", "send"):
         yield Method(ssl.SSLSocket, name, _reject_real_socket)
     yield Method(asyncio.Runner, "run", _run_on_virtual_loop)
+    yield Method(aiohttp.ClientSession, START_REQUEST, _start_request)
     for primitive in (asyncio.Lock, asyncio.Event, asyncio.Condition, asyncio.Semaphore, asyncio.Queue):
         yield Method(primitive, BIND_TO_LOOP, _bind_to_loop)
     if sys.platform != "win32":  # On Windows, the default selector just calls `select.select`.

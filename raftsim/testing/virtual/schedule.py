@@ -23,6 +23,7 @@ from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
 from raftsim.testing.virtual.isolation import simulated
 from raftsim.testing.virtual.sockets import Network
 from raftsim.testing.virtual.threads import Threads, Wait, wait
+from raftsim.testing.virtual.timeline import Timeline
 
 T = TypeVar("T")
 
@@ -54,11 +55,14 @@ class Schedule:
     The program must finish within `limit_s` virtual seconds.
     """
 
-    def __init__(self, simulation: Simulation, network: Network, failure: Failure, limit_s: float) -> None:
-        self.program = VirtualLoop(simulation, network, failure, self._wait)
+    def __init__(
+        self, simulation: Simulation, network: Network, failure: Failure, timeline: Timeline, limit_s: float
+    ) -> None:
+        self.timeline = timeline
+        self.program = VirtualLoop(simulation, network, failure, self._wait, self.timeline)
         self.servers = VirtualLoop(simulation, network, failure, self._end_turn)
-        self.threads = Threads(self.program.time, failure)
-        self.actions = Actions(self.program, failure)
+        self.threads = Threads(lambda: simulation.now, failure)
+        self.actions = Actions(self.program, lambda: simulation.now, failure)
         self.bound_primitives: WeakValueDictionary[int, Any] = WeakValueDictionary()  # asyncio locks and queues in use
         self._failure = failure
         self._limit_s = limit_s
@@ -168,7 +172,7 @@ class Schedule:
             wait(lambda: loop.alarm.awake, timeout)
 
         with simulated(yes=False):  # The constructor opens real file descriptors, although the loop never uses them.
-            loop = VirtualLoop(self._simulation, self._network, self._failure, wait_here)
+            loop = VirtualLoop(self._simulation, self._network, self._failure, wait_here, self.timeline)
         self._other_loops.add(loop)
         return loop
 
@@ -249,6 +253,7 @@ class Schedule:
 
     def _release(self) -> None:
         """Detach everything that may outlive the run, such as a global connection pool or asyncio lock."""
+        self.timeline.finish(self._simulation.now)
         for loop in (self.program, self.servers, *self._other_loops):
             if not loop.is_running():  # An abandoned thread may still be inside its loop.
                 loop.close()

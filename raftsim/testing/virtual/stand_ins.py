@@ -16,10 +16,12 @@ from random import Random
 from types import BuiltinFunctionType, ClassMethodDescriptorType, ModuleType
 from typing import Any
 
+from raftsim.testing.virtual.aiohttp_sessions import Sessions
 from raftsim.testing.virtual.isolation import is_simulated
 from raftsim.testing.virtual.locks import Locks
 from raftsim.testing.virtual.schedule import Schedule
 from raftsim.testing.virtual.sockets import Network
+from raftsim.testing.virtual.stale_timestamps import StaleTimestamps
 
 Function = Callable[..., Any]
 
@@ -33,7 +35,9 @@ class Run:
     epoch_ns: int  # the wall-clock time at which the simulation starts
     rng: Random
     import_rng: Random
+    stale_timestamps: StaleTimestamps
     locks: Locks = field(default_factory=Locks)
+    sessions: Sessions = field(default_factory=Sessions)
 
 
 class _Active:
@@ -50,6 +54,8 @@ def activated(run: Run) -> Iterator[None]:
         yield
     finally:
         _active.run = None
+        run.sessions.restore()
+        run.stale_timestamps.finish()
 
 
 class StandIn:

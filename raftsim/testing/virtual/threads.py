@@ -250,7 +250,7 @@ def wait(condition: Callable[[], bool], timeout: float | None = None) -> bool:
 
     Returns whether the condition was met. The condition is evaluated often, so it must not have side effects.
     """
-    _here.block(Wait(condition, inf if timeout is None else _here.threads.now() + timeout))
+    _here.block(Wait(condition, inf if timeout is None else _here.threads.now() + float(timeout)))
     return condition()
 
 

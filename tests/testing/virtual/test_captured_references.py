@@ -73,6 +73,7 @@ def is_virtual(reading: Any) -> bool:
     return (time.gmtime(reading).tm_year if isinstance(reading, float) else reading.year) == VIRTUAL_YEAR
 
 
+@pytest.mark.filterwarnings("ignore:.*a timestamp from an earlier run")  # The defaultdict keeps its readings.
 @pytest.mark.parametrize(("owner", "name"), [(time, "time"), (dt.datetime, "now"), (dt.date, "today")])
 def test_a_stored_clock_is_virtual_during_each_run(owner: object, name: str) -> None:
     readers = store_everywhere(getattr(owner, name))
@@ -92,6 +93,22 @@ def test_a_clock_that_moves_between_runs_is_found_again() -> None:
     second.append(first.pop())
     assert is_virtual(simulate(lambda _: asyncio.to_thread(second[0])))
     assert second[0] is time.time
+
+
+def test_consecutive_runs_do_not_search_the_heap(monkeypatch: pytest.MonkeyPatch) -> None:
+    for _ in range(2):  # The first run may import modules that store clocks.
+        simulate(lambda _: asyncio.sleep(0))
+    monkeypatch.delattr(gc, "get_referrers")
+    simulate(lambda _: asyncio.sleep(0))
+
+
+@pytest.mark.parametrize("age", [list, gc.freeze, partial(gc.collect, 1)], ids=["young", "frozen", "old"])
+def test_a_clock_method_that_is_stored_between_runs_is_found(age: Callable[[], object]) -> None:
+    for _ in range(2):
+        simulate(lambda _: asyncio.sleep(0))
+    holder = Plain(dt.datetime.now)
+    age()
+    assert is_virtual(simulate(lambda _: asyncio.to_thread(holder.clock)))
 
 
 def test_a_frozen_object_is_found() -> None:

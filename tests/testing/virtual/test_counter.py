@@ -34,7 +34,6 @@ def test_a_careless_program_is_caught_and_a_careful_one_passes_the_same_seed() -
 
 
 @pytest.mark.slow
-@pytest.mark.timeout(1200)  # Each run scans the heap, which is large once the whole suite has been collected.
 def test_a_careful_program_passes_every_seed() -> None:
     assert first_failure(careful=True, seeds=500) is None
 

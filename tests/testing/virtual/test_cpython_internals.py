@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import ast
 import asyncio
+import ctypes
+import datetime as dt
 import re
+import sysconfig
 from pathlib import Path
 
 import pytest
@@ -28,6 +31,22 @@ def test_a_missing_internal_is_explained(
     cpython_internals.check_interpreter.cache_clear()
     with pytest.raises(RuntimeError, match=rf"doesn't support CPython 3\..* can't {ability} .* CPython 3\.11 to 3\."):
         simulate(lambda _: asyncio.sleep(0))
+
+
+def test_a_free_threaded_build_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(sysconfig.get_config_vars(), "Py_GIL_DISABLED", 1)
+    cpython_internals.check_interpreter.cache_clear()
+    with pytest.raises(RuntimeError, match="can't rely on the global interpreter lock"):
+        simulate(lambda _: asyncio.sleep(0))
+
+
+def test_a_class_is_left_intact_if_it_cannot_be_patched(monkeypatch: pytest.MonkeyPatch) -> None:
+    today = vars(dt.date)["today"]
+    monkeypatch.setattr(ctypes, "pythonapi", object())
+    cpython_internals.check_interpreter.cache_clear()
+    with pytest.raises(RuntimeError, match="can't patch built-in classes"):
+        simulate(lambda _: asyncio.sleep(0))
+    assert vars(dt.date)["today"] is today
 
 
 def test_ci_runs_every_checked_version() -> None:

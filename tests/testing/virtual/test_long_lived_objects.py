@@ -22,9 +22,12 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+import aiohttp
 import httpx
 import pytest
 import requests
+from aiohttp import web
+from aiohttp.test_utils import TestServer
 
 from raftsim.testing import OutsideSimulation, StandsStill, VirtualCluster, simulate
 
@@ -51,6 +54,40 @@ def test_an_async_connection_pool_reconnects() -> None:
     responses = [simulate(lambda cluster: client.get(leader_url(cluster)), seed) for seed in SEEDS]
     assert {response.status_code for response in responses} == {200}
     asyncio.run(client.aclose())
+
+
+def test_an_aiohttp_session_from_an_earlier_run_reconnects(tmp_path: Path) -> None:
+    get_session = cache(lambda: aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=1)))
+
+    async def main(cluster: VirtualCluster) -> list[object]:
+        async def get_leader() -> object:
+            async with get_session().get(leader_url(cluster)) as response:
+                return await response.json()
+
+        return await asyncio.gather(get_leader(), get_leader())
+
+    traces = [tmp_path / "first.jsonl", tmp_path / "second.jsonl"]
+    first, second = (simulate(main, trace=trace) for trace in traces)
+    assert first == second
+    assert traces[0].read_text() == traces[1].read_text()
+    simulate(lambda _: get_session().close())
+    assert get_session().closed
+
+
+def test_an_aiohttp_session_from_real_time_works_in_both_worlds() -> None:
+    async def create_session() -> aiohttp.ClientSession:
+        return aiohttp.ClientSession()
+
+    async def call_local_server(_: object = None) -> int:
+        async with TestServer(web.Application()) as server, session.get(f"http://localhost:{server.port}") as response:
+            return response.status
+
+    with asyncio.Runner() as real_time:
+        session = real_time.run(create_session())
+        assert real_time.run(call_local_server()) == 404
+        assert [simulate(call_local_server, seed) for seed in range(2)] == [404, 404]
+        assert real_time.run(call_local_server()) == 404
+        real_time.run(session.close())
 
 
 def test_sockets_from_an_earlier_run_fail_immediately() -> None:

@@ -1,0 +1,117 @@
+"""A monotonic timestamp from real time or from an earlier run is in the past, although each run's clock starts at 0."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import pickle
+import time
+from collections.abc import Callable
+
+import pytest
+
+from raftsim.testing import SimulationWarning, VirtualCluster, simulate
+from raftsim.testing.virtual.timeline import Timeline
+
+# Each clock, with its units per second
+CLOCKS: dict[str, tuple[Callable[[], float], int]] = {
+    "monotonic": (time.monotonic, 1),
+    "perf_counter": (time.perf_counter, 1),
+    "monotonic_ns": (time.monotonic_ns, 10**9),
+}
+
+
+class RateLimiter:
+    """Allows one call every ten seconds."""
+
+    def __init__(self, clock: Callable[[], float], per_second: int) -> None:
+        self.clock = clock
+        self.per_second = per_second
+        self.last_call = clock()
+
+    def delay_s(self) -> float:
+        return max(10 - (self.clock() - self.last_call) / self.per_second, 0)
+
+    async def call_three_times(self, cluster: VirtualCluster) -> float:
+        for _ in range(3):
+            await asyncio.sleep(self.delay_s())
+            self.last_call = self.clock()
+        return cluster.now
+
+
+@pytest.mark.parametrize("name", CLOCKS)
+def test_a_rate_limiter_works_before_during_and_after_runs(name: str) -> None:
+    limiter = RateLimiter(*CLOCKS[name])
+    first, second, third = (simulate(limiter.call_three_times, limit_s=31) for _ in range(3))
+    assert first == pytest.approx(30)
+    assert 20 < second == third < 21
+    assert limiter.delay_s() == 0
+
+
+def test_a_sliding_window_on_the_loop_clock_forgets_earlier_runs() -> None:
+    calls: list[float] = []
+
+    async def count_recent_calls(_: VirtualCluster) -> int:
+        now = asyncio.get_running_loop().time()
+        calls.append(now)
+        return sum(call > now - 60 for call in calls)
+
+    assert [simulate(count_recent_calls) for _ in range(2)] == [1, 1]
+
+
+def test_a_deadline_from_an_earlier_run_has_passed() -> None:
+    async def set_deadline(_: VirtualCluster) -> float:
+        return time.monotonic() + 60
+
+    async def wait_for_deadline(cluster: VirtualCluster) -> float:
+        assert deadline < time.monotonic()
+        is_due, start = asyncio.Event(), cluster.now
+        asyncio.get_running_loop().call_at(deadline, is_due.set)
+        await is_due.wait()
+        return cluster.now - start
+
+    deadline = simulate(set_deadline)
+    assert simulate(wait_for_deadline) == 0
+
+
+def test_a_lease_from_real_time_expires_and_is_reported() -> None:
+    expires_at = time.monotonic() + 1000
+
+    async def main(_: VirtualCluster) -> list[bool]:
+        was_valid = time.monotonic() < expires_at
+        await asyncio.sleep(0)
+        return [was_valid, time.monotonic() + 1000 < expires_at]
+
+    with pytest.warns(SimulationWarning, match="a deadline that was set in real time"):
+        assert simulate(main) == [True, False]
+
+
+def test_readings_from_finished_runs_are_ordinary_numbers() -> None:
+    async def read_clock(_: VirtualCluster) -> float:
+        return time.monotonic()
+
+    first, second = simulate(read_clock), simulate(read_clock)
+    assert second - first == 0
+    assert first >= second
+    assert json.loads(json.dumps(first)) == first
+    assert type(pickle.loads(pickle.dumps(first))) is float
+
+
+@pytest.mark.parametrize(
+    ("seconds", "is_real"),
+    [
+        (299.123456789, True),
+        (299.123456789 + 0.1, True),
+        (4000 + 1 / 3, True),
+        (300.0, False),
+        (299.5, False),
+        (299.1234567894321, False),
+        (0.123456789, False),
+        (1.7e9 + 0.123, False),
+    ],
+)
+def test_real_timestamps_are_recognized_soon_after_boot(
+    seconds: float, is_real: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("raftsim.testing.virtual.timeline._IMPORTED_S", 290.0)
+    assert Timeline(limit_s=3600, real_start_s=300).is_real(seconds) == is_real
