@@ -362,6 +362,44 @@ def test_pytest_fixtures_do_not_leak_between_seeds(pytester: pytest.Pytester) ->
     run_with_plugins(pytester, "raftsim").assert_outcomes(passed=3)
 
 
+LATE_CLEANUP = """
+import time
+from unittest import mock
+
+async def test_with_a_mock(virtual_cluster, request):
+    patch = mock.patch("time.time")
+    patch.start()
+    request.addfinalizer(patch.stop)
+
+def test_the_real_clock_is_back():
+    assert type(time.time) is type(len)
+"""
+
+
+def test_a_mock_that_is_removed_during_teardown_leaves_the_real_clock(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(LATE_CLEANUP)
+    run_with_plugins(pytester, "raftsim").assert_outcomes(passed=2)
+
+
+LATE_FAULTS = """
+import asyncio
+import pytest
+
+@pytest.mark.virtual(seeds=2)
+@pytest.mark.parametrize("delays", [[5, 5], [0.5, 5]], ids=["never", "sometimes"])
+async def test_it(virtual_cluster, delays):
+    virtual_cluster.after(delays.pop(), virtual_cluster.kill, "leader")
+    await asyncio.sleep(1)
+"""
+
+
+def test_a_fault_that_no_seed_reaches_is_reported(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(LATE_FAULTS)
+    result = run_with_plugins(pytester, "raftsim")
+    result.assert_outcomes(passed=2, warnings=1)
+    result.stdout.fnmatch_lines(["*::test_it?never?", "*always returned before any after() action was due*"])
+
+
 HANGS = """
 import asyncio, os, signal, time
 import pytest

@@ -33,10 +33,17 @@ class _Action:
         return f"the action {name}, which after() scheduled for {self.due:.3f} s,"
 
 
+@dataclass
+class ActionCounts:
+    scheduled: int = 0
+    started: int = 0
+
+
 class Actions:
     """The pending actions. Async actions become tasks on `loop`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, now: Callable[[], float], failure: Failure) -> None:
+        self.counts = ActionCounts()
         self._loop = loop
         self._now = now
         self._failure = failure
@@ -46,6 +53,7 @@ class Actions:
 
     def add(self, seconds: float, function: Callable[..., object], args: tuple[Any, ...]) -> None:
         due = self._now() + max(float(seconds), 0)
+        self.counts.scheduled += 1
         heapq.heappush(self._pending, _Action(due, next(self._numbers), function, args))
 
     @property
@@ -59,6 +67,7 @@ class Actions:
         first_new_number = next(self._numbers)
         while self.deadline <= self._now() and self._pending[0].number < first_new_number:
             action = heapq.heappop(self._pending)
+            self.counts.started += 1
             try:
                 result = action.context.run(action.function, *action.args)
             except BaseException as error:  # noqa: BLE001 - raised by `simulate`

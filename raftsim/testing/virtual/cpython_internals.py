@@ -17,6 +17,7 @@ import sys
 import sysconfig
 import threading
 import time
+import uuid
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
@@ -28,6 +29,7 @@ CHECKED_VERSIONS: Final = ("3.11", "3.12", "3.13", "3.14")
 RLOCK_REACQUIRE: Final = "_acquire_restore"  # the RLock method that `Condition.wait` calls when it wakes up
 BIND_TO_LOOP: Final = "_get_loop"  # the method that ties an asyncio lock or queue to the first loop that waits on it
 _POOL_WORKERS: Final = ("_threads", "_work_queue", "_idle_semaphore")
+_UUID_TIMESTAMPS: Final[tuple[str, ...]] = ("_last_timestamp", "_last_timestamp_v6", "_last_timestamp_v7")
 _IMMUTABLE_TYPE: Final = 1 << 8  # Py_TPFLAGS_IMMUTABLETYPE
 
 
@@ -140,6 +142,22 @@ def owns_rlock(lock: Any) -> bool:
     return bool(lock._is_owned())
 
 
+def condition_lookups() -> dict[str, property]:
+    """Return properties that make every Condition look up its lock's blocking methods, instead of using stored ones."""
+
+    def lookup(name: str) -> property:
+        default = vars(threading.Condition).get(name)
+
+        def get(condition: Any) -> object:
+            if default is None or hasattr(condition._lock, name):
+                return getattr(condition._lock, name)
+            return default.__get__(condition)
+
+        return property(get, lambda condition, method: vars(condition).update({name: method}))
+
+    return {name: lookup(name) for name in ("acquire", RLOCK_REACQUIRE)}
+
+
 def start_as_daemon(thread: Any, start: Callable[[threading.Thread], None]) -> None:
     """Start a thread that Python won't wait for on exit, without changing what `thread.daemon` reports."""
     is_daemon, thread._daemonic = thread._daemonic, True
@@ -170,6 +188,20 @@ def raise_in_thread(thread_id: int, error: type[BaseException]) -> None:
     import ctypes
 
     ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread_id), ctypes.py_object(error))
+
+
+# UUIDs
+
+
+@contextmanager
+def fresh_uuid_timestamps() -> Iterator[None]:
+    """Hide the last timestamps that `uuid` used. It never goes back in time, so it would ignore the virtual clock."""
+    previous = {name: vars(uuid)[name] for name in _UUID_TIMESTAMPS if name in vars(uuid)}
+    vars(uuid).update(dict.fromkeys(previous))
+    try:
+        yield
+    finally:
+        vars(uuid).update(previous)
 
 
 # Probes
@@ -236,6 +268,7 @@ _PROBES: Final[dict[str, Callable[[], bool]]] = {
     "reuse asyncio locks": lambda: _has(asyncio.Lock(), BIND_TO_LOOP, "_loop"),
     "simulate sockets": lambda: _has(socket.socket, "_io_refs", "_closed", "_real_close"),
     "simulate locks": lambda: _has(threading.RLock(), RLOCK_REACQUIRE, "_is_owned"),
+    "simulate conditions": lambda: _has(threading.Condition(), "_lock", RLOCK_REACQUIRE),
     "simulate threads": lambda: _has(threading.current_thread(), "_daemonic"),
     "simulate thread pools": lambda: (
         _has(ThreadPoolExecutor(1, "probe"), *_POOL_WORKERS) and _has(concurrent.futures.thread, "_threads_queues")

@@ -10,7 +10,7 @@ from contextvars import Context
 from typing import Any, NoReturn, Protocol, Self, TypeVar
 
 from raftsim.testing.virtual.failure import Failure, Stop
-from raftsim.testing.virtual.isolation import is_simulated, note_leak, outside_simulation, simulated
+from raftsim.testing.virtual.isolation import is_simulated, note_outside_thread, outside_simulation, simulated
 from raftsim.testing.virtual.socket_selectors import Ready, Selector
 from raftsim.testing.virtual.sockets import Network
 from raftsim.testing.virtual.timeline import Seconds, Timeline
@@ -129,10 +129,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     ) -> asyncio.Handle:
         self.alarm.awake = True
         if not is_simulated() and self.is_running():
-            note_leak(
-                f"the thread {threading.current_thread().name} woke the event loop. That thread started before the "
-                "run, so it uses real time. Start it inside the test."
-            )
+            note_outside_thread(threading.current_thread(), "woke the event loop")
         with simulated(yes=False):  # asyncio writes to a real socket to wake the loop.
             return super().call_soon_threadsafe(callback, *args, context=context)
 

@@ -77,6 +77,13 @@ def note_leak(message: str) -> None:
     _leaks[message] = None
 
 
+def note_outside_thread(thread: threading.Thread, effect: str) -> None:
+    note_leak(
+        f"the thread {thread.name} {effect}. That thread started before the run, so it uses real time. Start it inside "
+        "the test."
+    )
+
+
 @contextmanager
 def leaks_reported() -> Iterator[None]:
     """Report the run's contacts with the real world, as notes if the block fails and as warnings otherwise."""

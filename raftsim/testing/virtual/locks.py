@@ -7,12 +7,14 @@ from __future__ import annotations
 
 import _thread
 import queue
+import threading
 from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
 from raftsim.testing.virtual.cpython_internals import owns_rlock
+from raftsim.testing.virtual.isolation import note_outside_thread
 from raftsim.testing.virtual.threads import wait
 
 OUTSIDE_HOLDER_S: Final = 2.0  # real time to wait for a lock that a thread outside the simulation may be holding
@@ -26,6 +28,18 @@ class Locks:
 
     def __init__(self) -> None:
         self._is_shared: WeakKeyDictionary[Any, bool] = WeakKeyDictionary()  # whether outside threads also use a lock
+        self._awaited: list[threading.Condition] = []  # one entry for each waiting thread
+
+    def wait_for_notification(self, condition: threading.Condition, wait_for_it: Callable[[], bool]) -> bool:
+        self._awaited.append(condition)
+        try:
+            return wait_for_it()
+        finally:
+            self._awaited.remove(condition)
+
+    def note_outside_notification(self, condition: threading.Condition) -> None:
+        if condition in self._awaited:
+            note_outside_thread(threading.current_thread(), "woke the program")
 
     def note_outside_use(self, lock: Any) -> None:
         self._is_shared[lock] = True

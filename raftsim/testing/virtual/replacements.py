@@ -17,6 +17,7 @@ import threading
 import time
 from collections.abc import Coroutine, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from types import ModuleType
 from typing import Any, Final, NoReturn
 
@@ -26,7 +27,7 @@ from raftsim.testing.virtual.aiohttp_sessions import START_REQUEST
 from raftsim.testing.virtual.call_stacks import is_importing
 from raftsim.testing.virtual.cpython_internals import BIND_TO_LOOP, RLOCK_REACQUIRE
 from raftsim.testing.virtual.event_loop import VirtualLoop
-from raftsim.testing.virtual.isolation import refusal, simulated
+from raftsim.testing.virtual.isolation import note_leak, refusal, simulated
 from raftsim.testing.virtual.locks import get_item
 from raftsim.testing.virtual.socket_selectors import Poll, Selector, make_select
 from raftsim.testing.virtual.sockets import TcpSocket
@@ -86,6 +87,11 @@ def _converting_now(name: str) -> Function:
     return convert
 
 
+def _process_times(run: Run) -> os.times_result:
+    *cpu_times, _ = real_function(os, "times")()
+    return os.times_result((*cpu_times, run.schedule.clock()))
+
+
 def _asctime(_: Run, fields: time.struct_time | None = None) -> Any:
     return real_function(time, "asctime")(time.localtime() if fields is None else fields)
 
@@ -140,7 +146,10 @@ def _is_new_tcp_socket(family: int = -1, type: int = -1, proto: int = -1, fileno
 
 def _reject_real_socket(_: Run, real: Function, sock: socket.socket, *args: Any, **options: Any) -> Any:
     """Reject I/O on a real network socket, which has no audit event."""
-    if sock.family in (socket.AF_INET, socket.AF_INET6) and not isinstance(sock, TcpSocket):
+    if sock.family not in (socket.AF_INET, socket.AF_INET6):
+        if sock.getblocking():  # Non-blocking socket pairs are a common and harmless way to wake an event loop.
+            note_leak("the program used a Unix socket or a socket pair, which waits in real time. Use TCP instead.")
+    elif not isinstance(sock, TcpSocket):
         raise refusal(
             f"socket.{real.__name__}",
             f"{sock} isn't simulated, so it would reach the real network. Open TCP connections inside the test.",
@@ -173,6 +182,12 @@ def _run_on_virtual_loop(
     return real(runner, program, **options)
 
 
+def _set_event_loop(run: Run, loop: asyncio.AbstractEventLoop | None) -> None:
+    """Ignore the call on the test's own thread, where it would leave a closed loop for later tests."""
+    if threading.get_ident() != run.thread_id:
+        real_function(asyncio, "set_event_loop")(loop)
+
+
 def _bind_to_loop(run: Run, real: Function, primitive: object) -> Any:
     run.schedule.bound_primitives[id(primitive)] = primitive
     return real(primitive)
@@ -192,6 +207,18 @@ def _acquire(run: Run, _: Function, *args: Any, **options: Any) -> bool:
 
 def _note_outside_use(run: Run, lock: object) -> None:
     run.locks.note_outside_use(lock)
+
+
+def _wait_for_notification(run: Run, real: Function, condition: Any, timeout: float | None = None) -> bool:
+    return run.locks.wait_for_notification(condition, partial(real, condition, timeout))
+
+
+def _note_outside_notification(run: Run, condition: threading.Condition) -> None:
+    run.locks.note_outside_notification(condition)
+
+
+def _call_real(_: Run, real: Function, *args: Any, **options: Any) -> Any:
+    return real(*args, **options)
 
 
 def _submit(run: Run, real: Function, pool: ThreadPoolExecutor, /, *args: Any, **options: Any) -> Any:
@@ -220,13 +247,14 @@ _FUNCTIONS: Final[dict[ModuleType, dict[str, Function]]] = {
         "sleep": lambda _, seconds: sleep(seconds),
     },
     os: {
+        "times": _process_times,
         "urandom": _random_bytes,
         "getrandom": _random_bytes,
         "cpu_count": lambda _: _PROCESSORS,
         "process_cpu_count": lambda _: _PROCESSORS,
     },
     random: {"seed": _seed_global},
-    asyncio: {"new_event_loop": lambda run: run.schedule.new_loop()},
+    asyncio: {"new_event_loop": lambda run: run.schedule.new_loop(), "set_event_loop": _set_event_loop},
     socket: {
         "getaddrinfo": lambda run, *args, **options: run.network.getaddrinfo(*args, **options),
         "gethostbyname": lambda run, host: run.network.resolve(host),
@@ -284,6 +312,8 @@ def _thread_methods() -> Iterator[Method]:
     yield Method(threading.Thread, "join", lambda run, *args, **options: run.schedule.threads.join(*args, **options))
     yield Method(ThreadPoolExecutor, "submit", _submit)
     yield Method(queue.SimpleQueue, "get", lambda _, __, *args, **options: get_item(*args, **options))
+    yield Method(threading.Condition, "wait", _wait_for_notification)
+    yield Method(threading.Condition, "notify", _call_real, _note_outside_notification)
     for lock_type in (_thread.LockType, _thread.RLock):
         yield Method(lock_type, "acquire", _acquire, _note_outside_use)
         yield Method(lock_type, "__enter__", _acquire, _note_outside_use)

@@ -27,7 +27,8 @@ _VALUES_PER_VARIABLE: Final = 200
 _DAY_S: Final = 86_400.0
 _HORIZON_S: Final = 30 * _DAY_S  # A number that's further ahead of a clock isn't treated as a timestamp.
 # These packages keep timestamps that the program's decisions don't depend on.
-_IGNORED_PACKAGES: Final = ("raftsim", "_pytest", "pluggy", "hypothesis", "logging", "asyncio", "aiohttp", "threading")
+_TOOLS: Final = ("raftsim", "_pytest", "pluggy", "hypothesis", "pdb", "bdb", "importlib")
+_IGNORED_PACKAGES: Final = (*_TOOLS, "logging", "asyncio", "aiohttp", "threading")
 _UNITS_PER_SECOND: Final = (1, 10**3, 10**6, 10**9)
 
 _Variable = Callable[[], object]  # returns a variable's current value, without keeping the value alive

@@ -7,6 +7,7 @@ to any one run, and looks up the active run on every call.
 from __future__ import annotations
 
 import gc
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -36,6 +37,7 @@ class Run:
     rng: Random
     import_rng: Random
     stale_timestamps: StaleTimestamps
+    thread_id: int = field(default_factory=threading.get_ident)  # the thread that runs the test
     locks: Locks = field(default_factory=Locks)
     sessions: Sessions = field(default_factory=Sessions)
 

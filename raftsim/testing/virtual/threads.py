@@ -27,7 +27,7 @@ from raftsim.testing.virtual.cpython_internals import (
     start_as_daemon,
 )
 from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
-from raftsim.testing.virtual.isolation import simulated, warn
+from raftsim.testing.virtual.isolation import note_outside_thread, simulated, warn
 
 MAX_STALL_S: Final = 10.0  # real time that one thread can keep the simulation from running
 POLL_S: Final = 0.1  # real time between checks for a stall
@@ -157,6 +157,8 @@ class Threads:
             wait(lambda: thread not in self._threads, timeout)
         else:
             with simulated(yes=False):
+                if thread.is_alive() and thread is not threading.current_thread():
+                    note_outside_thread(thread, "kept the program waiting")
                 real(thread, timeout)
 
     def adopt(self, pool: ThreadPoolExecutor) -> None:

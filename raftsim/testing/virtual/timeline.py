@@ -17,6 +17,7 @@ from raftsim.testing.virtual.isolation import note_leak
 
 _BETWEEN_RUNS_S: Final = 3600.0  # long enough that a run finds an earlier run's leases and cache entries expired
 _LONGEST_DEADLINE_S: Final = 30 * 86_400.0
+_MARGIN_S: Final = 60.0
 _IMPORTED_S: Final = time.monotonic()
 _REAL_DEADLINE: Final = (
     "the program used a deadline that was set in real time, before the run. The time that remained varies, so this "
@@ -34,13 +35,14 @@ class Timeline:
         self._limit_s = limit_s
         self._start_s = Timeline._next_start_s
         self._real_start_s = real_start_s
+        self._real_offset_s = -real_start_s  # what to add to a real timestamp
         self._latest_real_s = real_start_s + _LONGEST_DEADLINE_S
         self._earliest_real_s = min(_IMPORTED_S, real_start_s) / 2  # The process started some time before the import.
 
     def finish(self, duration_s: float) -> None:
         """End the run. From now on, real time is treated as coming after it."""
         self.is_running = False
-        self._real_start_s -= duration_s + _BETWEEN_RUNS_S
+        self._real_offset_s += duration_s + _BETWEEN_RUNS_S
         Timeline._next_start_s = self._start_s + duration_s + _BETWEEN_RUNS_S
 
     def offset_s(self, other: Timeline) -> float:
@@ -51,14 +53,15 @@ class Timeline:
         """Return whether a plain number is a real timestamp, rather than a duration or a virtual time."""
         if not self._earliest_real_s <= seconds <= self._latest_real_s or seconds == round(seconds):
             return False
-        if seconds > self._limit_s:
+        is_recent = _IMPORTED_S - _MARGIN_S <= seconds <= self._real_start_s + _MARGIN_S
+        if is_recent and seconds > self._limit_s:
             return True
-        # Soon after the machine boots, the two clocks overlap. Only the real one counts in whole nanoseconds.
+        # The size alone is ambiguous, but only the real clock counts in whole nanoseconds.
         return seconds != round(seconds, 5) and abs(seconds - round(seconds, 9)) <= 2 * math.ulp(seconds)
 
     def from_real(self, seconds: float) -> float:
         """Convert a real timestamp. The past maps to the run's start, because real durations aren't repeatable."""
-        remaining_s = seconds - self._real_start_s
+        remaining_s = seconds + self._real_offset_s
         if remaining_s > 0 and self.is_running:
             note_leak(_REAL_DEADLINE)
         return max(remaining_s, 0.0)
@@ -74,9 +77,13 @@ def _comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]
 class _Reading:
     """A number that belongs to a timeline. Adding or subtracting a duration keeps it on that timeline."""
 
-    plain: ClassVar[type[Any]]
+    plain: ClassVar[Any]  # float or int
     per_second: ClassVar[int]
     timeline: Timeline
+
+    def __new__(cls, value: float) -> Any:
+        """Return a plain number, for code such as `statistics.mean` that converts a result to its input's type."""
+        return cls.plain(value)
 
     @classmethod
     def on(cls, timeline: Timeline, value: float) -> Self:

@@ -53,6 +53,27 @@ def test_a_condition_waits_for_the_notifier_to_release_the_lock() -> None:
     assert simulate(main)
 
 
+@pytest.mark.parametrize("create_lock", [threading.Lock, threading.RLock])
+def test_a_global_condition_waits_for_its_lock(create_lock: Callable[[], Any]) -> None:
+    condition = threading.Condition(create_lock())
+
+    def notify() -> None:
+        with condition:
+            condition.notify()
+            time.sleep(1)
+
+    async def main(_: VirtualCluster) -> bool:
+        threading.Thread(target=notify).start()
+        await asyncio.sleep(0.5)
+        condition.acquire()
+        threading.Thread(target=notify).start()
+        was_notified = condition.wait(5)
+        condition.release()
+        return was_notified
+
+    assert simulate(main)
+
+
 def test_a_global_simple_queue() -> None:
     items: queue.SimpleQueue[str] = queue.SimpleQueue()
 

@@ -33,6 +33,7 @@ import uvloop
 
 from raftsim.base.system import IS_LINUX
 from raftsim.testing import OutsideSimulation, SimulationWarning, StandsStill, VirtualCluster, simulate
+from raftsim.testing.virtual.isolation import simulated
 
 
 def observations(seed: int) -> list[object]:
@@ -234,8 +235,72 @@ def test_work_on_a_thread_from_before_the_run_is_reported() -> None:
         loops.put(asyncio.get_running_loop())
         thread.join(60)
 
-    with pytest.warns(SimulationWarning, match="the thread early woke the event loop"):
+    with pytest.warns(SimulationWarning) as warnings:
         simulate(main)
+    assert any("the thread early woke the event loop" in str(warning.message) for warning in warnings)
+
+
+def test_joining_a_thread_from_before_the_run_is_reported() -> None:
+    may_exit = threading.Event()
+    thread = threading.Thread(target=may_exit.wait, args=[60], name="early")
+    thread.start()
+    with pytest.warns(SimulationWarning, match="the thread early kept the program waiting"):
+        simulate(lambda _: asyncio.to_thread(thread.join, 0))
+    may_exit.set()
+    thread.join()
+
+
+def test_a_notification_from_a_thread_from_before_the_run_is_reported() -> None:
+    may_start, has_finished, result = threading.Event(), threading.Event(), threading.Event()
+
+    def work() -> None:
+        may_start.wait(60)
+        result.set()
+        has_finished.set()
+
+    def let_the_thread_work() -> None:
+        with simulated(yes=False):
+            may_start.set()
+            has_finished.wait(60)
+
+    async def main(cluster: VirtualCluster) -> bool:
+        cluster.after(1, let_the_thread_work)
+        return result.wait(2)
+
+    threading.Thread(target=work, name="early").start()
+    with pytest.warns(SimulationWarning, match="the thread early woke the program"):
+        assert simulate(main)
+
+
+def test_a_blocking_socket_pair_is_reported() -> None:
+    sender, receiver = socket.socketpair()
+    with sender, receiver, pytest.warns(SimulationWarning, match="a socket pair, which waits in real time"):
+        simulate(lambda _: asyncio.to_thread(sender.send, b"x"))
+
+
+def test_the_current_event_loop_survives_a_run() -> None:
+    async def main(_: VirtualCluster) -> None:
+        asyncio.set_event_loop(asyncio.get_running_loop())
+
+    with asyncio.Runner() as runner:
+        loop = runner.get_loop()
+        simulate(main)
+        assert asyncio.get_event_loop() is loop
+
+
+def test_the_elapsed_process_time_is_virtual() -> None:
+    async def main(cluster: VirtualCluster) -> bool:
+        return os.times().elapsed == cluster.now
+
+    assert simulate(main)
+
+
+@pytest.mark.skipif(sys.version_info < (3, 14), reason="uuid7 is new in Python 3.14")
+def test_the_seed_determines_time_based_ids() -> None:
+    uuid.uuid7()
+    first, second = (simulate(lambda _: asyncio.to_thread(uuid.uuid7)) for _ in range(2))
+    assert first == second
+    assert time.gmtime(first.time / 1000).tm_year == 2023
 
 
 def test_simulated_servers_bypass_a_proxy(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import pickle
+import statistics
 import time
 from collections.abc import Callable
 
@@ -75,12 +76,12 @@ def test_a_deadline_from_an_earlier_run_has_passed() -> None:
 
 
 def test_a_lease_from_real_time_expires_and_is_reported() -> None:
-    expires_at = time.monotonic() + 1000
+    expires_at = time.monotonic() + 40
 
     async def main(_: VirtualCluster) -> list[bool]:
         was_valid = time.monotonic() < expires_at
-        await asyncio.sleep(0)
-        return [was_valid, time.monotonic() + 1000 < expires_at]
+        await asyncio.sleep(41)
+        return [was_valid, time.monotonic() < expires_at]
 
     with pytest.warns(SimulationWarning, match="a deadline that was set in real time"):
         assert simulate(main) == [True, False]
@@ -93,6 +94,7 @@ def test_readings_from_finished_runs_are_ordinary_numbers() -> None:
     first, second = simulate(read_clock), simulate(read_clock)
     assert second - first == 0
     assert first >= second
+    assert statistics.mean([first, second]) <= first
     assert json.loads(json.dumps(first)) == first
     assert type(pickle.loads(pickle.dumps(first))) is float
 
@@ -102,7 +104,8 @@ def test_readings_from_finished_runs_are_ordinary_numbers() -> None:
     [
         (299.123456789, True),
         (299.123456789 + 0.1, True),
-        (4000 + 1 / 3, True),
+        (320 + 1 / 3, True),
+        (4000 + 1 / 3, False),
         (300.0, False),
         (299.5, False),
         (299.1234567894321, False),
@@ -114,4 +117,4 @@ def test_real_timestamps_are_recognized_soon_after_boot(
     seconds: float, is_real: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("raftsim.testing.virtual.timeline._IMPORTED_S", 290.0)
-    assert Timeline(limit_s=3600, real_start_s=300).is_real(seconds) == is_real
+    assert Timeline(limit_s=310, real_start_s=300).is_real(seconds) == is_real
