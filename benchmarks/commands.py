@@ -1,7 +1,7 @@
 """Compare the CPU time of commands against an older checkout: python -m benchmarks.commands -help
 
-The two checkouts alternate in 50 ms time slices, and the faster one repeats its command until the other finishes. That
-way, background load on the machine slows both equally. Both run from Python source.
+The two checkouts alternate in 50 ms time slices, and each repeats its command until both have been measured for long
+enough. That way, background load on the machine slows both equally. Both run as pure Python, from .pyc files.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from contextlib import ExitStack, suppress
 from pathlib import Path
 from statistics import mean
 
-from benchmarks.options import parser, run, some_of
+from benchmarks.options import duration, parser, run, some_of
 from benchmarks.processes import cpu_s
 from benchmarks.report import Row, progress, publish
 from benchmarks.systems import BenchmarkError
@@ -34,6 +34,7 @@ steps:
 NINE = "name: nine\ncluster: {nodes: 9}\nsteps:\n- until: {leader: one}\n"
 RESTARTS = "; ".join(f"stop n{number % 9 + 1}; start n{number % 9 + 1}" for number in range(15))
 COMMANDS = {
+    "run leader-crash": ["run", "leader-crash", "-seed=1"],
     "run": ["run", "writes.yaml", "-seed=1"],
     "run -json": ["run", "writes.yaml", "-seed=1", "-json"],
     "run -trace": ["run", "writes.yaml", "-seed=1", "-trace=new.jsonl.gz"],
@@ -74,6 +75,9 @@ def main(args: Sequence[str]) -> None:
     options.add_argument(
         "-parts", type=some_of(parts), default=parts, help=f"commands to measure: {', '.join(parts)} (default: all)"
     )
+    options.add_argument(
+        "-seconds", type=duration, default=5.0, help="minimum CPU time to measure per command and checkout (default: 5)"
+    )
     arguments = options.parse_args(args)
     rows: list[Row] = []
     with tempfile.TemporaryDirectory(prefix="raftsim-benchmark-") as directory:
@@ -82,24 +86,28 @@ def main(args: Sequence[str]) -> None:
         if any("../trace.jsonl.gz" in COMMANDS.get(part, ()) for part in arguments.parts):
             checkouts[1].start([*COMMANDS["run"], "-trace=../trace.jsonl.gz"]).wait()
         for part in arguments.parts:
-            before_s, now_s = (
-                _idle_demos(checkouts) if part == DEMO else _measure_interleaved(checkouts, COMMANDS[part])
-            )
+            if part == DEMO:
+                before_s, now_s = _idle_demos(checkouts)
+            else:
+                before_s, now_s = _measure_interleaved(checkouts, COMMANDS[part], arguments.seconds)
             rows.append({"command": part, "before_s": before_s, "now_s": now_s})
             progress(f"{part}: {before_s:.2f} s before, {now_s:.2f} s now")
     cells = [["CPU seconds", "before", "now", "speedup"]]
     for row in rows:
         before_s, now_s = row["before_s"], row["now_s"]
-        cells.append([row["command"], f"{before_s:.2f}", f"{now_s:.2f}", f"{before_s / now_s:.1f}"])
+        cells.append([row["command"], f"{before_s:.2f}", f"{now_s:.2f}", f"{before_s / now_s:.2f}"])
     publish(arguments, "commands", args, rows, [cells])
 
 
-def _measure_interleaved(checkouts: Sequence[Checkout], command_args: Sequence[str]) -> list[float]:
-    """Return the command's mean CPU time in each checkout, including child processes. Raises BenchmarkError."""
+def _measure_interleaved(checkouts: Sequence[Checkout], command_args: Sequence[str], seconds: float) -> list[float]:
+    """Return the command's mean CPU time in each checkout, including child processes.
+
+    Repeats the command until the finished runs of each checkout add up to `seconds`. Raises BenchmarkError.
+    """
     cpu_times: dict[Checkout, list[float]] = {checkout: [] for checkout in checkouts}
     running: dict[Checkout, subprocess.Popen[bytes]] = {}
     try:
-        while not all(cpu_times.values()):
+        while min(map(sum, cpu_times.values())) < seconds:
             for checkout in checkouts:
                 process = running[checkout] = running.get(checkout) or checkout.start(command_args)
                 os.killpg(process.pid, signal.SIGCONT)

@@ -314,7 +314,8 @@ def test_the_recovered_log_holds_every_entry(tmp_path: Path) -> None:
 
 @pytest.mark.slow
 def test_commands(tmp_path: Path, temporary: Path) -> None:
-    commands.main([f"-before={Path(__file__).parents[2]}", "-parts=list", f"-json={tmp_path}/found.json"])
+    before = f"-before={Path(__file__).parents[2]}"
+    commands.main([before, "-parts=run leader-crash", "-seconds=0.1", f"-json={tmp_path}/found.json"])
     (row,) = rows_of(tmp_path / "found.json", "commands")
     assert row["before_s"] > 0
     assert row["now_s"] > 0
