@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from functools import partial
 from typing import Any, Final
 
 from raftsim.agent.formats.document import MAX_DEPTH, Document, Unreadable, joined
@@ -15,25 +16,17 @@ _TAG: Final = "tag:yaml.org,2002:"
 def compose_yaml(text: str, what: str, max_depth: int) -> Any:
     """Return the root node of the single document in `text`, or None if the text is empty.
 
-    `what` describes the document in error messages, for example "a scenario". Aliases and deep nesting are rejected
-    because they would let a small file exhaust memory or the stack. Raises Unreadable.
+    `what` describes the document in error messages, for example "a scenario". Raises Unreadable.
     """
     from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
-    from ruamel.yaml.events import AliasEvent, CollectionEndEvent, CollectionStartEvent
 
+    from raftsim.agent.formats.yaml_limits import LimitedParser
+
+    yaml = YAML(typ="safe", pure=True)
+    yaml.Parser = partial(LimitedParser, what, max_depth)
     try:
-        depth = 0
-        for event in YAML(typ="safe", pure=True).parse(text):
-            if isinstance(event, AliasEvent):
-                raise error_at(event.start_mark, f"aliases aren't allowed in {what}; write out the value instead")
-            if isinstance(event, CollectionStartEvent):
-                depth += 1
-            elif isinstance(event, CollectionEndEvent):
-                depth -= 1
-            if depth > max_depth:
-                raise error_at(event.start_mark, f"nested more than {max_depth} levels deep")
-        return YAML(typ="safe", pure=True).compose(text)
+        return yaml.compose(text)
     except MarkedYAMLError as error:
         raise explain_error(error, text) from None
     except YAMLError as error:

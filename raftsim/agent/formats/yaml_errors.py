@@ -11,10 +11,11 @@ from typing import Any, Final, NamedTuple
 from raftsim.agent.formats.document import Unreadable
 from raftsim.base.text_files import QUOTES, SPACES, lookalike
 
-_TAB: Final = re.compile(r"[ ]*\t\s*\S")
+# These patterns are only needed after an error, so they're compiled on first use.
+_TAB: Final = r"[ ]*\t\s*\S"
 # A Unicode space where YAML requires an ASCII space.
-_SPACE: Final = re.compile(rf"\s*[{SPACES}]|[^#]*?[:\-,\[{{][{SPACES}]")
-_WORD: Final = re.compile(rf"[{SPACES}]|[\w.$-]+:[{SPACES}]|[{QUOTES}][^{QUOTES}]*[{QUOTES}]$")
+_SPACE: Final = rf"\s*[{SPACES}]|[^#]*?[:\-,\[{{][{SPACES}]"
+_WORD: Final = rf"[{SPACES}]|[\w.$-]+:[{SPACES}]|[{QUOTES}][^{QUOTES}]*[{QUOTES}]$"
 
 
 class _Explanation(NamedTuple):
@@ -109,9 +110,9 @@ def _find_bad_whitespace(text: str, line: int) -> tuple[int, str] | None:
     Returns the character's line number and a description of the problem, or None if there's no such character.
     """
     for number, content in reversed([*enumerate(text.splitlines()[:line], 1)]):
-        if _TAB.match(content):
+        if re.match(_TAB, content):
             return number, "indent with spaces, not tabs"
-        if match := _SPACE.match(content):
+        if match := re.match(_SPACE, content):
             return number, lookalike(match[0])
     return None
 
@@ -122,7 +123,7 @@ def misread_word(node: Any) -> tuple[Any, str] | None:
     Returns the scalar's mark and a description of the character, or None.
     """
     if node.id == "scalar":
-        match = _WORD.match(node.value) if node.style is None else None
+        match = re.match(_WORD, node.value) if node.style is None else None
         return (node.start_mark, lookalike(match[0])) if match else None
     children = node.value if node.id == "sequence" else (part for pair in node.value for part in pair)
     return next(filter(None, map(misread_word, children)), None)
