@@ -18,6 +18,8 @@ import os
 import sys
 from collections.abc import Sequence
 
+from raftsim.cli.startup_gc import postpone_first_collection
+
 _VERSION_FLAGS = ("-v", "-version", "--version")
 
 
@@ -27,6 +29,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     `argv` defaults to the process's own arguments.
     """
     args = list(sys.argv[1:] if argv is None else argv)
+    if argv is None:
+        postpone_first_collection()
     if isinstance(sys.stdout, io.TextIOWrapper):
         # Escape characters that the terminal's encoding can't represent.
         sys.stdout.reconfigure(errors="backslashreplace")
