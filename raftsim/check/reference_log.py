@@ -7,8 +7,10 @@ only tested for equality. They're never displayed, stored, or sorted.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any
+
+from raftsim.base.lazy_dataclass import dataclass
 
 Hard = tuple[int, str | None]  # (term, vote)
 

@@ -25,6 +25,7 @@ from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerpri
 
 KEPT: Final = 3  # number of builds to keep, since each checkout and Python version needs its own
 _SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that only use `bisect_left` on lists of floats
+_LAZY_DATACLASS: Final = f"from {PACKAGE}.base.lazy_dataclass import dataclass"  # mypyc needs the standard decorator
 _QUICK: Final = ("-O1",)
 _PROFILE_GUIDED_MARKER: Final = "profile-guided"  # a file in the build's directory
 _PROFILE_GENERATE: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
@@ -119,6 +120,7 @@ def _copy_sources(work_dir: Path) -> None:
         copy.parent.mkdir(parents=True, exist_ok=True)
         source = (SOURCES / path).read_text(encoding="utf-8")
         if path in compiled:
+            source = source.replace(_LAZY_DATACLASS, "from dataclasses import dataclass", 1)
             source = with_class_marks(path, with_written_inits(source))
         if path in _SEARCH_FLOATS:
             source = source.replace("from bisect import", f"from {PACKAGE}.compiled.float_bisect import", 1)

@@ -5,7 +5,6 @@ from __future__ import annotations
 import importlib
 import sys
 from collections.abc import Sequence
-from importlib.abc import MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path
 from types import ModuleType
@@ -16,7 +15,9 @@ from raftsim.compiled.modules import PACKAGE, compiled_files, fingerprint
 LIBRARY: Final = f"{PACKAGE}__mypyc"  # the shared library that holds the native code for all compiled modules
 
 
-class _CompiledFinder(MetaPathFinder):
+class _CompiledFinder:
+    """A finder for `sys.meta_path`. It has no base class, because `importlib.abc` is slow to import."""
+
     def __init__(self, directory: Path) -> None:
         self.directory = directory
 

@@ -29,8 +29,9 @@ from raftsim.grader.rules import INDEXES_RISE, invariants
 from raftsim.grader.run import Ending, Options, Run
 from raftsim.trace.event_json import plain
 from raftsim.trace.events import ERROR, FAULT, PAUSE, RESUME, Event
-from raftsim.trace.file import Header, Record, TraceWriter
+from raftsim.trace.file import Header, TraceWriter
 from raftsim.trace.highlights import highlights
+from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 
 MAX_CALLS: Final = 200_000  # maximum calls into the user's code per search; a typical run makes fewer than 1,000

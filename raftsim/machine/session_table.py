@@ -8,11 +8,12 @@ state machine's state comes next. Equal states produce identical bytes.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any, Final
 
 import msgpack
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Slices
 
 MAX_NUMBER: Final = (1 << 63) - 1

@@ -9,11 +9,12 @@ identical bytes.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import astuple, dataclass
+from dataclasses import astuple
 from typing import Any, Final
 
 import msgpack
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Lease, Slices
 
 MAX_ITEMS_BYTES: Final = 64 << 10  # total size of one variable's keys and values

@@ -15,8 +15,9 @@ Every function checks these invariants on both its input and its result:
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE, VOTER
 
 

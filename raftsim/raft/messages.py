@@ -7,8 +7,9 @@ reply only confirms reads up to the round that it carries, so a delayed reply ca
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import Entry, SnapshotMeta
 
 

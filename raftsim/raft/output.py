@@ -11,8 +11,9 @@ The driver must:
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import field
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState, SnapshotMeta
 from raftsim.raft.messages import Message

@@ -8,7 +8,12 @@ from typing import Final
 from raftsim.check import VIOLATED, Judgement, Map, Operation, linearizable
 from raftsim.check.client_history.minimal_violation import minimal_violation
 from raftsim.report import report_model
-from raftsim.report.client_waits import OK, UNKNOWN, TimedRequest, latencies, longest_waits, longest_write_stall
+from raftsim.report.client_waits import (
+    calls_by_client,
+    latencies,
+    longest_waits,
+    longest_write_stall,
+)
 from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 
@@ -33,17 +38,6 @@ def clients(histories: Mapping[str, Iterable[Operation]], judgement: Judgement |
         latencies(calls),
         longest_write_stall(calls, end_s),
     )
-
-
-def calls_by_client(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[TimedRequest]]:
-    """Group the calls by client."""
-    calls: dict[str, list[TimedRequest]] = {}
-    for history in histories.values():
-        for operation in history:
-            outcome = UNKNOWN if operation.returned is None else OK
-            call = TimedRequest(operation.function, operation.called, operation.returned, outcome)
-            calls.setdefault(operation.process, []).append(call)
-    return calls
 
 
 def summarize_result(

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
 from math import ceil, inf
 from typing import Final
 
+from raftsim.base.lazy_dataclass import dataclass
+from raftsim.check import Operation
 from raftsim.report.report_model import Client, Latency, WriteStall
 
 OK: Final = "ok"
@@ -26,6 +27,17 @@ class TimedRequest:
     called_s: float
     returned_s: float | None = None
     ended: str = UNKNOWN
+
+
+def calls_by_client(histories: Mapping[str, Iterable[Operation]]) -> dict[str, list[TimedRequest]]:
+    """Group the calls by client."""
+    calls: dict[str, list[TimedRequest]] = {}
+    for history in histories.values():
+        for operation in history:
+            outcome = UNKNOWN if operation.returned is None else OK
+            call = TimedRequest(operation.function, operation.called, operation.returned, outcome)
+            calls.setdefault(operation.process, []).append(call)
+    return calls
 
 
 def longest_waits(clients: Mapping[str, Sequence[TimedRequest]], end_s: float) -> tuple[Client, ...]:

@@ -7,7 +7,7 @@ from dataclasses import replace
 from raftsim.report.report_model import Configuration
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import COMMIT, CONFIG
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 
 Key = tuple[int, str]  # two leaders may write different configurations at the same index

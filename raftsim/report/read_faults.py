@@ -10,7 +10,7 @@ from typing import Final
 from raftsim.report.report_model import Span
 from raftsim.trace import events
 from raftsim.trace.active_faults import ONE_OFF_FAULTS
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.sentences import disk_text
 
 DOWN: Final = "down"

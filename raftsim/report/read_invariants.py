@@ -11,7 +11,7 @@ from raftsim.check.violation import Violation as CheckerViolation
 from raftsim.report.report_model import Cause, Invariant, Violation
 from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.events import SEND
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import dataclass, field, replace
+from dataclasses import field, replace
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.report.report_model import Election, Span
 from raftsim.trace import events
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 
 FOLLOWER = "follower"

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections import OrderedDict, deque
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any, Final
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.report.report_model import Mark, Message, Scene
 from raftsim.trace import events
-from raftsim.trace.file import Record
 from raftsim.trace.highlights import INCIDENTS
+from raftsim.trace.record import Record
 from raftsim.trace.sentences import message_text, phrase
 from raftsim.trace.server_names import Names
 

@@ -13,7 +13,7 @@ from raftsim.report.report_model import Clients
 from raftsim.report.variable_history import BEFORE, Call, NotCheckable, variable_history
 from raftsim.trace.events import APPLY, CRASH, OUTCOME, REQUEST
 from raftsim.trace.export.histories import Decode
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 
 MAX_CHECKED_OPERATIONS: Final = 50_000
 _FUNCTIONS: Final = {"Query": "read", "Command": "write"}

@@ -10,16 +10,16 @@ A complete trace records every applied entry. In such a trace, a version that no
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check import Operation
 from raftsim.report.client_waits import OK, REFUSED, UNKNOWN
 from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.event_json import compact
 from raftsim.trace.events import OUTCOME
 from raftsim.trace.export.histories import SESSION, Decode, items_in
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 
 UNKNOWN_CLIENT: Final = "an unknown client"
 BEFORE: Final = 0  # a time before the first event, when unrecorded operations may have started

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.scenario.language import INLINE_PREFIX
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
@@ -26,7 +27,6 @@ def load_all(
     `-machine` and `-on` options.
     """
     from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.language.simulated_only import only_simulated
 
     scenarios = []
     problems = []
@@ -43,8 +43,11 @@ def load_all(
             scenario = on_product(scenario, on)
             if reason := skip_reason(scenario):
                 problems.append(f"{scenario.file}: error: {reason}")
-        elif live and (keys := only_simulated(scenario)):
-            problems.append(f"{scenario.file}: error: -live doesn't support {', '.join(keys)} (virtual time only)")
+        elif live:
+            from raftsim.scenario.language.simulated_only import only_simulated
+
+            if keys := only_simulated(scenario):
+                problems.append(f"{scenario.file}: error: -live doesn't support {', '.join(keys)} (virtual time only)")
         scenarios.append(scenario)
     if problems:
         raise bad_input(problems, "nothing was run")
@@ -70,13 +73,14 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
 
     Raises BadScenario if the scenario is invalid, or Failure if a setting is.
     """
-    from raftsim.scenario.language.inline_steps import PREFIX, scenario_of
     from raftsim.scenario.language.load import load, parse, with_machine
     from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.library import find
 
-    if file.startswith(PREFIX):
-        scenario = scenario_of(file.removeprefix(PREFIX))
+    if file.startswith(INLINE_PREFIX):
+        from raftsim.scenario.language.inline_steps import scenario_of
+
+        scenario = scenario_of(file.removeprefix(INLINE_PREFIX))
     else:
         path, name = find(file)
         scenario = replace(load(str(path)), file=name)

@@ -14,7 +14,6 @@ from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.language.python_scenario import error_text, line_in
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken, Target, TargetError
-from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import Ended, Line, Look, RunContext
@@ -32,6 +31,7 @@ from raftsim.sim.server_config import Observer
 
 if TYPE_CHECKING:
     from raftsim.scenario.live.live_target import LiveTarget
+    from raftsim.scenario.python_api import Cluster
 
 _SIGNAL_EXIT_BASE: Final = 128  # Exit codes above 128 indicate a signal, which must terminate the whole process.
 _HARMFUL_STALL_S: Final = 0.3  # A leader's lease can be 0.5 s, and up to 0.2 s pass between its heartbeats.
@@ -125,6 +125,8 @@ def _ineffective_faults(context: RunContext) -> list[str]:
 
 def _run_program(context: RunContext, scenario: Scenario, program: Callable[[Cluster], None]) -> None:
     """Run a Python scenario, whose steps are blocking calls. Any exception it raises is reported as a failed step."""
+    from raftsim.scenario.python_api import Cluster
+
     try:
         program(Cluster(context, scenario))
     except (Ended, InvariantBroken, TargetError):

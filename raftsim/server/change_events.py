@@ -11,9 +11,10 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Final
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Change
 
 ANY: Final = "*"

@@ -6,8 +6,7 @@ replication, where a server's last contact and match index are at most one heart
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.raft.raft import Raft
 

@@ -15,8 +15,9 @@ from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, MergedEvents
 from raftsim.raft.roles import LEADER
 from raftsim.testing.cluster import FaultHistory, RaftsimCluster
 from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, ROLE, SERVER_EVENTS
-from raftsim.trace.file import Record, TraceReader
+from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights
+from raftsim.trace.record import Record
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 

@@ -2,7 +2,7 @@
 
 - `events.py` lists the event kinds, `event_schema.py` defines their fields, and `causes.py` links events to causes.
 - `event_json.py` encodes events as JSON, and `digest.py` hashes them.
-- `file.py` reads and writes trace files, and `trace_parts.py` indexes long ones.
+- `file.py` reads and writes trace files, `record.py` defines their events, and `trace_parts.py` indexes long ones.
 - `comparison.py`, `cause_chain.py`, `highlights.py`, and `excerpt.py` compare traces and select events from them.
 - `state_checkpoint.py` and `active_faults.py` reconstruct the cluster state at a given point in a trace.
 - `sentences.py` describes events in English, using `server_names.py` and `command_text.py`.

@@ -5,7 +5,8 @@ from __future__ import annotations
 from array import array
 from collections.abc import Collection
 
-from raftsim.trace.file import Record, TraceReader
+from raftsim.trace.file import TraceReader
+from raftsim.trace.record import Record
 
 
 class Chain:

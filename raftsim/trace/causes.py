@@ -14,9 +14,10 @@ from __future__ import annotations
 
 from collections import OrderedDict, deque
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import field
 from typing import Any, Final
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.trace import events
 from raftsim.trace.events import Event
 

@@ -18,19 +18,21 @@ import zlib
 from codecs import getincrementaldecoder
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from dataclasses import dataclass, field
+from dataclasses import field
 from io import BufferedReader, BufferedWriter, RawIOBase
 from operator import itemgetter
 from sys import float_info
 from types import MappingProxyType
 from typing import IO, TYPE_CHECKING, Any, Final, NoReturn, cast
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.base.text_files import UTF16
 from raftsim.trace.causes import Causes
 from raftsim.trace.digest import Digest
 from raftsim.trace.event_json import as_json, compact
 from raftsim.trace.event_schema import FIELDS, fits
 from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS, Event
+from raftsim.trace.record import Record
 from raftsim.trace.trace_parts import PartsWriter
 
 if TYPE_CHECKING:
@@ -103,18 +105,6 @@ class Header:
     def line(self) -> str:
         """Return the first line of the file."""
         return compact(self.plain())
-
-
-@dataclass(slots=True)  # a frozen dataclass takes five times as long to create
-class Record:
-    """An event and its sequence number, `seq`, starting at 1. `cause` is the `seq` of an earlier event, or None."""
-
-    time: float
-    seq: int
-    node: str
-    kind: str
-    cause: int | None
-    fields: Any
 
 
 @dataclass(frozen=True, slots=True)

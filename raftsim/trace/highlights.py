@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Final
 
 from raftsim.trace import events
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 
 INCIDENTS: Final = frozenset(  # faults and their effects on servers
     {events.FAULT, events.CRASH, events.PAUSE, events.RESUME, events.HALT, events.ERROR, events.WIPE, events.MEMORY}

@@ -20,7 +20,7 @@ from typing import Any, Final, NamedTuple
 from raftsim.trace import events
 from raftsim.trace.command_text import command
 from raftsim.trace.event_json import compact
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 
 _CONTENT: Final = r"((?:[^{}|]|\{(?:[^{}]|\{[^{}]*\})*\})*)"

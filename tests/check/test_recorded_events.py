@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from raftsim.check.recorded_events import RecordedRun
-from raftsim.trace.file import BadTrace, Record
+from raftsim.trace.file import BadTrace
+from raftsim.trace.record import Record
 
 NAMES = ("n1", "n2", "n3")
 SERVERS = [{"type": "Server", "id": name, "address": name} for name in NAMES]

@@ -1,4 +1,4 @@
-"""Commands that only send HTTP requests start fast: they load no module that only servers need."""
+"""Commands start fast, because they load only the modules that they need."""
 
 from __future__ import annotations
 
@@ -74,6 +74,36 @@ def test_a_command_loads_none_of_its_neighbours(stub: Stub) -> None:
     commands = {name: entry for name, entry in {**operator.lazy, **raft.lazy}.items() if name != "raft"}
     assert "raftsim.api_client.client" in modules
     assert not modules & {entry.target.partition(":")[0] for entry in commands.values()}
+
+
+@pytest.mark.slow
+def test_a_plain_run_loads_no_code_for_traces_reports_or_histories() -> None:
+    modules = imported("run", "leader-crash", "-seed=1")
+    assert "raftsim.sim.world" in modules
+    assert not modules & {
+        "asyncio",
+        "raftsim.check.client_history.linearizable",
+        "raftsim.report.read_trace",
+        "raftsim.scenario.language.inline_steps",
+        "raftsim.trace.file",
+        "tempfile",
+    }
+
+
+@pytest.mark.slow
+def test_a_plain_run_generates_no_dataclass_methods_on_import() -> None:
+    code = """
+import sys, dataclasses
+from raftsim.cli.main import main
+main(["run", "leader-crash", "-seed=1"])
+for name, module in list(sys.modules.items()):
+    if name.startswith("raftsim.") and getattr(module, "dataclass", None) is dataclasses.dataclass:
+        print(name, file=sys.stderr)
+"""
+    done = subprocess.run(
+        [sys.executable, "-c", code], capture_output=True, text=True, env=environment(), timeout=TIMEOUT_S, check=True
+    )
+    assert done.stderr.split() == [], "these modules should use raftsim.base.lazy_dataclass"
 
 
 def test_local_clusters_load_no_server_modules() -> None:

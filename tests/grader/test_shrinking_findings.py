@@ -15,7 +15,7 @@ from raftsim.grader.liveness import RECOVERY_DEADLINE
 from raftsim.grader.run import Ending, Options, Run
 from raftsim.grader.sweep_subject import UserRaft
 from raftsim.trace.events import FAULT
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 from tests.grader.feature_bugs import FULL_RAFT
 

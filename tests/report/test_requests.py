@@ -10,7 +10,8 @@ from raftsim.machine.variable_commands import decode_command, delete_command, pu
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import Requests
 from raftsim.trace.events import APPLY, OUTCOME, REQUEST
-from raftsim.trace.file import Record, TraceReader
+from raftsim.trace.file import TraceReader
+from raftsim.trace.record import Record
 from tests.report.runs import played
 
 

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from tests.trace import runs
 
 

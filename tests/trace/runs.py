@@ -16,7 +16,8 @@ from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
 from raftsim.trace.digest import Digest
-from raftsim.trace.file import Header, Record, TraceReader, TraceWriter
+from raftsim.trace.file import Header, TraceReader, TraceWriter
+from raftsim.trace.record import Record
 
 
 def header() -> Header:

@@ -32,7 +32,7 @@ from raftsim.trace.events import (
     WRITE,
     Event,
 )
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 
 RELAYED = {"Relay": REQUEST, "RelayReply": OUTCOME}
 

@@ -16,7 +16,7 @@ from raftsim.machine.variable_commands import decode_command, put_command
 from raftsim.trace.events import DELIVER, OUTCOME, REQUEST, ROLE, SEND, START, SYNCED, WRITE
 from raftsim.trace.export import etcd_tla, jepsen_history, perfetto_json, porcupine_history, shiviz_log
 from raftsim.trace.export.histories import UnsupportedHistory, operations
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 from tests.trace import runs
 from tests.trace.etcdspec import follow

@@ -15,7 +15,8 @@ from raftsim.cli.main import main
 from raftsim.trace import file
 from raftsim.trace.digest import Digest
 from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS, Event
-from raftsim.trace.file import BadTrace, Record, TraceReader
+from raftsim.trace.file import BadTrace, TraceReader
+from raftsim.trace.record import Record
 from tests.trace import runs
 
 PAUSE: dict[str, Any] = {"time": 0.5, "seq": 1, "node": "n1", "kind": "pause", "cause": None, "fields": None}

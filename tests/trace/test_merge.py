@@ -6,8 +6,8 @@ from collections import Counter
 from typing import Any
 
 from raftsim.trace.events import DELIVER
-from raftsim.trace.file import Record
 from raftsim.trace.merge import Merge
+from raftsim.trace.record import Record
 
 
 def test_what_servers_tell_apart_is_the_trace_of_all(calm: list[Record]) -> None:

@@ -23,8 +23,8 @@ from raftsim.trace.command_text import command
 from raftsim.trace.event_json import recorded_name
 from raftsim.trace.event_schema import FIELDS, MESSAGES, OBJECTS, fits
 from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS
-from raftsim.trace.file import Record
 from raftsim.trace.highlights import highlights
+from raftsim.trace.record import Record
 from raftsim.trace.sentences import WORDS, sentence
 from raftsim.trace.server_names import Names
 from tests.trace import runs

@@ -17,7 +17,8 @@ from raftsim.sim.clients import Clients, Load
 from raftsim.sim.workload import Mix
 from raftsim.sim.world import World
 from raftsim.trace.events import APPLY, COMMIT
-from raftsim.trace.file import Record, TraceWriter
+from raftsim.trace.file import TraceWriter
+from raftsim.trace.record import Record
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 from tests.trace import runs

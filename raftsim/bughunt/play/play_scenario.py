@@ -1,21 +1,19 @@
 """Runs one scenario with the options of `raftsim run`: live or simulated, with a mutant, a trace, or a report.
 
-This module imports the simulator, so commands import it after `use_compiled_form`.
+This module imports the simulator, so commands import it after `use_compiled_form`. It imports the code for traces and
+reports only if a run needs it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from tempfile import TemporaryDirectory
 from typing import Any
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.bughunt.play.run_story import RunSummarizer
-from raftsim.bughunt.play.scenario_report import build_report
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.record_replay import play_traced
 from raftsim.scenario.run_options import RunOptions
 from raftsim.scenario.runner import Play, Tell, play_live, play_simulated
 from raftsim.scenario.steps.run_context import Line, Look
@@ -33,6 +31,10 @@ def play(
     """
     if options.report is None:
         return _play(scenario, seed, options, emit, look)
+    from tempfile import TemporaryDirectory
+
+    from raftsim.bughunt.play.scenario_report import build_report
+
     lines: list[Line] = []
 
     def record_line(line: Line) -> None:
@@ -83,6 +85,8 @@ def _play_observed(
         return play(scenario, seed, tell, [*observers, summarizer], *args, **kwargs)
 
     if options.trace is not None:
+        from raftsim.scenario.record_replay import play_traced
+
         try:
             return play_traced(scenario, seed, emit, options.trace, player, options.mutant, look, options.until_s)
         except OSError as error:

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.report.client_results import calls_by_client
-from raftsim.report.client_waits import longest_write_stall
+from raftsim.report.client_waits import calls_by_client, longest_write_stall
 from raftsim.report.read_faults import Faults
 from raftsim.report.read_roles import LEADER, Roles
 from raftsim.report.report_model import Election, Span, Trace, Traffic
@@ -16,7 +15,7 @@ from raftsim.server.status_types import ServerStatus
 from raftsim.trace import events
 from raftsim.trace.event_json import plain
 from raftsim.trace.events import Event
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 
 _SILENCE_S: Final = 2.0  # maximum time between a healthy follower's responses on a busy machine

@@ -11,7 +11,8 @@ from raftsim.cli.printing.results import result_line, trace_event
 from raftsim.cli.printing.terminal import Style, show, styled
 from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.comparison import first_difference
-from raftsim.trace.file import Record, TraceReader
+from raftsim.trace.file import TraceReader
+from raftsim.trace.record import Record
 from raftsim.trace.sentences import event_line
 from raftsim.trace.server_names import Names
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 
 from raftsim.cli.printing.results import label_style, result_line, suggestion
 from raftsim.cli.printing.terminal import Style, role_style, styled, wrapped
+from raftsim.scenario.language import INLINE_PREFIX
 from raftsim.scenario.titles import title
 from raftsim.scenario.verdicts import LABELS, WORST_FIRST, evidence, statistics
 
@@ -46,12 +47,10 @@ def verdict_lines(report: Report, replay: str) -> list[str]:
 
 def _details(report: Report) -> list[str]:
     """Return the reason for the verdict, if there is one, and the statistics."""
-    from raftsim.scenario.language.inline_steps import PREFIX
-
     if not report.reason:
         is_live = report.virtual_s is None
         return [statistics(report), *(evidence(report) if is_live else ())]
-    location = f"{report.file}:{report.line}: " if report.line and not report.file.startswith(PREFIX) else ""
+    location = f"{report.file}:{report.line}: " if report.line and not report.file.startswith(INLINE_PREFIX) else ""
     return [f"{location}{report.reason}", statistics(report)]
 
 

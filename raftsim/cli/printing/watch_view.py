@@ -9,11 +9,9 @@ from contextlib import AbstractContextManager
 from math import inf
 from typing import TYPE_CHECKING, Final
 
-from raftsim.cli.printing.fitted_table import Cell, Row, described_list
 from raftsim.cli.printing.run_output import line_text
 from raftsim.cli.printing.terminal import Style, is_terminal, role_style, styled
 from raftsim.cli.printing.text_timeline import steps
-from raftsim.cli.printing.word_wrap import clipped
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.observed_state import ObservedState
@@ -75,6 +73,8 @@ class WatchView(AbstractContextManager["WatchView"]):
         if lines:
             from shutil import get_terminal_size
 
+            from raftsim.cli.printing.word_wrap import clipped
+
             columns, rows = get_terminal_size()
             self._drawn = [clipped(line, columns - 1) for line in lines[: rows - 1]]
             print("\n".join(self._drawn), flush=True)
@@ -86,6 +86,8 @@ class WatchView(AbstractContextManager["WatchView"]):
 
 
 def _servers(view: ObservedState) -> list[str]:
+    from raftsim.cli.printing.fitted_table import Cell, Row, described_list
+
     rows: list[Row] = []
     for name, status in view.statuses.items():
         cells: Row = ["-", "", ""]

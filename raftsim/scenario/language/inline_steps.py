@@ -17,6 +17,7 @@ from __future__ import annotations
 import shlex
 from typing import Final
 
+from raftsim.scenario.language import INLINE_PREFIX
 from raftsim.scenario.language.inline_syntax import parse_step, split, words_of
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.operator_shorthand import WORDS, Translator, safe_hint, with_patient_promotion
@@ -27,8 +28,6 @@ from raftsim.scenario.language.synonyms import SYNONYMS
 from raftsim.scenario.language.yaml_output import flow
 from raftsim.scenario.model.scenario_model import Scenario
 
-# The name of an inline scenario starts with this prefix, which makes the name a valid `raftsim run` option.
-PREFIX: Final = "-do="
 _WAIT: Final = "  - until: {leader: one}\n"
 _HEAD: Final = f"name: one-line\nsteps:\n{_WAIT}"
 _SEPARATORS: Final = ";\n"
@@ -57,7 +56,7 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
         except FieldError as step_error:
             raise BadScenario("-do", [_problem(text, column, step, step_error.problem.text)]) from None
     try:
-        return parse(head + "".join(lines), PREFIX + shlex.quote(text))
+        return parse(head + "".join(lines), INLINE_PREFIX + shlex.quote(text))
     except BadScenario as error:
         first_line = head.count("\n") + 1
         step_by_line = {first_line + count: place for count, place in enumerate(steps)}

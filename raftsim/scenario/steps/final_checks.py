@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from math import inf
 from typing import Final
 
-from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation, linearizable
+from raftsim import check
+from raftsim.base.lazy_dataclass import dataclass
+from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
 from raftsim.scenario.model.history_periods import as_open, history_since, periods
 from raftsim.scenario.model.observed_state import ObservedState
@@ -102,7 +103,7 @@ class Linearizable:
         for history in histories:
             if self.since is not None:
                 history = history_since(run_history.since(self.since), history, known_index)
-            result = linearizable(history, Map())
+            result = check.linearizable(history, Map())
             context.report.judgement = result
             if result.verdict == VIOLATED:
                 raise context.violated(str(result), LINEARIZABILITY)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-from dataclasses import dataclass
 from typing import Final
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import INCARNATIONS
 from raftsim.server.storage import files
 from raftsim.server.storage.errors import StorageError

@@ -32,10 +32,11 @@ import os
 import shutil
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
+from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, Entry, Restored
 from raftsim.raft.output import Write

@@ -22,7 +22,7 @@ from raftsim.trace import events
 from raftsim.trace.event_json import compact
 from raftsim.trace.export.etcd_messages import NO_VOTE, Json, convert_message, message_fields, spec_term
 from raftsim.trace.export.etcd_server_state import CANDIDATE, FOLLOWER, LEADER, Server
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 
 _ROLES: Final = {"leader": LEADER, "candidate": CANDIDATE}  # a pre-candidate is treated as a follower

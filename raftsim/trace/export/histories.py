@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.events import CRASH, OUTCOME, REQUEST
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 
 READ: Final = "read"
 WRITE: Final = "write"

@@ -13,7 +13,7 @@ from difflib import get_close_matches
 from typing import Final
 
 from raftsim.trace.export.histories import WRITE, Decode, Operation, UnsupportedHistory, operations
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 
 _TYPES: Final = {"ok": ":ok", "refused": ":fail", "unknown": ":info"}
 

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 
 from raftsim.trace.event_json import compact
 from raftsim.trace.export.histories import Decode, operations
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 
 
 def porcupine(records: Iterable[Record], decode: Decode) -> Iterator[str]:

@@ -12,7 +12,7 @@ from typing import Final
 
 from raftsim.trace import events
 from raftsim.trace.event_json import compact
-from raftsim.trace.file import Record
+from raftsim.trace.record import Record
 from raftsim.trace.sentences import printable, sentence
 from raftsim.trace.server_names import Names
 

@@ -13,8 +13,9 @@ from raftsim.machine.variable_commands import decode_command
 from raftsim.testing import ClusterError, RaftsimCluster, VirtualCluster, simulate
 from raftsim.trace.events import DELIVER
 from raftsim.trace.export.histories import operations
-from raftsim.trace.file import Record, TraceReader
+from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights
+from raftsim.trace.record import Record
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 from tests.web.node import page_output
