@@ -77,7 +77,7 @@ class BackgroundWork:
 
     async def ask(self, request: Request) -> Outcome:
         """Send `request` to the node and return the outcome."""
-        outcome, on_outcome = first_result()
+        outcome, on_outcome = first_result(asyncio.get_running_loop())
         self._agent.client_request(request, on_outcome)
         return await outcome
 

@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from typing import Final
 
-from aiohttp import web
+from aiohttp import hdrs, web
 
 from raftsim.http.client_connection import TOO_MANY, TOO_MANY_FROM_CLIENT, ClientConnection
 from raftsim.http.errors import HttpError
@@ -43,8 +43,8 @@ class HttpServer:
 
     With `bursts`, requests that arrive together move through each stage as a batch: reading the request, calling the
     handler, querying the node, and sending the response. Each stage takes one event loop iteration. Running the same
-    code many times in a row is faster, and the kernel wakes the clients less often. Simulated servers turn this off
-    because it changes the order of their events.
+    code many times in a row is faster, and the kernel wakes the clients less often. A server with a single connection
+    doesn't wait between the stages. Simulated servers turn bursts off because they change the order of events.
     """
 
     def __init__(
@@ -69,7 +69,7 @@ class HttpServer:
         self._tls = tls
         self._warnings = ConnectionWarnings(LOGGER)
         self._per_client: Counter[str] = Counter()
-        self._runner: web.AppRunner | None = None
+        self._runner: web.ServerRunner | None = None
         self._aiohttp: web.Server | None = None
         self._listener: asyncio.Server | None = None
         self._timer: asyncio.TimerHandle | None = None
@@ -78,12 +78,11 @@ class HttpServer:
         """Start listening. Raises OSError if that fails, for example because the port is in use."""
         loop = asyncio.get_running_loop()
         limits = self._limits
-        self._runner = web.AppRunner(
-            self._responder.application(limits.max_head_bytes),
+        self._aiohttp = web.Server(
+            self._responder.respond,
             access_log=None,
             logger=_AIOHTTP,
             handler_cancellation=True,
-            shutdown_timeout=STOP_TIMEOUT_S / 2,
             keepalive_timeout=limits.idle_s,
             lingering_time=LINGER_S,
             max_line_size=limits.max_head_bytes,
@@ -91,8 +90,8 @@ class HttpServer:
             max_headers=limits.max_headers,
             auto_decompress=False,
         )
+        self._runner = web.ServerRunner(self._aiohttp, shutdown_timeout=STOP_TIMEOUT_S / 2)
         await self._runner.setup()
-        self._aiohttp = self._runner.server
         try:
             self._listener = await loop.create_server(self.connect, self._hosts, self.port, backlog=BACKLOG)
         except OSError:
@@ -178,7 +177,7 @@ class HttpServer:
         """Raise HttpError if the request comes from a web page whose origin isn't allowed to use this server."""
         if self._names is None:
             return
-        host, origin = headers.get("Host", ""), headers.get("Origin", "")
+        host, origin = headers.get(hdrs.HOST, ""), headers.get(hdrs.ORIGIN, "")
         header = foreign_header(host, origin, self.port, self._names, self._allowed_origin)
         if header:
             raise HttpError(

@@ -49,6 +49,7 @@ _DROPPED_RESPONSE_HEADERS: Final = {
     "content-encoding",
     "content-length",
     "date",
+    "server",
     "transfer-encoding",
     "vary",
     "raftsim",

@@ -69,7 +69,10 @@ class Link:
         return self._transport() is not None
 
     def send(self, frame: bytes) -> bool:
-        """Queue `frame` to be sent at the end of this turn. Return False if the link is down or its buffer is full."""
+        """Queue `frame` until `flush` or the next event loop iteration, whichever comes first.
+
+        Return False if the link is down or its buffer is full.
+        """
         self.used = True
         transport = self._transport()
         if transport is None:
@@ -77,10 +80,19 @@ class Link:
         if self._queued_bytes + transport.get_write_buffer_size() + len(frame) > self._limits.max_outgoing_bytes:
             return False
         if not self._queue:
-            self._loop.call_soon(self._flush)
+            self._loop.call_soon(self.flush)
         self._queue.append(frame)
         self._queued_bytes += len(frame)
         return True
+
+    def flush(self) -> None:
+        """Send the queued frames now."""
+        frames = self._queue
+        if frames:
+            self._queue = []
+            self._queued_bytes = 0
+            if (transport := self._transport()) is not None:
+                transport.writelines(frames)
 
     def redial(self) -> None:
         """Dial immediately instead of waiting for the next attempt. Call this when the peer is known to be up."""
@@ -88,7 +100,7 @@ class Link:
 
     def close(self) -> None:
         """Close the link after the queued frames are sent."""
-        self._flush()
+        self.flush()
         self.task.cancel()
 
     def abort(self) -> None:
@@ -100,14 +112,6 @@ class Link:
     def _transport(self) -> asyncio.Transport | None:
         connection = self._connection
         return None if connection is None or connection.transport.is_closing() else connection.transport
-
-    def _flush(self) -> None:
-        frames = self._queue
-        self._queue = []
-        self._queued_bytes = 0
-        transport = self._transport()
-        if frames and transport is not None:
-            transport.writelines(frames)
 
     async def _run(self) -> None:
         wait_s = self._limits.reconnect_min_s

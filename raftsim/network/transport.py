@@ -113,6 +113,11 @@ class TcpNetwork:
         self._claims.abort()
         self._listener.abort()
 
+    def flush(self) -> None:
+        """Send the queued messages now, instead of in the next event loop iteration."""
+        for link in self._links.values():
+            link.flush()
+
     # The Network interface
 
     def send(self, message: PeerMessage) -> bool:

@@ -10,7 +10,7 @@ import pytest
 
 from raftsim.http.compression import MAX_CODED_BYTES
 from raftsim.http.http_server import HttpServer
-from raftsim.http.responder import SIZED_BYTES
+from raftsim.http.wire_response import SIZED_BYTES
 from raftsim.server.requests import NO_LEADER
 from tests.http.fakes import Client, FakeAgent, Reply, exchange, membership, ok, refused
 

@@ -34,6 +34,17 @@ async def test_three_servers_exchange_messages(peers: Peers) -> None:
     assert a.events == [(DELIVER, large)]
 
 
+async def test_flush_sends_queued_messages_immediately_and_once(peers: Peers) -> None:
+    a, b = await peers.start("n1", knows="n2"), await peers.start("n2", knows="n1")
+    await connected(a, b)
+    first, second = vote("n1", "n2", 1), vote("n1", "n2", 2)
+    assert a.network.send(first)
+    a.network.flush()
+    assert not a.network._links["n2"]._queue
+    assert a.network.send(second)  # sent in the next event loop iteration
+    await received(b, first, second)
+
+
 async def test_sending_fails_while_a_peer_is_down_and_resumes_when_it_is_back(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     assert not a.network.send(vote("n1", "n2"))
