@@ -6,7 +6,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from raftsim.http import errors, request_response
+from raftsim.http import errors, fast_json, request_response
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import check_fields, check_strings, decode_body, duration_ns, encode, is_pretty
 from raftsim.http.go_values import MAX_INT64, duration, quote
@@ -36,6 +36,8 @@ def decode_variable(request: HttpRequest) -> dict[str, Any]:
 
     Raises HttpError 400 with Go's error message if the body is invalid.
     """
+    if (items := fast_json.decode_items(request.body)) is not None:
+        return {"items": items}
     body = decode_body(request, _TYPE)
     if len(body) == 1 and type(body.get("items")) is dict:  # fast path for the common case
         return body
@@ -65,13 +67,14 @@ def parse_lock_duration(lock: Mapping[str, Any], name: str) -> int:
 
 def encode_variables(value: object, *, pretty: bool = False) -> bytes:
     """Encode like `encode`, but give locks Nomad's key order and format their durations as strings."""
-    encoded = encode(value, pretty=pretty)
-    return _LOCK.sub(_format_lock, encoded) if b'"Lock":' in encoded else encoded
+    return _with_nomad_locks(encode(value, pretty=pretty))
 
 
 def variable_response(request: HttpRequest, value: object, headers: Mapping[str, str]) -> HttpResponse:
     """Return a 200 response containing a variable or a list of variables."""
-    body = encode_variables(value, pretty=is_pretty(request))
+    pretty = is_pretty(request)
+    encoded = None if pretty else fast_json.encode_without_floats(value)
+    body = _with_nomad_locks(encoded or encode(value, pretty=pretty))
     return HttpResponse(200, {"Content-Type": JSON, **headers}, body)
 
 
@@ -103,6 +106,10 @@ def readable(request: HttpRequest, variable: Mapping[str, Any]) -> Mapping[str, 
 
 def without_items(variable: Mapping[str, Any]) -> dict[str, Any]:
     return {key: field for key, field in variable.items() if key != "Items"}
+
+
+def _with_nomad_locks(encoded: bytes) -> bytes:
+    return _LOCK.sub(_format_lock, encoded) if b'"Lock":' in encoded else encoded
 
 
 def _format_lock(match: re.Match[bytes]) -> bytes:
