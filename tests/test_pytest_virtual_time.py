@@ -400,6 +400,24 @@ def test_a_fault_that_no_seed_reaches_is_reported(pytester: pytest.Pytester) -> 
     result.stdout.fnmatch_lines(["*::test_it?never?", "*always returned before any after() action was due*"])
 
 
+MARKERS_WITHOUT_FIXTURE = """
+import pytest
+
+@pytest.mark.virtual(seeds=2)
+def test_ours(): ...
+
+@pytest.mark.virtual("machine")
+def test_foreign(): ...
+"""
+
+
+def test_a_marker_without_the_fixture_is_reported(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(MARKERS_WITHOUT_FIXTURE)
+    result = run_with_plugins(pytester, "raftsim")
+    result.assert_outcomes(passed=2, warnings=1)
+    result.stdout.fnmatch_lines(["*::test_ours", "*this test runs once in real time*"])
+
+
 HANGS = """
 import asyncio, os, signal, time
 import pytest

@@ -16,6 +16,7 @@ Running the program:
 - `stale_timestamps.py`: reports such timestamps for the wall clock, where they can't be converted
 - `aiohttp_sessions.py`: lends long-lived aiohttp sessions to a run's event loop
 - `failure.py`: stops a run in a way that the program can't ignore
+- `forced_unwinding.py`: ends a retry loop that swallows every exception
 - `watchdog.py`: handles real-time limits and calls that block in real time
 - `call_stacks.py`: locates the program, and detects debuggers
 

@@ -20,6 +20,7 @@ from raftsim.testing.virtual.call_stacks import call_program, coroutine_location
 from raftsim.testing.virtual.cpython_internals import open_transports, outside_running_loop, unbind_from_closed_loop
 from raftsim.testing.virtual.event_loop import Simulation, VirtualLoop
 from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
+from raftsim.testing.virtual.forced_unwinding import ForcedUnwinding
 from raftsim.testing.virtual.isolation import simulated
 from raftsim.testing.virtual.sockets import Network
 from raftsim.testing.virtual.threads import Threads, Wait, wait
@@ -65,6 +66,7 @@ class Schedule:
         self.actions = Actions(self.program, lambda: simulation.now, failure)
         self.bound_primitives: WeakValueDictionary[int, Any] = WeakValueDictionary()  # asyncio locks and queues in use
         self._failure = failure
+        self._unwinding = ForcedUnwinding()
         self._limit_s = limit_s
         self._simulation = simulation
         self._network = network
@@ -100,7 +102,8 @@ class Schedule:
         """Run one step. A failure, even a timeout, must not skip the later steps, or it would affect later tests."""
         self._failure.must_stop = False
         try:
-            call_program(step)
+            with self._unwinding.enabled():
+                call_program(step)
         except Stop:
             pass
         except BaseException as error:  # noqa: BLE001 - raised by `run`
@@ -137,8 +140,12 @@ class Schedule:
 
     def _block(self, pending: Wait) -> None:
         """Handle a blocking call on the event loop's thread."""
-        self._spend_turn(self._thread_turns)
-        self._run_until(pending)
+        try:
+            self._spend_turn(self._thread_turns)
+            self._run_until(pending)
+        except Stop:
+            self._unwinding.note_stop()
+            raise
 
     def _run_until(self, pending: Wait) -> None:
         """Run the actions, the program's other threads, and the servers until the wait is over."""

@@ -1,0 +1,52 @@
+"""Ends a blocking retry loop that swallows every exception, such as `while True: try: ... except: continue`."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from types import FrameType
+from typing import Any, Final
+
+from raftsim.testing.virtual.call_stacks import callers
+from raftsim.testing.virtual.failure import Stop
+
+_STOPS_TOLERATED: Final = 100  # Cleanup code may legitimately run into a few.
+
+
+class ForcedUnwinding:
+    """Raises Stop from inside the loop's own exception handler, where the loop can't catch it."""
+
+    def __init__(self) -> None:
+        self._stops = 0
+        self._previous_frames: list[FrameType] = []
+
+    @contextmanager
+    def enabled(self) -> Iterator[None]:
+        """Run one step of the program, and restore any trace function that this class replaces during the step."""
+        trace_function = sys.gettrace()
+        try:
+            yield
+        finally:
+            if self._stops > _STOPS_TOLERATED:
+                sys.settrace(trace_function)
+            self._stops, self._previous_frames = 0, []
+
+    def note_stop(self) -> None:
+        """Count a Stop that's about to reach the program."""
+        self._stops += 1
+        if self._stops <= _STOPS_TOLERATED:
+            return
+        frames = list(callers())
+        # The innermost frame that survived the previous Stop is the one that caught it.
+        catcher = next((frame for frame in frames if frame in self._previous_frames), None)
+        self._previous_frames = frames
+        if catcher is not None:
+            catcher.f_trace = _stop_on_next_line
+            sys.settrace(lambda *_: None)  # A frame's trace function only runs while tracing is on.
+
+
+def _stop_on_next_line(_: FrameType, event: str, __: object) -> Callable[..., Any]:
+    if event == "line":
+        raise Stop
+    return _stop_on_next_line
