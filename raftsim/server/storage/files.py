@@ -110,18 +110,24 @@ class OsFile:
             return data
 
     def pwrite(self, data: bytes, offset: int) -> None:
-        with _with_filename(self._path):
+        try:  # `_with_filename` is too slow for this method and `sync`, which every commit waits for
             written = system.pwrite(self._fd, data, offset)
             # A nearly full disk performs a short write first, and returns ENOSPC only for the rest.
             while written < len(data):
                 written += system.pwrite(self._fd, data[written:], offset + written)
+        except OSError as error:
+            error.filename = str(self._path)
+            raise
 
     def note(self, data: bytes) -> None:
         self.pwrite(data, 0)
 
     def sync(self) -> None:
-        with _with_filename(self._path):
+        try:
             system.sync(self._fd, data_only=True)
+        except OSError as error:
+            error.filename = str(self._path)
+            raise
 
     def close(self) -> None:
         os.close(self._fd)
