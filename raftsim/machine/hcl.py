@@ -17,25 +17,20 @@ from typing import Any, Final
 
 from raftsim.base.text_files import QUOTES, lookalike
 
-_TOKEN: Final = re.compile(
-    r"""(?P<space>\s+|\#[^\n]*|//[^\n]*|/\*.*?\*/)
+# The patterns are compiled on first use, because every simulation imports this module and few of them parse HCL.
+_TOKEN: Final = r"""(?xs)(?P<space>\s+|\#[^\n]*|//[^\n]*|/\*.*?\*/)
     |(?P<string>"(?>\$\{[^{}]*\}|\\.|[^"\\\n])*+")
     |(?P<heredoc><<-?(?P<mark>\w+)\n(?:[^\n]*\n)*?[^\S\n]*(?P=mark)(?=\n|\Z))
     |(?P<word>[^\W\d][\w.-]*)
     |(?P<number>(?:-?0[xX][0-9a-fA-F]+|-?[0-9]+(?:\.[0-9]+)?(?:[eE][-+]?[0-9]+)?)(?![\w.-]))
-    |(?P<sign>[{}\[\]=:,])""",
-    re.VERBOSE | re.DOTALL,
-)
+    |(?P<sign>[{}\[\]=:,])"""
 # String syntax that HCL has but JSON doesn't; an escaped backslash doesn't start an escape.
-_HCL_ONLY: Final = re.compile(
-    r"""(?P<same>\\\\)
+_HCL_ONLY: Final = r"""(?x)(?P<same>\\\\)
     |(?P<expression>\$\{[^{}]*\})
     |(?P<bytes>(?:\\x[0-9a-fA-F]{2}|\\[0-7]{3})+)
-    |(?P<char>\\U[0-9a-fA-F]{8}|\\[av])""",
-    re.VERBOSE,
-)
+    |(?P<char>\\U[0-9a-fA-F]{8}|\\[av])"""
 _CONSTANTS: Final = {"true": True, "false": False, "null": None}
-_TYPOGRAPHIC: Final = re.compile(f'(?:"[^\\n]*?)?([{QUOTES}])')  # a typographic quote, possibly closing a string
+_TYPOGRAPHIC: Final = f'(?:"[^\\n]*?)?([{QUOTES}])'  # a typographic quote, possibly closing a string
 _BYTE_ORDER_MARK: Final = "\ufeff"
 _END: Final = ("end", "", 0)
 
@@ -169,7 +164,7 @@ class _Parser:
     def _unescaped(self, quoted: str) -> str:
         """Return the contents of a quoted string, with escapes decoded and `${...}` expressions left unchanged."""
         try:
-            text: str = json.loads(_HCL_ONLY.sub(_as_json, quoted), strict=False)
+            text: str = json.loads(re.sub(_HCL_ONLY, _as_json, quoted), strict=False)
             text.encode()
         except ValueError:  # also raised for a lone surrogate, which can't be stored
             raise self._problem("invalid escape sequence") from None
@@ -233,7 +228,7 @@ def _heredoc_body(heredoc: str) -> str:
 
 def _unexpected(text: str, position: int) -> str:
     """Explain why no token matches at `position`. The message never quotes a word, because it might be a secret."""
-    if quote := _TYPOGRAPHIC.match(text, position):
+    if quote := re.compile(_TYPOGRAPHIC).match(text, position):
         return lookalike(quote[1])
     if text[position] == '"':
         return "unterminated string"
@@ -246,10 +241,11 @@ def _unexpected(text: str, position: int) -> str:
 
 def _tokens(text: str) -> Iterator[Token]:
     """Yield the tokens in `text`. For punctuation such as `{`, the token's kind is the character itself."""
+    pattern = re.compile(_TOKEN)
     position = 0
     line = 1
     while position < len(text):
-        token = _TOKEN.match(text, position)
+        token = pattern.match(text, position)
         if token is None:
             raise SyntaxProblem(_unexpected(text, position), line)
         kind = token.lastgroup

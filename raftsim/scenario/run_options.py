@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from math import inf
-from secrets import randbelow
+from random import SystemRandom
 from typing import TYPE_CHECKING, Final
 
 from raftsim.base.lazy_dataclass import dataclass
@@ -44,7 +44,7 @@ class RunOptions:
     def draw_seed(self, scenario: Scenario) -> int:
         if self.seed is not None:
             return self.seed
-        return LECTURE_SEED if self.report and is_lecture(scenario) else randbelow(1 << 32)
+        return LECTURE_SEED if self.report and is_lecture(scenario) else SystemRandom().randrange(1 << 32)
 
     def replay(self, report: Report) -> str:
         """Return the command line that reproduces a run."""

@@ -61,6 +61,12 @@ def test_a_damaged_build_is_reported_and_not_used(tmp_path: Path) -> None:
     assert "'nocc' not found" in again.stderr
 
 
+def test_compiled_sources_use_the_standard_dataclass_decorator(tmp_path: Path) -> None:
+    building._copy_sources(tmp_path)
+    for path in modules.compiled_files():
+        assert "lazy_dataclass" not in (tmp_path / modules.PACKAGE / path).read_text(encoding="utf-8"), path
+
+
 def test_only_gcc_builds_with_counts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Clang calls itself gcc on some systems."""
     found = {}
