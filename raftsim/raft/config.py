@@ -15,9 +15,8 @@ Every function checks these invariants on both its input and its result:
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE, VOTER
 
 

@@ -8,10 +8,9 @@ never decrease from one entry to the next.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.config import Config
 
 NOOP: Final = 0  # a leader's first entry in its term; committing it also commits older entries (paper section 8)

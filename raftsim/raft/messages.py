@@ -7,9 +7,8 @@ reply only confirms reads up to the round that it carries, so a delayed reply ca
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import Entry, SnapshotMeta
 
 

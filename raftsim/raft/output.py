@@ -11,9 +11,8 @@ The driver must:
 
 from __future__ import annotations
 
-from dataclasses import field
+from dataclasses import dataclass, field
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState, SnapshotMeta
 from raftsim.raft.messages import Message

@@ -7,8 +7,8 @@ marks the entry's index as durable (B35).
 from __future__ import annotations
 
 from collections import deque
+from dataclasses import dataclass
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import HardState
 
 

@@ -91,7 +91,7 @@ def test_a_plain_run_loads_no_code_for_traces_reports_or_histories() -> None:
 
 
 @pytest.mark.slow
-def test_a_plain_run_generates_no_dataclass_methods_on_import() -> None:
+def test_a_plain_run_uses_lazy_dataclasses() -> None:
     code = """
 import sys, dataclasses
 from raftsim.cli.main import main
@@ -103,7 +103,9 @@ for name, module in list(sys.modules.items()):
     done = subprocess.run(
         [sys.executable, "-c", code], capture_output=True, text=True, env=environment(), timeout=TIMEOUT_S, check=True
     )
-    assert done.stderr.split() == [], "these modules should use raftsim.base.lazy_dataclass"
+    # The protocol imports nothing from other packages (see raft/test_purity.py).
+    eager = [name for name in done.stderr.split() if not name.startswith("raftsim.raft.")]
+    assert eager == [], "these modules should use raftsim.base.lazy_dataclass"
 
 
 def test_local_clusters_load_no_server_modules() -> None:
