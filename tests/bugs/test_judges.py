@@ -299,8 +299,8 @@ def test_the_history_in_a_trace_of_a_users_raft_is_judged(capsys):
 @pytest.mark.parametrize(
     ("name", "module"),
     [
-        ("run", "scenario.steps.final_checks"),
-        ("sweep", "scenario.steps.final_checks"),
+        ("run", "check"),
+        ("sweep", "check"),
         ("swarm", "bughunt.swarm.swarm_run"),
         ("judge", "report.requests"),
         ("test", "grader.run"),

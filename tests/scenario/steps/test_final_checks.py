@@ -8,7 +8,6 @@ from raftsim.check import UNKNOWN, Judgement
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.runner import play_simulated
-from raftsim.scenario.steps import final_checks
 from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED, Report
 
 CLIENTS = """\
@@ -166,7 +165,7 @@ def test_a_failed_operation_lasts_until_the_next_response() -> None:
 
 
 def test_an_undecided_history_does_not_pass(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(final_checks, "linearizable", lambda *_: Judgement(UNKNOWN, 9, undecided=(("k",),)))
+    monkeypatch.setattr("raftsim.check.linearizable", lambda *_: Judgement(UNKNOWN, 9, undecided=(("k",),)))
     file = tmp_path / "x.yaml"
     file.write_text(CLIENTS)
     report = ends("  - run: 1s\n")
