@@ -116,7 +116,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
 
     def time(self) -> float:
         now = self._simulation.now
-        return now if self._timeline is None else Seconds.on(self._timeline, now)
+        return now if self._timeline is None else self._timeline.reading(Seconds, now)
 
     def call_soon(  # type: ignore[override]
         self, callback: Any, *args: Any, context: Context | None = None
@@ -146,7 +146,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     ) -> asyncio.TimerHandle:
         self.alarm.awake = True
         self._sequence += 1
-        if self._timeline is not None:
+        if self._timeline is not None and self._timeline.converts:
             when = Seconds.on(self._timeline, 0).convert(when)
         return super().call_at(_Deadline(when, self._sequence), callback, *args, context=context)
 

@@ -56,11 +56,11 @@ def _rejecting(call: str, reason: str) -> Function:
 
 
 def _monotonic(run: Run) -> float:
-    return Seconds.on(run.schedule.timeline, run.schedule.clock())
+    return run.schedule.timeline.reading(Seconds, run.schedule.clock())
 
 
 def _monotonic_ns(run: Run) -> int:
-    return Nanoseconds.on(run.schedule.timeline, round(run.schedule.clock() * 1e9))
+    return run.schedule.timeline.reading(Nanoseconds, round(run.schedule.clock() * 1e9))
 
 
 def _time(run: Run) -> float:

@@ -1,8 +1,9 @@
 """Makes timestamps from the monotonic clock comparable across runs, and with real time.
 
 Every run's clock starts at zero, so that a seed always produces the same readings. A timestamp that a rate limiter or a
-lease took earlier would then appear to be in the future. So each reading remembers its run, and converts a timestamp
-from another run or from real time when the two are compared or subtracted.
+lease took earlier would then appear to be in the future. Once the program is seen to hold such a timestamp, each
+reading remembers its run, and converts the timestamp when the two are compared or subtracted. Until then, readings are
+plain numbers, because some serializers reject subclasses of `float`.
 """
 
 from __future__ import annotations
@@ -11,9 +12,12 @@ import math
 import operator
 import time
 from collections.abc import Callable
-from typing import Any, ClassVar, Final, Self
+from typing import Any, ClassVar, Final, Self, TypeVar, cast
 
+from raftsim.testing.virtual.clock_callers import ClockCallers, forget_oldest, nearby_values
 from raftsim.testing.virtual.isolation import note_leak
+
+_Number = TypeVar("_Number", float, int)
 
 _BETWEEN_RUNS_S: Final = 3600.0  # long enough that a run finds an earlier run's leases and cache entries expired
 _LONGEST_DEADLINE_S: Final = 30 * 86_400.0
@@ -24,6 +28,9 @@ _REAL_DEADLINE: Final = (
     "seed may not reproduce the run. Set the deadline inside the test."
 )
 
+# The plain readings that outlived their runs, by identity, because a later run can read the same time.
+_left_behind: dict[int, tuple[float, _Reading]] = {}
+
 
 class Timeline:
     """One run's monotonic clock. The run starts at `real_start_s`, and takes at most `limit_s` virtual seconds."""
@@ -32,6 +39,11 @@ class Timeline:
 
     def __init__(self, limit_s: float, real_start_s: float) -> None:
         self.is_running = True
+        self.converts = False  # whether the program holds a timestamp from before the run
+        self._callers = {kind: ClockCallers() for kind in (Seconds, Nanoseconds)}
+        self._first_readings: dict[type[_Reading], float] = {}
+        self._inspected: set[int] = set()  # the IDs of the callers' objects
+        self._older_numbers: dict[int, object] = {}  # what those objects held before their code first read the clock
         self._limit_s = limit_s
         self._start_s = Timeline._next_start_s
         self._real_start_s = real_start_s
@@ -39,8 +51,43 @@ class Timeline:
         self._latest_real_s = real_start_s + _LONGEST_DEADLINE_S
         self._earliest_real_s = min(_IMPORTED_S, real_start_s) / 2  # The process started some time before the import.
 
+    def reading(self, kind: type[_Reading], now: _Number) -> _Number:
+        """Return the current time, which is in the unit of `kind`, as the program should see it."""
+        if self.is_running and not self.converts:
+            for variable in self._callers[kind].new_variables():
+                self._inspect(variable.value, kind, now)
+        return cast("_Number", kind.on(self, now)) if self.converts else now
+
+    def _inspect(self, holder: object, kind: type[_Reading], now: float) -> None:
+        self._first_readings.setdefault(kind, now)
+        numbers = [value for value in nearby_values(holder) if type(value) in (kind, kind.plain)]
+        self.converts |= any(self._is_from_before(kind, number, now) for number in numbers)
+        if id(holder) not in self._inspected:
+            self._inspected.add(id(holder))
+            self._older_numbers.update((id(number), number) for number in numbers)
+
+    def _is_from_before(self, kind: type[_Reading], number: Any, now: float) -> bool:
+        if type(number) is kind or id(number) in _left_behind:
+            return True
+        return number > now and self.is_real(number / kind.per_second)
+
+    def _remember_left_behind(self, kind: type[_Reading], duration_s: float) -> None:
+        """Remember the numbers that the clock's callers have gained, unless they look like settings."""
+        latest = (duration_s + _LONGEST_DEADLINE_S) * kind.per_second
+        for value in self._callers[kind].surviving_values():
+            if type(value) is not kind.plain or id(value) in self._older_numbers:
+                continue
+            number = cast("float", value)
+            if self._first_readings[kind] <= number <= latest and not _is_setting(number / kind.per_second):
+                _left_behind.setdefault(id(number), (number, kind.on(self, number)))
+        forget_oldest(_left_behind)
+
     def finish(self, duration_s: float) -> None:
         """End the run. From now on, real time is treated as coming after it."""
+        for kind in self._first_readings:
+            self._remember_left_behind(kind, duration_s)
+        self._callers.clear()
+        self._older_numbers.clear()
         self.is_running = False
         self._real_offset_s += duration_s + _BETWEEN_RUNS_S
         Timeline._next_start_s = self._start_s + duration_s + _BETWEEN_RUNS_S
@@ -65,6 +112,11 @@ class Timeline:
         if remaining_s > 0 and self.is_running:
             note_leak(_REAL_DEADLINE)
         return max(remaining_s, 0.0)
+
+
+def _is_setting(seconds: float) -> bool:
+    """Return whether a number is round enough to be a duration that someone typed."""
+    return seconds == round(seconds, 1) or (4 * seconds).is_integer()
 
 
 def _comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
@@ -93,6 +145,8 @@ class _Reading:
 
     def convert(self, other: Any) -> Any:
         """Return `other` as a plain number on this reading's timeline if it's a timestamp, and unchanged otherwise."""
+        if id(other) in _left_behind:
+            _, other = _left_behind[id(other)]
         if type(other) is type(self):
             return self.plain(other) + self.plain(self.timeline.offset_s(other.timeline) * self.per_second)
         if type(other) is self.plain and self.timeline.is_real(other / self.per_second):

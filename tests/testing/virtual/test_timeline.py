@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import marshal
 import pickle
 import statistics
 import time
@@ -12,7 +13,7 @@ from collections.abc import Callable
 import pytest
 
 from raftsim.testing import SimulationWarning, VirtualCluster, simulate
-from raftsim.testing.virtual.timeline import Timeline
+from raftsim.testing.virtual.timeline import Seconds, Timeline
 
 # Each clock, with its units per second
 CLOCKS: dict[str, tuple[Callable[[], float], int]] = {
@@ -61,17 +62,20 @@ def test_a_sliding_window_on_the_loop_clock_forgets_earlier_runs() -> None:
 
 
 def test_a_deadline_from_an_earlier_run_has_passed() -> None:
-    async def set_deadline(_: VirtualCluster) -> float:
-        return time.monotonic() + 60
+    deadlines: list[float] = []
+
+    async def set_deadline(_: VirtualCluster) -> None:
+        deadlines.append(time.monotonic() + 60)
 
     async def wait_for_deadline(cluster: VirtualCluster) -> float:
+        (deadline,) = deadlines
         assert deadline < time.monotonic()
         is_due, start = asyncio.Event(), cluster.now
         asyncio.get_running_loop().call_at(deadline, is_due.set)
         await is_due.wait()
         return cluster.now - start
 
-    deadline = simulate(set_deadline)
+    simulate(set_deadline)
     assert simulate(wait_for_deadline) == 0
 
 
@@ -88,10 +92,13 @@ def test_a_lease_from_real_time_expires_and_is_reported() -> None:
 
 
 def test_readings_from_finished_runs_are_ordinary_numbers() -> None:
+    started = time.monotonic()
+
     async def read_clock(_: VirtualCluster) -> float:
-        return time.monotonic()
+        return max(time.monotonic(), started)
 
     first, second = simulate(read_clock), simulate(read_clock)
+    assert type(first) is Seconds
     assert second - first == 0
     assert first >= second
     assert statistics.mean([first, second]) <= first
@@ -118,3 +125,29 @@ def test_real_timestamps_are_recognized_soon_after_boot(
 ) -> None:
     monkeypatch.setattr("raftsim.testing.virtual.timeline._IMPORTED_S", 290.0)
     assert Timeline(limit_s=310, real_start_s=300).is_real(seconds) == is_real
+
+
+def test_readings_are_plain_numbers_unless_the_program_holds_an_old_timestamp() -> None:
+    """Serializers such as orjson and PyYAML reject subclasses, and `marshal` stands in for them."""
+
+    async def main(_: VirtualCluster) -> bytes:
+        started = time.monotonic()
+        await asyncio.sleep(1)
+        return marshal.dumps([started, time.perf_counter(), time.monotonic_ns(), asyncio.get_running_loop().time()])
+
+    assert simulate(main) == simulate(main)
+
+
+def test_a_lease_that_an_earlier_run_took_has_expired() -> None:
+    class Lease:
+        duration_s = 60.0
+        expires_at = 0.0
+
+        async def try_acquire(self, _: VirtualCluster) -> bool:
+            if time.monotonic() < self.expires_at:
+                return False
+            self.expires_at = time.monotonic() + self.duration_s
+            return self.expires_at - time.monotonic() == pytest.approx(60, abs=0.01)
+
+    lease = Lease()
+    assert [simulate(lease.try_acquire) for _ in range(3)] == [True, True, True]
