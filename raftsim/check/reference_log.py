@@ -37,7 +37,8 @@ class ReferenceLog:
 
     def config_at(self, index: int) -> tuple[int, Any]:
         """Return the latest configuration at or before `index` as (its index, configuration), or (0, None) if none."""
-        for config_index, config in self.configs[::-1]:
+        for position in range(len(self.configs) - 1, -1, -1):
+            config_index, config = self.configs[position]
             if config_index <= index:
                 return config_index, config
         return 0, None
@@ -57,8 +58,10 @@ class ReferenceLog:
 
     def take(self, change: Change) -> None:
         first = change.first_index
-        self.terms[first:] = change.terms
-        self.hashes[first:] = change.hashes
+        if first < len(self.terms):
+            del self.terms[first:], self.hashes[first:]
+        self.terms.extend(change.terms)
+        self.hashes.extend(change.hashes)
         self.last = len(self.terms) - 1
         while self.configs and self.configs[-1][0] >= first:
             self.configs.pop()

@@ -15,6 +15,7 @@ import msgpack
 
 from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Slices
+from raftsim.machine.packing import pack
 
 MAX_NUMBER: Final = (1 << 63) - 1
 
@@ -74,9 +75,9 @@ def is_number(value: object, lowest: int = 1) -> bool:
 
 def pack_table(table: list[Row]) -> Iterator[bytes]:
     """Yield the packed table in parts of about a megabyte."""
-    part = bytearray(msgpack.packb((_KIND, _FORMAT, len(table))))
+    part = bytearray(pack((_KIND, _FORMAT, len(table))))
     for id, opened_ns, used, forgotten, results in table:
-        part += msgpack.packb((id, opened_ns, used, forgotten, sorted(results)))
+        part += pack((id, opened_ns, used, forgotten, sorted(results)))
         if len(part) >= _PART_BYTES:
             yield bytes(part)
             part.clear()
@@ -128,11 +129,11 @@ class _Reader:
     def next(self) -> Any:
         while True:
             try:
-                return self._unpacker.unpack()
-            except msgpack.OutOfData:
-                piece = next(self._pieces, None)
+                for value in self._unpacker:  # Iteration stops at an incomplete object.
+                    return value
             except (ValueError, msgpack.UnpackException) as error:
                 raise ValueError(f"invalid {_KIND} state: {error or type(error).__name__}") from None
+            piece = next(self._pieces, None)
             if piece is None:
                 raise ValueError(f"truncated {_KIND} state")
             self._fed += len(piece)

@@ -26,6 +26,7 @@ import msgpack
 
 from raftsim.machine import variable_records, variable_validation
 from raftsim.machine.base import InvalidRequest, Lease
+from raftsim.machine.packing import pack
 from raftsim.machine.variable_records import MAX_INT64, MAX_UINT64, is_lock_id, is_whole
 from raftsim.machine.variable_validation import check_put
 
@@ -44,19 +45,19 @@ _PARTS: Final = {"put": 6, "delete": 4, **PARTS}  # tuple length of every kind o
 
 def put_command(namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int) -> bytes:
     """Build a command that sets a variable's items. `time_ns` is the proposer's clock, in Unix nanoseconds."""
-    return _pack(("put", namespace, path, dict(sorted(items.items())), cas, time_ns))
+    return pack(("put", namespace, path, dict(sorted(items.items())), cas, time_ns))
 
 
 def delete_command(namespace: str, path: str, cas: int | None) -> bytes:
     """Build a command that deletes a variable. It isn't an error if the variable doesn't exist."""
-    return _pack(("delete", namespace, path, cas))
+    return pack(("delete", namespace, path, cas))
 
 
 def put_locked_command(
     namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int, lock_id: str
 ) -> bytes:
     """Build a command that sets a locked variable's items. `time_ns` is the proposer's clock, in Unix nanoseconds."""
-    return _pack((PUT_LOCKED, namespace, path, dict(sorted(items.items())), cas, time_ns, lock_id))
+    return pack((PUT_LOCKED, namespace, path, dict(sorted(items.items())), cas, time_ns, lock_id))
 
 
 def acquire_command(
@@ -70,17 +71,17 @@ def acquire_command(
 ) -> bytes:
     """Build a command that locks a variable, creating it if necessary. The proposer generates the lock ID."""
     sorted_items = None if items is None else dict(sorted(items.items()))
-    return _pack((ACQUIRE, namespace, path, sorted_items, time_ns, lock_id, ttl_ns, delay_ns))
+    return pack((ACQUIRE, namespace, path, sorted_items, time_ns, lock_id, ttl_ns, delay_ns))
 
 
 def release_command(namespace: str, path: str, time_ns: int, lock_id: str) -> bytes:
     """Build the command that a holder sends to release its lock."""
-    return _pack((RELEASE, namespace, path, time_ns, lock_id))
+    return pack((RELEASE, namespace, path, time_ns, lock_id))
 
 
 def expire_command(namespace: str, path: str, time_ns: int, lease: Lease) -> bytes:
     """Build the command that the leader proposes to release a lock that wasn't renewed in time."""
-    return _pack((EXPIRE, namespace, path, time_ns, lease.id, lease.index))
+    return pack((EXPIRE, namespace, path, time_ns, lease.id, lease.index))
 
 
 @lru_cache(maxsize=64)
@@ -164,11 +165,6 @@ def _check_items(namespace: str, path: str, items: Any) -> None:
 
 def _not_a_lock_command() -> InvalidRequest:
     return InvalidRequest("invalid command: expected a variable or lock operation")
-
-
-def _pack(value: object) -> bytes:
-    packed: bytes = msgpack.packb(value)
-    return packed
 
 
 def _not_a_command() -> InvalidRequest:

@@ -16,6 +16,7 @@ import msgpack
 
 from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Lease, Slices
+from raftsim.machine.packing import pack
 
 MAX_ITEMS_BYTES: Final = 64 << 10  # total size of one variable's keys and values
 MAX_UINT64: Final = (1 << 64) - 1
@@ -89,7 +90,6 @@ def pack_state(index: int, count: int, variables: Iterable[Variable]) -> Iterato
     `variables` must contain every variable in sorted order, and they must not be modified. Each variable is packed in a
     separate call, so that this thread never holds the GIL for an entire part.
     """
-    pack = msgpack.Packer().pack
     part = bytearray(pack((_KIND, _FORMAT, index, count)))
     for variable in variables:
         items = dict(sorted(variable.items.items()))

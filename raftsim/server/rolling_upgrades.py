@@ -43,7 +43,8 @@ class UpgradeGate:
         known = self._known
         # Find the servers that must understand the request. The leader checks all members, and other servers check only
         # the leader.
-        members: Iterable[str] = raft.config.members() if raft.role == LEADER else known.keys() & {raft.leader}
+        known_leader = (raft.leader,) if raft.leader is not None and raft.leader in known else ()
+        members: tuple[str, ...] = raft.config.members() if raft.role == LEADER else known_leader
         older = [id for id in members if id not in known or known[id].info.peer_protocol < PEER_PROTOCOL]
         if not older:
             return None  # the common case, which costs only one loop

@@ -15,6 +15,7 @@ from random import Random
 from typing import Final
 
 from raftsim.server.faults.file_faults import FileFaults
+from raftsim.server.storage.files import Directory, File
 
 PAGE: Final = 64
 ENDLESS: Final = 1 << 40  # bytes
@@ -37,18 +38,26 @@ class Inode:
 
     def write(self, data: bytes, offset: int) -> None:
         end = offset + len(data)
-        self.cached.extend(bytes(max(0, end - len(self.cached))))
-        self.cached[offset:end] = data
-        self.dirty.update(range(offset // PAGE, -(-end // PAGE)))
+        if offset == len(self.cached):
+            self.cached += data
+        else:
+            _grow(self.cached, end)
+            self.cached[offset:end] = data
+        for page in range(offset // PAGE, -(-end // PAGE)):
+            self.dirty.add(page)
 
     def flush(self, pages: set[int]) -> None:
-        self.durable.extend(bytes(max(0, len(self.cached) - len(self.durable))))
+        if len(pages) * PAGE >= len(self.cached) >= len(self.durable):  # every page, as for a new file
+            self.durable = bytearray(self.cached)
+            return
+        _grow(self.durable, len(self.cached))
         for page in pages:
             self.durable[page * PAGE : (page + 1) * PAGE] = self.cached[page * PAGE : (page + 1) * PAGE]
 
     def flush_note(self) -> None:
-        self.durable[: len(self.note)] = self.note
-        self.note = b""
+        if self.note:
+            self.durable[: len(self.note)] = self.note
+            self.note = b""
 
     def lose(self) -> None:
         self.cached = bytearray(self.durable)
@@ -67,8 +76,14 @@ class Inode:
             self.durable[start:end] = self.cached[start:end]
 
 
-class SimFile:
-    """An implementation of `File` from server/storage/files.py."""
+def _grow(content: bytearray, size: int) -> None:
+    """Append zeros until `content` has at least `size` bytes."""
+    if len(content) < size:
+        content.extend(bytes(size - len(content)))
+
+
+class SimFile(File):
+    """An open simulated file."""
 
     __slots__ = ("_files", "_inode", "_path")
 
@@ -90,12 +105,13 @@ class SimFile:
     def pwrite(self, data: bytes, offset: int) -> None:
         files = self._files
         files.check("write", self._path)
-        offset += files.misdirect_bytes
-        files.effect_count["misdirect"] += int(files.misdirect_bytes > 0)
-        files.misdirect_bytes = 0
-        fits = data[: max(0, files.room(self._inode) - offset)]
+        if files.misdirect_bytes:
+            offset += files.misdirect_bytes
+            files.effect_count["misdirect"] += int(files.misdirect_bytes > 0)
+            files.misdirect_bytes = 0
+        fits = data if files.capacity == ENDLESS else data[: max(0, files.room(self._inode) - offset)]
         allowed = files.spend("write", self._path, len(fits))
-        self._inode.write(fits[:allowed], offset)
+        self._inode.write(fits if allowed == len(fits) else fits[:allowed], offset)
         if allowed < len(fits):
             files.effect_count["cut_power"] += 1
             raise PowerCut
@@ -117,8 +133,9 @@ class SimFile:
             dirty.clear()
             raise
         files.syncs += 1
-        files.effect_count["lie"] += int(files.lying)
-        if not files.lying:
+        if files.lying:
+            files.effect_count["lie"] += 1
+        else:
             self._inode.flush(dirty)
             self._inode.flush_note()
             dirty.clear()
@@ -127,14 +144,18 @@ class SimFile:
         self._files.open_files -= 1
 
 
-class SimDirectory:
-    """An implementation of `Directory` from server/storage/files.py."""
+class SimDirectory(Directory):
+    """A simulated directory."""
 
     def __init__(self, files: SimFiles, path: str) -> None:
         self.files = files
-        self.path = path
+        self._path = path
         self.inodes: dict[str, Inode] = {}
         self._names: list[dict[str, Inode]] = [{}]  # the durable entries, then the entries after each later change
+
+    @property
+    def path(self) -> str:
+        return self._path
 
     def names(self) -> list[str]:
         return sorted(self.inodes)

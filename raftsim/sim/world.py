@@ -212,9 +212,13 @@ class World(Simulation[Host]):
 
     def leader(self) -> str | None:
         """Return the name of the leader with the highest term, or None. Paused servers are included."""
-        up = [(host.node.raft, name) for name, host in self.hosts.items() if host.node is not None]
-        leaders = [(raft.term, name) for raft, name in up if raft.role == LEADER and not self.hosts[name].is_foreign]
-        return max(leaders, default=(0, None))[1]
+        leaders: list[tuple[int, str]] = []
+        for host in self.hosts.values():
+            node = host.node
+            if node is not None and node.raft.role == LEADER and not host.is_foreign:
+                leaders.append((node.raft.term, host.name))
+        leaders.sort()
+        return leaders[-1][1] if leaders else None
 
     # Servers and faults
 

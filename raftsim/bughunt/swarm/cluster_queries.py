@@ -68,8 +68,10 @@ def settled(world: World) -> bool:
 
 def converged(world: World, broken: Collection[str] = ()) -> bool:
     """Return whether the cluster is settled and every member that isn't in `broken` has applied the whole log."""
-    if not settled(world):
+    leader = world.leader()
+    raft = raft_of(world, leader) if leader else None
+    if raft is None or not raft.open_to_change:
         return False
-    nodes = [world.hosts[name].node for name in members(world) if name not in broken]
-    applied = {None if node is None else node.applied_index for node in nodes}
-    return applied == {leading(world).log.last_index}
+    names = [world.name_of(id) for id in raft.config.members()]
+    nodes = [world.hosts[name].node for name in names if name not in broken]
+    return bool(nodes) and all(node is not None and node.applied_index == raft.log.last_index for node in nodes)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any, Final
 
+from raftsim.raft.messages import Append, AppendReply
 from raftsim.raft.roles import LEADER, PRE_CANDIDATE
 from raftsim.server.requests import UNKNOWN, Query, ReadIndex, Relay
 from raftsim.trace import events
@@ -119,6 +120,8 @@ class Coverage:
         }
 
     def observe(self, event: Event) -> None:
+        if isinstance(event.subject, (Append, AppendReply)) and event.kind != events.DUPLICATE:
+            return  # Most events are routine replication.
         handler = self._on.get(event.kind)
         if handler is not None:
             handler(event.node, event.time, event.subject)
@@ -171,7 +174,7 @@ class Coverage:
             self._read_arrived[node] = now
 
     def _request(self, node: str, now: float, subject: Any) -> None:
-        if isinstance(subject[1], Query | ReadIndex):
+        if isinstance(subject[1], (Query, ReadIndex)):
             self._read_arrived[node] = now
 
     def _read(self, node: str, now: float, _: Any) -> None:

@@ -24,6 +24,8 @@ class FileFaults:
 
     def check(self, operation: str, path: str) -> None:
         """Raise OSError if the operation is set to fail. This is called before every operation."""
+        if not (self.failing or self.failing_once):
+            return
         error_number = self.failing_once.pop(operation, None) or self.failing.get(operation)
         if error_number is not None:
             self.effect_count["read_only" if error_number == errno.EROFS else "fail"] += 1

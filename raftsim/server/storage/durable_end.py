@@ -52,7 +52,7 @@ def write(directory: Directory, end: End) -> None:
 
 
 def _encode(end: End) -> bytes:
-    return frames.encode_frame(_NUMBERS.pack(*end[:3]) + end.refusal.encode(), *_FRAME)
+    return frames.encode_frame(_NUMBERS.pack(end.number, end.offset, end.size) + end.refusal.encode(), *_FRAME)
 
 
 class DurableEnd:

@@ -19,21 +19,30 @@ from zlib import crc32
 
 ALIGNMENT: Final = 8
 _HEAD: Final = Struct("<III")
-_BOUND: Final = Struct("<QQII")
-HEAD_BYTES: Final = _HEAD.size
+HEAD_BYTES: Final = 12
+_pack_head: Final = _HEAD.pack
+_pack_checked_fields: Final = Struct("<QQII").pack
 
 
 def frame_size(payload_bytes: int) -> int:
     """Return the size of a frame on disk."""
-    return -(-(_HEAD.size + payload_bytes) // ALIGNMENT) * ALIGNMENT
+    return -(-(HEAD_BYTES + payload_bytes) // ALIGNMENT) * ALIGNMENT
 
 
 def encode_frame(payload: bytes, number: int, offset: int) -> bytes:
     """Encode `payload` as the frame at `offset` in file `number`."""
     assert payload, "an empty frame would look like the end of the data"
-    length, crc = len(payload), crc32(payload)
-    head = _HEAD.pack(length, crc, crc32(_BOUND.pack(number, offset, length, crc)))
-    return (head + payload).ljust(frame_size(length), b"\0")
+    padding = b"\0" * (frame_size(len(payload)) - HEAD_BYTES - len(payload))
+    return b"".join([_encode_head(payload, number, offset), payload, padding])
+
+
+def payload_of(frame: bytes, length: int, number: int, offset: int) -> bytes | None:
+    """Return the payload of `frame`, which was read at `offset`, or None unless it's valid and has `length` bytes.
+
+    This is faster than `decode_frame`, because the header doesn't have to be parsed.
+    """
+    payload = frame[HEAD_BYTES : HEAD_BYTES + length]
+    return payload if len(payload) == length and frame.startswith(_encode_head(payload, number, offset)) else None
 
 
 def decode_frame(data: bytes, number: int, offset: int, start: int = 0) -> memoryview | None:
@@ -45,7 +54,7 @@ def decode_frame(data: bytes, number: int, offset: int, start: int = 0) -> memor
     if head is None:
         return None
     length, crc = head
-    payload_start = offset - start + _HEAD.size
+    payload_start = offset - start + HEAD_BYTES
     payload = memoryview(data)[payload_start : payload_start + length]
     return payload if len(payload) == length and crc32(payload) == crc else None
 
@@ -61,10 +70,15 @@ def has_header_between(data: bytes, number: int, start: int, end: int) -> bool:
     return any(_head(data, number, offset) is not None for offset in range(start, end, ALIGNMENT))
 
 
+def _encode_head(payload: bytes, number: int, offset: int) -> bytes:
+    length, crc = len(payload), crc32(payload)
+    return _pack_head(length, crc, crc32(_pack_checked_fields(number, offset, length, crc)))
+
+
 def _head(data: bytes, number: int, offset: int, start: int = 0) -> tuple[int, int] | None:
-    if offset - start + _HEAD.size > len(data):
+    if offset - start + HEAD_BYTES > len(data):
         return None
     length, crc, header_crc = _HEAD.unpack_from(data, offset - start)
-    if length == 0 or header_crc != crc32(_BOUND.pack(number, offset, length, crc)):
+    if length == 0 or header_crc != crc32(_pack_checked_fields(number, offset, length, crc)):
         return None
     return length, crc

@@ -12,17 +12,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import field
+from typing import Final
 
 import msgpack
 
 from raftsim.base.lazy_dataclass import dataclass
+from raftsim.machine.packing import pack
 from raftsim.raft.entry_serialization import entry_from_plain, entry_to_plain, hard_from_plain, hard_to_plain
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Write
 
-_WRITE_OVERHEAD = 64  # estimated size of a write without its entries
-_ENTRY_OVERHEAD = 16  # estimated size of an entry without its data
+_WRITE_OVERHEAD: Final = 64  # estimated size of a write without its entries
+_ENTRY_OVERHEAD: Final = 16  # estimated size of an entry without its data
 
 
 class BadRecord(ValueError):
@@ -104,7 +106,7 @@ def encode(writes: Sequence[Write], position: Position) -> bytes | None:
         if write.hard is not None or write.entries:
             hard = None if write.hard is None else hard_to_plain(write.hard)
             records.append((hard, write.first_index, [entry_to_plain(entry) for entry in write.entries], base_term))
-    return msgpack.packb(records) if records else None
+    return pack(records) if records else None
 
 
 def replay(payload: memoryview, restored: Restored) -> None:

@@ -16,6 +16,7 @@ from typing import Final
 import msgpack
 
 from raftsim.base.lazy_dataclass import dataclass
+from raftsim.machine.packing import pack
 from raftsim.raft.entry_serialization import hard_from_plain, hard_to_plain
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.storage import frames
@@ -55,7 +56,7 @@ class Segment:
     def create(cls, directory: Directory, number: int, position: Position, *, size: int, room: int) -> Segment:
         """Durably create segment `number` with `size` bytes, or more if needed to fit a frame of `room` bytes."""
         header = (number, CHECKSUM, position.index, position.term, hard_to_plain(position.hard))
-        content = _PREFIX + frames.encode_frame(msgpack.packb(header), number, len(_PREFIX))
+        content = _PREFIX + frames.encode_frame(pack(header), number, len(_PREFIX))
         size = max(size, len(content) + room)
         publish(directory, name_of(number), content, size)
         file = directory.open(name_of(number), writable=True)

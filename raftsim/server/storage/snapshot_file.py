@@ -13,12 +13,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import lru_cache
 from struct import Struct
 from typing import Final
 from zlib import crc32
 
 import msgpack
 
+from raftsim.machine.packing import pack
 from raftsim.raft.entry_serialization import meta_from_plain, meta_to_plain
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import SnapshotMeta
@@ -62,7 +64,7 @@ class Writer:
         self._file = directory.create(name, 0)
         try:
             self._file.pwrite(_PREFIX, 0)
-            self._put(msgpack.packb((meta_to_plain(meta), CHECKSUM, block_bytes)))
+            self._put(pack((meta_to_plain(meta), CHECKSUM, block_bytes)))
         except BaseException:
             self._file.close()
             raise
@@ -71,9 +73,12 @@ class Writer:
         """Append `data` to the state. It isn't durable until `finish` is called."""
         self.length += len(data)
         self._buffer += data
-        full_bytes = len(self._buffer) - len(self._buffer) % self._block_bytes
+        if len(self._buffer) < self._block_bytes:
+            return
+        buffered = bytes(self._buffer)
+        full_bytes = len(buffered) - len(buffered) % self._block_bytes
         for start in range(0, full_bytes, self._block_bytes):
-            self._put(bytes(self._buffer[start : start + self._block_bytes]))
+            self._put(buffered[start : start + self._block_bytes])
         del self._buffer[:full_bytes]
 
     def finish(self) -> None:
@@ -123,7 +128,7 @@ class Reader:
         first = offset // self._block_bytes
         end = min(offset + max_bytes, self.length)
         end_block = -(-end // self._block_bytes)  # rounded up
-        blocks = b"".join(self._block(number)[1] for number in range(first, end_block))
+        blocks = b"".join([self._block(number)[1] for number in range(first, end_block)])
         start = offset - first * self._block_bytes
         return blocks[start : start + max(0, end - offset)]
 
@@ -133,7 +138,7 @@ class Reader:
         for number in range(-(-self.length // self._block_bytes)):
             frame, block = self._block(number)
             crc = crc32(frame, crc)
-            yield bytes(block)
+            yield block
         if crc != self._crc:
             raise CorruptSnapshot(self.path, self._size - _TRAILER_SIZE, "file checksum mismatch")
 
@@ -151,13 +156,13 @@ class Reader:
         offset = len(_PREFIX)
         frame, payload = self._frame(offset, index, "invalid header")
         try:
-            match msgpack.unpackb(payload, use_list=False):
-                case (plain, str(checksum), int(block_bytes)) if checksum == CHECKSUM and block_bytes > 0:
-                    meta = meta_from_plain(plain)
-                    if (meta.term, meta.index) == (term, index):
-                        return offset + len(frame), meta, block_bytes
+            header = _parse_header(payload)
         except (ValueError, ProtocolViolation) as error:
             raise CorruptSnapshot(self.path, offset, f"invalid header: {error}") from None
+        if header is not None:
+            meta, block_bytes = header
+            if (meta.term, meta.index) == (term, index):
+                return offset + len(frame), meta, block_bytes
         raise CorruptSnapshot(self.path, offset, "the header doesn't describe the snapshot in the filename")
 
     def _trailer(self, index: int) -> tuple[int, int]:
@@ -173,19 +178,36 @@ class Reader:
                 return length, crc
         raise CorruptSnapshot(self.path, offset, "the trailer doesn't match the file size")
 
-    def _block(self, number: int) -> tuple[bytes, memoryview]:
+    def _block(self, number: int) -> tuple[bytes, bytes]:
+        """Return a block's frame and its payload."""
         offset = self._blocks_start + number * frames.frame_size(self._block_bytes)
-        frame, payload = self._frame(offset, self.meta.index, "invalid data block")
-        if len(payload) != min(self._block_bytes, self.length - number * self._block_bytes):
+        length = min(self._block_bytes, self.length - number * self._block_bytes)
+        frame = self._file.pread(frames.frame_size(length), offset)
+        payload = frames.payload_of(frame, length, self.meta.index, offset)
+        if payload is None:
+            self._frame(offset, self.meta.index, "invalid data block")  # raises unless only the length is wrong
             raise CorruptSnapshot(self.path, offset, "a data block has the wrong length")
         return frame, payload
 
-    def _frame(self, offset: int, index: int, error_reason: str) -> tuple[bytes, memoryview]:
+    def _frame(self, offset: int, index: int, error_reason: str) -> tuple[bytes, bytes]:
         """Return the frame at `offset` and its payload."""
         if offset > 0:
             length = frames.declared_length(self._file.pread(frames.HEAD_BYTES, offset), index, offset)
-            frame = self._file.pread(frames.frame_size(length), offset) if length else b""
-            payload = frames.decode_frame(frame, index, offset, offset)
-            if payload is not None:
-                return frame, payload
+            if length is not None:
+                frame = self._file.pread(frames.frame_size(length), offset)
+                payload = frames.payload_of(frame, length, index, offset)
+                if payload is not None:
+                    return frame, payload
         raise CorruptSnapshot(self.path, max(0, offset), error_reason)
+
+
+@lru_cache(maxsize=16)
+def _parse_header(payload: bytes) -> tuple[SnapshotMeta, int] | None:
+    """Return the metadata and block size, or None if `payload` isn't a header. Raises ValueError or ProtocolViolation.
+
+    Recent results are cached, because a leader reopens a snapshot for every chunk that it sends.
+    """
+    match msgpack.unpackb(payload, use_list=False):
+        case (plain, str(checksum), int(block_bytes)) if checksum == CHECKSUM and block_bytes > 0:
+            return meta_from_plain(plain), block_bytes
+    return None

@@ -144,9 +144,11 @@ class Snapshots:
             reader = Reader(self._directory, *position)
         except FileNotFoundError:  # newer snapshots have just replaced it
             return None
-        with closing(reader):
+        try:
             data = reader.read(offset, max_bytes)
-            return data, offset + len(data) >= reader.length
+        finally:
+            reader.close()
+        return data, offset + len(data) >= reader.length
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
         """Yield the state stored in the snapshot `meta`."""

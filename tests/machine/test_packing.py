@@ -1,0 +1,15 @@
+"""`pack` reuses a Packer, and produces the same bytes as `msgpack.packb`."""
+
+from __future__ import annotations
+
+import msgpack
+import pytest
+
+from raftsim.machine.packing import pack
+
+
+def test_a_failure_leaves_nothing_in_the_next_value() -> None:
+    with pytest.raises(TypeError):
+        pack(["written before the failure", object()])
+    value = ("put", {"key": b"value"}, None, 1 << 40)
+    assert pack(value) == pack(value) == msgpack.packb(value)
