@@ -4,8 +4,10 @@
 - `build.py` implements `raftsim compile`, which writes the build to the state directory.
 - `class_marks.py` and `dataclass_inits.py` make source changes that only compiled code needs.
 - `extensions.py` runs mypyc and the C compiler.
-- `training_run.py` collects a profile for the C compiler's profile-guided optimization.
-- `float_bisect.py` is a binary search that compiled code can call directly.
+- `translation_units.py` merges the generated C files, and marks the functions that aren't worth optimizing.
+- `hot_functions.py` finds the functions that are worth optimizing.
+- `training_run.py` has the simulations that do that, and that collect the profile for profile-guided optimization.
+- `float_bisect.py` and `float_repr.py` are faster versions of standard functions for compiled code.
 - `import_hook.py` imports the compiled modules instead of the sources, for commands that only run simulations.
 
 raftsim works without a compiler or a compiled build. Live servers always run in pure Python. A simulation has the same

@@ -24,9 +24,20 @@ from raftsim.compiled.dataclass_inits import with_written_inits
 from raftsim.compiled.modules import PACKAGE, SOURCES, compiled_files, fingerprint, needed_files
 
 KEPT: Final = 3  # number of builds to keep, since each checkout and Python version needs its own
-_SEARCH_FLOATS: Final = {"sim/virtual_time.py"}  # modules that only use `bisect_left` on lists of floats
+# Faster versions of standard functions, for modules that only call them with floats.
+_FLOAT_FUNCTIONS: Final = {
+    "sim/virtual_time.py": ("from bisect import", f"from {PACKAGE}.compiled.float_bisect import"),
+    "bughunt/swarm/swarm_run.py": ("\nfrom raftsim", f"\nfrom {PACKAGE}.compiled.float_repr import repr\nfrom raftsim"),
+}
 _LAZY_DATACLASS: Final = f"from {PACKAGE}.base.lazy_dataclass import dataclass"  # mypyc needs the standard decorator
 _QUICK: Final = ("-O1",)
+# Without these passes, which do little for generated code, GCC's -O2 builds almost as quickly as its -O1.
+_SLOW_GCC_PASSES: Final = (
+    "crossjumping", "expensive-optimizations", "gcse", "inline-functions", "ipa-cp", "ipa-icf", "ipa-sra",
+    "partial-inlining", "rerun-cse-after-loop", "schedule-insns2", "tree-pre", "tree-pta", "tree-tail-merge",
+    "tree-vectorize", "tree-vrp",
+)  # fmt: skip
+_QUICK_GCC: Final = ("-O2", *(f"-fno-{name}" for name in _SLOW_GCC_PASSES))
 _PROFILE_GUIDED_MARKER: Final = "profile-guided"  # a file in the build's directory
 _PROFILE_GENERATE: Final = ("-flto=auto", "-fprofile-generate", "-fprofile-update=single")
 _PROFILE_USE: Final = (
@@ -62,7 +73,7 @@ def build(builds: Path, on_progress: Callable[[str], None], *, profile_guided: b
             _compile(work_dir, "built", _PROFILE_USE, on_progress)
             Path(work_dir, "built", _PROFILE_GUIDED_MARKER).touch()
         else:
-            _compile(work_dir, "built", _QUICK, on_progress)
+            _compile(work_dir, "built", _QUICK_GCC if _has_gcc() else _QUICK, on_progress)
         if directory.exists():
             shutil.rmtree(directory)
         os.rename(Path(work_dir, "built"), directory)
@@ -122,8 +133,8 @@ def _copy_sources(work_dir: Path) -> None:
         if path in compiled:
             source = source.replace(_LAZY_DATACLASS, "from dataclasses import dataclass", 1)
             source = with_class_marks(path, with_written_inits(source))
-        if path in _SEARCH_FLOATS:
-            source = source.replace("from bisect import", f"from {PACKAGE}.compiled.float_bisect import", 1)
+        if path in _FLOAT_FUNCTIONS:
+            source = source.replace(*_FLOAT_FUNCTIONS[path], 1)
         copy.write_text(source, encoding="utf-8")
 
 
@@ -138,8 +149,7 @@ def _collect_profile(work_dir: str, on_progress: Callable[[str], None]) -> None:
 def _compile(work_dir: str, directory: str, options: Sequence[str], on_progress: Callable[[str], None]) -> None:
     """Run `extensions.py` on the copied sources, passing `options` to the C compiler."""
     on_progress("checking types")
-    command = [sys.executable, "-m", f"{PACKAGE}.compiled.extensions", directory, *options]
-    command += [f"{PACKAGE}/{path}" for path in compiled_files()]
+    command = [sys.executable, "-m", f"{PACKAGE}.compiled.extensions", directory, str(SOURCES), *options]
     _run(command, work_dir, lambda line: on_progress(f"{line} files compiled"))
 
 

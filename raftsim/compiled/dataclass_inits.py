@@ -21,7 +21,7 @@ def with_written_inits(source: str) -> str:
     """Return `source` with an explicit `__init__` added to each simple dataclass.
 
     Frozen dataclasses are skipped because their fields can't be assigned. So are dataclasses that have a base class,
-    define `__post_init__` or `__init__`, or use `field` for anything other than a default.
+    define `__post_init__` or `__init__`, or use `field` for anything other than a default and `compare`.
     """
     lines = source.split("\n")
     classes = [node for node in ast.parse(source).body if isinstance(node, ast.ClassDef) and _is_plain_dataclass(node)]
@@ -61,7 +61,7 @@ def _init_of(definition: ast.ClassDef) -> _Init | None:
         if annotation.startswith("ClassVar"):
             continue
         if isinstance(value, ast.Call) and getattr(value.func, "id", "") == "field":
-            options = {option.arg: option.value for option in value.keywords}
+            options = {option.arg: option.value for option in value.keywords if option.arg != "compare"}
             if len(options) != 1 or not options.keys() <= {"default", "default_factory"}:
                 return None
             if "default_factory" in options:

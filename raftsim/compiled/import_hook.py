@@ -10,7 +10,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Final
 
-from raftsim.compiled.modules import PACKAGE, compiled_files, fingerprint
+from raftsim.compiled.modules import PACKAGE, compiled_files, fingerprint, module_name
 
 LIBRARY: Final = f"{PACKAGE}__mypyc"  # the shared library that holds the native code for all compiled modules
 
@@ -49,7 +49,7 @@ def use_compiled(builds: Path) -> bool:
     if is_used():
         return True
     directory = existing_build(builds)
-    if directory is None or any(_name(path) in sys.modules for path in compiled_files()):
+    if directory is None or any(module_name(path) in sys.modules for path in compiled_files()):
         return False
     import_from(directory)
     return True
@@ -69,7 +69,3 @@ def import_from(directory: Path) -> None:
 
 def is_used() -> bool:
     return any(isinstance(finder, _CompiledFinder) for finder in sys.meta_path)
-
-
-def _name(path: str) -> str:
-    return f"{PACKAGE}.{path.removesuffix('.py').replace('/', '.')}"

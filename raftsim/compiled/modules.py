@@ -17,6 +17,8 @@ _COMPILED: Final = (
     "raft/*.py",
     "server/*.py",
     "server/faults/*.py",
+    "server/storage/durable_end.py",
+    "server/storage/files.py",
     "server/storage/frames.py",
     "server/storage/log_records.py",
     "server/storage/segment.py",
@@ -25,6 +27,7 @@ _COMPILED: Final = (
     "server/storage/wal.py",
     "machine/acl_machine.py",
     "machine/autopilot_config.py",
+    "machine/packing.py",
     "machine/replicated_config.py",
     "machine/scheduler_config.py",
     "machine/session_table.py",
@@ -37,7 +40,13 @@ _COMPILED: Final = (
     "sim/*.py",
     "check/*.py",
     "compiled/float_bisect.py",
+    "compiled/float_repr.py",
+    "check/client_history/claimed_order.py",
+    "check/client_history/client_guarantees.py",
+    "check/client_history/independent_histories.py",
     "check/client_history/operation.py",
+    "check/client_history/simplify.py",
+    "check/client_history/state_sweep.py",
     "trace/digest.py",
     "trace/event_json.py",
     "trace/events.py",
@@ -50,6 +59,24 @@ _COMPILED: Final = (
     "bughunt/explore/symmetry.py",
     "bughunt/swarm/*.py",
 )
+# Simulations spend almost no time in these modules, so compiling them would only make the build slower.
+_RARELY_USED: Final = {
+    "bughunt/swarm/blocks.py",
+    "bughunt/swarm/change_faults.py",
+    "bughunt/swarm/fault_mix.py",
+    "bughunt/swarm/final_repair.py",
+    "bughunt/swarm/slow_network.py",
+    "bughunt/swarm/stale_data.py",
+    "server/change_events.py",
+    "server/discovery.py",
+    "server/faults/fault_json.py",
+    "server/graceful_leave.py",
+    "server/planned_discovery.py",
+    "server/regions.py",
+    "server/secret_filter.py",
+    "sim/joining.py",
+    "sim/server_identities.py",
+}
 _NOT_COMPILED: Final = {
     "raft/change_ops.py": "commands import it before they choose between the compiled build and pure Python",
     "raft/entry_serialization.py": "its match patterns destructure unvalidated data",
@@ -75,7 +102,12 @@ _NEEDED: Final = (
 def compiled_files() -> list[str]:
     """Return the paths of the compiled modules, relative to the package."""
     paths = {path.relative_to(SOURCES).as_posix() for pattern in _COMPILED for path in SOURCES.glob(pattern)}
-    return sorted(path for path in paths - _NOT_COMPILED.keys() if not path.endswith("__init__.py"))
+    return sorted(path for path in paths - _RARELY_USED - _NOT_COMPILED.keys() if not path.endswith("__init__.py"))
+
+
+def module_name(path: str) -> str:
+    """Return the full name of the module at `path`, which is relative to the package."""
+    return f"{PACKAGE}.{path.removesuffix('.py').replace('/', '.')}"
 
 
 def needed_files() -> list[str]:

@@ -16,7 +16,7 @@ class Vote:
 
     term: int
     src: str = "n1"
-    votes: list[int] = field(default_factory=list)
+    votes: list[int] = field(default_factory=list, compare=False)
     names: set[str] = field(default_factory=lambda: {"a"})
     known: ClassVar[int] = 3  # no field
 

@@ -9,6 +9,7 @@ import pytest
 
 from raftsim.bughunt.explore.invariants import History
 from raftsim.bughunt.explore.server_transitions import ServerSummary
+from raftsim.check import Operation
 from raftsim.compiled.modules import SOURCES, compiled_files
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState
@@ -27,6 +28,8 @@ IDENTITY = {
     "checked is not history": History,
     "other is not summary": ServerSummary,
     "(header := next(objects, None)) is _PAUSE": object,
+    "first is not operation": Operation,
+    "group[other] is not group[first]": set,
     "plain is _PAUSE": object,
     "plain is not _PAUSE": object,
 }
