@@ -51,20 +51,20 @@ IDLE_S = 30.0  # used once for startup and settling, and again for the measureme
 
 
 class Checkout:
-    """A checkout that runs commands in a dedicated directory."""
+    """A checkout that runs commands in a dedicated directory, which is also the default for its state directory."""
 
-    def __init__(self, source: Path, folder: Path) -> None:
+    def __init__(self, source: Path, folder: Path, home: Path | None = None) -> None:
         folder.mkdir()
         (folder / "writes.yaml").write_text(WRITES)
         (folder / "nine.yaml").write_text(NINE)
         self.folder = folder
-        self._environment = {**os.environ, "PYTHONPATH": str(source), "RAFTSIM_HOME": str(folder)}
+        self.environment = {**os.environ, "PYTHONPATH": str(source), "RAFTSIM_HOME": str(home or folder)}
         subprocess.run([sys.executable, "-m", "compileall", "-q", source / "raftsim"], check=True)
 
     def start(self, command_args: Sequence[str]) -> subprocess.Popen[bytes]:
         command = [sys.executable, "-m", "raftsim", *command_args]
         return subprocess.Popen(
-            command, cwd=self.folder, env=self._environment, stdout=subprocess.DEVNULL, start_new_session=True
+            command, cwd=self.folder, env=self.environment, stdout=subprocess.DEVNULL, start_new_session=True
         )
 
 
@@ -89,7 +89,7 @@ def main(args: Sequence[str]) -> None:
             if part == DEMO:
                 before_s, now_s = _idle_demos(checkouts)
             else:
-                before_s, now_s = _measure_interleaved(checkouts, COMMANDS[part], arguments.seconds)
+                before_s, now_s = measure_interleaved(checkouts, COMMANDS[part], arguments.seconds)
             rows.append({"command": part, "before_s": before_s, "now_s": now_s})
             progress(f"{part}: {before_s:.2f} s before, {now_s:.2f} s now")
     cells = [["CPU seconds", "before", "now", "speedup"]]
@@ -99,7 +99,7 @@ def main(args: Sequence[str]) -> None:
     publish(arguments, "commands", args, rows, [cells])
 
 
-def _measure_interleaved(checkouts: Sequence[Checkout], command_args: Sequence[str], seconds: float) -> list[float]:
+def measure_interleaved(checkouts: Sequence[Checkout], command_args: Sequence[str], seconds: float) -> list[float]:
     """Return the command's mean CPU time in each checkout, including child processes.
 
     Repeats the command until the finished runs of each checkout add up to `seconds`. Raises BenchmarkError.
