@@ -42,6 +42,14 @@ def test_the_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, directory:
     assert extras.install_hint("tls").splitlines()[1] == f"    {command}"
 
 
+def test_uvx_needs_the_extra_in_both_commands(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "prefix", "/cache/uv/archive-v0/x")
+    monkeypatch.setattr(sys, "argv", ["raftsim", "sweep", "swarm"])
+    monkeypatch.setattr(extras, "_source", lambda: "file:///src")
+    uvx = "uvx --with 'mypy[mypyc]>=2.5' --from file:///src raftsim"
+    assert extras.setup_commands("compiled", "compile", is_installed=False) == [f"{uvx} compile", f"{uvx} sweep swarm"]
+
+
 def test_the_manual_never_installs_an_extra_by_name() -> None:
     pages = [ROOT / "README.md", *(ROOT / "docs").rglob("*.md")]
     assert [page.name for page in pages if "raftsim[" in page.read_text(encoding="utf-8")] == []

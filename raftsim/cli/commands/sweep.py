@@ -173,7 +173,7 @@ def _run(job: SweepJob, executor: str, workers: int, *, suggests_compile: bool) 
         progress.show(f"{len(job.tally.done):,} of {len(job.seeds):,} seeds, {failures}, {job.seeds_per_s:.1f} seeds/s")
         seeds_left = len(job.seeds) - len(job.tally.done)
         if suggests_compile and (hint := compile_hint(job.elapsed_s, seeds_left, job.seeds_per_s)):
-            progress.hint(hint)
+            progress.hint(hint, even_if_piped=True)  # Long sweeps often write to a log.
             suggests_compile = False
 
     code = 0

@@ -29,11 +29,11 @@ class Progress(AbstractContextManager["Progress"]):
         if self._enabled:
             print(_ERASE, end="", file=sys.stderr, flush=True)
 
-    def hint(self, text: str) -> None:
+    def hint(self, text: str, *, even_if_piped: bool = False) -> None:
         """Print a hint that stays on the screen. See `show_hint`."""
         if self._enabled:
             print(_ERASE, end="", file=sys.stderr)
-        show_hint(text)
+        show_hint(text, even_if_piped=even_if_piped)
 
     def note(self, text: str) -> None:
         """Print a message that stays on the screen, even if stderr is piped."""

@@ -1,5 +1,6 @@
 """`raftsim sweep` on the command line."""
 
+import gc
 import json
 import re
 import xml.etree.ElementTree as ET
@@ -188,3 +189,16 @@ def test_a_folder_that_cannot_be_written(tmp_path: Path, capsys: Capture) -> Non
     (tmp_path / "file").touch()
     assert main(["sweep", "leader-crash", "-seeds=1", f"-dir={tmp_path}/file/sweep"]) == 2
     assert "Use -dir to choose a different directory" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_a_long_sweep_suggests_compiling_once(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
+    monkeypatch.delenv("NOMAD_CLI_SHOW_HINTS", raising=False)
+    monkeypatch.setattr("raftsim.cli.compiled_form._ESTIMATE_AFTER_S", 0.0)
+    monkeypatch.setattr("raftsim.cli.compiled_form._BUILD_S", 1e-9)
+    thresholds = gc.get_threshold()
+    assert main(["sweep", SCENARIO, "-seeds=0..3", "-j=1"]) == 0
+    hints = capsys.readouterr().err
+    assert hints.count("Hint: this sweep has about") == 1
+    assert hints.endswith("raftsim compile\n")
+    assert gc.get_threshold() == thresholds
