@@ -8,6 +8,7 @@ about: >
 paper: "Raft section 5.3 (a slow follower does not hold up the others); dissertation section 10.2.1 (pipelining)"
 
 cluster: {nodes: 3, heartbeat: 100ms, election: [500ms, 1s]}
+needs: [slow_appends_arrive]
 
 steps:
   - until: {leader: one}

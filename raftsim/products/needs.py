@@ -15,6 +15,7 @@ class Need(StrEnum):
     WRITES_WAIT_FOR_TRANSFER = "writes_wait_for_transfer"
     CHANGES_ARE_QUEUED = "changes_are_queued"
     JOIN_WHILE_DEGRADED = "join_while_degraded"
+    SLOW_APPENDS_ARRIVE = "slow_appends_arrive"
     READS_CONFIRM_LEADERSHIP = "reads_confirm_leadership"
 
     EXACT_TIMEOUTS = "exact_timeouts"

@@ -51,6 +51,8 @@ hashicorp_product = partial(
 
 # Nomad and Vault serve reads without contacting a majority, so a read can beat a resumed leader's lease check.
 LEASE_READS: Final = {Need.READS_CONFIRM_LEADERSHIP: "can serve a stale read just after its leader resumes"}
+# Consul has the same timeout, but its log entries are much smaller.
+LARGE_ENTRIES: Final = {Need.SLOW_APPENDS_ARRIVE: "has large log entries, and resends a batch after 10 s in transit"}
 GOSSIP_DIFFERENCES: Final = {
     Need.REMOVED_SERVER_STAYS_REMOVED: "adds a removed server back if it's running",
     Need.MOVED_SERVER_KEEPS_VOTE: "only accepts a server at a new address after removing it",

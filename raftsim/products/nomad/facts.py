@@ -7,6 +7,7 @@ from typing import Final
 from raftsim.products.facts import Before
 from raftsim.products.hashicorp.facts import (
     GOSSIP_DIFFERENCES,
+    LARGE_ENTRIES,
     LEASE_READS,
     LEAVE_ON_TERMINATE,
     agent_procedures,
@@ -27,7 +28,7 @@ FACTS: Final = gossip_product(
     removes_dead_s=40.0,
     removal_window_s=(25.0, 60.0),
     verified_on="1.11",
-    differences=GOSSIP_DIFFERENCES | LEASE_READS,
+    differences=GOSSIP_DIFFERENCES | LEASE_READS | LARGE_ENTRIES,
     members="nomad operator raft list-peers",
     status_command="nomad server members",
     health="nomad operator autopilot health",

@@ -6,12 +6,22 @@ from dataclasses import replace
 from typing import Final
 
 from raftsim.products.facts import Before, MemberColumns, Product
-from raftsim.products.hashicorp.facts import BY_AUTOPILOT, LEASE_READS, hashicorp_product, peers_json_recovery
+from raftsim.products.hashicorp.facts import (
+    BY_AUTOPILOT,
+    LARGE_ENTRIES,
+    LEASE_READS,
+    hashicorp_product,
+    peers_json_recovery,
+)
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Operation, Procedure, on_server, process_procedures
 
 _STEP_DOWN_S: Final = 5.0  # `step-down` returns before another server is active
-_DIFFERENCES: Final = {**LEASE_READS, Need.WIPED_SERVER_LOSES_VOTE: "still lists a wiped server as a voter"}
+_DIFFERENCES: Final = {
+    **LEASE_READS,
+    **LARGE_ENTRIES,
+    Need.WIPED_SERVER_LOSES_VOTE: "still lists a wiped server as a voter",
+}
 
 
 def join_template(program: str) -> str:

@@ -42,6 +42,7 @@ BUDGET = "clients: [{name: a}]\nexpect: {unavailable: {client: a, max: 2s}}"
         ("cluster: {leader: n2}", "vault", "etcd", "doesn't support cluster.leader"),
         ("needs: [reads_confirm_leadership]", "nomad", "consul", "can serve a stale read"),
         ("needs: [reads_confirm_leadership]", "vault", "etcd", "can serve a stale read"),
+        ("needs: [slow_appends_arrive]", "vault", "consul", "resends a batch"),
         (BUDGET, "vault", "etcd", "depends on its exact timeouts"),
     ],
 )
