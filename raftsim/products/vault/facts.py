@@ -20,7 +20,7 @@ _STEP_DOWN_S: Final = 5.0  # `step-down` returns before another server is active
 _DIFFERENCES: Final = {
     **LEASE_READS,
     **LARGE_ENTRIES,
-    Need.WIPED_SERVER_LOSES_VOTE: "still lists a wiped server as a voter",
+    Need.WIPED_SERVER_LOSES_VOTE: "still lists a wiped server as a voter, and it doesn't rejoin",
 }
 
 
