@@ -74,14 +74,20 @@ def _with_refusals(records: Iterable[Record]) -> Iterator[Record]:
 def _with_unanswered(records: Iterable[Record]) -> Iterator[Record]:
     """Add the pending HTTP request, as `unanswered`, to the event where either side closes a client's connection."""
     requests: dict[tuple[str, int], str] = {}  # keyed by client name and connection
+    responses_in_flight: set[tuple[str, int]] = set()
     for record in records:
         if record.kind in _PACKETS and record.fields["type"] == "Packet":
             packet = record.fields
             connection = (record.node, packet["connection"])
-            if packet["text"].startswith("HTTP/"):
+            if packet["text"].startswith("HTTP/") and record.kind == events.SEND:
+                responses_in_flight.add((packet["dst"], packet["connection"]))
+            elif packet["text"].startswith("HTTP/"):
                 requests.pop(connection, None)
+                responses_in_flight.discard(connection)
             elif packet["text"] and record.kind == events.SEND:
                 requests[connection] = packet["text"].rpartition(" ")[0]
+            elif packet["kind"] == "end" and record.kind != events.SEND and connection in responses_in_flight:
+                pass  # The EOF overtook the response, but TCP hands them to the client in order.
             elif packet["kind"] in ("end", "reset") and (request := requests.pop(connection, "")):
                 record = replace(record, fields={**packet, "unanswered": request})
         yield record

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from itertools import pairwise
 from pathlib import Path
 
 import aiohttp
@@ -204,6 +205,22 @@ def test_an_unanswered_request_is_a_highlight(trace: Path, records: list[Record]
     [lost] = [line for line in story if line.startswith("client")]
     assert lost == f"client receives EOF on connection 1 (no response to POST {PATH}) from n1"
     assert lost in page_output("story", trace)
+
+
+def test_an_eof_that_overtakes_its_response_is_not_a_highlight(tmp_path: Path) -> None:
+    async def main(cluster: VirtualCluster) -> None:
+        async with aiohttp.ClientSession(headers={"Connection": "close"}) as session:
+            for _ in range(10):
+                await session.get(f"{cluster.address}/v1/status/leader")
+
+    trace = tmp_path / "run.jsonl"
+    simulate(main, trace=trace)
+    with TraceReader(str(trace)) as reader:
+        records = list(reader)
+    received = [record.fields for record in records if record.node == "client" and record.kind == DELIVER]
+    assert ("accept", "end") in pairwise(packet["kind"] for packet in received)
+    assert not [record for record in highlights(records) if "unanswered" in record.fields]
+    assert "no response" not in page_output("story", trace)
 
 
 def test_a_response_is_traced_back_to_its_request(records: list[Record]) -> None:

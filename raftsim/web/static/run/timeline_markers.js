@@ -38,6 +38,8 @@ export class TimelineMarkers {
   details = new Map();
   /** Pending client requests, keyed by client and connection. @type {Map<string, string>} */
   #requests = new Map();
+  /** @type {Set<string>} */
+  #responsesInFlight = new Set();
   /** The vote rejections that each current candidate has received. @type {Map<string, Record<string, string>>} */
   #refusals = new Map();
   #term = 0;
@@ -103,11 +105,19 @@ export class TimelineMarkers {
   }
 
   /** Return whether a client's connection closed before its request got a response. @param {TraceEvent} event */
-  #losesRequest({ seq, kind, node, fields: { connection, kind: packet, text } }) {
+  #losesRequest({ seq, kind, node, fields: { connection, dst, kind: packet, text } }) {
     const key = `${node} ${connection}`;
     const request = this.#requests.get(key);
-    if (text.startsWith("HTTP/")) this.#requests.delete(key);
-    else if (text && kind === "send") this.#requests.set(key, text.replace(/ \S+$/, ""));
+    if (text.startsWith("HTTP/") && kind === "send") {
+      this.#responsesInFlight.add(`${dst} ${connection}`);
+    } else if (text.startsWith("HTTP/")) {
+      this.#requests.delete(key);
+      this.#responsesInFlight.delete(key);
+    } else if (text && kind === "send") {
+      this.#requests.set(key, text.replace(/ \S+$/, ""));
+    }
+    // An EOF can overtake the response, but TCP hands them to the client in order.
+    if (packet === "end" && kind !== "send" && this.#responsesInFlight.has(key)) return false;
     if (!request || !["end", "reset"].includes(packet)) return false;
     this.#requests.delete(key);
     this.details.set(seq, { unanswered: request });
