@@ -206,6 +206,7 @@ def test_an_object_that_is_tied_to_an_earlier_run_is_explained(pytester: pytest.
     pytester.makepyfile(GLOBAL_LOOP)
     result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
     result.stdout.fnmatch_lines(["E *Failed with seed 1.*", "E *Each run has its own event loop.*"])
+    result.stdout.fnmatch_lines(["E *an earlier seed left state behind*"])
     assert "During handling of the above exception" not in result.stdout.str()
 
 

@@ -72,6 +72,11 @@ def callers() -> Iterator[FrameType]:
     return (frame for frame in frames if frame.f_globals.get("__package__") != __package__)
 
 
+def is_asyncio_calling() -> bool:
+    innermost = next(callers(), None)
+    return innermost is None or innermost.f_globals.get("__package__") == "asyncio"
+
+
 def is_importing() -> bool:
     """Return whether the program is running a module's top-level code on this thread."""
     return any(frame.f_code.co_name == "<module>" for frame in _program_frames(inspect.currentframe()))

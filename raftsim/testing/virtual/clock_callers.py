@@ -9,12 +9,13 @@ import gc
 import weakref
 from collections.abc import Callable, Iterator
 from functools import partial
+from http.cookiejar import CookieJar
 from itertools import chain, islice
 from types import FrameType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
 from raftsim.testing.virtual.call_stacks import callers
-from raftsim.testing.virtual.cpython_internals import class_namespace
+from raftsim.testing.virtual.cpython_internals import class_namespace, local_variables
 
 _CALLERS_CHECKED: Final = 3
 _DEPTH: Final = 4  # references to follow from a variable
@@ -40,11 +41,9 @@ class ClockCallers:
 
     def new_variables(self) -> list[Variable]:
         """Return the variables of the code that's reading the clock, unless that code has already read it."""
-        stack = callers()
-        innermost = next(stack, None)
-        if innermost is None or _is_ignored(innermost.f_globals.get("__name__")):
+        if not is_program_reading():
             return []
-        frames = [innermost, *islice(stack, _CALLERS_CHECKED - 1)]
+        frames = list(islice(callers(), _CALLERS_CHECKED))
         call = tuple(id(frame.f_code) for frame in frames)
         if call in self._known_calls:
             return []
@@ -56,7 +55,7 @@ class ClockCallers:
         global_names = [name for name in frame.f_code.co_names if name in frame.f_globals]
         self._lookups += [partial(frame.f_globals.get, name) for name in global_names]
         values = {name: frame.f_globals[name] for name in global_names}
-        for name, value in frame.f_locals.items():
+        for name, value in local_variables(frame).items():
             values[name] = value
             try:
                 self._lookups.append(weakref.ref(value))
@@ -69,6 +68,12 @@ class ClockCallers:
         """Yield the values that are still reachable from the callers' globals and objects."""
         for lookup in self._lookups:
             yield from nearby_values(lookup())
+
+
+def is_program_reading() -> bool:
+    """Return whether the code that's reading a clock might base a decision on a stored timestamp."""
+    innermost = next(callers(), None)
+    return innermost is not None and not _is_ignored(innermost.f_globals.get("__name__"))
 
 
 def forget_oldest(left_behind: dict[int, Any]) -> None:
@@ -101,6 +106,8 @@ def _children(value: Any) -> list[object]:
     is_class = issubclass(type(value), type)
     namespace = class_namespace(value if is_class else type(value))
     if issubclass(type(value), ModuleType | FrameType) or _is_ignored(namespace.get("__module__")):
+        return []
+    if issubclass(type(value), CookieJar):  # It stores the time of its last use, but never reads an old value.
         return []
     if is_class:
         return [attribute for name, attribute in namespace.items() if not name.startswith("__")]

@@ -10,6 +10,7 @@ import asyncio
 import concurrent.futures.thread
 import datetime as dt
 import gc
+import inspect
 import platform
 import queue
 import socket
@@ -22,6 +23,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from functools import cache
+from types import FrameType
 from typing import Any, Final
 
 CHECKED_VERSIONS: Final = ("3.11", "3.12", "3.13", "3.14")
@@ -40,6 +42,19 @@ def class_namespace(cls: type) -> dict[str, Any]:
     """Return the dictionary behind a class's read-only `__dict__`."""
     namespace: dict[str, Any] = gc.get_referents(type.__getattribute__(cls, "__dict__"))[0]
     return namespace
+
+
+def local_variables(frame: FrameType) -> dict[str, Any]:
+    """Return a running function's variables without extending their lifetimes.
+
+    Before Python 3.13, `f_locals` is a snapshot that the frame keeps. `locals` and `vars` return the same dictionary.
+    """
+    snapshot = frame.f_locals
+    variables = dict(snapshot)
+    is_function = frame.f_code.co_flags & inspect.CO_OPTIMIZED
+    if sys.version_info < (3, 13) and is_function and {"locals", "vars", "exec"}.isdisjoint(frame.f_code.co_names):
+        snapshot.clear()
+    return variables
 
 
 def set_class_attribute(cls: type, name: str, value: object) -> None:

@@ -9,6 +9,7 @@ from concurrent.futures import Executor, ProcessPoolExecutor
 from contextvars import Context
 from typing import Any, NoReturn, Protocol, Self, TypeVar
 
+from raftsim.testing.virtual.call_stacks import is_asyncio_calling
 from raftsim.testing.virtual.failure import Failure, Stop
 from raftsim.testing.virtual.isolation import is_simulated, note_outside_thread, outside_simulation, simulated
 from raftsim.testing.virtual.socket_selectors import Ready, Selector
@@ -94,7 +95,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     """An event loop that runs in virtual time.
 
     `wait` advances time by the given number of seconds, or until the loop is woken. The servers' loop has no
-    `timeline`, because its timestamps never outlive the run.
+    `timeline`, because its timestamps never outlive the run. `program_clock` lets time pass during a busy wait.
     """
 
     def __init__(
@@ -104,8 +105,10 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         failure: Failure,
         wait: Callable[[float | None], None],
         timeline: Timeline | None = None,
+        program_clock: Callable[[], float] | None = None,
     ) -> None:
         self._timeline = timeline
+        self._program_clock = program_clock
         self._failure = failure
         self.alarm = _Selector(network, wait)
         self._simulation = simulation
@@ -116,6 +119,8 @@ class VirtualLoop(asyncio.SelectorEventLoop):
 
     def time(self) -> float:
         now = self._simulation.now
+        if self._program_clock is not None and not is_asyncio_calling() and is_simulated():
+            now = self._program_clock()
         return now if self._timeline is None else self._timeline.reading(Seconds, now)
 
     def call_soon(  # type: ignore[override]

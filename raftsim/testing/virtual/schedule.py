@@ -60,7 +60,7 @@ class Schedule:
         self, simulation: Simulation, network: Network, failure: Failure, timeline: Timeline, limit_s: float
     ) -> None:
         self.timeline = timeline
-        self.program = VirtualLoop(simulation, network, failure, self._wait, self.timeline)
+        self.program = VirtualLoop(simulation, network, failure, self._wait, self.timeline, self.clock)
         self.servers = VirtualLoop(simulation, network, failure, self._end_turn)
         self.threads = Threads(lambda: simulation.now, failure)
         self.actions = Actions(self.program, lambda: simulation.now, failure)
@@ -179,7 +179,7 @@ class Schedule:
             wait(lambda: loop.alarm.awake, timeout)
 
         with simulated(yes=False):  # The constructor opens real file descriptors, although the loop never uses them.
-            loop = VirtualLoop(self._simulation, self._network, self._failure, wait_here, self.timeline)
+            loop = VirtualLoop(self._simulation, self._network, self._failure, wait_here, self.timeline, self.clock)
         self._other_loops.add(loop)
         return loop
 

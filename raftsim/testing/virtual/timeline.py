@@ -4,6 +4,9 @@ Every run's clock starts at zero, so that a seed always produces the same readin
 lease took earlier would then appear to be in the future. Once the program is seen to hold such a timestamp, each
 reading remembers its run, and converts the timestamp when the two are compared or subtracted. Until then, readings are
 plain numbers, because some serializers reject subclasses of `float`.
+
+A plain number doesn't say where it came from, but its last digits do. Programs add whole milliseconds to a reading to
+get a deadline, so the digits below a millisecond identify that reading.
 """
 
 from __future__ import annotations
@@ -14,7 +17,7 @@ import time
 from collections.abc import Callable
 from typing import Any, ClassVar, Final, Self, TypeVar, cast
 
-from raftsim.testing.virtual.clock_callers import ClockCallers, forget_oldest, nearby_values
+from raftsim.testing.virtual.clock_callers import ClockCallers, forget_oldest, is_program_reading, nearby_values
 from raftsim.testing.virtual.isolation import note_leak
 
 _Number = TypeVar("_Number", float, int)
@@ -22,6 +25,7 @@ _Number = TypeVar("_Number", float, int)
 _BETWEEN_RUNS_S: Final = 3600.0  # long enough that a run finds an earlier run's leases and cache entries expired
 _LONGEST_DEADLINE_S: Final = 30 * 86_400.0
 _MARGIN_S: Final = 60.0
+_NS_PER_MS: Final = 10**6
 _IMPORTED_S: Final = time.monotonic()
 _REAL_DEADLINE: Final = (
     "the program used a deadline that was set in real time, before the run. The time that remained varies, so this "
@@ -42,6 +46,7 @@ class Timeline:
         self.converts = False  # whether the program holds a timestamp from before the run
         self._callers = {kind: ClockCallers() for kind in (Seconds, Nanoseconds)}
         self._first_readings: dict[type[_Reading], float] = {}
+        self._reading_digits: set[int] = set()  # the last digits of the program's readings
         self._inspected: set[int] = set()  # the IDs of the callers' objects
         self._older_numbers: dict[int, object] = {}  # what those objects held before their code first read the clock
         self._limit_s = limit_s
@@ -53,9 +58,11 @@ class Timeline:
 
     def reading(self, kind: type[_Reading], now: _Number) -> _Number:
         """Return the current time, which is in the unit of `kind`, as the program should see it."""
-        if self.is_running and not self.converts:
-            for variable in self._callers[kind].new_variables():
-                self._inspect(variable.value, kind, now)
+        if self.is_running and is_program_reading():
+            self._reading_digits.add(_last_digits(now / kind.per_second))
+            if not self.converts:
+                for variable in self._callers[kind].new_variables():
+                    self._inspect(variable.value, kind, now)
         return cast("_Number", kind.on(self, now)) if self.converts else now
 
     def _inspect(self, holder: object, kind: type[_Reading], now: float) -> None:
@@ -71,14 +78,21 @@ class Timeline:
             return True
         return number > now and self.is_real(number / kind.per_second)
 
+    def _is_based_on_reading(self, seconds: float) -> bool:
+        """Return whether a number is one of this run's readings plus whole milliseconds, allowing for rounding."""
+        digits = _last_digits(seconds)
+        return any((digits + error) % _NS_PER_MS in self._reading_digits for error in (-1, 0, 1))
+
     def _remember_left_behind(self, kind: type[_Reading], duration_s: float) -> None:
-        """Remember the numbers that the clock's callers have gained, unless they look like settings."""
+        """Remember the timestamps and deadlines that the clock's callers have gained."""
         latest = (duration_s + _LONGEST_DEADLINE_S) * kind.per_second
         for value in self._callers[kind].surviving_values():
             if type(value) is not kind.plain or id(value) in self._older_numbers:
                 continue
             number = cast("float", value)
-            if self._first_readings[kind] <= number <= latest and not _is_setting(number / kind.per_second):
+            seconds = number / kind.per_second
+            is_in_range = self._first_readings[kind] <= number <= latest
+            if is_in_range and self._is_based_on_reading(seconds) and not _is_setting(seconds):
                 _left_behind.setdefault(id(number), (number, kind.on(self, number)))
         forget_oldest(_left_behind)
 
@@ -100,6 +114,8 @@ class Timeline:
         """Return whether a plain number is a real timestamp, rather than a duration or a virtual time."""
         if not self._earliest_real_s <= seconds <= self._latest_real_s or seconds == round(seconds):
             return False
+        if self._is_based_on_reading(seconds):
+            return False
         is_recent = _IMPORTED_S - _MARGIN_S <= seconds <= self._real_start_s + _MARGIN_S
         if is_recent and seconds > self._limit_s:
             return True
@@ -112,6 +128,10 @@ class Timeline:
         if remaining_s > 0 and self.is_running:
             note_leak(_REAL_DEADLINE)
         return max(remaining_s, 0.0)
+
+
+def _last_digits(seconds: float) -> int:
+    return round(seconds * 1e9) % _NS_PER_MS
 
 
 def _is_setting(seconds: float) -> bool:

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 import pytest
+import requests
 
 from raftsim.testing import SimulationWarning, VirtualCluster, simulate
 
@@ -66,4 +67,17 @@ def test_an_object_that_is_reset_is_not_reported(recwarn: pytest.WarningsRecorde
     for _ in range(2):
         heartbeats.times.clear()
         simulate(heartbeats.beat_twice)
+    assert not recwarn
+
+
+def test_a_shared_http_session_is_not_reported(recwarn: pytest.WarningsRecorder) -> None:
+    session = requests.Session()
+
+    async def main(cluster: VirtualCluster) -> None:
+        await asyncio.sleep(2)
+        session.get(f"{cluster.address}/v1/status/leader").raise_for_status()
+
+    with session:
+        for seed in range(2):
+            simulate(main, seed)
     assert not recwarn

@@ -6,8 +6,10 @@ import asyncio
 import json
 import marshal
 import pickle
+import random
 import statistics
 import time
+import weakref
 from collections.abc import Callable
 
 import pytest
@@ -151,3 +153,53 @@ def test_a_lease_that_an_earlier_run_took_has_expired() -> None:
 
     lease = Lease()
     assert [simulate(lease.try_acquire) for _ in range(3)] == [True, True, True]
+
+
+def test_a_duration_that_an_earlier_run_computed_is_left_alone() -> None:
+    class FailureDetector:
+        timeout_s = 5.0
+
+        async def suspects_after_one_second(self, _: VirtualCluster) -> bool:
+            last_heartbeat = time.monotonic()
+            await asyncio.sleep(1)
+            is_suspected = last_heartbeat < time.monotonic() - self.timeout_s
+            self.timeout_s = random.uniform(4, 6)
+            return is_suspected
+
+    detector = FailureDetector()
+    assert [simulate(detector.suspects_after_one_second, seed) for seed in range(3)] == [False] * 3
+
+
+@pytest.mark.parametrize("name", CLOCKS)
+def test_a_long_lease_is_not_mistaken_for_a_real_timestamp(name: str) -> None:
+    clock, per_second = CLOCKS[name]
+    uptime_s = round(time.monotonic())
+
+    def remaining_s(deadline: float) -> float:
+        return (deadline - clock()) / per_second
+
+    async def main(_: VirtualCluster) -> float:
+        await asyncio.sleep(random.random())
+        return remaining_s(clock() + uptime_s * per_second)
+
+    assert simulate(main, limit_s=10) == pytest.approx(uptime_s)
+
+
+def test_reading_a_clock_does_not_keep_local_variables_alive() -> None:
+    async def main(_: VirtualCluster) -> bool:
+        event = asyncio.Event()
+        reference = weakref.ref(event)
+        time.monotonic()
+        del event
+        return reference() is None
+
+    assert simulate(main)
+
+
+def test_a_busy_wait_on_the_loop_clock_ends() -> None:
+    async def main(_: VirtualCluster) -> bool:
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + 0.01
+        return any(loop.time() > deadline for _ in range(10_000))
+
+    assert simulate(main)
