@@ -7,6 +7,7 @@ someone else.
 from __future__ import annotations
 
 import json
+import os
 import shlex
 import shutil
 import subprocess
@@ -52,7 +53,8 @@ def _uvx_with(requirement: str) -> tuple[str, ...]:
 def _own_command() -> tuple[str, ...]:
     """Return the command that runs this installation of raftsim, which may not be the one on the PATH."""
     on_path = shutil.which("raftsim")
-    if on_path and Path(on_path).resolve().is_relative_to(Path(sys.prefix).resolve()):
+    is_temporary_path = "UV" in os.environ  # `uv run` adds the environment to the PATH of this process only
+    if on_path and not is_temporary_path and Path(on_path).resolve().is_relative_to(Path(sys.prefix).resolve()):
         return ("raftsim",)
     return sys.executable, "-m", "raftsim"
 

@@ -50,6 +50,16 @@ def test_uvx_needs_the_extra_in_both_commands(monkeypatch: pytest.MonkeyPatch) -
     assert extras.setup_commands("compiled", "compile", is_installed=False) == [f"{uvx} compile", f"{uvx} sweep swarm"]
 
 
+def test_a_command_doesnt_rely_on_the_path_that_uv_run_sets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "prefix", str(tmp_path))
+    monkeypatch.setattr(sys, "executable", "python")
+    monkeypatch.setattr("shutil.which", lambda name: str(tmp_path / "bin" / name))
+    monkeypatch.delenv("UV", raising=False)
+    assert extras.setup_commands("compiled", "compile", is_installed=True) == ["raftsim compile"]
+    monkeypatch.setenv("UV", "/usr/bin/uv")
+    assert extras.setup_commands("compiled", "compile", is_installed=True) == ["python -m raftsim compile"]
+
+
 def test_the_manual_never_installs_an_extra_by_name() -> None:
     pages = [ROOT / "README.md", *(ROOT / "docs").rglob("*.md")]
     assert [page.name for page in pages if "raftsim[" in page.read_text(encoding="utf-8")] == []
