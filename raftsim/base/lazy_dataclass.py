@@ -10,6 +10,7 @@ supported.
 from __future__ import annotations
 
 import dataclasses
+import sys
 from collections.abc import Callable, Iterable
 from dataclasses import MISSING, Field, FrozenInstanceError, field, fields
 from reprlib import recursive_repr
@@ -18,7 +19,15 @@ from typing import Any, Final, TypeVar, dataclass_transform, overload
 T = TypeVar("T")
 Method = Callable[..., Any]
 
-_FROM_FACTORY: Final = object()  # the default of a parameter whose field has a `default_factory`
+
+class _FromFactory:
+    """The default of a parameter whose field has a `default_factory`."""
+
+    def __repr__(self) -> str:
+        return "<factory>"
+
+
+_FROM_FACTORY: Final = _FromFactory()
 
 
 @overload
@@ -112,8 +121,10 @@ def _generate_init(cls: Any) -> Method:
     assignment = "_assign(self, {name!r}, {value})" if cls.__dataclass_params__.frozen else "self.{name} = {value}"
     body = []
     for item in fields(cls):
-        scope[f"_default_{item.name}"] = item.default
-        scope[f"_factory_{item.name}"] = item.default_factory
+        if item.default is not MISSING:
+            scope[f"_default_{item.name}"] = item.default
+        if item.default_factory is not MISSING:
+            scope[f"_factory_{item.name}"] = item.default_factory
         if value := _initial_value(item):
             body.append(assignment.format(name=item.name, value=value))
     if hasattr(cls, "__post_init__"):
@@ -121,7 +132,7 @@ def _generate_init(cls: Any) -> Method:
     parameters = [_parameter(item) for item in fields(cls) if item.init and not item.kw_only]
     if keyword_only := [_parameter(item) for item in fields(cls) if item.init and item.kw_only]:
         parameters += ["*", *keyword_only]
-    init = _compile("__init__", parameters, body or ["pass"], scope)
+    init = _compile(cls, "__init__", parameters, body or ["pass"], scope)
     init.__annotations__ = {**{item.name: item.type for item in fields(cls) if item.init}, "return": None}
     return init
 
@@ -157,20 +168,26 @@ def _generate_eq(cls: Any) -> Method:
     compared = [item for item in fields(cls) if item.compare]
     is_equal = f"{_tuple_of('self', compared)} == {_tuple_of('other', compared)}"
     body = f"return {is_equal} if other.__class__ is self.__class__ else NotImplemented"
-    return _compile("__eq__", ["other"], [body], {})
+    return _compile(cls, "__eq__", ["other"], [body], {})
 
 
 def _generate_hash(cls: Any) -> Method:
     hashed = [item for item in fields(cls) if (item.compare if item.hash is None else item.hash)]
-    return _compile("__hash__", [], [f"return hash({_tuple_of('self', hashed)})"], {})
+    return _compile(cls, "__hash__", [], [f"return hash({_tuple_of('self', hashed)})"], {"hash": hash})
 
 
 def _tuple_of(instance: str, items: Iterable[Field[Any]]) -> str:
     return "(" + "".join(f"{instance}.{item.name}, " for item in items) + ")"
 
 
-def _compile(name: str, parameters: list[str], body: list[str], scope: dict[str, Any]) -> Method:
-    """Compile a method whose global variables are `scope`."""
-    exec("\n    ".join([f"def {name}({', '.join(['self', *parameters])}):", *body]), scope)
-    method: Method = scope[name]
+def _compile(cls: type, name: str, parameters: list[str], body: list[str], scope: dict[str, Any]) -> Method:
+    """Compile a method that can use the variables in `scope`.
+
+    Its globals are the class's module, because that's where `typing.get_type_hints` resolves its annotations.
+    """
+    definition = "\n  ".join([f"def {name}({', '.join(['self', *parameters])}):", *body])
+    module = sys.modules.get(cls.__module__)
+    defined: dict[str, Any] = {}
+    exec(f"def create({', '.join(scope)}):\n {definition}\n return {name}", vars(module) if module else {}, defined)
+    method: Method = defined["create"](**scope)
     return method

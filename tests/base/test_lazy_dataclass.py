@@ -9,7 +9,7 @@ import pickle
 from collections.abc import Callable
 from dataclasses import field
 from itertools import product
-from typing import Any, ClassVar
+from typing import Any, ClassVar, get_type_hints
 
 import pytest
 
@@ -142,3 +142,18 @@ def test_a_method_is_generated_on_first_use() -> None:
     assert not inspect.isfunction(vars(Node)["__repr__"])
     node.children.append(node)
     assert repr(node).endswith("Node(children=[...])")
+
+
+@lazy_dataclass.dataclass
+class Polygon:
+    origin: Point
+    corners: list[Point] = field(default_factory=list)
+
+
+def test_constructor_annotations_resolve_in_the_defining_module() -> None:
+    assert get_type_hints(Polygon.__init__) == {"origin": Point, "corners": list[Point], "return": type(None)}
+    assert inspect.signature(Polygon, eval_str=True).parameters["origin"].annotation is Point
+
+
+def test_the_signature_shows_a_default_factory() -> None:
+    assert repr(inspect.signature(Polygon).parameters["corners"].default) == "<factory>"
