@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import gc
 import os
+import re
 import signal
 import sys
 from collections.abc import Generator, Sequence
@@ -40,6 +41,7 @@ system.raise_open_file_limit(10_000)
 # Files of long tests without shared fixtures. Their tests are spread over all workers, so that no worker runs such a
 # file alone at the end.
 _FILES_TO_SPREAD = {"docs/test_pages.py", "bughunt/shrink/test_shrinker.py", "sim/test_crash_points.py"}
+_SLOW_FILE = re.compile(rb"^pytestmark = .*pytest\.mark\.slow", re.MULTILINE)
 
 
 def pytest_sessionstart() -> None:
@@ -48,6 +50,15 @@ def pytest_sessionstart() -> None:
     # checks that the patch still works.
     if hypothesis.settings().derandomize:
         providers.is_local_module_file = lambda _path: False
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Don't import slow files for a quick run. That saves time, and they may need packages from the dev group."""
+    if config.getoption("markexpr") != "not slow":
+        return None
+    files = collection_path.rglob("test_*.py") if collection_path.is_dir() else [collection_path]
+    is_slow = [_SLOW_FILE.search(file.read_bytes()) for file in files if file.match("test_*.py")]
+    return True if is_slow and all(is_slow) else None
 
 
 @pytest.hookimpl(wrapper=True)

@@ -21,6 +21,6 @@ def test_the_wheel_has_the_whole_manual_except_its_images():
 def test_every_dependency_is_locked_to_a_version_that_it_allows():
     lines = (ROOT / "constraints.txt").read_text().splitlines()
     locked = dict(line.split()[0].split("==") for line in lines if not line.startswith("#"))
-    for text in chain(PROJECT["project"]["dependencies"], *PROJECT["dependency-groups"].values()):
-        requirement = Requirement(text)
+    entries = chain(PROJECT["project"]["dependencies"], *PROJECT["dependency-groups"].values())
+    for requirement in (Requirement(entry) for entry in entries if "include-group" not in entry):
         assert locked[canonicalize_name(requirement.name)] in requirement.specifier

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 pytest_plugins = ["pytester"]
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 OWN = ("-p", "no:cacheprovider", "-p", "no:asyncio", "-p", "no:schemathesis")  # the other project's options
 
@@ -65,7 +65,6 @@ def test_another_kind_of_cluster(raftsim_cluster):
 """
 
 
-@pytest.mark.slow
 def test_a_project_tests_its_client(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(STORY)
     pytester.runpytest_subprocess("-x", *OWN).assert_outcomes(passed=5)
@@ -111,7 +110,6 @@ def test_a_custom_machine_is_reused(raftsim_cluster, number):
 """
 
 
-@pytest.mark.slow
 def test_a_failed_test_reports_what_happened(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILS)
     tickets = Path(__file__).parent / "machine" / "tickets.py"
@@ -171,7 +169,6 @@ def test_another_kind(raftsim_cluster):
 """
 
 
-@pytest.mark.slow
 def test_in_process_servers(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(IN_PROCESS)
     pytester.runpytest_subprocess("-x", "-W", "error", *OWN).assert_outcomes(passed=3)
@@ -220,7 +217,6 @@ def test_e(raftsim_cluster): pass
 """
 
 
-@pytest.mark.slow
 def test_an_invalid_marker_is_an_error(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(WRONG)
     result = pytester.runpytest_subprocess(*OWN)

@@ -42,6 +42,7 @@ def test_without_async(virtual_cluster): ...
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "plugin", ["no:asyncio", pytest.param("asyncio", marks=pytest.mark.slow)], ids=["alone", "with pytest-asyncio"]
 )
@@ -78,6 +79,7 @@ async def test_that_keeps_a_list(virtual_cluster):
 """
 
 
+@pytest.mark.slow
 def test_a_failure_reports_what_happened_to_the_servers(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILURES)
     result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
@@ -151,6 +153,7 @@ def test_they_were_closed_after_each_run():
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("plugin", ["no:asyncio", "asyncio"])
 def test_user_fixtures(pytester: pytest.Pytester, plugin: str) -> None:
     pytester.makepyfile(FIXTURES)
@@ -184,6 +187,7 @@ async def test_a_task_from_real_time(virtual_cluster, task):
 """
 
 
+@pytest.mark.slow
 def test_a_fixture_that_ran_in_real_time_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(WIDE)
     result = pytester.runpytest_inprocess("-p", "asyncio", *OWN)
@@ -283,6 +287,7 @@ def test_parameter(virtual_cluster):
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "plugins", [["raftsim"], ["foreign", "raftsim"], ["raftsim", "foreign"]], ids=["conftest", "earlier", "later"]
 )
@@ -377,6 +382,7 @@ def test_the_real_clock_is_back():
 """
 
 
+@pytest.mark.slow
 def test_a_mock_that_is_removed_during_teardown_leaves_the_real_clock(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(LATE_CLEANUP)
     run_with_plugins(pytester, "raftsim").assert_outcomes(passed=2)
@@ -394,6 +400,7 @@ async def test_it(virtual_cluster, delays):
 """
 
 
+@pytest.mark.slow
 def test_a_fault_that_no_seed_reaches_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(LATE_FAULTS)
     result = run_with_plugins(pytester, "raftsim")

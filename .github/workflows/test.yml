@@ -27,7 +27,7 @@ jobs:
           cache: pip
           cache-dependency-path: constraints.txt
       - run: python -m pip install -U pip
-      - run: python -m pip install -e . --group dev -c constraints.txt
+      - run: python -m pip install -e . --group test -c constraints.txt
       - run: raftsim run all -seed=1
       - if: runner.os != 'Windows'
         run: pytest -n 3 --dist loadgroup

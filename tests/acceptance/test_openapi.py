@@ -18,6 +18,8 @@ from raftsim.http.endpoints import openapi
 from raftsim.http.endpoints.nomad_stubs import absent_routes
 from raftsim.local_cluster.cluster import LocalCluster
 
+pytestmark = pytest.mark.slow
+
 Document = dict[str, Any]
 CHECKS = "status_code_conformance,content_type_conformance,response_headers_conformance,response_schema_conformance"
 LAST = ("removePeer", "changeMembers", "cutLinks")  # run last: a removed or isolated server answers no other request
@@ -51,7 +53,6 @@ def test_every_operation_has_a_name_of_its_own(document: Document) -> None:
     assert len(set(names)) == len(names)
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_servers_answer_as_it_says(document: Document, cluster: LocalCluster, tmp_path: Path) -> None:
     [server, *_] = cluster.status()

@@ -27,6 +27,7 @@ def nested(key: str, value: object) -> dict[str, Any]:
     return {name: nested(rest, value) if rest else value}
 
 
+@pytest.mark.slow
 def test_null_is_the_same_as_omitting_any_key_or_block(tmp_path: Path) -> None:
     defaults = loaded(tmp_path, {}).values
     for key in [*KEYS, *BLOCKS, "server.retry_join", "vault", "telemetry.statsd_address"]:
@@ -79,6 +80,7 @@ def test_a_setting_without_an_effect_says_why(tmp_path: Path, key: str, value: o
     assert reason in warning
 
 
+@pytest.mark.slow
 @pytest.mark.live
 def test_the_first_responses_of_a_new_server_reflect_its_settings(tmp_path: Path) -> None:
     config = {

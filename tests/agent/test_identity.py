@@ -163,6 +163,7 @@ def test_invalid_initial_server_settings_are_rejected(tmp_path: Path, document: 
     assert not (tmp_path / "node-id").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("server", "undecided"),
     [
@@ -230,6 +231,7 @@ def started(directory: Path, document: dict[str, Any], *, hard: HardState | None
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("corrected", "first"),
     [
@@ -257,6 +259,7 @@ def test_server_can_switch_to_discovery_before_the_first_leader(tmp_path: Path) 
     assert not (tmp_path / "raft").exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "hard", "stays"),
     [
@@ -278,6 +281,7 @@ def test_decision_is_kept_unless_settings_change_before_the_first_leader(
     assert (tmp_path / "cluster.json").exists() == stays
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("hard", [HardState(1), HardState(0, None, founder=True)])
 def test_bootstrapped_cluster_keeps_its_members_regardless_of_settings(tmp_path: Path, hard: HardState) -> None:
     before = started(tmp_path, FIRST, hard=hard)
@@ -285,6 +289,7 @@ def test_bootstrapped_cluster_keeps_its_members_regardless_of_settings(tmp_path:
         assert started(tmp_path, {"server": server}).cluster_id == before.cluster_id
 
 
+@pytest.mark.slow
 def test_operator_recovery_is_not_discarded(tmp_path: Path) -> None:
     before = started(tmp_path, FIRST)
     (tmp_path / "raft" / "peers.json").write_text("[]")

@@ -23,7 +23,7 @@ from tests.agent.machines import Machines
 from tests.agent.processes import PATIENCE_S, Running, raftsim, running, wait_until
 from tests.network.helpers import reserved_ports
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 STARTED = "==> raftsim agent started!"
 
@@ -34,7 +34,6 @@ def stack() -> Any:
         yield stack
 
 
-@pytest.mark.slow
 def test_three_servers_bootstrap_and_a_fourth_joins_leaves_and_rejoins(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 4)
     first = stack.enter_context(
@@ -60,7 +59,6 @@ def test_three_servers_bootstrap_and_a_fourth_joins_leaves_and_rejoins(tmp_path:
         wait_until(lambda: machines.statuses(3)["n4.global"] == "alive")
 
 
-@pytest.mark.slow
 def test_operator_joins_two_servers(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 3)
     single = stack.enter_context(running(*machines.agent(1, expect=1)))
@@ -91,7 +89,6 @@ def test_operator_joins_two_servers(tmp_path: Path, stack: ExitStack) -> None:
     )
 
 
-@pytest.mark.slow
 def test_pending_join_request_completes_after_the_server_becomes_a_member(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 2)
     single = stack.enter_context(running(*machines.agent(1, expect=1)))
@@ -112,7 +109,6 @@ def test_pending_join_request_completes_after_the_server_becomes_a_member(tmp_pa
     asked.close()
 
 
-@pytest.mark.slow
 def test_servers_join_through_gossip_ports_and_regions_see_each_other(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 3)
     gossip = free_ports("127.0.0.1", 3)
@@ -140,7 +136,6 @@ def test_servers_join_through_gossip_ports_and_regions_see_each_other(tmp_path: 
     assert machines.statuses(1) == {"n1.a": "alive", "n2.a": "leaving"}
 
 
-@pytest.mark.slow
 def test_waiting_server_can_be_stopped_and_honors_retry_max(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
     with running(*machines.agent(1, 2, expect=2)) as waiting:
@@ -153,7 +148,6 @@ def test_waiting_server_can_be_stopped_and_honors_retry_max(tmp_path: Path) -> N
     assert "Traceback" not in impatient.output
 
 
-@pytest.mark.slow
 def test_all_servers_restart_at_new_addresses(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     three = {"n1.global": True, "n2.global": True, "n3.global": True}
@@ -170,7 +164,6 @@ def test_all_servers_restart_at_new_addresses(tmp_path: Path) -> None:
         assert machines.peers(1) == three
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("raft_protocol", [2, 3])
 def test_server_removed_while_down_or_isolated_rejoins(tmp_path: Path, stack: ExitStack, raft_protocol: int) -> None:
     """All servers share one list, as in docs/deploy, and no server recognizes its own entry in it."""
@@ -286,7 +279,6 @@ class Named:
         return raftsim(*words, env={"NOMAD_ADDR": f"http://127.0.0.1:{self.http}"})
 
 
-@pytest.mark.slow
 def test_one_hostname_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
     """With two servers, the hostname plus the server's own address looks like a complete list."""
     named = Named(tmp_path, stack)
@@ -304,7 +296,6 @@ def test_one_hostname_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
     wait_until(lambda: named.command("operator", "raft", "list-peers").stdout.count(" true") == 2)
 
 
-@pytest.mark.slow
 def test_member_tries_every_address_of_a_hostname(tmp_path: Path, stack: ExitStack) -> None:
     named = Named(tmp_path, stack)
     named.name(servers="123", new="134")
@@ -318,7 +309,6 @@ def test_member_tries_every_address_of_a_hostname(tmp_path: Path, stack: ExitSta
     assert "failed to resolve nope: " in named.command("server", "join", "nope").stderr
 
 
-@pytest.mark.slow
 def test_misspelled_hostname_in_a_complete_list(tmp_path: Path, stack: ExitStack) -> None:
     named = Named(tmp_path, stack)
     named.name(one="1")
@@ -340,7 +330,6 @@ def leader(machines: Machines, number: int) -> Any:
     return machines.asked(number, "/v1/status/leader")
 
 
-@pytest.mark.slow
 def test_initial_servers_in_different_regions_do_not_bootstrap(tmp_path: Path) -> None:
     """With Raft protocol 2, the lists contain all initial servers, so discovery isn't needed to find them."""
     machines = Machines(tmp_path, 2)
@@ -355,7 +344,6 @@ def test_initial_servers_in_different_regions_do_not_bootstrap(tmp_path: Path) -
         assert not leader(machines, 1)
 
 
-@pytest.mark.slow
 def test_member_whose_region_changed_is_isolated(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     with ExitStack() as stack:
@@ -373,7 +361,6 @@ def test_member_whose_region_changed_is_isolated(tmp_path: Path) -> None:
         assert not leader(machines, 2)
 
 
-@pytest.mark.slow
 def test_peers_json_cannot_merge_two_regions(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
     for number, region in ((1, "oslo"), (2, "rome")):

@@ -18,7 +18,7 @@ import pytest
 from raftsim.agent.free_ports import free_ports
 from tests.agent.processes import PATIENCE_S, Running, alive, get, raftsim, running, wait_until
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 STARTED = "==> raftsim agent started! Log data will stream in below:"
 ANY_PORTS = ("-http-port=0", "-rpc-port=0")
@@ -81,7 +81,6 @@ def test_prometheus_metrics_are_served_when_enabled(tmp_path: Path) -> None:
         assert found["config"]["Telemetry"]["PrometheusMetrics"] is True
 
 
-@pytest.mark.slow
 def test_banner_precedes_the_log_and_lists_the_files(tmp_path: Path) -> None:
     path = config_file(tmp_path, vault={})
     with running("agent", f"-config={path}") as agent:
@@ -101,7 +100,6 @@ def test_banner_precedes_the_log_and_lists_the_files(tmp_path: Path) -> None:
     assert "==> Caught signal: terminated" in agent.lines
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "key"), [(signal.SIGINT, "leave_on_interrupt"), (signal.SIGTERM, "leave_on_terminate")]
 )
@@ -113,7 +111,6 @@ def test_agent_configured_to_leave_exits_with_0(tmp_path: Path, number: signal.S
     assert "failed to leave the cluster: last voter" in agent.output
 
 
-@pytest.mark.slow
 def test_state_survives_a_kill(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     for term in (1, 2):
@@ -180,7 +177,6 @@ def test_an_agent_can_die_with_its_parent() -> None:
     wait_until(lambda: not alive(pid))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("key", "what"), [("http", "clients"), ("rpc", "peers")])
 def test_port_in_use_is_a_one_line_error(tmp_path: Path, key: str, what: str) -> None:
     path = config_file(tmp_path)
@@ -192,7 +188,6 @@ def test_port_in_use_is_a_one_line_error(tmp_path: Path, key: str, what: str) ->
     assert result.stderr == expected
 
 
-@pytest.mark.slow
 def test_data_directory_is_locked_by_one_server(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     with running("agent", f"-config={path}") as agent:
@@ -203,7 +198,6 @@ def test_data_directory_is_locked_by_one_server(tmp_path: Path) -> None:
         assert result.stderr.count("\n") == 1
 
 
-@pytest.mark.slow
 def test_another_servers_data_directory_is_rejected(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     with running("agent", f"-config={path}") as agent:
@@ -214,7 +208,6 @@ def test_another_servers_data_directory_is_rejected(tmp_path: Path) -> None:
     assert result.stderr.startswith(f"==> Error starting agent: {tmp_path}/data/server/raft belongs to server ")
 
 
-@pytest.mark.slow
 def test_corrupt_log_is_rejected(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     with running("agent", f"-config={path}") as agent:
@@ -228,7 +221,6 @@ def test_corrupt_log_is_rejected(tmp_path: Path) -> None:
     assert result.stderr.startswith(f"==> Error starting agent: {tmp_path}/data/server/raft/wal/")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "expected"),
     [
@@ -265,7 +257,6 @@ def test_disk_failure_stops_the_agent(tmp_path: Path) -> None:
     assert "Traceback" not in agent.output
 
 
-@pytest.mark.slow
 def test_faults_require_the_faults_flag() -> None:
     for args, expected in (((), 403), (("-faults",), 200)):
         with running("agent", "-dev", *ANY_PORTS, *args) as agent:

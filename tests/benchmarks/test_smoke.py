@@ -36,7 +36,7 @@ from raftsim.agent.config import load
 from raftsim.bughunt.sweep.process_pool import Inline
 from raftsim.local_cluster.cluster import LocalCluster
 
-pytestmark = [pytest.mark.live, pytest.mark.linux]
+pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.linux]
 
 HAS_ETCD = pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd is not installed")
 HAS_CHROMIUM = pytest.mark.skipif(shutil.which("chromium") is None, reason="chromium is not installed")
@@ -71,7 +71,6 @@ def processes_with(directory: Path) -> list[str]:
     return [line for line in lines if str(directory) in line]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "system",
     [
@@ -94,7 +93,6 @@ def test_throughput(system: str, tmp_path: Path, temporary: Path, capsys: pytest
     assert list(temporary.iterdir()) == []
 
 
-@pytest.mark.slow
 def test_more_clients_than_the_per_address_limit(tmp_path: Path) -> None:
     file = tmp_path / "found.json"
     throughput.main(["-systems=raftsim HTTP", "-clients=120", "-seconds=0.5", "-rounds=1", f"-json={file}"])
@@ -102,7 +100,6 @@ def test_more_clients_than_the_per_address_limit(tmp_path: Path) -> None:
     assert row["errors"] == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("system", ["raftsim defaults", pytest.param("etcd 10/100", marks=HAS_ETCD)])
 def test_failover(system: str, tmp_path: Path, temporary: Path) -> None:
     file = tmp_path / "found.json"
@@ -138,7 +135,6 @@ def test_an_unknown_setting_is_reported() -> None:
     assert "raftsim.nonsense: unknown key" in str(Raftsim(extra=(("nonsense", 1),)).missing())
 
 
-@pytest.mark.slow
 def test_growth(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "found.json"
     given = ["-systems=raftsim client", "-servers=1,2", "-clients=2", "-seconds=0.2", "-rounds=1"]
@@ -153,7 +149,6 @@ def test_growth(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     ]
 
 
-@pytest.mark.slow
 def test_simulation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))  # hide the compiled build
     file = tmp_path / "found.json"
@@ -199,7 +194,6 @@ def test_start_with_a_long_log(tmp_path: Path, temporary: Path) -> None:
     assert processes_with(temporary) == []
 
 
-@pytest.mark.slow
 @HAS_CHROMIUM
 def test_web_ui(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pagetraces, "SIMULATED_EVENTS", 1000)
@@ -215,7 +209,6 @@ def test_web_ui(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch
 
 
 @HAS_CHROMIUM
-@pytest.mark.slow
 def test_static_site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pagesite, "FRAMES_DRAWN", 8)
     monkeypatch.setattr(page, "PYODIDE", tmp_path / "absent")
@@ -226,7 +219,6 @@ def test_static_site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert min(tour["cold_s"], tour["warm_s"], tour["site_frames_per_s"]) > 0
 
 
-@pytest.mark.slow
 def test_snapshot_install(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(install, "BEFORE_S", 0.1)
     file = tmp_path / "found.json"
@@ -240,7 +232,6 @@ def test_snapshot_install(tmp_path: Path, temporary: Path, monkeypatch: pytest.M
     assert processes_with(temporary) == []
 
 
-@pytest.mark.slow
 def test_all_writes_one_document(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -312,7 +303,6 @@ def test_the_recovered_log_holds_every_entry(tmp_path: Path) -> None:
         node.kill()
 
 
-@pytest.mark.slow
 def test_commands(tmp_path: Path, temporary: Path) -> None:
     before = f"-before={Path(__file__).parents[2]}"
     commands.main([before, "-parts=run leader-crash", "-seconds=0.1", f"-json={tmp_path}/found.json"])

@@ -46,6 +46,8 @@ from tests.check.test_logs import commit_index_falls, term_falls
 from tests.check.test_queues import leader_takes_more_when_some_is_committed
 from tests.grader.planted_bugs import MY_RAFT
 
+pytestmark = pytest.mark.slow
+
 ROOM, REQUESTS = 10, 2  # the limits in the traces of tests/check
 USER_RAFT = str(MY_RAFT)  # shows all that a rule may need
 QUIET = "name: quiet\nsteps:\n  - until: {leader: one}\n    within: 5s\n  - put: 1\n"
@@ -230,7 +232,6 @@ def test_a_command_in_a_trace_counts_with_its_bytes_and_not_its_digits(capsys):
     judges("judge", capsys, broken=False)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name, (rules, *_) in COMMANDS.items() if rules])
 def test_a_right_run_passes_and_each_rule_had_something_to_check(name, monkeypatch, capsys):
     Path("run.yaml").write_text(BUSY)
@@ -284,7 +285,6 @@ def test_the_history_in_a_trace_is_judged(rule, broken, capsys):
     judges("judge", capsys, broken=broken, rule="Not linearizable" if broken else "Linearizable")
 
 
-@pytest.mark.slow
 def test_the_history_in_a_trace_of_a_users_raft_is_judged(capsys):
     of_a_user()
     judges("judge-test", capsys, broken=False, rule="Linearizable")
@@ -295,7 +295,6 @@ def test_the_history_in_a_trace_of_a_users_raft_is_judged(capsys):
     judges("judge-test", capsys, broken=True, rule="Not linearizable")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "module"),
     [
@@ -318,7 +317,6 @@ def test_an_undecided_history_is_not_called_linearizable(name, module, monkeypat
         assert code == 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("broken", [True, False], ids=["broken", "right"])
 @pytest.mark.parametrize("name", ["run", "sweep", "shrink"])
 def test_a_scenario_fails_if_its_wait_runs_out(name, broken, monkeypatch, capsys):
@@ -344,7 +342,6 @@ def test_a_dead_end_fails(goal, broken, monkeypatch, capsys):
     assert answers == {True, False}
 
 
-@pytest.mark.slow
 def test_a_raft_that_takes_no_request_gives_no_service(capsys):
     Path("idle.py").write_text(f"{MY_RAFT.read_text()}\n\nRaft.request = lambda *_: False\n")
     assert main(["test", "idle.py", "-seeds=1"]) == 1
@@ -366,7 +363,6 @@ ENDS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rule", re.findall(r'^\w+: Final = "(.+)"', getsource(final_repair), re.MULTILINE))
 def test_a_swarm_that_does_not_recover_fails(rule, monkeypatch, capsys):
     """Every right run of the swarm has this end."""
@@ -433,7 +429,6 @@ def test_a_trace_is_judged_to_its_end(write, tmp_path, capsys):
     assert main(["judge", "trace.jsonl"]) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hidden", ["self.log", "commitIndex", "self.role", "currentTerm"])
 def test_the_rules_that_a_raft_shows_no_facts_for_are_not_checked(hidden, tmp_path, capsys):
     (tmp_path / "shy.py").write_text(MY_RAFT.read_text().replace(hidden, f"{hidden}_unknown"))
@@ -455,7 +450,6 @@ def remove_from_header(key):
     Path("trace.jsonl").write_text(f"{json.dumps(header)}\n{rest}")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("write", "key", "unchecked"), [(of_a_user, "rules", []), (of_the_swarm, "uncommitted_bytes", ["bounded queues"])]
 )

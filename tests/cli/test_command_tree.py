@@ -19,6 +19,7 @@ def test_a_group_alone_shows_its_help_as_an_error(args: list[str]) -> None:
     assert err.startswith(" ".join(["Usage: raftsim", *args]))
 
 
+@pytest.mark.slow
 def test_the_help_fits_one_screen_and_points_to_the_full_list() -> None:
     code, out, err = run()
     assert (code, out) == (1, "")
@@ -28,6 +29,7 @@ def test_the_help_fits_one_screen_and_points_to_the_full_list() -> None:
     assert "raftsim help -all\n" in err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("args", [["help", "-all"], ["-help", "--all"]])
 def test_the_full_help_lists_every_command(args: list[str]) -> None:
     code, out, _ = run(*args)
@@ -36,11 +38,13 @@ def test_the_full_help_lists_every_command(args: list[str]) -> None:
     assert max(map(len, out.splitlines())) <= 80
 
 
+@pytest.mark.slow
 def test_help_works_inside_a_group() -> None:
     assert run("cluster", "help") == run("cluster", "-help")
     assert run("cluster", "help", "start") == run("cluster", "start", "-help")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", [[], ["sweep"], ["operator", "raft"]])
 def test_help_with_a_command(path: list[str]) -> None:
     assert run("help", *path) == run(*path, "-help")
@@ -71,6 +75,7 @@ def test_wrong_usage_points_to_the_help(args: list[str], code: int, first: str, 
     assert run(*args) == (code, "", f"{first}\nFor additional help try '{path} -help'\n")
 
 
+@pytest.mark.slow
 def test_wrong_usage_has_the_code_of_its_command(monkeypatch: pytest.MonkeyPatch) -> None:
     probe = command_tree.raftsim.get_command(None, "version")  # type: ignore[arg-type]
     monkeypatch.setattr(probe, "usage_code", 2)
@@ -80,6 +85,7 @@ def test_wrong_usage_has_the_code_of_its_command(monkeypatch: pytest.MonkeyPatch
 HELPS = helps()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", HELPS)
 def test_every_command_prints_its_help(path: str, capsys: pytest.CaptureFixture[str]) -> None:
     """tests/docs/test_commands.py has the approved texts: those of the page."""
@@ -87,6 +93,7 @@ def test_every_command_prints_its_help(path: str, capsys: pytest.CaptureFixture[
     assert capsys.readouterr().out == HELPS[path]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", HELPS)
 def test_layout(path: str) -> None:
     text = HELPS[path]
@@ -95,6 +102,7 @@ def test_layout(path: str) -> None:
     assert "\n\n\n" not in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "path", [path for path in HELPS if path != "raftsim" and not path.startswith("raftsim cluster")]
 )

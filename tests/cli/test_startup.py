@@ -13,6 +13,8 @@ from tests.cli.stub import Stub
 from tests.cli.terminal import TIMEOUT_S, environment
 from tests.ops.why.test_status_reasons import status
 
+pytestmark = pytest.mark.slow
+
 SERVERS_ONLY = ("aiohttp", "asyncio", "msgpack", "ruamel", "hypothesis", "uvloop", "logging")
 
 
@@ -76,7 +78,6 @@ def test_a_command_loads_none_of_its_neighbours(stub: Stub) -> None:
     assert not modules & {entry.target.partition(":")[0] for entry in commands.values()}
 
 
-@pytest.mark.slow
 def test_a_plain_run_loads_no_code_for_traces_reports_or_histories() -> None:
     modules = imported("run", "leader-crash", "-seed=1")
     assert "raftsim.sim.world" in modules
@@ -90,7 +91,6 @@ def test_a_plain_run_loads_no_code_for_traces_reports_or_histories() -> None:
     }
 
 
-@pytest.mark.slow
 def test_a_plain_run_uses_lazy_dataclasses() -> None:
     code = """
 import sys, dataclasses

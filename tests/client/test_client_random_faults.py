@@ -15,6 +15,8 @@ from raftsim.client import Client, Put, Refused, Unknown
 from raftsim.testing import simulate
 from raftsim.testing.virtual.virtual_cluster import VirtualCluster
 
+pytestmark = pytest.mark.slow
+
 ROUNDS = 4
 CATCH_UP_S = 25  # for a watch to see a committed write: it may try two bad servers before a good one
 CALL_S = 90  # for any call to end; generous, since a queued write's time starts over with each success

@@ -72,6 +72,7 @@ def records_of(trace: Path) -> list[Record]:
 # Data directories, cluster directories and snapshot archives
 
 
+@pytest.mark.slow
 @for_commits(COMMITS)
 def test_each_server_has_the_same_state_and_log(cluster_dir: Path, tmp_path: Path) -> None:
     stored = read(tmp_path / "servers.json")
@@ -82,6 +83,7 @@ def test_each_server_has_the_same_state_and_log(cluster_dir: Path, tmp_path: Pat
         assert has_all_of(log_of(data_dir), stored[name]["log"])
 
 
+@pytest.mark.slow
 @for_commits(SINCE_F72E7D9F)
 def test_the_durable_end_is_read(cluster_dir: Path) -> None:
     """An unreadable file counts as absent, so opening the log wouldn't show a change of its format."""
@@ -90,6 +92,7 @@ def test_the_durable_end_is_read(cluster_dir: Path) -> None:
     assert 0 < end.offset <= end.size
 
 
+@pytest.mark.slow
 @for_commits(SINCE_71616699)
 def test_the_log_has_a_rolled_back_configuration(cluster_dir: Path) -> None:
     configurations = [

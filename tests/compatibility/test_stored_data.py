@@ -34,6 +34,7 @@ def home(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path
 # traces, scenarios and their results
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["everything.jsonl.gz", "retried.jsonl.gz"])
 def test_a_trace_can_be_replayed(release: Path, name: str, capsys: pytest.CaptureFixture[str]) -> None:
     """In a later version servers may send other messages. Then the command shows the first difference."""
@@ -50,6 +51,7 @@ def test_a_trace_can_be_explained_and_exported(release: Path, name: str) -> None
     raftsim("diff", release / name, release / name)
 
 
+@pytest.mark.slow
 def test_the_history_of_a_trace_is_checked(release: Path) -> None:
     found = json.loads(raftsim("judge", "-json", release / "retried.jsonl.gz", code=1))
     assert (found["verdict"], len(found["operations"])) == ("violated", 4)
@@ -80,6 +82,7 @@ def test_a_scenario_has_the_same_result(
     assert [fault["fault"] for fault in found["faults"]] == [fault["fault"] for fault in was["faults"]]
 
 
+@pytest.mark.slow
 def test_a_report_has_the_same_keys(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(release)
     raftsim("run", "falling.py", "-seed=3", f"-report={tmp_path}/report.html")
@@ -117,6 +120,7 @@ def test_a_configuration_means_the_same(release: Path, form: str) -> None:
 # the data of servers
 
 
+@pytest.mark.slow
 def test_the_state_in_a_data_directory_is_the_same(release: Path, home: Path) -> None:
     for name in ("n1", "n2", "n3"):
         found = json.loads(raftsim("operator", "raft", "state", home / "clusters" / "released" / name / "data"))

@@ -31,6 +31,7 @@ def test_a_process_with_the_sources_keeps_them(tmp_path: Path) -> None:
     assert not import_hook.use_compiled(tmp_path)
 
 
+@pytest.mark.slow
 def test_a_build_belongs_to_its_sources(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert import_hook.existing_build(tmp_path / "none") is None
     assert import_hook.existing_build(tmp_path) is None

@@ -45,6 +45,7 @@ COMMIT = 'self.commit(min(message["leaderCommit"], index))'
 COUNT_VOTE = "self.votes.add(sender)"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "invariant", "function", "code"),
     [
@@ -79,6 +80,7 @@ def test_failure_points_to_a_line(tmp_path, capsys, old, new, invariant, functio
         assert trace.ending.reason.endswith(f"In your code: {clue['place']}: {clue['code']}")
 
 
+@pytest.mark.slow
 def test_lone_surrogates_in_messages_and_output_are_escaped(tmp_path, capsys) -> None:
     file = write_raft(tmp_path, COUNT_VOTE, r"print('\udc80'); self.node.send(sender, '\udc80')")
     assert main(["test", file, "-seeds=1"]) == 1
@@ -98,6 +100,7 @@ def test_code_without_persistence_is_pointed_to_an_earlier_part(tmp_path, capsys
     assert f"persistence yet, run:\n    raftsim test {file} -only=replication\n" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_program_without_locations_gets_the_call(capsys) -> None:
     Path("boss.py").write_text(
         "import json, sys\n"
@@ -150,6 +153,7 @@ def test_a_pass_states_what_it_did_not_check(capsys) -> None:
     assert "cluster sizes other than 3 (some bugs only show up with -servers=4 or -servers=5)" in not_checked
 
 
+@pytest.mark.slow
 def test_a_closed_pipe_is_not_blamed_on_the_implementation(tmp_path):
     class ClosedPipe(StringIO):
         def write(self, _text):

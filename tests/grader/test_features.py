@@ -65,6 +65,7 @@ def test_every_bug_applies_to_the_sample() -> None:
     assert all(planted(bug) for bug in BUGS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("bug", ["a failed transfer blocks commands forever", "a transfer does nothing"])
 def test_transfer_bug_is_found_without_faults(bug) -> None:
     module: dict = {}
@@ -151,6 +152,7 @@ def events_of(raft_class, only="", plan=None):
     return events
 
 
+@pytest.mark.slow
 def test_features_that_are_off_change_nothing() -> None:
     class Raft(my_raft.Raft):
         raftsim_features = {"reads": False, "settings": {"unused": [1, 2]}}  # noqa: RUF012
@@ -167,6 +169,7 @@ def test_catch_all_attribute_is_not_a_declaration() -> None:
     assert not implementation(Raft).declaration.features
 
 
+@pytest.mark.slow
 def test_disconnected_is_only_called_if_it_is_a_method() -> None:
     class Raft(my_raft.Raft):
         raftsim_features = {"connections": True}  # noqa: RUF012
@@ -181,6 +184,7 @@ def test_only_leaves_out_the_operations() -> None:
     assert not {"change", "transfer", "reads"} & {event.subject[0] for event in events if event.kind == "fault"}
 
 
+@pytest.mark.slow
 def test_frozen_machine_is_paused_and_isolated() -> None:
     freeze = Fault("freezes", 5.0, 3.0, "n2", "n1", at_leader=False, fraction=0.5)
     events = events_of(declaring(my_raft.Raft, freezes=True), plan=Plan((freeze,)))

@@ -20,11 +20,13 @@ def first_failure(source, seeds, servers=3):
     return None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("source", [MY_RAFT, OTHER_FORMS], ids=lambda source: source.stem)
 def test_a_right_implementation_passes(source) -> None:
     assert first_failure(source, 10) is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", OPTIMISATIONS)
 def test_an_optimised_implementation_passes(tmp_path, change) -> None:
     source = tmp_path / "my_raft.py"
@@ -160,6 +162,7 @@ def test_a_bug_is_found_with_either_numbering(tmp_path, form) -> None:
     assert first_failure(translated(tmp_path, f"{form}\n{mistake}"), 20) is not None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("right", "wrong", "told"),
     [

@@ -52,6 +52,7 @@ def shrink(monkeypatch, fails, runs=10):
     return drawn.faults, plan.faults, shrinker.is_exhausted
 
 
+@pytest.mark.slow
 def test_a_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
     drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
     needed = {*sorted(drawn.faults, key=lambda fault: fault.at)[:3]}
@@ -60,6 +61,7 @@ def test_a_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
     assert is_exhausted
 
 
+@pytest.mark.slow
 def test_a_race_is_minimized_with_about_one_run_per_fault(monkeypatch) -> None:
     drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
     needed = {*sorted(drawn.faults, key=lambda fault: fault.at)[::-5]}

@@ -16,6 +16,8 @@ from raftsim.grader.sweep_subject import UserRaft
 from raftsim.trace.file import TraceReader
 from tests.grader.planted_bugs import MY_RAFT
 
+pytestmark = pytest.mark.slow
+
 TEST = ["test", str(MY_RAFT), "-j=1"]
 
 
@@ -55,7 +57,6 @@ def test_json_and_the_trace_say_unknown(verdicts, capsys) -> None:
         assert trace.ending.verdict == "unknown"
 
 
-@pytest.mark.slow
 def test_a_later_violation_is_still_found(verdicts, capsys) -> None:
     verdicts += [UNKNOWN, *[VIOLATED] * 1000]
     assert main([*TEST, "-seeds=2", "-json"]) == 1

@@ -52,6 +52,7 @@ def test_parse_int32(text: str, result: int | None) -> None:
     assert (None if isinstance(number, str) else number) == result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "ns"),
     [

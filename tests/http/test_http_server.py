@@ -152,6 +152,7 @@ async def test_stop_closes_idle_connections_and_lets_active_ones_finish(server: 
         await Client.connect(port)
 
 
+@pytest.mark.slow
 async def test_stop_does_not_wait_indefinitely(server: HttpServer, agent: FakeAgent) -> None:
     agent.held = True
     busy = await Client.connect(server.port)
@@ -197,6 +198,7 @@ async def test_a_bug_is_logged(caplog: pytest.LogCaptureFixture) -> None:
     await server.stop()
 
 
+@pytest.mark.slow
 async def test_exception_while_rendering_stays_in_the_http_layer(
     server: HttpServer, agent: FakeAgent, caplog: pytest.LogCaptureFixture
 ) -> None:

@@ -44,6 +44,7 @@ def test_only_the_owner_can_read_the_token(tmp_path: Path) -> None:
     assert not [path for path in others if secret.read_text() in path.read_text()]
 
 
+@pytest.mark.slow
 def test_cross_origin_requests_are_rejected_unless_configured(tmp_path: Path) -> None:
     evil, board = "http://evil.example", "http://board.example"
     config = {"http_api_response_headers": {"Access-Control-Allow-Origin": board}}
@@ -115,6 +116,7 @@ def test_inject_faults_and_recover(cluster: LocalCluster) -> None:
         cluster.kill("n9")
 
 
+@pytest.mark.slow
 def test_another_process_can_inspect_and_break_the_cluster(cluster: LocalCluster) -> None:
     cluster.start()
     other = LocalCluster.open(cluster.directory)

@@ -27,6 +27,7 @@ def roles_and_crashes(events: MergedEvents) -> Iterator[tuple[str, str, int]]:
                 yield record["node"], CRASH, 0
 
 
+@pytest.mark.slow
 @pytest.mark.live
 def test_a_killed_leader_crashes_before_the_others_elect_a_new_one(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(3, http_port=0, rpc_port=0), tied=True)

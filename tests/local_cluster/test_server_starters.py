@@ -30,6 +30,7 @@ for module, names in {_LACKING}.items():
 """
 
 
+@pytest.mark.slow
 @pytest.mark.linux
 def test_forks_start_when_the_block_exits_as_children_of_this_process(tmp_path: Path) -> None:
     logs = [tmp_path / "1", tmp_path / "2"]
@@ -46,6 +47,7 @@ def test_forks_start_when_the_block_exits_as_children_of_this_process(tmp_path: 
     ] * 2
 
 
+@pytest.mark.slow
 @pytest.mark.linux
 def test_exception_inside_the_block_kills_the_forks(tmp_path: Path) -> None:
     children = []
@@ -72,6 +74,7 @@ with ForkingProcess() as forking:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.linux
 def test_forks_exit_if_the_requesting_process_is_gone() -> None:
     run = subprocess.run([sys.executable, "-c", _DIE_INSIDE], capture_output=True, text=True, timeout=60, check=False)

@@ -226,6 +226,7 @@ def test_operator_write_implies_snapshot_save() -> None:
     assert not may('capabilities = ["snapshot-save"]', 'policy = "deny"')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rules", "path", "may"),
     [

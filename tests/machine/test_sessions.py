@@ -348,6 +348,7 @@ def busy() -> Sessions:
     return machine
 
 
+@pytest.mark.slow
 @given(st.lists(st.integers(0, 400), max_size=8))
 def test_a_snapshot_can_be_cut_anywhere(places: list[int]) -> None:
     state = b"".join(busy().snapshot())

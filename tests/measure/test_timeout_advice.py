@@ -33,6 +33,7 @@ def quiet(timeout_s: float) -> None:
     assert timeout_s in STEPS_S
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("servers", "failed"), [(3, 1), pytest.param(5, 2, marks=pytest.mark.slow)])
 def test_the_closed_form_agrees_with_simulation_for_a_constant_latency(
     servers: int, failed: int, executor: Executor
@@ -63,6 +64,7 @@ def test_disagreement_with_the_closed_form_is_reported(executor: Executor) -> No
     assert not replace(result, failover_s=2 * result.failover_s).agrees
 
 
+@pytest.mark.slow
 def test_shortest_acceptable_row_is_recommended(executor: Executor) -> None:
     of = wanted("10ms", 3, 1)
     advice = advise(of, 50, 0, executor, quiet)
@@ -89,6 +91,7 @@ def test_tolerated_pause_allows_for_the_heartbeat_interval_and_jitter() -> None:
     assert pause_s(wanted("10ms..900ms"), 0.5) == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("share", "stays"), [(0.98, True), (2.5, False)])
 @pytest.mark.parametrize("seed", range(3))
 def test_a_leader_survives_exactly_the_tolerated_pause(seed: int, share: float, stays: bool) -> None:
@@ -119,6 +122,7 @@ def test_longer_timeouts_split_less_and_take_longer(executor: Executor) -> None:
     assert all(result.heartbeat_s == result.timeout_s / 5 for result in advice.rows)
 
 
+@pytest.mark.slow
 def test_the_same_seed_gives_the_same_advice(executor: Executor) -> None:
     of = wanted("5ms..15ms", 3)
     first, again = (row(of, 0.1, 60, 3, executor) for _ in range(2))

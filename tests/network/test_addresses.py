@@ -29,6 +29,7 @@ def test_valid_addresses(address: str, expected: tuple[str, int]) -> None:
     assert endpoint(address) == expected
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "address",
     [

@@ -47,6 +47,7 @@ def limits(cluster: Cluster, **changed: int) -> None:
     network._limits = network._listener.port.limits = RpcLimits(**changed)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "payload",
     [
@@ -69,6 +70,7 @@ async def test_an_invalid_request_closes_the_connection(one: Cluster, payload: b
         await client.put("key", {})
 
 
+@pytest.mark.slow
 async def test_a_duplicate_request_number_closes_the_connection(one: Cluster) -> None:
     raw = await Raw.connect(address(one, "n1"))
     assert await raw.payload()
@@ -148,6 +150,7 @@ async def test_the_server_stops_reading_from_a_client_that_does_not_read(one: Cl
         await raw.close()
 
 
+@pytest.mark.slow
 async def test_requests_from_a_disconnected_client_still_run(one: Cluster) -> None:
     raw = await Raw.connect(address(one, "n1"))
     assert await raw.payload()

@@ -27,6 +27,7 @@ def test_an_isolated_leader() -> None:
     assert found.traffic.lost["cut"] > 0
 
 
+@pytest.mark.slow
 def test_client_waits_and_outcomes() -> None:
     clients = played("leader-isolated", 7).clients
     assert clients is not None
@@ -39,6 +40,7 @@ def test_client_waits_and_outcomes() -> None:
         assert 0 < found.p50_s <= found.p99_s <= found.max_s
 
 
+@pytest.mark.slow
 def test_a_violation_with_its_causes() -> None:
     found = trace(played("figure-8", 17, "commit-prior-term"))
     (broken,) = [each for each in found.invariants if each.violation is not None]
@@ -57,6 +59,7 @@ def test_invariants_that_held() -> None:
     assert found["leadership transfer"].looks == 0  # there was no transfer
 
 
+@pytest.mark.slow
 def test_configurations() -> None:
     first, *_, last = trace(played("remove-leader", 7)).configurations
     assert len(last.voters) == len(first.voters) - 1
@@ -95,6 +98,7 @@ def test_scenes_show_the_interesting_events() -> None:
     assert sum(scene.left_out for scene in found.scenes) > 0  # heartbeats
 
 
+@pytest.mark.slow
 def test_a_long_run_is_bounded() -> None:
     """Many leaders fail in succession. Each failure is a scene, and the middle ones are omitted."""
     again = "  - crash: leader\n    as: old\n  - run: 2s\n  - restart: old\n  - run: 1s\n"

@@ -15,6 +15,7 @@ from raftsim.trace.excerpt import excerpt
 from tests.trace import runs
 
 
+@pytest.mark.slow
 def test_a_small_trace_is_complete(trace: Path) -> None:
     found = recording(str(trace))
     assert found is not None

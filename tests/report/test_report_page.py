@@ -83,6 +83,7 @@ def test_the_player_is_self_contained() -> None:
     assert len(document) < 1_000_000
 
 
+@pytest.mark.slow
 def test_the_order_of_sections(run: Run) -> None:
     """The event summary comes first, and the statistics come last."""
     document = page([run])
@@ -109,6 +110,7 @@ def test_the_same_run_gives_the_same_page(run: Run) -> None:
     assert page([run]) == page([run])
 
 
+@pytest.mark.slow
 def test_several_runs_have_an_index(run: Run) -> None:
     passed = played("leader-isolated", 7)
     document = page([passed, run])
@@ -134,6 +136,7 @@ def test_a_live_run_has_client_results() -> None:
     assert titles == ["Scenario", "What clients saw", "Events", "Statistics"]
 
 
+@pytest.mark.slow
 def test_a_page_is_bounded() -> None:
     """A long list is truncated, and its caption says so."""
     run = broken()

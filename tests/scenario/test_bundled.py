@@ -125,6 +125,7 @@ def test_a_scenario_passes_on_real_servers(file: Path) -> None:
 LECTURES = groups()["lectures"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", LECTURES)
 def test_every_lecture_passes(name: str) -> None:
     assert find(name) == (LECTURES[name], name)
@@ -166,6 +167,7 @@ def test_the_command_in_the_file_changes_the_outcome(name: str, capsys: pytest.C
 def nothing(*_: Any, **__: Any) -> None: ...
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "fault", "reason"),
     [

@@ -94,6 +94,7 @@ def test_failures_raise_exceptions() -> None:
         other.finish()
 
 
+@pytest.mark.slow
 def test_a_program_is_a_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "falling_leaders.py"
     file.write_text(PROGRAM)
@@ -107,6 +108,7 @@ def test_a_program_is_a_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[s
     assert first.digest == second.digest
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "verdict", "line", "reason"),
     [
@@ -206,6 +208,7 @@ class Faults(RuleBasedStateMachine):
             self.cluster.expect({"fresh_write": "ok"})
 
 
+@pytest.mark.slow
 def test_hypothesis_drives_a_cluster() -> None:
     run_state_machine_as_test(
         Faults, settings=settings(max_examples=8, stateful_step_count=8, deadline=None, derandomize=True, database=None)

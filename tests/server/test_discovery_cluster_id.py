@@ -49,6 +49,7 @@ def test_two_bootstraps_of_the_same_servers_get_different_ids(planned: str) -> N
     assert Bootstrap(planned).finish() != Bootstrap(planned).finish()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("planned", PLANNED_SERVERS)
 def test_restarts_of_any_server_and_wipes_of_one_never_block_a_bootstrap(planned: str) -> None:
     for seed in range(200):

@@ -39,6 +39,7 @@ def holder(world: World, server: str = "") -> str | None:
     return variable["Lock"]["ID"] if variable and "Lock" in variable else None
 
 
+@pytest.mark.slow
 def test_a_lock_that_is_not_renewed_expires_after_the_delay() -> None:
     world = World(3, seed=1)
     assert acquire(world, "one") == "ok"
@@ -55,6 +56,7 @@ def test_a_lock_that_is_not_renewed_expires_after_the_delay() -> None:
     settle(world)
 
 
+@pytest.mark.slow
 def test_a_renewal_keeps_the_lock_without_a_log_entry() -> None:
     world = World(3, seed=1)
     assert acquire(world, "one") == "ok"
@@ -76,6 +78,7 @@ def test_a_renewal_without_a_lock_fails() -> None:
     assert renew(world, "one") == "unlocked"
 
 
+@pytest.mark.slow
 def test_a_new_leader_restarts_lock_timers() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
@@ -115,6 +118,7 @@ def test_a_non_leader_does_not_renew_locks() -> None:
     assert node.lock_expiry.renew(RenewLock("default", "job", "one")) == Outcome(REFUSED, reason=NOT_LEADER)
 
 
+@pytest.mark.slow
 def test_a_reacquired_lock_gets_a_new_timer() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
@@ -126,6 +130,7 @@ def test_a_reacquired_lock_gets_a_new_timer() -> None:
         assert renew(world, "one") == "ok"
 
 
+@pytest.mark.slow
 def test_restarts_and_snapshots_keep_the_lock() -> None:
     world = World(3, seed=1, node_settings=NodeSettings(snapshot_threshold_entries=2, trailing_entries=0))
     acquire(world, "one")

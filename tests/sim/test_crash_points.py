@@ -229,6 +229,7 @@ def test_every_byte(role: str) -> None:
     sweep(role, cuts(operations(role), every_byte=True))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("role", [LEADER, FOLLOWER])
 def test_the_run_has_every_kind_of_write(role: str) -> None:
     run = Run(role).whole()

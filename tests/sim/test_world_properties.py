@@ -195,4 +195,4 @@ AnyWorld.TestCase.settings = settings(
     derandomize=True,
     suppress_health_check=[HealthCheck.too_slow],
 )
-TestAnyWorld = AnyWorld.TestCase
+TestAnyWorld = pytest.mark.slow(AnyWorld.TestCase)

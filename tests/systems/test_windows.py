@@ -16,7 +16,7 @@ from tests.agent.processes import REAL, get, running
 from tests.systems import imitating
 from tests.web.test_page_actions import ENDLESS, SHORT, search
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")]
 ENVIRONMENT = os.environ | imitating("windows")
 MY_RAFT = str(Path(__file__).parents[1] / "grader" / "my_raft.py")
 
@@ -50,7 +50,6 @@ print(raftsim.base.system.IS_WINDOWS)
     assert run(sys.executable, "-c", program) == "True\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "code"),
     [
@@ -68,7 +67,6 @@ def test_commands_that_need_unix_name_wsl(line: str, code: int) -> None:
     assert "Traceback" not in output
 
 
-@pytest.mark.slow
 def test_scenarios_traces_and_reports() -> None:
     for _ in range(2):  # the second time over the files of the first
         raftsim("run leader-crash -seed=1 -trace=run.jsonl -report=run.html")
@@ -78,13 +76,11 @@ def test_scenarios_traces_and_reports() -> None:
     raftsim("sweep leader-crash -seeds=8 -j=2 -keep=all -dir=sweep")
 
 
-@pytest.mark.slow
 def test_a_plan() -> None:
     Path("plan.yaml").write_text("name: plan\ncluster: {nodes: 3}\nsteps: [{transfer: n2}]\n")
     assert json.loads(raftsim("plan plan.yaml -seeds=1 -json"))
 
 
-@pytest.mark.slow
 def test_a_raft_is_judged_and_its_endless_loop_is_ended() -> None:
     raftsim("test -new raft.go")
     raftsim(f"test {MY_RAFT} -only=elections -seeds=2")
@@ -92,7 +88,6 @@ def test_a_raft_is_judged_and_its_endless_loop_is_ended() -> None:
     assert "didn't return within" in raftsim("test loop.py -only=elections -seed=1", code=1)
 
 
-@pytest.mark.slow
 def test_the_page_and_simulated_servers() -> None:
     with running("demo", "-time=virtual", "-http-port=0", env=ENVIRONMENT) as demo:
         address = demo.wait_for("$env:NOMAD_ADDR='http://").split("'")[1].removeprefix("http://")
@@ -121,7 +116,6 @@ def test_real(raftsim_cluster):
 """
 
 
-@pytest.mark.slow
 def test_the_fixtures() -> None:
     Path("test_mine.py").write_text(_TESTS_OF_A_USER)
     output = run(sys.executable, "-m", "pytest", "-p", "no:schemathesis", "-p", "no:asyncio", "test_mine.py", code=1)

@@ -26,6 +26,7 @@ def sell(cluster: TestedCluster, steps: list[dict[str, Any]]) -> list[int]:
     return [outcome.value for outcome in outcomes if outcome.kind == "ok"]
 
 
+@pytest.mark.slow
 def test_lists_of_faults_shrink() -> None:
     assert find(faults(), lambda steps: {"crash": "leader"} in steps, settings=FEW) == [{"crash": "leader"}]
     assert len(find(faults(), lambda steps: len(steps) >= 12, settings=FEW)) == 12

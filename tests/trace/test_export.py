@@ -150,6 +150,7 @@ def test_what_is_no_register_is_refused() -> None:
             operations([record], decode_command)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("loss", [0.0, 0.05])
 def test_etcds_specification_is_told_what_it_waits_for(loss: float, names: Names, tmp_path: Path) -> None:
     runs.calm(tmp_path / "t", loss=loss)
@@ -246,6 +247,7 @@ def test_a_leader_sends_its_last_messages_before_it_steps_down(names: Names) -> 
     ]
 
 
+@pytest.mark.slow
 def test_changes_of_the_membership_are_told(eventful: list[Record], names: Names) -> None:
     events = told(eventful, names)
     changes = [change for event in events if event["name"] == "ChangeConf" for change in event["prop"]["cc"]["changes"]]

@@ -127,6 +127,7 @@ def test_a_missing_file(tmp_path: Path) -> None:
     assert "can't read the file: Is a directory" in complaint(str(tmp_path))
 
 
+@pytest.mark.slow
 def test_a_line_has_a_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(file, "MAX_LINE_BYTES", 1 << 20)
     path = tmp_path / "t.gz"
@@ -139,6 +140,7 @@ def test_trailing_data(tmp_path: Path) -> None:
     assert complaint(path) == f"{path}:4: error: unexpected data after the end of the trace"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("pack", [lambda data: data, lambda data: gzip.compress(data, mtime=0)])
 def test_truncation_is_detected_at_any_offset(pack: Callable[[bytes], bytes], tmp_path: Path) -> None:
     whole = pack("".join(json.dumps(document) + "\n" for document in (FIRST, PAUSE, END)).encode())
@@ -152,6 +154,7 @@ def test_truncation_is_detected_at_any_offset(pack: Callable[[bytes], bytes], tm
         assert count(path) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "saved"),
     [

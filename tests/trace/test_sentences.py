@@ -155,6 +155,7 @@ def _without_cuts(records: list[Record], kind: str) -> list[Record]:
     ]
 
 
+@pytest.mark.slow
 def test_links_that_are_cut_at_the_same_time_are_one_highlight(tmp_path: Path) -> None:
     path = tmp_path / "calm.jsonl"
     runs.calm(path)

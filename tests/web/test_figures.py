@@ -14,6 +14,8 @@ from raftsim.report.read_trace import read_trace
 from tests.trace import runs
 from tests.web.node import page_output
 
+pytestmark = pytest.mark.slow
+
 SIGNS = {"V": "Vote", "v": "Vote", "A": "Append", "♥": "Append", "S": "Install", "T": "TimeoutNow", "R": "Relay"}
 GREETINGS = ("Hail", "Ping", "News")
 
@@ -25,7 +27,6 @@ def calm(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-@pytest.mark.slow
 def test_statistics_of_a_whole_run(trace: Path, calm: Path) -> None:
     for path in (trace, calm):
         told, clients = read_trace(str(path), None, decode_command)

@@ -66,6 +66,7 @@ def _like(found: dict[str, Any], expected: dict[str, Any]) -> dict[str, Any]:
     }
 
 
+@pytest.mark.slow
 def test_every_event_has_the_same_sentence(trace: Path, troubled: Path) -> None:
     for path in (trace, troubled):
         names = Names(runs.header().servers)
@@ -75,6 +76,7 @@ def test_every_event_has_the_same_sentence(trace: Path, troubled: Path) -> None:
         assert page_output("sentences", path) == [sentence(record, names) for record in records]
 
 
+@pytest.mark.slow
 def test_every_command_has_the_same_description(tmp_path: Path) -> None:
     path = tmp_path / "commands.jsonl"
     with TraceWriter(str(path), runs.header()) as trace:
@@ -85,6 +87,7 @@ def test_every_command_has_the_same_description(tmp_path: Path) -> None:
     assert page_output("sentences", path) == list(map(printable, expected))
 
 
+@pytest.mark.slow
 def test_every_loss_is_described_at_both_ends(tmp_path: Path) -> None:
     path, reasons = tmp_path / "losses.jsonl", get_args(LossReason)
     assert set(WORDS["loss"]) == set(reasons)
@@ -102,6 +105,7 @@ def test_every_loss_is_described_at_both_ends(tmp_path: Path) -> None:
     assert [sentence(record, Names(servers)) for record in runs.read(path)] == told
 
 
+@pytest.mark.slow
 def test_the_event_list_shows_why_a_candidate_lost(tmp_path: Path) -> None:
     path, servers = tmp_path / "lost.jsonl", runs.header().servers
     refusals = [
@@ -132,6 +136,7 @@ SEPARATED = {
 }
 
 
+@pytest.mark.slow
 def test_isolated_servers(tmp_path: Path) -> None:
     path = tmp_path / "cuts.jsonl"
     with TraceWriter(str(path), runs.header()) as trace:
@@ -142,6 +147,7 @@ def test_isolated_servers(tmp_path: Path) -> None:
     assert [sentence(record, Names(runs.header().servers)) for record in runs.read(path)] == list(SEPARATED.values())
 
 
+@pytest.mark.slow
 def test_active_faults(troubled: Path, tmp_path: Path) -> None:
     """A trace that starts later describes the same faults."""
     faults = [record for record in runs.read(troubled) if record.kind == FAULT]
@@ -173,6 +179,7 @@ def test_active_faults(troubled: Path, tmp_path: Path) -> None:
     assert page_output("faults", later, "1000") == looks[-1:]
 
 
+@pytest.mark.slow
 def test_the_event_that_violated_an_invariant_is_found(tmp_path: Path) -> None:
     path = tmp_path / "figure-8.jsonl"
     mutant = "commit-prior-term"
@@ -211,6 +218,7 @@ INVALID_TRACES: tuple[tuple[Corruption, str], ...] = (
 )
 
 
+@pytest.mark.slow
 def test_invalid_traces_produce_clear_errors(trace: Path, tmp_path: Path) -> None:
     lines = gzip.decompress(trace.read_bytes()).splitlines()
     paths = [tmp_path / f"{number}.jsonl" for number in range(len(INVALID_TRACES))]
@@ -220,6 +228,7 @@ def test_invalid_traces_produce_clear_errors(trace: Path, tmp_path: Path) -> Non
         assert found.endswith(message)
 
 
+@pytest.mark.slow
 def test_a_truncated_compressed_file(trace: Path, tmp_path: Path) -> None:
     path = tmp_path / "short.jsonl.gz"
     path.write_bytes(trace.read_bytes()[:-1000])
@@ -229,6 +238,7 @@ def test_a_truncated_compressed_file(trace: Path, tmp_path: Path) -> None:
 # The web UI finds the same first difference between two runs as `raftsim diff`.
 
 
+@pytest.mark.slow
 def test_the_first_difference_between_two_runs(trace: Path, tmp_path: Path) -> None:
     calm = tmp_path / "calm.jsonl"
     runs.calm(calm)

@@ -70,6 +70,7 @@ def test_states_that_differ_only_in_server_names_are_merged() -> None:
     assert (len(after), len(fingerprints)) == (3, 1)
 
 
+@pytest.mark.slow
 def test_the_search_stops_at_the_state_limit() -> None:
     result = explore(terms=2, max_states=100)
     assert not result.complete
@@ -157,11 +158,13 @@ def test_a_dead_end_is_reported_with_the_shortest_path(
     assert all(describe_action(mapper.worlds, before, action) for before, action in result.story)
 
 
+@pytest.mark.slow
 def test_an_unexplored_state_is_not_a_dead_end() -> None:
     result = DeadEndExplorer(Bounds(terms=2, entries=0, crashes=0, max_states=3_000)).run()
     assert (result.violation, result.complete) == (None, False)
 
 
+@pytest.mark.slow
 def test_an_invariant_violation_takes_precedence_over_dead_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     figure_8(monkeypatch)
     result = DeadEndExplorer(Bounds(terms=2, entries=0, crashes=0)).run()

@@ -21,6 +21,7 @@ def copy() -> Copy:
     return Copy()
 
 
+@pytest.mark.slow
 def test_copy_has_separate_classes_and_functions(copy: Copy) -> None:
     assert copy.module("raft.raft").Raft is not Raft
     assert copy.module("raft.raft").Raft is copy.module("server.request_router").Raft
@@ -44,6 +45,7 @@ def test_copy_behaves_like_the_real_package(copy: Copy) -> None:
     copy.close()
 
 
+@pytest.mark.slow
 def test_closing_a_copy_unloads_its_modules(copy: Copy) -> None:
     copy.module("raft.raft")
     copy.close()
@@ -52,6 +54,7 @@ def test_closing_a_copy_unloads_its_modules(copy: Copy) -> None:
         copy.module("raft.raft")
 
 
+@pytest.mark.slow
 def test_mutant_affects_only_its_copy() -> None:
     before = commitment.advance_commit
     with closing(MutatedPackage("commit-prior-term")) as copy:
@@ -85,6 +88,7 @@ def _functions(package: str) -> dict[tuple[str, ...], object]:
     return {(*place, str(key)): value for place, space in spaces.items() for key, value in space.items()}
 
 
+@pytest.mark.slow
 def test_dispatch_tables_use_the_replacement(copy: Copy) -> None:
     raft, election = copy.module("raft.raft"), copy.module("raft.election")
     kinds = [kind for kind, handler in raft.HANDLERS.items() if handler is election.on_vote]

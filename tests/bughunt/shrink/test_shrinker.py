@@ -151,6 +151,7 @@ class Counter:
 """
 
 
+@pytest.mark.slow
 def test_a_different_exception_is_a_different_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Without the first commands, the machine fails sooner, but because of its other bug."""
     (tmp_path / "two_bugs.py").write_text(TWO_BUGS)

@@ -95,6 +95,7 @@ def first_violated(seeds: Iterable[int] = range(40)) -> Ending:
     return next(ending for ending in (play(seed, SHORT_S) for seed in seeds) if ending.verdict == "violated")
 
 
+@pytest.mark.slow
 def test_the_client_history_reveals_duplicate_commands(monkeypatch: pytest.MonkeyPatch) -> None:
     def forgetful(machine: Sessions, index: int, id: int, sequence: int, command: bytes) -> dict[str, object]:
         del id, sequence
@@ -110,6 +111,7 @@ def test_the_client_history_reveals_duplicate_commands(monkeypatch: pytest.Monke
     }
 
 
+@pytest.mark.slow
 def test_stale_reads_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     right = Script.next
 

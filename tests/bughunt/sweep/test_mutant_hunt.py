@@ -54,6 +54,7 @@ def test_a_hunt_ends_with_its_last_find() -> None:
     assert one.seeds > one.first + 1
 
 
+@pytest.mark.slow
 def test_the_package_without_a_mutant_has_no_findings() -> None:
     none = hunt("", range(4), 1, 5.0)
     assert (none.seeds, none.finds, none.judges) == (4, 0, {})

@@ -196,6 +196,7 @@ def test_counterexample_text_for_a_stale_read() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_a_valid_claimed_order_proves_linearizability() -> None:
     history = generate(Mix(50, 5, 20_000, cas=0.2, deletes=0.1, lists=0.1, open=0, indexed=True), seed=1)
     assert linearizable(history, Map()).decided_by == {"witness": 1}
@@ -218,6 +219,7 @@ def test_an_invalid_claimed_order_is_reported() -> None:
     assert "every completed operation exactly once" in linearizable(early, Map(), order=[0, 1, 1]).order
 
 
+@pytest.mark.slow
 def test_an_exhausted_budget_is_unknown_not_a_pass() -> None:
     good = generate(Mix(clients=50, keys=5, operations=2_000, cas=0.3), seed=1)
     judgement = linearizable(good, Map(), budget=NOTHING)

@@ -21,6 +21,7 @@ def test_do_and_set_are_checked_and_repeated_in_the_replay_line(capsys: pytest.C
     assert "unknown key 'clutser' in a scenario (did you mean 'cluster'?)" in error
 
 
+@pytest.mark.slow
 def test_bundled_scenarios_are_found_by_name_in_any_directory(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert not list(folder.iterdir())
     assert sorted(path.stem for path in bundled_directory("scenarios").glob("*.yaml")) == list(names())

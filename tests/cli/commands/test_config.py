@@ -188,6 +188,7 @@ def test_empty_option_is_ignored(good: Path, capsys: pytest.CaptureFixture[str])
     assert capsys.readouterr().out == shown
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [

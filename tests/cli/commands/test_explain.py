@@ -16,6 +16,7 @@ from tests.ops.logs.logs import RECORDED, at, written
 from tests.web.asking import TIMEOUT_S, ask
 
 
+@pytest.mark.slow
 def test_key_events(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["explain", crash]) == 0
     first, *lines, last = capsys.readouterr().out.splitlines()
@@ -51,6 +52,7 @@ def test_the_causes_of_an_event(crash: str, capsys: pytest.CaptureFixture[str]) 
     assert seqs == sorted(seqs, reverse=True)
 
 
+@pytest.mark.slow
 def test_an_unknown_event(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["explain", crash, "9999999"]) == 2
     assert "event 9999999 not found" in capsys.readouterr().err

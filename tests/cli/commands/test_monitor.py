@@ -24,6 +24,7 @@ def test_lines_may_be_split_over_frames(stub: Stub) -> None:
     assert stub.asked == [("GET", f"{PATH}?log_level=INFO")]
 
 
+@pytest.mark.slow
 def test_query_parameters(stub: Stub) -> None:
     stub.on("GET", PATH, "")
     args = ("-log-level=debug", "-log-include-location", "-json", "-server-id", "n1.global", "-token=t")
@@ -42,6 +43,7 @@ def test_an_answer_without_log_frames_is_an_error(stub: Stub, body: str) -> None
     assert run("monitor", NOMAD_ADDR=stub.address) == (1, "", ODD)
 
 
+@pytest.mark.slow
 def test_errors(stub: Stub) -> None:
     stub.on("GET", PATH, "Unknown log level: x", 400)
     refused = "Error monitoring the log: Unexpected response code: 400 (Unknown log level: x)\n"

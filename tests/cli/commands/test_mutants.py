@@ -39,6 +39,7 @@ def test_search_finds_only_the_mutant() -> None:
     assert (correct["Mutant"], correct["Seeds"], correct["Finds"], correct["Mean"]) == ("none", 4, 0, None)
 
 
+@pytest.mark.slow
 def test_search_reports_missed_mutants() -> None:
     done = run("mutants", "any-log-gets-the-vote", "-search", "-storm=100ms", "-seeds=1..2", "-correct=0", "-markdown")
     assert done.code == 1

@@ -51,6 +51,7 @@ def test_save(stub: Stub, here: Path, digest: str) -> None:
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address) == (1, "", exists)
 
 
+@pytest.mark.slow
 def test_a_name_with_the_time_in_it(stub: Stub, here: Path) -> None:
     stub.on("GET", PATH, BODY, Digest=DIGEST)
     code, out, _ = run("operator", "snapshot", "save", NOMAD_ADDR=stub.address)
@@ -60,6 +61,7 @@ def test_a_name_with_the_time_in_it(stub: Stub, here: Path) -> None:
     assert stub.asked == [("GET", PATH)]
 
 
+@pytest.mark.slow
 def test_a_file_with_secrets_is_for_its_owner_alone(stub: Stub, here: Path) -> None:
     (here / "it.snap.tmp").touch(0o644)  # left by a command that was killed
     stub.on("GET", PATH, BODY, Digest=DIGEST)
@@ -67,6 +69,7 @@ def test_a_file_with_secrets_is_for_its_owner_alone(stub: Stub, here: Path) -> N
     assert stat.S_IMODE((here / "it.snap").stat().st_mode) == 0o600
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("digest", "problem"),
     [
@@ -83,6 +86,7 @@ def test_a_file_with_a_wrong_digest_is_not_kept(stub: Stub, here: Path, digest: 
     assert list(here.iterdir()) == []
 
 
+@pytest.mark.slow
 def test_an_error_leaves_no_file(stub: Stub, here: Path) -> None:
     stub.on("GET", PATH, "No path to region", status=500)
     error = "Failed to get snapshot file: Unexpected response code: 500 (No path to region)\n"
@@ -93,6 +97,7 @@ def test_an_error_leaves_no_file(stub: Stub, here: Path) -> None:
     assert run("operator", "snapshot", "save", "no/it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
 
 
+@pytest.mark.slow
 def test_restore(stub: Stub, here: Path) -> None:
     (here / "it.snap").write_text(BODY)
     stub.on("PUT", PATH)
@@ -180,6 +185,7 @@ def test_inspect(here: Path) -> None:
     assert run("operator", "snapshot", "inspect", "-t", "{{.Meta.Index}}", "it.snap")[1] == "9\n"
 
 
+@pytest.mark.slow
 def test_state(here: Path) -> None:
     whole = state()
     (here / "it.snap").write_bytes(archive(whole))
@@ -192,6 +198,7 @@ def test_state(here: Path) -> None:
     assert document["SnapshotMeta"]["Term"] == 2
 
 
+@pytest.mark.slow
 def test_filter(here: Path) -> None:
     (here / "it.snap").write_bytes(archive(state()))
 

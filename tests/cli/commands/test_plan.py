@@ -139,6 +139,7 @@ def test_servers_are_up_after_a_lost_quorum(mine: str, capsys: Capture) -> None:
     assert [(row["working"], row["may_fail"]) for row in found["steps"]] == [(["a", "b"], -1)]
 
 
+@pytest.mark.slow
 def test_zone_failure_is_reported_separately(mine: str, capsys: Capture) -> None:
     zones = {"a": "eu", "b": "eu", "c": "us", "d": "us", "e": "asia"}
     nodes = ", ".join(f"{{id: {name}, zone: {zone}}}" for name, zone in zones.items())
@@ -163,6 +164,7 @@ def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys
     assert result["assumed_outcome"] == "safe"
 
 
+@pytest.mark.slow
 def test_running_nomad_server_leaves(mine: str, capsys: Capture) -> None:
     Path(mine).write_text("name: mine\ncluster: {nodes: 3, product: nomad}\nsteps: [{run: 1s}]\n")
     assert main(["plan", mine, "-seeds=1", "-j=1", "-runbook", "-do=add n4; promote n4; remove n3; stop n3"]) == 1
@@ -260,6 +262,7 @@ def test_repeated_do_flags_are_honored(mine: str, capsys: Capture) -> None:
     assert "OUTAGE: writes stop at step 2 (stop n3)" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_the_replay_shows_the_outage_rather_than_an_earlier_risk(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2; stop n3; start n2; start n3", "-seeds=1", "-j=1", "-json"]) == 1
     result = json.loads(capsys.readouterr().out)
@@ -285,6 +288,7 @@ def test_runbook_steps_match_the_printed_runbook(mine: str, capsys: Capture) -> 
     assert "\x1b" not in out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "code"), [("{stop: n2}, {run: $time}", 3), ("{repeat: $count, steps: [{stop: any}]}", 2)]
 )

@@ -22,6 +22,7 @@ def test_replay_needs_no_scenario_file(crash: str, capsys: pytest.CaptureFixture
     assert re.fullmatch(r"SAME    leader-crash \(seed 5\): pass, digest [0-9a-f]{32}\n", capsys.readouterr().out)
 
 
+@pytest.mark.slow
 def test_replay_shows_the_first_different_event(
     crash: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -89,6 +89,7 @@ def test_the_exit_code_is_that_of_the_worst_verdict(
     assert out.count("Replay: ") == (0 if code == 2 else len(names))
 
 
+@pytest.mark.slow
 def test_the_account_of_a_run(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["run", "violated", "-seed=5"]) == 1
     out, err = capsys.readouterr()
@@ -106,6 +107,7 @@ def test_the_account_of_a_run(files: Path, capsys: pytest.CaptureFixture[str]) -
     assert summary == [f"PASS    {files}/passes.yaml", "VACUOUS scenarios/vacuous.yaml"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", ["my run (1).yaml", "it's & that.yaml"])
 def test_a_run_can_be_repeated_by_its_last_line(name: str, files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (files / name).write_text("name: a\nsteps:\n  - until: {leader: one}\n")
@@ -115,6 +117,7 @@ def test_a_run_can_be_repeated_by_its_last_line(name: str, files: Path, capsys: 
         assert shlex.split(again) == ["raftsim", "run", f"{files}/{name}", "-seed=5"]
 
 
+@pytest.mark.slow
 def test_all_scenarios_run_in_parallel_with_short_output(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """The files hide the bundled scenarios of the same names, so that only they are run."""
     own = sorted(path.stem for path in files.glob("*.yaml"))
@@ -144,6 +147,7 @@ def test_all_means_the_listed_scenarios(
     assert re.fullmatch(r"4 scenarios in [\d.]+ s: 1 FAIL, 1 VACUOUS, 2 PASS", lines[-1])
 
 
+@pytest.mark.slow
 def test_junit_output(files: Path) -> None:
     assert main(["run", "passes", "violated", "vacuous", "-seed=5", "-junit=found.xml"]) == 1
     (suite,) = ET.parse(files.parent / "found.xml").getroot()
@@ -166,6 +170,7 @@ def test_a_run_that_is_stopped_proves_nothing(files: Path, capsys: pytest.Captur
     assert main(["run", "simulated", "-seed=5", "-until=1m"]) == 0
 
 
+@pytest.mark.slow
 def test_virtual_time_at_the_speed_of_the_clock(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Neither the speed nor the display changes the run."""
     assert files.is_dir()
@@ -304,6 +309,7 @@ def test_a_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pyt
     assert f"can't write the trace to {tmp_path}/no/such: No such file or directory" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "message"),
     [

@@ -7,6 +7,8 @@ import pytest
 
 from raftsim.cli.main import main
 
+pytestmark = pytest.mark.slow
+
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 REPORTED = """
 name: passes
@@ -43,7 +45,6 @@ def test_a_page_and_its_data(work: Path, capsys: pytest.CaptureFixture[str]) -> 
     assert sorted(path.name for path in work.iterdir()) == ["passes.yaml", "run.html", "run.json"]
 
 
-@pytest.mark.slow
 def test_several_runs_with_a_planted_bug(work: Path) -> None:
     """The runs use other processes, and only these have the bug."""
     files = [f"{SCENARIOS}/figure-8.yaml", "passes.yaml"]
@@ -55,7 +56,6 @@ def test_several_runs_with_a_planted_bug(work: Path) -> None:
     assert violated["violation"]["causes"]
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_a_report_on_real_servers(work: Path) -> None:
     """No trace has all events of real servers: the page shows the steps and the observations."""

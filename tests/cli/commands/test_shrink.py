@@ -70,6 +70,7 @@ def test_written_file_fails_the_same_check(file: Path, capsys: pytest.CaptureFix
     assert summary.startswith("SHRUNK  from 3 steps to 3 in ")
 
 
+@pytest.mark.slow
 def test_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["shrink", file.name, "-seed=3", "-json"]) == 0
     found = json.loads(capsys.readouterr().out)

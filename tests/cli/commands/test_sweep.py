@@ -58,6 +58,7 @@ def test_one_seed_of_the_swarm_prints_its_random_choices(capsys: Capture) -> Non
     assert "Digest: " in out
 
 
+@pytest.mark.slow
 def test_a_single_number_selects_one_seed(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=3", "-j=1", "-json"]) == 0
     out, err = capsys.readouterr()
@@ -65,6 +66,7 @@ def test_a_single_number_selects_one_seed(capsys: Capture) -> None:
     assert err == "==> Running only seed 3. To run the first 3 seeds, use -seeds=0..2\n"
 
 
+@pytest.mark.slow
 def test_failures_have_a_command_to_replay_them(tmp_path: Path, capsys: Capture) -> None:
     arguments = [
         "-executor=tests.bughunt.sweep.planted:clumsy",
@@ -95,6 +97,7 @@ def test_a_report_of_failures(tmp_path: Path, capsys: Capture) -> None:
     assert (run["facts"]["verdict"], run["facts"]["replay"]) == ("violated", f"raftsim run {scenario} -seed=5")
 
 
+@pytest.mark.slow
 def test_a_report_of_the_swarm(tmp_path: Path) -> None:
     """The test reports a seed as if it had failed."""
     subject, tally = Swarm(0.5), Tally()
@@ -153,6 +156,7 @@ def test_a_vacuous_scenario(tmp_path: Path, capsys: Capture) -> None:
     assert "VACUOUS  3 seeds: vacuous: crash #: # was already down" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "error"),
     [

@@ -31,6 +31,7 @@ def stub(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> Stub:
     return stub
 
 
+@pytest.mark.slow
 def test_only_get_requests_are_sent_and_the_token_is_not_saved(stub: Stub, tmp_path: Path, capsys: Capture) -> None:
     file = tmp_path / "My Cluster.yaml"
     stub.on("GET", CONFIGURATION, samples.NOMAD_CONFIGURATION)
@@ -47,6 +48,7 @@ def test_only_get_requests_are_sent_and_the_token_is_not_saved(stub: Stub, tmp_p
     assert "already exists" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_cluster_without_a_leader_is_queried_again(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", "/v1/catalog/datacenters", ["rome"])
     stub.on("GET", CONFIGURATION, "No cluster leader", status=500)
@@ -55,6 +57,7 @@ def test_cluster_without_a_leader_is_queried_again(stub: Stub, capsys: Capture) 
     assert "a Consul cluster" in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_vault_server(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", "/v1/sys/seal-status", {"initialized": True, "sealed": False})
     stub.on("GET", "/v1/sys/storage/raft/configuration", samples.VAULT_PEERS)
@@ -69,6 +72,7 @@ def test_vault_server(stub: Stub, capsys: Capture) -> None:
     assert not any("X-Nomad-Token" in request.headers for request in stub.requests)
 
 
+@pytest.mark.slow
 def test_server_errors(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", CONFIGURATION, "Permission denied", status=403)
     stub.on("GET", "/v1/operator/autopilot/health", "Permission denied", status=403)
@@ -160,6 +164,7 @@ def test_empty_file_is_an_error_only_if_it_is_the_only_input(tmp_path: Path, cap
     assert f"Warning: {alarms} is empty." in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_plan_cannot_tell_without_a_member_list(tmp_path: Path, capsys: Capture) -> None:
     members, file = tmp_path / "members.txt", tmp_path / "mine.yaml"
     members.write_text(samples.NOMAD_MEMBERS.replace("failed", "alive "))

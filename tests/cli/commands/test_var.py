@@ -65,6 +65,7 @@ def as_json(document: object) -> str:
     return json.dumps(document, indent=4) + "\n"
 
 
+@pytest.mark.slow
 def test_put_creates_a_variable(stub: Stub) -> None:
     stub.on("PUT", PATH, VARIABLE)
     args = ("var", "put", "app/config", "color=blue", "size=9")
@@ -132,6 +133,7 @@ def test_put_rejects_bad_pairs(stub: Stub, pairs: list[str], error: str) -> None
     assert not stub.requests
 
 
+@pytest.mark.slow
 def test_put_needs_data() -> None:
     failed = (1, "", "Must supply data\nFor additional help try 'raftsim var put -help'\n")
     assert run("var", "put", "app/config") == failed
@@ -168,6 +170,7 @@ def test_get_is_a_table_on_a_terminal_and_json_in_a_pipe(stub: Stub) -> None:
     assert run_on_terminal(*args, "--json", NOMAD_ADDR=stub.address) == (0, SHOWN)
 
 
+@pytest.mark.slow
 def test_a_variable_is_laid_out_as_by_nomad(stub: Stub) -> None:
     """Order, indentation and columns, so that a script or a diff has the same lines of both."""
     stub.on("GET", PATH, VARIABLE)
@@ -183,6 +186,7 @@ def test_get_shows_a_later_change(stub: Stub) -> None:
     assert "Modify Time = 2026-01-02T04:04:05Z\nCheck Index = 12\n" in shown
 
 
+@pytest.mark.slow
 def test_get_of_one_item_has_no_newline(stub: Stub) -> None:
     stub.on("GET", PATH, VARIABLE)
     assert run("var", "get", "-item=color", "app/config", NOMAD_ADDR=stub.address) == (0, "blue", "")
@@ -190,11 +194,13 @@ def test_get_of_one_item_has_no_newline(stub: Stub) -> None:
     assert run("var", "get", "-item", "shape", "app/config", NOMAD_ADDR=stub.address) == failed
 
 
+@pytest.mark.slow
 def test_get_a_missing_variable(stub: Stub) -> None:
     stub.on("GET", PATH, "variable not found", 404)
     assert run("var", "get", "app/config", NOMAD_ADDR=stub.address) == (1, "", "Variable not found\n")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("body", ["[]", '{"Items": [1]}'])
 def test_get_with_a_malformed_answer(stub: Stub, body: str) -> None:
     stub.on("GET", PATH, body)
@@ -216,6 +222,7 @@ def test_list_is_sorted(stub: Stub) -> None:
     assert run("var", "list", NOMAD_ADDR=stub.address).out == as_json(entries)
 
 
+@pytest.mark.slow
 def test_list_passes_the_filter_on(stub: Stub) -> None:
     stub.on("GET", "/v1/vars", [])
     assert run("var", "list", "-filter=Path contains db", "app/", NOMAD_ADDR=stub.address).out == "[]\n"
@@ -255,6 +262,7 @@ def test_a_check_index_is_a_uint64(index: str, error: str) -> None:
     assert (code, err.splitlines()[0]) == (1, error)
 
 
+@pytest.mark.slow
 def test_a_path_is_quoted(stub: Stub) -> None:
     stub.on("GET", "/v1/var/a%20b/%C3%A9%3F", VARIABLE)
     assert run("var", "get", "a b/é?", NOMAD_ADDR=stub.address).code == 0
@@ -291,6 +299,7 @@ def test_output_through_a_template(stub: Stub) -> None:
     assert both == (1, "", "Error formatting the data: -json and -t can't be used together\n")
 
 
+@pytest.mark.slow
 def test_a_list_in_pages(stub: Stub) -> None:
     stub.on("GET", "/v1/vars?per_page=1&next_token=default.b", [VARIABLE])
     done = run("var", "list", "-per-page=1", "-page-token=default.b", "-t", "{{len .}}", NOMAD_ADDR=stub.address)
@@ -298,6 +307,7 @@ def test_a_list_in_pages(stub: Stub) -> None:
     assert run("var", "list", "-per-page=-1", NOMAD_ADDR=stub.address).code == 1
 
 
+@pytest.mark.slow
 def test_a_path_with_empty_parts_is_cleaned_by_the_server(stub: Stub) -> None:
     stub.on("PUT", "/v1/var/app//config", status=307, Location="/v1/var/app/config")
     stub.on("PUT", PATH, VARIABLE)

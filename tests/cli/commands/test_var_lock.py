@@ -64,6 +64,7 @@ def test_an_early_return_runs_nothing(server: Stub) -> None:
     assert asked(server) == [ACQUIRE]
 
 
+@pytest.mark.slow
 def test_the_command_runs_while_the_lock_is_held(server: Stub) -> None:
     command = ("echo $RAFTSIM_LOCK_ID", "$RAFTSIM_LOCK_INDEX; exit 7")
     done = start(server, "-ttl=20s", "-delay=5s", "-verbose", "/jobs/worker", *command)
@@ -74,6 +75,7 @@ def test_the_command_runs_while_the_lock_is_held(server: Stub) -> None:
     assert sent(server, RELEASE) == {"Lock": {"ID": "held"}}
 
 
+@pytest.mark.slow
 def test_it_is_renewed_until_the_command_has_ended(server: Stub) -> None:
     process = start(server, "-ttl=3s", "jobs/worker", FOREVER)  # a busy machine may renew it a second late
     wait_until(lambda: asked(server).count(RENEW) >= 4)  # longer than one time to live
@@ -83,6 +85,7 @@ def test_it_is_renewed_until_the_command_has_ended(server: Stub) -> None:
     assert asked(server)[-1] == RELEASE
 
 
+@pytest.mark.slow
 def test_it_waits_while_another_client_has_the_lock(server: Stub) -> None:
     server.on("PUT", ACQUIRE, {}, status=409)
     process = start(server, "-verbose", "-shell=false", "jobs/worker", "echo", "-verbose")
@@ -124,12 +127,14 @@ def test_a_command_that_may_not_be_signalled_is_reported(monkeypatch: pytest.Mon
             child.kill()
 
 
+@pytest.mark.slow
 def test_a_lock_that_cannot_be_renewed_in_time_is_lost(server: Stub) -> None:
     server.on("PUT", RENEW, "No cluster leader", status=500)
     code, _, err = ended(start(server, TTL, "jobs/worker", "exec sleep 60"))
     assert (code, err) == (128 + signal.SIGTERM, "Lock lost, stopping the command: the lock wasn't renewed in time\n")
 
 
+@pytest.mark.slow
 def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
     process = start(server, TTL, "jobs/worker", FOREVER)
     wait_until(lambda: RENEW in asked(server))
@@ -137,6 +142,7 @@ def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
     assert ended(process)[0] == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "complaint"),
     [
@@ -153,6 +159,7 @@ def test_invalid_arguments(server: Stub, args: list[str], complaint: str) -> Non
     assert ACQUIRE not in asked(server) or asked(server)[-1] == RELEASE
 
 
+@pytest.mark.slow
 def test_max_retry_limits_the_errors_in_a_row(server: Stub) -> None:
     server.on("PUT", ACQUIRE, "No cluster leader", status=500)
     code, _, err = run("var", "lock", "-max-retry=1", "jobs/worker", "true", NOMAD_ADDR=server.address)

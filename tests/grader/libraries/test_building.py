@@ -34,6 +34,7 @@ def error_of(value, capsys) -> str:
     return " ".join(output.err.split())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "exact"),
     [
@@ -102,6 +103,7 @@ def test_the_cache_drops_the_least_recently_used_builds(monkeypatch) -> None:
     assert {*first.parent.iterdir()} == {first, third}
 
 
+@pytest.mark.slow
 def test_the_cache_keeps_a_build_that_another_process_uses(monkeypatch) -> None:
     monkeypatch.setattr(build_cache, "MAX_BUILDS", 1)
     monkeypatch.setattr(build_cache, "_in_use", {})

@@ -12,7 +12,7 @@ import pytest
 from tests.agent.processes import wait_until
 from tests.http.acl.server import NOBODY, AclServer, Answer, acl_server
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 NO_JWT = "failed to parse signed token: "
 KEYS = (
@@ -25,7 +25,6 @@ def invalid(problem: str) -> str:
     return f"token 0 invalid: 1 error occurred:\n\t* {problem}\n\n"
 
 
-@pytest.mark.slow
 def test_token_has_all_fields_in_order(server: AclServer) -> None:
     made = server.token("p", Name="mine")
     answer = server.ask("GET", f"/v1/acl/token/{made['AccessorID']}")
@@ -326,7 +325,6 @@ def test_errors_in_a_request_come_before_permission_denied(server: AclServer) ->
         assert server.ask(method, path, {"Items": {"k": "v"}}).text.startswith("RPC Error:: 400,")
 
 
-@pytest.mark.slow
 def test_reset_file_allows_replacing_a_lost_management_token(tmp_path: Path) -> None:
     with acl_server(tmp_path) as server:
         file = server.data_dir / "acl-bootstrap-reset"

@@ -35,6 +35,7 @@ def expire(servers: SimulatedAclCluster, _: Token) -> None:
     servers.pass_time(11)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("via", ["leader", "follower"])
 @pytest.mark.parametrize("query", ["", "&stale"])
 @pytest.mark.parametrize("loss", [delete, remove_policy, take_policy_away, expire])

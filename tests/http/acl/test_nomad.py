@@ -24,6 +24,7 @@ def differences(found: list[str], seed: int) -> list[tuple[list[str], str, str]]
     return [case for case in zip(tokens, found, mine, strict=True) if case[1] != case[2]]
 
 
+@pytest.mark.slow
 def test_matches_recorded_nomad_responses() -> None:
     recorded = RECORDED.read_text().splitlines()
     assert len(recorded) == 50

@@ -14,7 +14,7 @@ from tests.http.cases.pending import PENDING
 from tests.http.cases.play import play, world_of
 from tests.http.cases.states import States, Unavailable
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 CASES = all_cases()
 COMMON = {("single", 3), ("three", 3), ("no-leader", 3), ("acl", 3)}  # most cases are about these states

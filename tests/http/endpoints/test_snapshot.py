@@ -115,6 +115,7 @@ async def test_contract(server: HttpServer, agent: FakeAgent, case: Case) -> Non
     await check(server, agent, case)
 
 
+@pytest.mark.slow
 async def test_a_saved_snapshot_has_a_digest_and_the_connection_stays_open(
     server: HttpServer, agent: FakeAgent
 ) -> None:
@@ -155,6 +156,7 @@ OUTCOMES: list[tuple[Outcome, str, dict[str, str]]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("outcome", "text", "headers"), OUTCOMES)
 async def test_restore_rejected_by_the_cluster(
     server: HttpServer, agent: FakeAgent, outcome: Outcome, text: str, headers: dict[str, str]
@@ -167,6 +169,7 @@ async def test_restore_rejected_by_the_cluster(
     await client.close()
 
 
+@pytest.mark.slow
 async def test_unknown_outcome_is_reported(server: HttpServer, agent: FakeAgent) -> None:
     agent.held = True
     client = await begun(server, sized(archive()))
@@ -181,6 +184,7 @@ async def test_unknown_outcome_is_reported(server: HttpServer, agent: FakeAgent)
 # interruptions
 
 
+@pytest.mark.slow
 async def test_partial_archive_never_reaches_the_cluster(server: HttpServer, agent: FakeAgent) -> None:
     whole = sized(archive(os.urandom(2 << 20)))
     client = await begun(server, whole[:-10])
@@ -192,6 +196,7 @@ async def test_partial_archive_never_reaches_the_cluster(server: HttpServer, age
     assert agent.asked == []
 
 
+@pytest.mark.slow
 async def test_a_malformed_chunk(server: HttpServer, agent: FakeAgent) -> None:
     client = await begun(server, PUT + CHUNKED + b"5\r\nhello\r\nnope\r\n")
     assert (await client.reply()).status.endswith(" 400 Bad Request")
@@ -200,6 +205,7 @@ async def test_a_malformed_chunk(server: HttpServer, agent: FakeAgent) -> None:
     assert agent.asked == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("framing", [b"Content-Length: 5000000\r\n\r\n", CHUNKED + b"4c4b40\r\n" + bytes(5_000_000)])
 async def test_a_body_that_is_too_large(
     server: HttpServer, agent: FakeAgent, framing: bytes, monkeypatch: pytest.MonkeyPatch
@@ -212,6 +218,7 @@ async def test_a_body_that_is_too_large(
     assert agent.asked == []
 
 
+@pytest.mark.slow
 async def test_stalled_upload_times_out(agent: FakeAgent) -> None:
     server = HttpServer(agent, "127.0.0.1", 0, HttpLimits(body_s=0.1))
     await server.start()
@@ -223,6 +230,7 @@ async def test_stalled_upload_times_out(agent: FakeAgent) -> None:
     await server.stop()
 
 
+@pytest.mark.slow
 async def test_concurrent_transfers_are_limited(server: HttpServer, agent: FakeAgent) -> None:
     clients = [await begun(server, PUT + b"Content-Length: 100\r\n\r\nhalf") for _ in range(MAX_TRANSFERS)]
     await eventually(lambda: server._responder._work._free_slots == 0)
@@ -243,6 +251,7 @@ async def test_concurrent_transfers_are_limited(server: HttpServer, agent: FakeA
     await client.close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("slow", [GET, PUT + b"Content-Length: 100\r\n\r\nhalf"])
 async def test_slow_clients_do_not_block_other_saves(
     server: HttpServer, agent: FakeAgent, slow: bytes, monkeypatch: pytest.MonkeyPatch
@@ -266,6 +275,7 @@ async def test_slow_clients_do_not_block_other_saves(
     await eventually(lambda: work._free_slots == MAX_TRANSFERS)
 
 
+@pytest.mark.slow
 async def test_server_stops_during_upload(server: HttpServer, agent: FakeAgent) -> None:
     client = await begun(server, PUT + b"Content-Length: 9000000\r\n\r\n" + bytes(3 << 20))
     await eventually(lambda: server._responder._work._free_slots < MAX_TRANSFERS)
@@ -275,6 +285,7 @@ async def test_server_stops_during_upload(server: HttpServer, agent: FakeAgent) 
     await client.close()
 
 
+@pytest.mark.slow
 async def test_server_stops_during_download(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = state(*(os.urandom(1 << 20) for _ in range(12)))
     client = await begun(server, GET)
@@ -284,6 +295,7 @@ async def test_server_stops_during_download(server: HttpServer, agent: FakeAgent
     await client.close()
 
 
+@pytest.mark.slow
 async def test_server_stops_while_writing_the_archive(server: HttpServer, agent: FakeAgent) -> None:
     """The writer thread finishes its current slice first."""
     reached, go_on = threading.Event(), threading.Event()

@@ -52,6 +52,7 @@ def test_the_rule_of_thumb(servers: int, failed: int) -> None:
     assert timing(servers, failed, 1 / 10).election_s - 0.25 < 20 * 0.1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("servers", "failed"), SIZES)
 def test_longer_ranges_split_less(servers: int, failed: int) -> None:
     splits = [timing(servers, failed, share).split for share in (0.01, 0.05, 0.1, 0.2, 0.5, 1.0)]

@@ -104,6 +104,7 @@ async def secure(server: TlsEchoServer, context: ssl.SSLContext) -> tuple[asynci
     return await asyncio.open_connection("127.0.0.1", server.port, ssl=context)
 
 
+@pytest.mark.slow
 def test_everything_arrives_both_ways_in_order(run: Run, pki: Pki) -> None:
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
@@ -222,6 +223,7 @@ def test_garbage_in_the_handshake_is_answered_with_an_alert(run: Run, pki: Pki) 
     run(main())
 
 
+@pytest.mark.slow
 def test_an_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connections, "LINGER_S", 0.05)
 

@@ -273,6 +273,7 @@ def test_invalid_files(command: Command, options: tuple[str, ...], error: str) -
     assert err.count("\n") == 1
 
 
+@pytest.mark.slow
 def test_hints_on_a_terminal(mutual: int, one_sided: int, pki: Pki) -> None:
     ca = f"-ca-cert={pki.file('ca')}"
     for address, options, hint in (

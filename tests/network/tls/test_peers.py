@@ -75,6 +75,7 @@ async def test_servers_with_the_same_ca_connect(pki: Pki, peers: Peers) -> None:
     await received(two, *messages)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "ca", "objection", "verdict"),
     [
@@ -122,6 +123,7 @@ async def test_a_certificate_not_for_a_server_in_this_cluster_is_rejected_both_w
     nothing_came_through(one, two)
 
 
+@pytest.mark.slow
 async def test_a_server_from_another_region_is_rejected_both_ways(
     pki: Pki, peers: Peers, lines: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -183,6 +185,7 @@ async def test_a_plaintext_server_is_rejected_both_ways(pki: Pki, peers: Peers, 
     nothing_came_through(one, two)
 
 
+@pytest.mark.slow
 async def test_without_hostname_verification_the_ca_is_enough(pki: Pki, peers: Peers) -> None:
     both = [
         await peers.start(id, knows=knows, tls=TlsPorts(pki.settings(kind, verify_server_hostname=False), "global"))
@@ -191,6 +194,7 @@ async def test_without_hostname_verification_the_ca_is_enough(pki: Pki, peers: P
     await connected(*both)
 
 
+@pytest.mark.slow
 async def test_a_stopped_peer_is_detected_with_tls(pki: Pki, peers: Peers) -> None:
     one, two = [await good(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
@@ -198,6 +202,7 @@ async def test_a_stopped_peer_is_detected_with_tls(pki: Pki, peers: Peers) -> No
     await eventually(lambda: "n2" in one.node.lost and "n2" in one.node.refused)
 
 
+@pytest.mark.slow
 async def test_a_thousand_unidentified_connections_do_not_lock_out_peers(pki: Pki, peers: Peers) -> None:
     one = await good(pki, peers, "n1", "")
     writers = [(await asyncio.open_connection("127.0.0.1", one.port))[1] for _ in range(400)]

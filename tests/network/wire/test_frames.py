@@ -11,6 +11,7 @@ from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.raft.errors import ProtocolViolation
 
 
+@pytest.mark.slow
 @given(st.lists(st.binary(max_size=40), max_size=6), st.lists(st.integers(0, 200), max_size=8))
 def test_payloads_come_back_whole_however_the_stream_is_cut(payloads: list[bytes], cuts: list[int]) -> None:
     stream = b"".join(frame(payload) for payload in payloads)

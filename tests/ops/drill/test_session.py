@@ -24,6 +24,7 @@ from raftsim.scenario.library import names
 from tests.cli.terminal import run
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", [*DRILLS, "crash-mid-replication"])
 def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
     """The drill keeps every fault before the first repair, and starts with a fault-free warmup."""
@@ -36,6 +37,7 @@ def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
     assert not set(verbs) & set(drills.REPAIR_STEPS)
 
 
+@pytest.mark.slow
 def test_a_scenario_without_faults_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(NoDrill):
         cut_before_repair(parse("name: x\nsteps:\n  - heal: all\n  - crash: n1\n", "x"), 1.0)

@@ -82,6 +82,7 @@ EXAMPLES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("expected", "text"), [(name, text) for name, texts in EXAMPLES.items() for text in texts])
 def test_class(expected: str, text: str) -> None:
     assert classify_error(text) == expected

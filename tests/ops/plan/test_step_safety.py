@@ -38,6 +38,7 @@ def counterexample(name: str) -> tuple[str, int]:
     return shortest_scenario(found.plan, found.first_problem, problem), problem.seed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", PLANS)
 def test_the_margins_are_those_of_the_configuration(name: str) -> None:
     forecast = forecast_plan(PLANS[name].plan)
@@ -93,6 +94,7 @@ def ordered(nodes: object, do: str, added: int = 0) -> str:
     return "; ".join(map(words, safe_order(plan({"name": "x", "cluster": {"nodes": nodes}}, do), added).steps))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("nodes", "do", "order"),
     [
@@ -111,6 +113,7 @@ def test_the_same_steps_in_a_safe_order(nodes: object, do: str, order: str) -> N
     assert ordered(nodes, do) == order
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "typed",
     [
@@ -149,6 +152,7 @@ def test_the_reasons_why_there_is_no_order(monkeypatch: pytest.MonkeyPatch) -> N
         ordered(5, "remove n5; stop n4; start n4; stop n3; stop [n1, n2]")
 
 
+@pytest.mark.slow
 def test_ctrl_c_leaves_no_error_in_the_process_pool(monkeypatch: pytest.MonkeyPatch) -> None:
     errors: list[object] = []
     kill = BaseProcess.kill

@@ -28,6 +28,7 @@ steps:
 """
 
 
+@pytest.mark.slow
 def test_a_served_scenario_is_the_same_run_as_a_simulated_one() -> None:
     scenario = parse(SHORT, "short.yaml")
     reports: list[Report] = []
@@ -71,6 +72,7 @@ def act(history: RewindableCluster, path: str, wish: dict[str, Any]) -> dict[str
     return answer
 
 
+@pytest.mark.slow
 def test_it_imports_nothing_that_a_browser_does_not_have() -> None:
     imported = subprocess.run([sys.executable, "-c", IMPORT], capture_output=True, text=True, check=True).stdout.split()
     assert "raftsim.scenario.interactive.time_travel" in imported

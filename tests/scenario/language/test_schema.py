@@ -79,6 +79,7 @@ def test_every_bundled_scenario_is_valid(path: Path) -> None:
     assert not schema_errors(path.read_text())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text", [VARIED, CLIENTS, *(STORM % fault for fault in FAULTS.values() if "every" not in fault)]
 )

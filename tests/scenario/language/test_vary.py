@@ -22,6 +22,7 @@ steps:
 """
 
 
+@pytest.mark.slow
 def test_varying_values_are_drawn_once_for_each_seed_and_printed() -> None:
     scenario = parse(VARIED, "x.yaml")
     assert set(scenario.varies) == {"loss", "count", "wait", "part"}

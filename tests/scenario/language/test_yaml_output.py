@@ -49,6 +49,7 @@ def test_durations_are_written_in_readable_units() -> None:
     ]  # fmt: skip
 
 
+@pytest.mark.slow
 @given(
     st.text(st.characters(exclude_categories=["C", "Z"]))
     | st.booleans()
@@ -66,6 +67,7 @@ AS_JSON = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("value", AS_JSON, ids=ascii)
 def test_a_request_body_is_written_as_it_was_read(value: object) -> None:
     text = json.dumps({"name": "x", "steps": [{"operator": {"put": "/v1/var/a", "send": value}}]})

@@ -49,6 +49,7 @@ def verdict_of_both(scenario):
     return courses[0][0]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("head", "wait", "verdict"),
     [

@@ -165,6 +165,7 @@ LOSS = "link: {from: all, to: all, loss: 10%}"
 SLOW_DISK = "disk: {node: all, slow: 9}"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "unfelt"),
     [

@@ -133,6 +133,7 @@ steps:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("restore", ["", "  - restore: early\n  - run: 500ms\n", "  - restore: late\n  - run: 500ms\n"])
 def test_a_restore_does_not_hide_lost_writes(restore: str) -> None:
     """Writes that `behind` didn't receive are lost, and the clients observed the loss."""
@@ -140,6 +141,7 @@ def test_a_restore_does_not_hide_lost_writes(restore: str) -> None:
     assert (report.verdict, report.judge) == (VIOLATED, "linearizability")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("wish", ["", "expect: {acked: present, exactly_once: true}\n"])
 def test_a_restore_may_discard_client_writes(wish: str) -> None:
     twice = "  - save: a\n  - run: 1s\n  - restore: a\n  - run: 1s\n  - save: b\n  - run: 1s\n"
@@ -155,6 +157,7 @@ def test_latency_includes_failed_operations() -> None:
     assert "does not hold: p90 is " in report.reason
 
 
+@pytest.mark.slow
 def test_a_failed_operation_lasts_until_the_next_response() -> None:
     steps = "  - run: 2s\n  - crash: leader\n    as: old\n  - run: 30s\n  - check: {latency: {client: app, max: 10s}}\n"
     stopped = "  - crash: {others: old}\n  - run: 3s\n  - stop: {client: app}\n  - run: 30s\n"

@@ -34,6 +34,7 @@ def ends(steps: str) -> Report:
     return play_simulated(parse(HEAD + steps, "x.yaml"), 7, lambda _: None)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_leadership_transfers_and_membership_changes(protocol: int) -> None:
     text = f"cluster: {{raft_protocol: {protocol}}}\n{HEAD}{CHANGES}"
@@ -46,6 +47,7 @@ def test_random_selectors_skip_removed_servers() -> None:
     assert report.verdict == PASS, report.reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "verdict", "judge", "reason"),
     [
@@ -90,6 +92,7 @@ GROWN = """\
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_a_cluster_grows_and_shrinks(protocol: int) -> None:
     report = play_simulated(parse(f"cluster: {{raft_protocol: {protocol}}}\n{HEAD}{GROWN}", "x.yaml"), 7, print)
@@ -153,6 +156,7 @@ def test_an_operator_step_retries_while_there_is_no_leader() -> None:
     assert told.verdict == PASS, told.reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "problem"),
     [
@@ -242,12 +246,14 @@ steps:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_a_server_removed_by_autopilot_gets_no_requests(seed: int) -> None:
     report = play_simulated(parse(f"{REMOVED}  - run: 2s\n  - put: 10\n", "x"), seed, print)
     assert report.verdict == PASS, report.reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "again",
     [
@@ -261,6 +267,7 @@ def test_a_server_removed_by_autopilot_joins_again(again: str) -> None:
     assert report.verdict == PASS, report.reason
 
 
+@pytest.mark.slow
 def test_restoring_a_snapshot_while_clients_are_running() -> None:
     """Writes acknowledged after the snapshot are discarded, which doesn't count as data loss."""
     steps = """\
@@ -355,6 +362,7 @@ def test_in_a_ring_every_server_sees_a_different_majority() -> None:
     assert all(len(group) == 3 for group in heard)
 
 
+@pytest.mark.slow
 def test_disk_models() -> None:
     slow = play_simulated(parse(f"disks: {{sync: [90ms, 90ms]}}\n{HEAD}  - put: 10\n", "x"), 7, lambda _: None)
     fast = ends("  - put: 10\n")

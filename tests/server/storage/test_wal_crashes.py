@@ -109,6 +109,7 @@ def histories(draw: st.DrawFn) -> list[Batch]:
     return batches
 
 
+@pytest.mark.slow
 @given(
     histories(),
     st.lists(st.integers(0, 4000), min_size=1, max_size=4),
@@ -172,6 +173,7 @@ def lived(disk: CrashDisk) -> tuple[Wal, Model]:
     return wal, model
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("power_cut", [False, True])
 @pytest.mark.parametrize(
     ("doing", "operation", "number"),

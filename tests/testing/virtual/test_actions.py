@@ -22,6 +22,7 @@ WORK: dict[str, Callable[[str], object]] = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("on_thread", [False, True])
 @pytest.mark.parametrize("work", WORK)
 def test_an_action_runs_whatever_the_program_is_doing(work: str, on_thread: bool) -> None:
@@ -41,6 +42,7 @@ def test_an_action_runs_whatever_the_program_is_doing(work: str, on_thread: bool
     assert simulate(main)
 
 
+@pytest.mark.slow
 def test_an_action_can_block_and_use_the_event_loop() -> None:
     async def main(cluster: VirtualCluster) -> list[str]:
         steps: list[str] = []
@@ -57,6 +59,7 @@ def test_an_action_can_block_and_use_the_event_loop() -> None:
     assert simulate(main) == ["quick", "slow"]
 
 
+@pytest.mark.slow
 def test_a_retry_loop_cannot_swallow_a_failed_action() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.after(1, cluster.kill, "n9")

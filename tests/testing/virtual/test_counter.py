@@ -12,6 +12,8 @@ import pytest
 
 from tests.testing.virtual.counter import count_while_the_leader_dies
 
+pytestmark = pytest.mark.slow
+
 TIMES = 10
 REPEAT = """
 from tests.testing.virtual.counter import count_while_the_leader_dies
@@ -33,12 +35,10 @@ def test_a_careless_program_is_caught_and_a_careful_one_passes_the_same_seed() -
     assert count_while_the_leader_dies(seed, careful=True) == TIMES
 
 
-@pytest.mark.slow
 def test_a_careful_program_passes_every_seed() -> None:
     assert first_failure(careful=True, seeds=500) is None
 
 
-@pytest.mark.slow
 def test_a_failure_is_the_same_in_every_process(tmp_path: Path) -> None:
     seed = first_failure(careful=False, seeds=200)
     results = set()

@@ -38,6 +38,7 @@ def leader_url(cluster: VirtualCluster) -> str:
     return f"{cluster.http_address('n1')}/v1/status/leader"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("create", [requests.Session, httpx.Client])
 def test_a_connection_pool_reconnects(create: Any, tmp_path: Path) -> None:
     async def main(cluster: VirtualCluster) -> int:
@@ -49,6 +50,7 @@ def test_a_connection_pool_reconnects(create: Any, tmp_path: Path) -> None:
     assert traces[0].read_text() == traces[1].read_text()
 
 
+@pytest.mark.slow
 def test_an_async_connection_pool_reconnects() -> None:
     client = httpx.AsyncClient(trust_env=False)
     responses = [simulate(lambda cluster: client.get(leader_url(cluster)), seed) for seed in SEEDS]
@@ -56,6 +58,7 @@ def test_an_async_connection_pool_reconnects() -> None:
     asyncio.run(client.aclose())
 
 
+@pytest.mark.slow
 def test_an_aiohttp_session_from_an_earlier_run_reconnects(tmp_path: Path) -> None:
     get_session = cache(lambda: aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=1)))
 
@@ -105,6 +108,7 @@ def test_sockets_from_an_earlier_run_fail_immediately() -> None:
             simulate(lambda _: asyncio.to_thread(listener.accept))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_real_worker", [False, True])
 def test_a_thread_pool_works_in_virtual_and_real_time(has_real_worker: bool) -> None:
     get_pool = cache(lambda: ThreadPoolExecutor(1))
@@ -119,6 +123,7 @@ def test_a_thread_pool_works_in_virtual_and_real_time(has_real_worker: bool) -> 
     get_pool().shutdown()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("create", [asyncio.Lock, asyncio.Semaphore])
 def test_a_global_asyncio_lock(create: Any) -> None:
     lock = create()
@@ -182,6 +187,7 @@ def library_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[st
     sys.modules.pop("late_library", None)
 
 
+@pytest.mark.slow
 def test_a_module_that_is_first_imported_during_a_run(library_name: str) -> None:
     async def main(cluster: VirtualCluster) -> bytes:
         library = importlib.import_module(library_name)
@@ -200,6 +206,7 @@ def test_a_module_that_is_first_imported_during_a_run(library_name: str) -> None
     assert copy.deepcopy(library.Lease.clock) is pickle.loads(pickle.dumps(library.Lease.clock)) is time.monotonic
 
 
+@pytest.mark.slow
 def test_a_mock_that_is_removed_after_the_run() -> None:
     real = time.monotonic
 
@@ -223,10 +230,12 @@ simulate(main)
 """
 
 
+@pytest.mark.slow
 def test_a_clock_that_is_mocked_while_raftsim_is_imported() -> None:
     assert subprocess.check_output([sys.executable, "-c", MOCKED_DURING_IMPORT], text=True) == "2023\n"
 
 
+@pytest.mark.slow
 def test_a_failed_run_logs_nothing_during_later_tests(caplog: pytest.LogCaptureFixture) -> None:
     async def main(_: VirtualCluster) -> None:
         task = asyncio.create_task(asyncio.to_thread(int, "forgotten"))
@@ -239,6 +248,7 @@ def test_a_failed_run_logs_nothing_during_later_tests(caplog: pytest.LogCaptureF
     assert "forgotten" not in caplog.text
 
 
+@pytest.mark.slow
 def test_a_run_leaves_no_garbage_for_later_tests() -> None:
     class Cycle:
         def __init__(self) -> None:

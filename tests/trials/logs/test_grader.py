@@ -71,6 +71,7 @@ def test_right_answer_passes(case: Outage, given: Answer) -> None:
     assert failed_checks(case, given) == set()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("case", "given"),
     [

@@ -67,6 +67,7 @@ def test_wrong_verdict(trial: Json, message: str) -> None:
     assert not summarize([trial, *[record()] * 99])[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("expect", "state", "message"),
     [

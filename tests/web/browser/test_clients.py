@@ -14,6 +14,8 @@ from tests.testing.virtual.test_simulate import write_and_lose_an_answer
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 
 @pytest.fixture(scope="module")
 def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
@@ -23,7 +25,6 @@ def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield server.url
 
 
-@pytest.mark.slow
 async def test_a_client_beside_the_servers(visit: Visit, address: str) -> None:
     page = await visit(address)
     await page.locator("#story li", has_text="no response to POST").click()

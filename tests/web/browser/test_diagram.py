@@ -13,6 +13,8 @@ from raftsim.trace.file import Header, TraceWriter
 from raftsim.web.page_server import PageServer
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 # Writes the longest text into the label of each server. Returns what covers it, or cuts it off.
 COVERED = """longest => {
   const ring = document.querySelector("#ring svg:last-of-type").getBoundingClientRect();
@@ -47,7 +49,6 @@ COVERED = """longest => {
 }"""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("count", "longest"),
     [(3, "2 pre-votes, needs 2"), (5, "2 pre-votes, needs 3"), (7, "3 pre-votes, needs 4"), (15, "14 votes")],

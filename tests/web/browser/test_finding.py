@@ -16,6 +16,8 @@ from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
 # Sends the trace in small parts, and its end only after `ends` is set.
 TRICKLE = """
@@ -52,7 +54,6 @@ def alone(address: str) -> str:
     return address.removesuffix("&other")
 
 
-@pytest.mark.slow
 async def test_the_events_panel_lists_search_results(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=1", width=360, dark=True)
     await expect(page.locator("#player")).to_have_attribute("data-event", "1")
@@ -120,7 +121,6 @@ async def test_an_invariant_holds_once_there_is_something_to_check(visit: Visit,
         await expect(snapshots).to_have_text(re.compile("^○equal snapshots not applicablesnapshots"))
 
 
-@pytest.mark.slow
 async def test_clicking_an_entry_finds_its_events(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=400")
     index, told = page.get_by_role("button", name="2", exact=True), page.locator("#told button")
@@ -136,7 +136,6 @@ async def test_clicking_an_entry_finds_its_events(visit: Visit, alone: str) -> N
     await expect(page.get_by_role("searchbox")).to_have_value("")
 
 
-@pytest.mark.slow
 async def test_statistics_of_an_interval(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=20")
     await expect(page.locator("#player")).to_have_attribute("data-event", "20")
@@ -166,7 +165,6 @@ async def test_statistics_of_an_interval(visit: Visit, alone: str) -> None:
     await expect(figures).to_be_hidden()
 
 
-@pytest.mark.slow
 async def test_bookmarks(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=20", width=360, dark=True)
     player, notes = page.locator("#player"), page.locator("#notes")
@@ -206,7 +204,6 @@ async def test_bookmarking_while_the_trace_loads(visit: Visit, alone: str) -> No
     await page.close()  # with its script
 
 
-@pytest.mark.slow
 async def test_two_runs(visit: Visit, address: str) -> None:
     page = await visit(address, width=360)
     said, clock = page.locator("#pair-text"), page.locator("#clock")

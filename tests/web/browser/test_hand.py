@@ -18,7 +18,7 @@ from tests.web.browser import live
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 LEADER = re.compile("n[123], leader")
 # Presses a button and then the key that cancels the action. Returns the pending actions before and after.
 REGRET = """button => {
@@ -46,7 +46,6 @@ async def press(page: Page, button: str, told: str | re.Pattern[str]) -> None:
     await expect(page.locator("#done")).to_have_text(told)
 
 
-@pytest.mark.slow
 async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, address: str, tmp_path: Path) -> None:
     page = await visit(address)
     first = await leader(page, LEADER)
@@ -109,7 +108,6 @@ async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, a
     ]
 
 
-@pytest.mark.slow
 async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
     spec = ClusterSpec(2, 0, 0, faults=True, acl=True, tls=True)
     with live.running(tmp_path, spec) as cluster, live.page(cluster) as address:
@@ -134,7 +132,6 @@ async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
         await visit.leave()
 
 
-@pytest.mark.slow
 async def test_without_the_token_there_are_no_buttons(visit: Visit, address: str) -> None:
     page = await visit(address.partition("#")[0], width=360)
     await expect(page.get_by_role("button", name=LEADER)).to_be_visible()

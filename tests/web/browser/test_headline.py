@@ -13,6 +13,8 @@ from raftsim.web.page_server import PageServer
 from tests.ops.why.situations import SITUATIONS, situation
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 UNNOTICED = {  # the web UI sees a partition immediately, but the servers take three seconds to notice
     "servers": 5,
     "steps": [["isolate", "n1"], ["run", 0.1]],
@@ -29,7 +31,6 @@ def record(path: Path, row: dict[str, Any]) -> Path:
     return path
 
 
-@pytest.mark.slow
 async def test_the_headline_covers_the_same_cases_as_raftsim_why(visit: Visit, tmp_path: Path) -> None:
     rows = [*SITUATIONS, UNNOTICED]
     traces = [record(tmp_path / f"{number}.jsonl", row) for number, row in enumerate(rows)]

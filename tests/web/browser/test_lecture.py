@@ -14,6 +14,8 @@ from raftsim.scenario.library import groups
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 MAX_BYTES = 2_000_000
 # The centres of the servers, and whether the logs and the text fit.
 SEEN = """async () => {
@@ -39,7 +41,6 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("width", "height"), [(1920, 1080), (1024, 768)])
 async def test_every_stop_of_all_lectures(visit: Visit, file: Path, width: int, height: int) -> None:
     """The digits of the logs are readable at a third of the size, and no caption moves the servers."""
@@ -77,7 +78,6 @@ async def test_every_stop_of_all_lectures(visit: Visit, file: Path, width: int, 
     await expect(text).to_have_text(before)
 
 
-@pytest.mark.slow
 async def test_notes_and_slides(visit: Visit, file: Path, tmp_path: Path) -> None:
     page = await visit(file)
     await expect(page.locator("#tour-text")).to_contain_text("Three servers have just started")

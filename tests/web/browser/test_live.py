@@ -15,7 +15,7 @@ from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 # Counts the tones that the page plays from now on.
 COUNT_TONES = """() => {
   const make = AudioContext.prototype.createOscillator;
@@ -58,7 +58,6 @@ async def test_a_leader_is_killed_and_comes_back(visit: Visit, cluster: LocalClu
     await expect(page.get_by_role("button", name=f"{killed}, follower")).to_be_visible()
 
 
-@pytest.mark.slow
 async def test_a_paused_server(visit: Visit, cluster: LocalCluster, address: str) -> None:
     page = await visit(address)
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()

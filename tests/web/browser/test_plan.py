@@ -14,6 +14,8 @@ from tests.web.browser.evil import EVIL
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 STOPS = "  - until: {leader: one}\n  - run: 1s\n  - stop: n2\n  - run: 1s\n"
 FAILS = f"{STOPS}  - stop: n1\n  - put: 1\n    within: 2s\n"
 
@@ -78,7 +80,6 @@ async def test_another_run_begins_at_its_own_moment(visit: Visit, tmp_path: Path
     await expect(found.locator("#headline")).to_contain_text("No leader", timeout=30_000)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("width", "dark"), [(1440, False), (1024, True), (390, False)])
 async def test_it_can_be_read(visit: Visit, tmp_path: Path, report: str, width: int, dark: bool) -> None:
     found = await opened(visit, tmp_path, report, width=width, dark=dark)

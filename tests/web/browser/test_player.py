@@ -20,6 +20,8 @@ from tests.web.browser.evil import EVIL, spoilt
 from tests.web.browser.look import COLOURS, assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
 TRAPS = Path(__file__).parents[3] / "raftsim" / "bughunt" / "mutants" / "traps"
 MUTANT = "commit-prior-term"
@@ -58,7 +60,6 @@ async def at_event(page: Page, number: int | str) -> None:
     await expect(page.locator("#player")).to_have_attribute("data-event", str(number))
 
 
-@pytest.mark.slow
 async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
     page = await visit(address)
     await expect(page.get_by_role("alert")).to_contain_text(
@@ -79,7 +80,6 @@ async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
     await expect(page.locator("#why .root")).to_have_text("a timer expired, or a connection opened or closed")
 
 
-@pytest.mark.slow
 async def test_finding_the_point_of_no_return(visit: Visit, entrance: str) -> None:
     """Once n5 crashes, n1 always wins the next election, and the bug makes it commit the entry."""
     page = await visit(entrance)
@@ -99,7 +99,6 @@ async def test_finding_the_point_of_no_return(visit: Visit, entrance: str) -> No
     await at_event(page, 192)
 
 
-@pytest.mark.slow
 async def test_a_shrunk_scenario_can_be_run(visit: Visit, figure_8: Path) -> None:
     run = BackgroundCommands()
     shrunk = {"scenario": FIGURE_8.read_text(), "steps": 3, "runs": 9}  # a real search takes many runs
@@ -125,7 +124,6 @@ async def test_a_page_without_a_server_offers_the_scenario_and_a_command(
     assert (tmp_path / "figure-8.yaml").read_text() == FIGURE_8.read_text()
 
 
-@pytest.mark.slow
 async def test_rerun_with_a_mutant(visit: Visit, entrance: str) -> None:
     """Remove the bug from the run, then inject other bugs into the fixed run."""
     page = await visit(entrance, width=360, dark=True)
@@ -156,7 +154,6 @@ async def test_rerun_with_a_mutant(visit: Visit, entrance: str) -> None:
     await assert_fits(page)
 
 
-@pytest.mark.slow
 async def test_all_playback_controls(visit: Visit, address: str) -> None:
     page = await visit(f"{address}#event=20&server=n2")
     await at_event(page, 20)
@@ -221,7 +218,6 @@ async def assert_table_as_picture(page: Page) -> None:
     assert [row[2] for row in rows] == await page.locator(".server .term").all_text_contents()
 
 
-@pytest.mark.slow
 async def test_the_table_matches_the_diagram(visit: Visit, address: str, tmp_path: Path) -> None:
     page = await visit(f"{address}#event=150")
     await at_event(page, 150)
@@ -253,7 +249,6 @@ async def assert_accessible_in_both_schemes(page: Page) -> None:
     await page.emulate_media(color_scheme="light")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [360, 1440])
 async def test_every_view_is_accessible(visit: Visit, address: str, width: int) -> None:
     """Check both the light and dark color schemes."""
@@ -274,7 +269,6 @@ async def test_every_view_is_accessible(visit: Visit, address: str, width: int) 
     await assert_accessible_in_both_schemes(page)
 
 
-@pytest.mark.slow
 async def test_the_client_history_is_checked(visit: Visit, tmp_path: Path) -> None:
     """A client misses its own write. Each operation links to its request, and the illegal one to its response."""
     path, bug = tmp_path / "stale.jsonl", "read-before-own-commit"
@@ -294,7 +288,6 @@ async def test_the_client_history_is_checked(visit: Visit, tmp_path: Path) -> No
         await visit.leave()
 
 
-@pytest.mark.slow
 async def test_the_contents_of_a_trace_stay_text(visit: Visit, figure_8: Path, tmp_path: Path) -> None:
     path = tmp_path / "evil.jsonl"
     path.write_text(spoilt(lines_of(figure_8)))
@@ -307,7 +300,6 @@ async def test_the_contents_of_a_trace_stay_text(visit: Visit, figure_8: Path, t
         await visit.leave()
 
 
-@pytest.mark.slow
 async def test_an_incomplete_trace_gives_the_reason(visit: Visit, figure_8: Path, tmp_path: Path) -> None:
     short = tmp_path / "short.jsonl"
     short.write_text("\n".join(lines_of(figure_8)[:100]) + "\n")

@@ -18,6 +18,8 @@ from tests.web.browser.evil import EVIL, spoilt
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 VACUOUS = "  - until: {leader: one}\n  - isolate: n1\n  - heal: all\n"
 
 
@@ -32,7 +34,6 @@ def runs(which: str) -> list[Run]:
     return found[which]()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("which", "width", "dark"),
     [

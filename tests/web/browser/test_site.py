@@ -18,6 +18,8 @@ from tests.web.browser.conftest import chromium_only
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 PATH = "courses/raft"
 MOST_BYTES = 500_000  # of all files, with the runs of earlier tours, if the host compresses the page
 FIRST_BYTES = 200_000  # until the first picture
@@ -40,7 +42,6 @@ def address(host: Path) -> Iterator[str]:
         yield f"{url}/{PATH}/"
 
 
-@pytest.mark.slow
 async def test_the_tour_a_lecture_and_a_decision(visit: Visit, address: str) -> None:
     Quiet.asked.clear()
     page = await visit(address)  # the first visit begins the tour
@@ -66,7 +67,6 @@ async def test_the_tour_a_lecture_and_a_decision(visit: Visit, address: str) -> 
     assert [path for path in Quiet.asked if not path.startswith(f"/{PATH}/")] == []
 
 
-@pytest.mark.slow
 async def test_a_site_offers_nothing_that_needs_a_server(visit: Visit, address: str) -> None:
     page = await visit(f"{address}#stop=8.99", width=360, dark=True)
     await expect(page.locator("#tour-text")).to_contain_text("responds: x = 7")  # and no task follows
@@ -81,7 +81,6 @@ async def test_a_site_offers_nothing_that_needs_a_server(visit: Visit, address: 
     await expect(page.get_by_role("heading", name="This site has no live cluster")).to_be_visible()
 
 
-@pytest.mark.slow
 async def test_a_page_that_is_opened_from_the_disk_says_what_it_needs(visit: Visit, host: Path) -> None:
     page = await visit(host / PATH / "index.html")
     await expect(page.get_by_text("must be served by a web server")).to_be_visible()
@@ -89,7 +88,6 @@ async def test_a_page_that_is_opened_from_the_disk_says_what_it_needs(visit: Vis
     visit.complaints.clear()
 
 
-@pytest.mark.slow
 async def test_a_site_is_small(host: Path) -> None:
     site = host / PATH
     sizes = {
@@ -114,7 +112,6 @@ def live(host: Path) -> Iterator[str]:
         yield url
 
 
-@pytest.mark.slow
 async def test_the_first_click_does_not_wait_for_the_simulator(visit: Visit, live: str) -> None:
     page = await visit(live)  # its worker never starts Python
     await page.get_by_role("button", name="n1, leader").click(force=True)
@@ -123,7 +120,6 @@ async def test_the_first_click_does_not_wait_for_the_simulator(visit: Visit, liv
     assert worker.url.endswith("/worker.mjs?search")
 
 
-@pytest.mark.slow
 @CALLS_WORKER
 async def test_a_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, live: str) -> None:
     page = await visit(f"{live}?live&seed=7&other=1", width=360, dark=True)
@@ -155,7 +151,6 @@ async def test_a_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, li
     assert await worker.evaluate("played") == ["name: by-hand\n", "5", ""]
 
 
-@pytest.mark.slow
 @CALLS_WORKER
 async def test_a_cluster_that_cannot_be_loaded(visit: Visit, live: str) -> None:
     page = await visit(f"{live}?live")

@@ -18,6 +18,8 @@ from tests.scenario.interactive.serving import remembered
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 LEADER = re.compile(r"^n\d, leader")
 CANDIDATE = re.compile(r"^n\d, (pre-)?candidate")
@@ -53,7 +55,6 @@ def simulated() -> Iterator[str]:
         yield server.url
 
 
-@pytest.mark.slow
 async def test_a_simulated_cluster(visit: Visit, simulated: str) -> None:
     page = await visit(simulated)
     await expect(page.get_by_role("button", name=LEADER)).to_be_visible()

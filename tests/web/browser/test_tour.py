@@ -17,6 +17,8 @@ from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 SCREENS = ((390, 844), (844, 390), (720, 450), (1440, 900))  # a phone, also on its side; a zoom of 200 %
 # The parts of a lesson that leave the screen or cover each other.
 MISPLACED = """() => {
@@ -57,7 +59,6 @@ async def touch(page: Page, name: str) -> None:
     await page.locator(f'.server[data-touchable][data-name="{name}"]').click(force=True)  # its mark pulses
 
 
-@pytest.mark.slow
 async def test_clicking_through_the_opening_lessons(visit: Visit, address: str) -> None:
     page = await visit(address, width=390)
     told = page.locator("#tour-text")
@@ -94,7 +95,6 @@ async def test_clicking_through_the_opening_lessons(visit: Visit, address: str) 
     assert "token=" in page.url
 
 
-@pytest.mark.slow
 async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> None:
     page = await visit(address, dark=True)
     await visit.reduce_motion(page)
@@ -119,7 +119,6 @@ async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> Non
     await assert_accessible(page)
 
 
-@pytest.mark.slow
 async def test_a_question_offers_answers(visit: Visit, address: str) -> None:
     page = await visit(f"{address}&stop=2.1")
     await visit.reduce_motion(page)
@@ -132,7 +131,6 @@ async def test_a_question_offers_answers(visit: Visit, address: str) -> None:
     await expect(told).to_contain_text("Correct! The one")
 
 
-@pytest.mark.slow
 async def test_exiting_and_finishing_the_tour(visit: Visit, address: str) -> None:
     page = await visit(f"{address}&stop=5.1")
     await expect(page.locator("#what")).not_to_have_text("")
@@ -151,7 +149,6 @@ async def test_exiting_and_finishing_the_tour(visit: Visit, address: str) -> Non
     await expect(page.get_by_role("complementary", name="Conflict and repair")).to_be_visible()
 
 
-@pytest.mark.slow
 async def test_a_lecture_works_with_presenter_keys(visit: Visit, address: str) -> None:
     """At 1280x720, even at 125% zoom, nothing is clipped and no text is smaller than 16 pixels."""
     page = await visit(address.replace("#", "?lecture=conflict#"))
@@ -174,7 +171,6 @@ async def test_a_lecture_works_with_presenter_keys(visit: Visit, address: str) -
     await expect(told).to_have_text(before)
 
 
-@pytest.mark.slow
 async def test_presentation_mode_does_not_clip_index_ranges(visit: Visit, tmp_path: Path) -> None:
     path = tmp_path / "run.jsonl"
     scenario = parse("name: long\ncluster: {nodes: 5}\nsteps:\n  - until: {leader: one}\n  - put: 44\n", "long.yaml")
@@ -190,7 +186,6 @@ async def test_presentation_mode_does_not_clip_index_ranges(visit: Visit, tmp_pa
         await visit.leave()
 
 
-@pytest.mark.slow
 async def test_a_wrong_decision_plays_out_until_a_value_is_lost(visit: Visit, address: str) -> None:
     page = await visit(address.replace("#", "?decide#"))
     await visit.reduce_motion(page)

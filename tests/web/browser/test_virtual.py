@@ -21,6 +21,8 @@ from tests.web.browser.conftest import ON_PYODIDE
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
+pytestmark = pytest.mark.slow
+
 STEPS = 50  # events after which there must have been a heartbeat
 # The position of the chosen message's mark, and the opacity of the drawn message there. The page follows the cluster
 # until the last event in one or two frames, and both move with it.
@@ -78,7 +80,6 @@ async def opened(visit: Visit, address: str, **window: Any) -> Page:
     return page
 
 
-@pytest.mark.slow
 async def test_the_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
     page = await opened(visit, address)
     clock, play, live = page.locator("#clock"), page.locator("#play"), page.locator("#now")
@@ -110,7 +111,6 @@ async def test_the_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
     await expect(played.get_by_role("button", name="What if Raft had a bug?")).to_be_visible()
 
 
-@pytest.mark.slow
 @pytest.mark.xdist_group("pyodide")
 @pytest.mark.timeout(900)
 async def test_operator_steps_run_in_the_browser(visit: Visit, site: str) -> None:
@@ -119,7 +119,6 @@ async def test_operator_steps_run_in_the_browser(visit: Visit, site: str) -> Non
     await expect(page.locator("#facts .verdict")).to_have_text("pass")
 
 
-@pytest.mark.slow
 async def test_the_clock_pauses_in_presentation_mode(visit: Visit, address: str) -> None:
     page = await opened(visit, address)
     clock, play = page.locator("#clock"), page.locator("#play")
@@ -139,7 +138,6 @@ async def test_the_clock_pauses_in_presentation_mode(visit: Visit, address: str)
     await expect(play).to_have_attribute("aria-pressed", "true")
 
 
-@pytest.mark.slow
 async def test_undo_and_rewind(visit: Visit, address: str) -> None:
     page = await opened(visit, address, width=360, dark=True)
     done, down = page.locator("#done"), page.get_by_role("button", name=re.compile("n[123], down"))
@@ -196,7 +194,6 @@ async def to_a_message(page: Page) -> Locator:
     return letters
 
 
-@pytest.mark.slow
 async def test_catching_messages_and_partitioning_servers(visit: Visit, address: str) -> None:
     page = await opened(visit, address)
     act, done = page.get_by_role("region", name="Actions"), page.locator("#done")
@@ -252,7 +249,6 @@ async def test_catching_messages_and_partitioning_servers(visit: Visit, address:
     await assert_accessible(page)
 
 
-@pytest.mark.slow
 async def test_a_violation_stops_the_clock(visit: Visit, server: str, history: RewindableCluster) -> None:
     page = await visit(server)
     player, act = page.locator("#player"), page.get_by_role("region", name="Actions")

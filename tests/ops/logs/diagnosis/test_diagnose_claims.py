@@ -90,6 +90,7 @@ def test_the_leader_of_another_cluster_ends_no_incident(tmp_path):
     assert (first.cause.id, first.is_ongoing, second.cause.id) == ("majority-down", True, "first-election")
 
 
+@pytest.mark.slow
 def test_two_clusters_get_the_answers_that_each_gets_alone(tmp_path):
     def moved(line):
         line = re.sub(r"\b[0-9a-f]{8}-", r"\g<0>9-", line)  # the ids of the recordings are the same

@@ -49,6 +49,7 @@ def rehearsed(directory, head, do, *, prefix=(), **variables):
     return done.returncode, json.loads(done.stdout)
 
 
+@pytest.mark.slow
 @pytest.mark.linux
 def test_a_missing_program_is_bad_input(tmp_path):
     missing = tmp_path / "etcd"
