@@ -477,3 +477,23 @@ def test_a_debugged_test_is_not_replayed(pytester: pytest.Pytester) -> None:
     result = pytester.run(*command, stdin=b"continue\n", timeout=200)
     result.assert_outcomes(failed=1)
     assert "raftsim cluster" not in result.stdout.str()
+
+
+MODULE_MARKER = """
+import asyncio, itertools, pytest
+
+pytestmark = pytest.mark.virtual(seeds=2)
+runs = itertools.count()
+
+@pytest.mark.virtual(limit_s=60)
+async def test_it(virtual_cluster):
+    virtual_cluster.pause("n1")
+    await asyncio.sleep(0.1)
+    assert next(runs) == 0
+"""
+
+
+def test_a_test_inherits_its_seeds_and_its_report_shows_a_pause(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(MODULE_MARKER)
+    result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
+    result.stdout.fnmatch_lines(["E *Failed with seed 1.*", "*s  n1 is paused*"])

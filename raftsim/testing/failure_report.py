@@ -14,7 +14,7 @@ from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, MergedEvents
 from raftsim.raft.roles import LEADER
 from raftsim.testing.cluster import FaultHistory, RaftsimCluster
-from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, ROLE, SERVER_EVENTS
+from raftsim.trace.events import DELIVER, ERROR, FAULT, HALT, OUTCOME, PAUSE, RESUME, ROLE, SERVER_EVENTS
 from raftsim.trace.file import TraceReader
 from raftsim.trace.highlights import highlights
 from raftsim.trace.record import Record
@@ -27,7 +27,7 @@ EXIT_WAIT_S: Final = 2.0  # time to wait for an unresponsive server, whose proce
 # Faults are taken from the test's own fault history instead of from these events.
 _REPORTED: Final = {ERROR, HALT, OUTCOME, ROLE}
 # Message deliveries are only reported for unanswered requests.
-_REPORTED_IN_VIRTUAL_TIME: Final = {*_REPORTED, FAULT, DELIVER}
+_REPORTED_IN_VIRTUAL_TIME: Final = {*_REPORTED, FAULT, PAUSE, RESUME, DELIVER}
 
 
 class FailureReport:

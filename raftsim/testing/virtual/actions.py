@@ -16,8 +16,10 @@ from math import inf
 from typing import Any, Final
 
 from raftsim.testing.virtual.failure import Failure
+from raftsim.testing.virtual.isolation import note_leak
 
 _LATE_S: Final = 0.001  # An async action may start this late, because a busy event loop consumes virtual time.
+_BLOCKED_S: Final = 0.1  # An action may block for long enough to send a few requests.
 
 
 @dataclass(order=True)
@@ -68,12 +70,17 @@ class Actions:
         while self.deadline <= self._now() and self._pending[0].number < first_new_number:
             action = heapq.heappop(self._pending)
             self.counts.started += 1
+            start = self._now()
             try:
                 result = action.context.run(action.function, *action.args)
             except BaseException as error:  # noqa: BLE001 - raised by `simulate`
                 self._failure.stop(error)
+            if self._now() > start + _BLOCKED_S:
+                note_leak(f"{action} kept the event loop from running while it waited. Use an `async def` action.")
             if inspect.iscoroutine(result):
                 self._start_task(action, result)
+            elif asyncio.isfuture(result):
+                result.add_done_callback(self._check_result)
 
     def _start_task(self, action: _Action, coroutine: Coroutine[Any, Any, object]) -> None:
         def check_start() -> None:
@@ -81,14 +88,14 @@ class Actions:
                 advice = "Use a regular function as the action, or move the blocking call to asyncio.to_thread."
                 self._failure.record(RuntimeError(f"{action} was late because the event loop was blocked. {advice}"))
 
-        def check_result(task: asyncio.Task[object]) -> None:
-            if not task.cancelled() and (error := task.exception()) is not None:
-                self._failure.record(error)
-
         self._loop.call_soon(check_start)
         task = self._loop.create_task(coroutine, context=action.context)
-        task.add_done_callback(check_result)
+        task.add_done_callback(self._check_result)
         self._tasks.append(task)
+
+    def _check_result(self, future: asyncio.Future[Any]) -> None:
+        if not future.cancelled() and (error := future.exception()) is not None:
+            self._failure.record(error)
 
     def finish(self) -> None:
         """Discard the remaining actions because the program has finished. Fail the run if one is overdue."""

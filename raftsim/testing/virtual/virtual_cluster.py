@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import inspect
 from collections.abc import Callable, Collection
 from typing import Any, Final
 
@@ -192,13 +193,13 @@ class VirtualCluster:
         await self.wait_until(elected, timeout_s, timeout_message)
         return self.leader
 
-    async def wait_until(self, condition: Callable[[], bool], timeout_s: float = LEADER_S, what: str = "") -> None:
-        """Wait until `condition` returns true.
+    async def wait_until(self, condition: Callable[[], object], timeout_s: float = LEADER_S, what: str = "") -> None:
+        """Wait until `condition`, which may be an async function, returns true.
 
         Raises ClusterError after `timeout_s` seconds, with a message that starts with `what`.
         """
         deadline = self._world.now + timeout_s
-        while not condition():
+        while not (await result if inspect.isawaitable(result := condition()) else result):
             if self._world.now > deadline:
                 raise ClusterError(f"{what or 'the condition is still false'} after {timeout_s:g} s")
             await asyncio.sleep(_POLL_S)

@@ -11,7 +11,7 @@ from contextlib import suppress
 import pytest
 import requests
 
-from raftsim.testing import ClusterError, VirtualCluster, simulate
+from raftsim.testing import ClusterError, SimulationWarning, VirtualCluster, simulate
 
 WORK: dict[str, Callable[[str], object]] = {
     "request": lambda address: requests.get(f"{address}/v1/status/leader", timeout=5),
@@ -43,6 +43,7 @@ def test_an_action_runs_whatever_the_program_is_doing(work: str, on_thread: bool
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore:.*kept the event loop from running")
 def test_an_action_can_block_and_use_the_event_loop() -> None:
     async def main(cluster: VirtualCluster) -> list[str]:
         steps: list[str] = []
@@ -104,4 +105,25 @@ def test_an_async_action_that_a_blocking_call_delays_fails_the_run() -> None:
         time.sleep(2)  # noqa: ASYNC251
 
     with pytest.raises(RuntimeError, match="was late because the event loop was blocked"):
+        simulate(main)
+
+
+def test_a_failure_in_a_future_that_an_action_returns_fails_the_run() -> None:
+    async def check() -> None:
+        raise LookupError("lost write")
+
+    async def main(cluster: VirtualCluster) -> None:
+        cluster.after(0, lambda: asyncio.gather(check()))
+        await asyncio.sleep(1)
+
+    with pytest.raises(LookupError, match="lost write"):
+        simulate(main)
+
+
+def test_an_action_that_blocks_the_event_loop_is_reported() -> None:
+    async def main(cluster: VirtualCluster) -> None:
+        cluster.after(0, time.sleep, 2)
+        await asyncio.sleep(1)
+
+    with pytest.warns(SimulationWarning, match="kept the event loop from running"):
         simulate(main)

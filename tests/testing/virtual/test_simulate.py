@@ -264,3 +264,11 @@ def test_a_failure_is_the_verdict(tmp_path: Path) -> None:
 async def test_simulate_fails_inside_a_running_event_loop() -> None:
     with pytest.raises(RuntimeError, match="call simulate from a regular function"):
         simulate(write_and_lose_an_answer)
+
+
+def test_wait_until_awaits_an_async_condition() -> None:
+    async def main(cluster: VirtualCluster) -> None:
+        await cluster.wait_until(lambda: asyncio.sleep(0, result=False), timeout_s=1)
+
+    with pytest.raises(ClusterError, match="still false"):
+        simulate(main)
