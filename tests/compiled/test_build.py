@@ -49,6 +49,7 @@ def test_a_build_belongs_to_its_sources(tmp_path: Path, monkeypatch: pytest.Monk
     assert len(found) == 4
 
 
+@pytest.mark.slow
 def test_a_damaged_build_is_reported_and_not_used(tmp_path: Path) -> None:
     folder = tmp_path / "compiled" / modules.fingerprint()
     folder.mkdir(parents=True)
@@ -119,6 +120,7 @@ def test_the_suggested_commands_use_this_environment(monkeypatch) -> None:
     assert shlex.split(command) == [sys.executable, "-m", "raftsim", "compile"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("missing", "hint"), [("mypyc", "mypy[mypyc]>="), ("compiler", "'nocc' not found")])
 def test_missing_tools_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, missing: str, hint: str) -> None:
     if missing == "mypyc":

@@ -160,6 +160,7 @@ WORDS = st.sampled_from(
 )
 
 
+@pytest.mark.slow
 @given(st.lists(WORDS, max_size=20).map(" ".join) | st.text(max_size=40))
 def test_any_text_parses_or_raises_invalid_rules(text: str) -> None:
     with suppress(InvalidRules):
