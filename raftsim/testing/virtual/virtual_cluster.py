@@ -199,7 +199,7 @@ class VirtualCluster:
         Raises ClusterError after `timeout_s` seconds, with a message that starts with `what`.
         """
         deadline = self._world.now + timeout_s
-        while not (await result if inspect.isawaitable(result := condition()) else result):
+        while not await _is_met(condition):
             if self._world.now > deadline:
                 raise ClusterError(f"{what or 'the condition is still false'} after {timeout_s:g} s")
             await asyncio.sleep(_POLL_S)
@@ -256,3 +256,8 @@ class VirtualCluster:
         addresses = self.http_address(name).removeprefix("http://"), self.rpc_address(name)
         status = self._world.status(name) if process == RUNNING else None
         return NodeStatus(name, None, process, *addresses, status)
+
+
+async def _is_met(condition: Callable[[], object]) -> bool:
+    result = condition()
+    return bool(await result if inspect.isawaitable(result) else result)
