@@ -21,9 +21,10 @@ def compose_yaml(text: str, what: str, max_depth: int) -> Any:
     from ruamel.yaml import YAML
     from ruamel.yaml.error import MarkedYAMLError, YAMLError
 
-    from raftsim.agent.formats.yaml_limits import LimitedParser
+    from raftsim.agent.formats.yaml_limits import LimitedParser, LimitedScanner
 
     yaml = YAML(typ="safe", pure=True)
+    yaml.Scanner = LimitedScanner
     yaml.Parser = partial(LimitedParser, what, max_depth)
     try:
         return yaml.compose(text)

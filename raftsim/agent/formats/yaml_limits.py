@@ -1,13 +1,40 @@
-"""Reject YAML aliases and deep nesting, which would let a small file exhaust memory or the stack."""
+"""Reject YAML that can't be parsed safely.
+
+Aliases and deep nesting would let a small file exhaust memory or the stack. Unknown versions and out-of-range escapes
+would make ruamel.yaml raise an exception that has no position.
+"""
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, Final
 
 from ruamel.yaml.events import AliasEvent, CollectionEndEvent, CollectionStartEvent
 from ruamel.yaml.parser import Parser
+from ruamel.yaml.scanner import Scanner
 
+from raftsim.agent.formats.document import Unreadable
 from raftsim.agent.formats.yaml_errors import error_at
+
+_VERSIONS: Final = ((1, 1), (1, 2))
+
+
+class LimitedScanner(Scanner):
+    """A scanner that rejects unknown YAML versions and out-of-range numbers. Raises Unreadable."""
+
+    def scan_yaml_directive_value(self, start_mark: Any) -> Any:
+        major, minor = version = super().scan_yaml_directive_value(start_mark)
+        if version not in _VERSIONS:
+            raise error_at(start_mark, f"unsupported YAML version {major}.{minor}; use '%YAML 1.2' or remove this line")
+        return version
+
+    def fetch_more_tokens(self) -> Any:
+        try:
+            return super().fetch_more_tokens()
+        except Unreadable:
+            raise
+        except (ValueError, OverflowError):
+            # The base class passes digits from the text to chr() and int() without checking their range.
+            raise error_at(self.reader.get_mark(), "invalid YAML: a number or Unicode escape is out of range") from None
 
 
 class LimitedParser(Parser):
