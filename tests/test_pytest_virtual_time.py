@@ -405,7 +405,7 @@ def test_a_fault_that_no_seed_reaches_is_reported(pytester: pytest.Pytester) -> 
     pytester.makepyfile(LATE_FAULTS)
     result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(passed=2, warnings=1)
-    result.stdout.fnmatch_lines(["*::test_it?never?", "*always returned before any after() action was due*"])
+    result.stdout.fnmatch_lines(["*::test_it?never?", "*always returned before any after() action finished*"])
 
 
 MARKERS_WITHOUT_FIXTURE = """
@@ -497,3 +497,105 @@ def test_a_test_inherits_its_seeds_and_its_report_shows_a_pause(pytester: pytest
     pytester.makepyfile(MODULE_MARKER)
     result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
     result.stdout.fnmatch_lines(["E *Failed with seed 1.*", "*s  n1 is paused*"])
+
+
+FAULTS_WITHOUT_EFFECT = """
+import asyncio, pytest
+
+@pytest.fixture
+async def slow_teardown():
+    yield
+    await asyncio.sleep(1)
+
+async def test_fault_during_teardown(virtual_cluster, slow_teardown):
+    virtual_cluster.after(0.5, virtual_cluster.kill, "leader")
+
+@pytest.mark.parametrize("delay", [0.5, 5], ids=["in_time", "late"])
+async def test_endless_action(virtual_cluster, delay):
+    async def restart_servers():
+        while True:
+            await asyncio.sleep(delay)
+            virtual_cluster.restart("n1")
+
+    virtual_cluster.after(0, restart_servers)
+    virtual_cluster.pause("n2")
+    await asyncio.sleep(1)
+"""
+
+
+@pytest.mark.slow
+def test_an_action_that_started_but_did_nothing_during_the_test_is_reported(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(FAULTS_WITHOUT_EFFECT)
+    result = run_with_plugins(pytester, "raftsim")
+    result.assert_outcomes(passed=3, warnings=2)
+    result.stdout.fnmatch_lines(["*::test_fault_during_teardown", "*::test_endless_action?late?", "*injected a fault*"])
+
+
+SKIPS = """
+import pytest
+
+@pytest.mark.virtual(seeds=2)
+@pytest.mark.parametrize("second", [lambda: pytest.skip("again"), lambda: pytest.fail("bug"), int])
+async def test_it(virtual_cluster, second, tmp_path):
+    if not any(tmp_path.iterdir()):
+        (tmp_path / "first").touch()
+        pytest.skip("no election")
+    second()
+"""
+
+
+@pytest.mark.slow
+def test_a_skip_only_ends_its_own_seed(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(SKIPS)
+    result = run_with_plugins(pytester, "raftsim")
+    result.assert_outcomes(skipped=1, failed=1, passed=1, warnings=1)
+    result.stdout.fnmatch_lines(["*skipped 1 of its 2 seeds: no election"])
+
+
+DECORATORS = """
+import asyncio, functools, pytest
+
+def with_own_loop(test):
+    @functools.wraps(test)
+    def wrapper(**fixtures):
+        asyncio.run(test(**fixtures))
+    return wrapper
+
+@with_own_loop
+async def test_decorated(virtual_cluster): ...
+
+@pytest.mark.asyncio
+async def test_plain(virtual_cluster): ...
+"""
+
+
+@pytest.mark.slow
+def test_a_decorator_that_cannot_be_applied_is_reported(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(DECORATORS)
+    result = pytester.runpytest_inprocess(*OWN)
+    result.assert_outcomes(passed=2, warnings=1)
+    result.stdout.fnmatch_lines(["*ran without its decorator with_own_loop.*"])
+
+
+STORED_MONKEYPATCH = """
+import os, pytest
+
+@pytest.fixture
+def setenv(monkeypatch):
+    monkeypatch.setenv("FROM_FIXTURE", "1")
+    return monkeypatch.setenv
+
+@pytest.mark.virtual(seeds=2)
+async def test_it(virtual_cluster, setenv):
+    assert "FROM_FIXTURE" in os.environ and "FROM_TEST" not in os.environ
+    setenv("FROM_TEST", "1")
+
+def test_both_patches_are_undone():
+    assert not {"FROM_FIXTURE", "FROM_TEST"} & set(os.environ)
+"""
+
+
+@pytest.mark.slow
+def test_patches_made_through_a_shared_fixture_do_not_leak_between_seeds(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(STORED_MONKEYPATCH)
+    run_with_plugins(pytester, "raftsim").assert_outcomes(passed=2)

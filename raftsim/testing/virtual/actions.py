@@ -9,7 +9,7 @@ import asyncio
 import heapq
 import inspect
 from collections.abc import Callable, Coroutine
-from contextvars import Context, copy_context
+from contextvars import Context, ContextVar, copy_context
 from dataclasses import dataclass, field
 from itertools import count
 from math import inf
@@ -20,6 +20,8 @@ from raftsim.testing.virtual.isolation import note_leak
 
 _LATE_S: Final = 0.001  # An async action may start this late, because a busy event loop consumes virtual time.
 _BLOCKED_S: Final = 0.1  # An action may block for long enough to send a few requests.
+
+_is_in_action: Final = ContextVar("is_in_action", default=False)
 
 
 @dataclass(order=True)
@@ -38,7 +40,12 @@ class _Action:
 @dataclass
 class ActionCounts:
     scheduled: int = 0
-    started: int = 0
+    finished: int = 0
+    faults: int = 0  # An async action can inject faults without ever finishing.
+
+    @property
+    def has_effect(self) -> bool:
+        return bool(self.finished or self.faults)
 
 
 class Actions:
@@ -58,6 +65,10 @@ class Actions:
         self.counts.scheduled += 1
         heapq.heappush(self._pending, _Action(due, next(self._numbers), function, args))
 
+    def note_fault(self) -> None:
+        """Count a fault if an action injected it."""
+        self.counts.faults += _is_in_action.get()
+
     @property
     def deadline(self) -> float:
         """The time at which the next action is due."""
@@ -69,7 +80,7 @@ class Actions:
         first_new_number = next(self._numbers)
         while self.deadline <= self._now() and self._pending[0].number < first_new_number:
             action = heapq.heappop(self._pending)
-            self.counts.started += 1
+            action.context.run(_is_in_action.set, True)  # noqa: FBT003
             start = self._now()
             try:
                 result = action.context.run(action.function, *action.args)
@@ -81,6 +92,8 @@ class Actions:
                 self._start_task(action, result)
             elif asyncio.isfuture(result):
                 result.add_done_callback(self._check_result)
+            else:
+                self.counts.finished += 1
 
     def _start_task(self, action: _Action, coroutine: Coroutine[Any, Any, object]) -> None:
         def check_start() -> None:
@@ -94,7 +107,10 @@ class Actions:
         self._tasks.append(task)
 
     def _check_result(self, future: asyncio.Future[Any]) -> None:
-        if not future.cancelled() and (error := future.exception()) is not None:
+        if future.cancelled():
+            return
+        self.counts.finished += 1
+        if (error := future.exception()) is not None:
             self._failure.record(error)
 
     def finish(self) -> None:

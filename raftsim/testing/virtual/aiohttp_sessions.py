@@ -59,4 +59,9 @@ class Sessions:
 
 
 def _is_from_outside(loop: asyncio.AbstractEventLoop) -> bool:
-    return loop.is_closed() or not isinstance(loop, VirtualLoop)
+    """Return whether a loop belongs to real time or to an earlier run.
+
+    A loop that the program closed during this run doesn't, because its sessions would also fail in real time.
+    """
+    running = asyncio.get_running_loop()
+    return isinstance(running, VirtualLoop) and not running.is_in_same_run(loop)

@@ -126,6 +126,11 @@ def open_transports(loop: Any) -> list[asyncio.Transport]:
     return [transport for transport in loop._transports.values() if not transport.is_closing()]
 
 
+def pending_timers(loop: Any) -> list[tuple[Callable[..., object], tuple[object, ...]]]:
+    """Return the callback and arguments of each timer that hasn't fired or been canceled, starting with the next."""
+    return [(timer._callback, timer._args) for timer in sorted(loop._scheduled) if not timer.cancelled()]
+
+
 def unbind_from_closed_loop(primitive: Any) -> None:
     """Let another event loop use an asyncio lock or queue, if its own loop is closed."""
     if primitive._loop is not None and primitive._loop.is_closed():
@@ -269,6 +274,12 @@ def _can_nest_event_loops() -> bool:
         return loop.run_until_complete(leave_task()) and not open_transports(loop)
 
 
+def _can_list_timers() -> bool:
+    with closing(asyncio.SelectorEventLoop()) as loop:
+        loop.call_later(1, abs, 0)
+        return pending_timers(loop) == [(abs, (0,))]
+
+
 def _has(value: object, *names: str) -> bool:
     return all(hasattr(value, name) for name in names)
 
@@ -280,6 +291,7 @@ _PROBES: Final[dict[str, Callable[[], bool]]] = {
     "patch locks": _can_patch_with_statements,
     "find references to clocks": _can_find_references,
     "nest event loops": _can_nest_event_loops,
+    "list pending timers": _can_list_timers,
     "reuse asyncio locks": lambda: _has(asyncio.Lock(), BIND_TO_LOOP, "_loop"),
     "simulate sockets": lambda: _has(socket.socket, "_io_refs", "_closed", "_real_close"),
     "simulate locks": lambda: _has(threading.RLock(), RLOCK_REACQUIRE, "_is_owned"),

@@ -117,6 +117,9 @@ class VirtualLoop(asyncio.SelectorEventLoop):
         super().__init__(self.alarm)
         self.set_task_factory(self._make_task)
 
+    def is_in_same_run(self, other: asyncio.AbstractEventLoop) -> bool:
+        return isinstance(other, VirtualLoop) and other._simulation is self._simulation
+
     def time(self) -> float:
         now = self._simulation.now
         if self._program_clock is not None and not is_asyncio_calling() and is_simulated():

@@ -22,6 +22,7 @@ from raftsim.testing.virtual.event_loop import Simulation, VirtualLoop
 from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
 from raftsim.testing.virtual.forced_unwinding import ForcedUnwinding
 from raftsim.testing.virtual.isolation import simulated
+from raftsim.testing.virtual.leftover_timers import fire_leftover_timers
 from raftsim.testing.virtual.sockets import Network
 from raftsim.testing.virtual.threads import Threads, Wait, wait
 from raftsim.testing.virtual.timeline import Timeline
@@ -284,6 +285,7 @@ async def _shut_down(loop: VirtualLoop) -> None:
     await loop.shutdown_asyncgens()
     for transport in open_transports(loop):
         transport.abort()
+    fire_leftover_timers(loop)
     await asyncio.sleep(0)
     await _cancel_other_tasks(loop)  # Losing a connection can start a task that reconnects.
 

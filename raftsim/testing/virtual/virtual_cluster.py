@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Callable, Collection
-from typing import Any, Final
+from functools import wraps
+from typing import Any, Final, TypeVar, cast
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.local_cluster.cluster_status import NodeStatus
@@ -20,8 +21,21 @@ from raftsim.testing.virtual.schedule import Schedule
 from raftsim.testing.virtual.server_ports import HTTP_PORT
 from raftsim.testing.virtual.sockets import CLIENT
 
+_Method = TypeVar("_Method", bound=Callable[..., object])
+
 LEADER_S: Final = 20.0
 _POLL_S: Final = 0.01
+
+
+def _fault(method: _Method) -> _Method:
+    """Count a method's calls, so that a test whose actions never inject their faults can be reported."""
+
+    @wraps(method)
+    def inject(cluster: VirtualCluster, /, *args: object, **options: object) -> object:
+        cluster._schedule.actions.note_fault()
+        return method(cluster, *args, **options)
+
+    return cast("_Method", inject)
 
 
 class VirtualCluster:
@@ -75,6 +89,7 @@ class VirtualCluster:
         """Return each server's role, term, and indexes."""
         return [self._status(name) for name in self.names]
 
+    @_fault
     def kill(self, name: str) -> str:
         """Kill a server. Every write that it has synced to disk survives."""
         name = self._select(name)
@@ -82,6 +97,7 @@ class VirtualCluster:
             self._world.crash(name)
         return name
 
+    @_fault
     def restart(self, name: str) -> str:
         """Restart a server with its existing data, stopping it first if it's running. Partitions stay in place."""
         name = self._select(name)
@@ -92,6 +108,7 @@ class VirtualCluster:
             raise ClusterError(f"{name} failed to start: {halted}")
         return name
 
+    @_fault
     def pause(self, name: str) -> str:
         """Pause a server. Its connections stay open."""
         name = self._running(name)
@@ -106,12 +123,14 @@ class VirtualCluster:
             self._world.resume(name)
         return name
 
+    @_fault
     def wipe(self, name: str) -> str:
         """Kill a server and delete its log and snapshots. It stays down until you restart it."""
         name = self._select(name)
         self._world.wipe(name)
         return name
 
+    @_fault
     def disk(self, name: str, **fault: Any) -> str:
         """Inject a fault into a server's disk, specified by one of these keyword arguments.
 
@@ -131,12 +150,14 @@ class VirtualCluster:
             inject(value)
         return name
 
+    @_fault
     def clock(self, name: str, *, rate: float = 1.0, jump_s: float = 0.0) -> str:
         """Move a server's clock forward by `jump_s` seconds, then run it at `rate` times normal speed."""
         name = self._select(name)
         self._world.set_clock(name, rate=rate, jump_s=jump_s)
         return name
 
+    @_fault
     def partition(self, *groups: Collection[str]) -> None:
         """Partition the network so that hosts can only reach others in the same group.
 
@@ -162,6 +183,7 @@ class VirtualCluster:
         """Heal the partition."""
         self._world.heal()
 
+    @_fault
     def link(
         self, a: str, b: str, *, delay_s: float | tuple[float, float] = (0.0005, 0.002), loss: float = 0.0
     ) -> None:

@@ -93,6 +93,48 @@ def test_an_aiohttp_session_from_real_time_works_in_both_worlds() -> None:
         real_time.run(session.close())
 
 
+@pytest.mark.slow
+def test_an_aiohttp_session_fails_once_the_program_closes_its_loop() -> None:
+    get_session = cache(lambda: aiohttp.ClientSession(connector=aiohttp.TCPConnector(force_close=True)))
+
+    async def get_leader(cluster: VirtualCluster) -> None:
+        async with get_session().get(leader_url(cluster)):
+            pass
+
+    async def main(cluster: VirtualCluster) -> None:
+        await asyncio.to_thread(asyncio.run, get_leader(cluster))
+        with pytest.raises(RuntimeError, match="Event loop is closed"):
+            await asyncio.to_thread(asyncio.run, get_leader(cluster))
+        await get_session().close()
+
+    simulate(main)
+
+
+class TimerCache:
+    def __init__(self) -> None:
+        self.keys: set[str] = set()
+
+    def add(self, key: str) -> None:
+        self.keys.add(key)
+        asyncio.get_running_loop().call_later(60, self.expire, key)
+
+    def expire(self, key: str) -> None:
+        self.keys.remove(key)
+
+
+def test_only_the_timers_of_older_objects_fire_when_a_run_ends() -> None:
+    shared = TimerCache()
+
+    async def main(_: VirtualCluster) -> TimerCache:
+        local = TimerCache()
+        shared.add("leader")
+        local.add("leader")
+        return local
+
+    assert simulate(main).keys == {"leader"}
+    assert not shared.keys
+
+
 def test_sockets_from_an_earlier_run_fail_immediately() -> None:
     async def connect(_: VirtualCluster) -> tuple[socket.socket, socket.socket]:
         listener = socket.create_server(("127.0.0.1", 0))
