@@ -17,7 +17,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from benchmarks import failover, failover_delay, page, recovery, simulation, throughput, user_raft
+from benchmarks import failover, failover_delay, page, recovery, simulation, swarm_rate, throughput, user_raft
 from benchmarks.options import bare_parser, run, some_of
 from benchmarks.report import machine, progress
 from benchmarks.systems import BenchmarkError
@@ -49,6 +49,7 @@ PARTS = (
     Part("failover", "Failover", failover.main, ("-trials=30",)),
     Part("failover_delay", "Failover by network delay", failover_delay.main, ("-seeds=200",)),
     Part("log", "Startup with a long log", recovery.main, ("-parts=log", "-entries=100000,1000000")),
+    Part("swarm", "Swarm", swarm_rate.main, ("-seeds=60",)),
     Part("simulation", "Simulation", simulation.main, ("-seconds=20", "-rounds=3")),
     Part("user_raft", "Custom Raft implementations", user_raft.main, ("-seeds=500",)),
     Part("snapshot", "Snapshot install", recovery.main, ("-parts=snapshot", "-megabytes=100")),
