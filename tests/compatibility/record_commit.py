@@ -68,6 +68,7 @@ class Recorder:
         self._record_simulations()
         self._record_cluster()
         self._save("messages.jsonl", self._python("-m", "tests.compatibility.messages"))
+        self._python("-m", "tests.compatibility.interface", self._output)
         if self._includes("71616699"):
             self._python("-c", SAVE_PRODUCT_PLAN)
             (self._output / "product").mkdir()

@@ -12,7 +12,9 @@ import pytest
 
 from tests.compatibility.documented import DOCUMENTED
 from tests.compatibility.interface import Interface, commands, routes
-from tests.compatibility.stored import RELEASES, read
+from tests.compatibility.stored import HERE, read
+
+RELEASES = sorted(path.parent for path in HERE.glob("**/commands.json"))
 
 
 def missing(was: Interface, now: Interface) -> list[str]:
