@@ -520,6 +520,15 @@ async def test_endless_action(virtual_cluster, delay):
     virtual_cluster.after(0, restart_servers)
     virtual_cluster.pause("n2")
     await asyncio.sleep(1)
+
+async def test_action_that_wakes_the_test(virtual_cluster):
+    is_done = asyncio.Event()
+
+    async def wake():
+        is_done.set()
+
+    virtual_cluster.after(1, wake)
+    await is_done.wait()
 """
 
 
@@ -527,7 +536,7 @@ async def test_endless_action(virtual_cluster, delay):
 def test_an_action_that_started_but_did_nothing_during_the_test_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAULTS_WITHOUT_EFFECT)
     result = run_with_plugins(pytester, "raftsim")
-    result.assert_outcomes(passed=3, warnings=2)
+    result.assert_outcomes(passed=4, warnings=2)
     result.stdout.fnmatch_lines(["*::test_fault_during_teardown", "*::test_endless_action?late?", "*injected a fault*"])
 
 
@@ -557,12 +566,13 @@ import asyncio, functools, pytest
 
 def with_own_loop(test):
     @functools.wraps(test)
-    def wrapper(**fixtures):
-        asyncio.run(test(**fixtures))
+    def wrapper(*args, **fixtures):
+        asyncio.run(test(*args, **fixtures))
     return wrapper
 
-@with_own_loop
-async def test_decorated(virtual_cluster): ...
+class TestMethod:
+    @with_own_loop
+    async def test_decorated(self, virtual_cluster): ...
 
 @pytest.mark.asyncio
 async def test_plain(virtual_cluster): ...
@@ -590,6 +600,11 @@ async def test_it(virtual_cluster, setenv):
     assert "FROM_FIXTURE" in os.environ and "FROM_TEST" not in os.environ
     setenv("FROM_TEST", "1")
 
+@pytest.mark.virtual(seeds=2)
+async def test_dynamic_request(virtual_cluster, request):
+    assert "FROM_TEST" not in os.environ
+    request.getfixturevalue("monkeypatch").setenv("FROM_TEST", "1")
+
 def test_both_patches_are_undone():
     assert not {"FROM_FIXTURE", "FROM_TEST"} & set(os.environ)
 """
@@ -598,4 +613,4 @@ def test_both_patches_are_undone():
 @pytest.mark.slow
 def test_patches_made_through_a_shared_fixture_do_not_leak_between_seeds(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(STORED_MONKEYPATCH)
-    run_with_plugins(pytester, "raftsim").assert_outcomes(passed=2)
+    run_with_plugins(pytester, "raftsim").assert_outcomes(passed=3)

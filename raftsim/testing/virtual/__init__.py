@@ -16,7 +16,7 @@ Running the program:
 - `stale_timestamps.py`: reports such timestamps for the wall clock, where they can't be converted
 - `clock_callers.py`: finds both kinds of timestamps, in the data that a clock's callers can see
 - `aiohttp_sessions.py`: lends long-lived aiohttp sessions to a run's event loop
-- `leftover_timers.py`: fires the timers of long-lived objects when a run ends
+- `cache_timers.py`: expires aiocache's entries when a run ends
 - `failure.py`: stops a run in a way that the program can't ignore
 - `forced_unwinding.py`: ends a retry loop that swallows every exception
 - `watchdog.py`: handles real-time limits and calls that block in real time

@@ -92,6 +92,7 @@ class Actions:
                 self._start_task(action, result)
             elif asyncio.isfuture(result):
                 result.add_done_callback(self._check_result)
+                result.add_done_callback(self._count_finished)
             else:
                 self.counts.finished += 1
 
@@ -101,16 +102,21 @@ class Actions:
                 advice = "Use a regular function as the action, or move the blocking call to asyncio.to_thread."
                 self._failure.record(RuntimeError(f"{action} was late because the event loop was blocked. {advice}"))
 
+        async def run_and_count() -> None:
+            await coroutine
+            self.counts.finished += 1  # A done callback would be too late if the action has just woken the test.
+
         self._loop.call_soon(check_start)
-        task = self._loop.create_task(coroutine, context=action.context)
+        task = self._loop.create_task(run_and_count(), context=action.context)
+        task.add_done_callback(lambda _: coroutine.close())  # The task may be canceled before it starts.
         task.add_done_callback(self._check_result)
         self._tasks.append(task)
 
+    def _count_finished(self, future: asyncio.Future[Any]) -> None:
+        self.counts.finished += not future.cancelled()
+
     def _check_result(self, future: asyncio.Future[Any]) -> None:
-        if future.cancelled():
-            return
-        self.counts.finished += 1
-        if (error := future.exception()) is not None:
+        if not future.cancelled() and (error := future.exception()) is not None:
             self._failure.record(error)
 
     def finish(self) -> None:

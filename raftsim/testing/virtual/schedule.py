@@ -16,13 +16,13 @@ from typing import Any, Final, NoReturn, TypeVar
 from weakref import WeakSet, WeakValueDictionary
 
 from raftsim.testing.virtual.actions import Actions
+from raftsim.testing.virtual.cache_timers import expire_cache_entries
 from raftsim.testing.virtual.call_stacks import call_program, coroutine_location, thread_location
 from raftsim.testing.virtual.cpython_internals import open_transports, outside_running_loop, unbind_from_closed_loop
 from raftsim.testing.virtual.event_loop import Simulation, VirtualLoop
 from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
 from raftsim.testing.virtual.forced_unwinding import ForcedUnwinding
 from raftsim.testing.virtual.isolation import simulated
-from raftsim.testing.virtual.leftover_timers import fire_leftover_timers
 from raftsim.testing.virtual.sockets import Network
 from raftsim.testing.virtual.threads import Threads, Wait, wait
 from raftsim.testing.virtual.timeline import Timeline
@@ -264,6 +264,7 @@ class Schedule:
         self.timeline.finish(self._simulation.now)
         for loop in (self.program, self.servers, *self._other_loops):
             if not loop.is_running():  # An abandoned thread may still be inside its loop.
+                expire_cache_entries(loop)
                 loop.close()
         self._network.close()
         for primitive in self.bound_primitives.values():
@@ -285,7 +286,6 @@ async def _shut_down(loop: VirtualLoop) -> None:
     await loop.shutdown_asyncgens()
     for transport in open_transports(loop):
         transport.abort()
-    fire_leftover_timers(loop)
     await asyncio.sleep(0)
     await _cancel_other_tasks(loop)  # Losing a connection can start a task that reconnects.
 

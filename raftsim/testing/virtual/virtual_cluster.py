@@ -221,7 +221,7 @@ class VirtualCluster:
         Raises ClusterError after `timeout_s` seconds, with a message that starts with `what`.
         """
         deadline = self._world.now + timeout_s
-        while not await _is_met(condition):
+        while not await _is_met(condition, max(deadline - self._world.now, _POLL_S)):
             if self._world.now > deadline:
                 raise ClusterError(f"{what or 'the condition is still false'} after {timeout_s:g} s")
             await asyncio.sleep(_POLL_S)
@@ -280,6 +280,16 @@ class VirtualCluster:
         return NodeStatus(name, None, process, *addresses, status)
 
 
-async def _is_met(condition: Callable[[], object]) -> bool:
+async def _is_met(condition: Callable[[], object], timeout_s: float) -> bool:
+    """Evaluate a condition. An async one counts as false if it takes longer than `timeout_s`."""
     result = condition()
-    return bool(await result if inspect.isawaitable(result) else result)
+    if not inspect.iscoroutine(result):
+        return bool(result)
+    timeout = asyncio.timeout(timeout_s)
+    try:
+        async with timeout:
+            return bool(await result)
+    except TimeoutError:
+        if timeout.expired():
+            return False
+        raise

@@ -127,3 +127,17 @@ def test_an_action_that_blocks_the_event_loop_is_reported() -> None:
 
     with pytest.warns(SimulationWarning, match="kept the event loop from running"):
         simulate(main)
+
+
+def test_an_async_condition_cannot_outlast_its_timeout() -> None:
+    with pytest.raises(ClusterError, match="still false after 1 s"):
+        simulate(lambda cluster: cluster.wait_until(lambda: asyncio.sleep(60, result=True), timeout_s=1))
+
+
+def test_a_condition_can_return_a_pending_future() -> None:
+    async def main(cluster: VirtualCluster) -> bool:
+        future = asyncio.get_running_loop().create_future()
+        await cluster.wait_until(lambda: future, timeout_s=1)
+        return future.done()
+
+    assert not simulate(main, limit_s=5)

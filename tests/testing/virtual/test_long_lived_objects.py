@@ -110,29 +110,20 @@ def test_an_aiohttp_session_fails_once_the_program_closes_its_loop() -> None:
     simulate(main)
 
 
-class TimerCache:
-    def __init__(self) -> None:
-        self.keys: set[str] = set()
+@pytest.mark.slow
+def test_aiocache_entries_expire_when_a_run_ends_but_timeouts_do_not() -> None:
+    aiocache = pytest.importorskip("aiocache")
+    get_cache = cache(aiocache.SimpleMemoryCache)
+    timed_out = threading.Event()
 
-    def add(self, key: str) -> None:
-        self.keys.add(key)
-        asyncio.get_running_loop().call_later(60, self.expire, key)
+    async def main(_: VirtualCluster) -> bool:
+        was_cached = await get_cache().exists("leader")
+        await get_cache().set("leader", "n1", ttl=60)
+        asyncio.get_running_loop().call_later(60, timed_out.set)
+        return was_cached
 
-    def expire(self, key: str) -> None:
-        self.keys.remove(key)
-
-
-def test_only_the_timers_of_older_objects_fire_when_a_run_ends() -> None:
-    shared = TimerCache()
-
-    async def main(_: VirtualCluster) -> TimerCache:
-        local = TimerCache()
-        shared.add("leader")
-        local.add("leader")
-        return local
-
-    assert simulate(main).keys == {"leader"}
-    assert not shared.keys
+    assert [simulate(main, seed) for seed in SEEDS] == [False] * 3
+    assert not timed_out.is_set()
 
 
 def test_sockets_from_an_earlier_run_fail_immediately() -> None:
