@@ -614,3 +614,21 @@ def test_both_patches_are_undone():
 def test_patches_made_through_a_shared_fixture_do_not_leak_between_seeds(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(STORED_MONKEYPATCH)
     run_with_plugins(pytester, "raftsim").assert_outcomes(passed=3)
+
+
+SLOWER_EACH_SEED = """
+import asyncio, pytest
+
+delays = [0, 60]
+
+@pytest.mark.virtual(seeds=2, limit_s=5)
+async def test_it(virtual_cluster):
+    await asyncio.sleep(delays.pop(0))
+"""
+
+
+@pytest.mark.slow
+def test_a_timeout_in_a_later_seed_points_to_earlier_seeds(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(SLOWER_EACH_SEED)
+    result = run_with_plugins(pytester, "raftsim")
+    result.stdout.fnmatch_lines(["the program didn't finish within 5 s*", "*an earlier seed left state behind."])

@@ -14,7 +14,8 @@ Running the program:
 - `threads.py`, `locks.py`: threads that run one at a time
 - `timeline.py`: converts monotonic timestamps from earlier runs and from real time
 - `stale_timestamps.py`: reports such timestamps for the wall clock, where they can't be converted
-- `clock_callers.py`: finds both kinds of timestamps, in the data that a clock's callers can see
+- `scaled_timestamps.py`: reports monotonic timestamps in other units, which can't be converted either
+- `clock_callers.py`: finds all of these timestamps, in the data that a clock's callers can see
 - `aiohttp_sessions.py`: lends long-lived aiohttp sessions to a run's event loop
 - `cache_timers.py`: expires aiocache's entries when a run ends
 - `failure.py`: stops a run in a way that the program can't ignore

@@ -1,0 +1,42 @@
+"""A monotonic timestamp that an earlier run stored in another unit is reported."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+
+import pytest
+
+from raftsim.testing import SimulationWarning, simulate
+
+CLOCKS = {
+    "divided": lambda: time.monotonic_ns() // 1_000_000,
+    "multiplied": lambda: time.monotonic() * 1000,
+    "microseconds": lambda: int(time.perf_counter() * 1e6),
+}
+
+
+class CallLog:
+    def __init__(self, clock):
+        self.clock = clock
+        self.calls = []
+
+    async def record(self, cluster):
+        await asyncio.sleep(1 - cluster.now)
+        self.calls.append(self.clock())
+
+
+@pytest.mark.parametrize("name", CLOCKS)
+def test_a_shared_timestamp_is_reported(name):
+    log = CallLog(CLOCKS[name])
+    simulate(log.record)
+    with pytest.warns(SimulationWarning, match="CallLog.record .* self seems to hold a timestamp"):
+        simulate(log.record)
+
+
+def test_a_setting_that_equals_a_reading_is_not_reported(recwarn):
+    log = CallLog(time.monotonic)
+    log.interval_ms = 1000
+    simulate(log.record)
+    simulate(log.record)
+    assert not recwarn
