@@ -55,18 +55,12 @@ def _rejecting(call: str, reason: str) -> Function:
 # Clocks
 
 
-def _uptime_s(run: Run) -> float:
-    now_s = run.schedule.clock()
-    run.scaled_timestamps.check_caller(now_s)
-    return now_s
-
-
 def _monotonic(run: Run) -> float:
-    return run.schedule.timeline.reading(Seconds, _uptime_s(run))
+    return run.schedule.timeline.reading(Seconds, run.schedule.clock())
 
 
 def _monotonic_ns(run: Run) -> int:
-    return run.schedule.timeline.reading(Nanoseconds, round(_uptime_s(run) * 1e9))
+    return run.schedule.timeline.reading(Nanoseconds, round(run.schedule.clock() * 1e9))
 
 
 def _time(run: Run) -> float:

@@ -6,13 +6,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Final, TypeGuard
+from typing import Final
 
-from raftsim.testing.virtual.clock_callers import ClockCallers, forget_oldest, is_program_reading, nearby_values
+from raftsim.testing.virtual.call_stacks import callers
+from raftsim.testing.virtual.clock_callers import Variable, forget_oldest
 from raftsim.testing.virtual.isolation import note_leak
 
 _UNITS_PER_MS: Final = (1, 1000)  # milliseconds and microseconds
 _LARGEST_SHARED_INT: Final = 256  # Python reuses the objects for smaller integers, so their identity means nothing.
+_ROUND: Final = 50  # A multiple of this is more likely to be a setting than a timestamp.
 
 # The timestamps that outlived earlier runs. They're matched by identity, because a later run can read the same time.
 _left_behind: dict[int, float] = {}
@@ -22,40 +24,26 @@ class ScaledTimestamps:
     """The checks for one run."""
 
     def __init__(self) -> None:
-        self._callers = ClockCallers()
-        self._readings_ms: set[int] = set()
-        self._inspected: set[int] = set()  # the IDs of the callers' objects
-        self._older_numbers: dict[int, float] = {}  # what those objects held before their code first read the clock
+        # Only each function's last reading is kept. Otherwise, any number in the run's range would match a reading.
+        self._last_readings_ms: dict[int, int] = {}
 
-    def check_caller(self, now_s: float) -> None:
-        """Record a reading, and check the code that's taking it."""
-        if not is_program_reading():
-            return
-        self._readings_ms.add(int(now_s * 1000))
-        for function, name, holder in self._callers.new_variables():
-            numbers = _numbers(nearby_values(holder))
-            if id(holder) not in self._inspected:
-                self._inspected.add(id(holder))
-                self._older_numbers.update(numbers)
-            if not _left_behind.keys().isdisjoint(numbers):
-                note_leak(
-                    f"{function} reads a monotonic clock, and its variable {name} seems to hold a timestamp in "
-                    "milliseconds or microseconds from an earlier run. Every run's clock starts at zero, so that "
-                    "timestamp can appear to be in the future. Create or reset it inside the test."
-                )
+    def note_reading(self, now_s: float) -> None:
+        self._last_readings_ms[id(next(callers()).f_code)] = int(now_s * 1000)
 
-    def finish(self) -> None:
-        """Remember the timestamps that the run leaves behind."""
-        for identity, number in _numbers(self._callers.surviving_values()).items():
-            is_reading = any(number // unit in self._readings_ms for unit in _UNITS_PER_MS)
-            if is_reading and identity not in self._older_numbers:
-                _left_behind[identity] = number
+    def check(self, variable: Variable, numbers: Iterable[float]) -> None:
+        """Report a variable of the code that's reading the clock if one of its numbers is an old timestamp."""
+        if any(id(number) in _left_behind for number in numbers):
+            note_leak(
+                f"{variable.function} reads a monotonic clock, and its variable {variable.name} seems to hold a "
+                "timestamp in milliseconds or microseconds from an earlier run. Every run's clock starts at zero, so "
+                "that timestamp can appear to be in the future. Create or reset it inside the test."
+            )
+
+    def remember(self, new_numbers: Iterable[float]) -> None:
+        """Remember the timestamps among the numbers that the run leaves behind."""
+        readings_ms = set(self._last_readings_ms.values())
+        for number in new_numbers:
+            is_distinctive = number > _LARGEST_SHARED_INT and number % _ROUND != 0
+            if is_distinctive and any(number // unit in readings_ms for unit in _UNITS_PER_MS):
+                _left_behind[id(number)] = number
         forget_oldest(_left_behind)
-
-
-def _numbers(values: Iterable[object]) -> dict[int, float]:
-    return {id(value): value for value in values if _is_distinct_number(value)}
-
-
-def _is_distinct_number(value: object) -> TypeGuard[float]:
-    return (type(value) is int or type(value) is float) and _LARGEST_SHARED_INT < value < 2**63

@@ -20,7 +20,6 @@ from typing import Any
 from raftsim.testing.virtual.aiohttp_sessions import Sessions
 from raftsim.testing.virtual.isolation import is_simulated
 from raftsim.testing.virtual.locks import Locks
-from raftsim.testing.virtual.scaled_timestamps import ScaledTimestamps
 from raftsim.testing.virtual.schedule import Schedule
 from raftsim.testing.virtual.sockets import Network
 from raftsim.testing.virtual.stale_timestamps import StaleTimestamps
@@ -41,7 +40,6 @@ class Run:
     thread_id: int = field(default_factory=threading.get_ident)  # the thread that runs the test
     locks: Locks = field(default_factory=Locks)
     sessions: Sessions = field(default_factory=Sessions)
-    scaled_timestamps: ScaledTimestamps = field(default_factory=ScaledTimestamps)
 
 
 class _Active:
@@ -60,7 +58,6 @@ def activated(run: Run) -> Iterator[None]:
         _active.run = None
         run.sessions.restore()
         run.stale_timestamps.finish()
-        run.scaled_timestamps.finish()
 
 
 class StandIn:

@@ -14,11 +14,18 @@ from __future__ import annotations
 import math
 import operator
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, ClassVar, Final, Self, TypeVar, cast
 
-from raftsim.testing.virtual.clock_callers import ClockCallers, forget_oldest, is_program_reading, nearby_values
+from raftsim.testing.virtual.clock_callers import (
+    ClockCallers,
+    Variable,
+    forget_oldest,
+    is_program_reading,
+    nearby_values,
+)
 from raftsim.testing.virtual.isolation import note_leak
+from raftsim.testing.virtual.scaled_timestamps import ScaledTimestamps
 
 _Number = TypeVar("_Number", float, int)
 
@@ -49,6 +56,7 @@ class Timeline:
         self._reading_digits: set[int] = set()  # the last digits of the program's readings
         self._inspected: set[int] = set()  # the IDs of the callers' objects
         self._older_numbers: dict[int, object] = {}  # what those objects held before their code first read the clock
+        self._scaled_timestamps = ScaledTimestamps()
         self._limit_s = limit_s
         self._start_s = Timeline._next_start_s
         self._real_start_s = real_start_s
@@ -60,17 +68,20 @@ class Timeline:
         """Return the current time, which is in the unit of `kind`, as the program should see it."""
         if self.is_running and is_program_reading():
             self._reading_digits.add(_last_digits(now / kind.per_second))
+            self._scaled_timestamps.note_reading(now / kind.per_second)
             if not self.converts:
                 for variable in self._callers[kind].new_variables():
-                    self._inspect(variable.value, kind, now)
+                    self._inspect(variable, kind, now)
         return cast("_Number", kind.on(self, now)) if self.converts else now
 
-    def _inspect(self, holder: object, kind: type[_Reading], now: float) -> None:
+    def _inspect(self, variable: Variable, kind: type[_Reading], now: float) -> None:
         self._first_readings.setdefault(kind, now)
-        numbers = [value for value in nearby_values(holder) if type(value) in (kind, kind.plain)]
-        self.converts |= any(self._is_from_before(kind, number, now) for number in numbers)
-        if id(holder) not in self._inspected:
-            self._inspected.add(id(holder))
+        numbers = _numbers(nearby_values(variable.value))
+        candidates = (number for number in numbers if type(number) in (kind, kind.plain))
+        self.converts |= any(self._is_from_before(kind, number, now) for number in candidates)
+        self._scaled_timestamps.check(variable, numbers)
+        if id(variable.value) not in self._inspected:
+            self._inspected.add(id(variable.value))
             self._older_numbers.update((id(number), number) for number in numbers)
 
     def _is_from_before(self, kind: type[_Reading], number: Any, now: float) -> bool:
@@ -86,10 +97,12 @@ class Timeline:
     def _remember_left_behind(self, kind: type[_Reading], duration_s: float) -> None:
         """Remember the timestamps and deadlines that the clock's callers have gained."""
         latest = (duration_s + _LONGEST_DEADLINE_S) * kind.per_second
-        for value in self._callers[kind].surviving_values():
-            if type(value) is not kind.plain or id(value) in self._older_numbers:
+        survivors = _numbers(self._callers[kind].surviving_values())
+        new_numbers = [number for number in survivors if id(number) not in self._older_numbers]
+        self._scaled_timestamps.remember(new_numbers)
+        for number in new_numbers:
+            if type(number) is not kind.plain:
                 continue
-            number = cast("float", value)
             seconds = number / kind.per_second
             is_in_range = self._first_readings[kind] <= number <= latest
             if is_in_range and self._is_based_on_reading(seconds) and not _is_setting(seconds):
@@ -128,6 +141,10 @@ class Timeline:
         if remaining_s > 0 and self.is_running:
             note_leak(_REAL_DEADLINE)
         return max(remaining_s, 0.0)
+
+
+def _numbers(values: Iterable[Any]) -> list[float]:
+    return [value for value in values if type(value) in (int, float, Seconds, Nanoseconds)]
 
 
 def _last_digits(seconds: float) -> int:

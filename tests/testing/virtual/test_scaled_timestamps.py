@@ -22,7 +22,7 @@ class CallLog:
         self.calls = []
 
     async def record(self, cluster):
-        await asyncio.sleep(1 - cluster.now)
+        await asyncio.sleep(1.234567 - cluster.now)
         self.calls.append(self.clock())
 
 
@@ -36,7 +36,21 @@ def test_a_shared_timestamp_is_reported(name):
 
 def test_a_setting_that_equals_a_reading_is_not_reported(recwarn):
     log = CallLog(time.monotonic)
-    log.interval_ms = 1000
+    log.interval_ms = 1234
     simulate(log.record)
     simulate(log.record)
+    assert not recwarn
+
+
+def test_a_number_that_only_matches_a_reading_in_the_middle_of_a_run_is_not_reported(recwarn):
+    class Connection:
+        async def poll(self, _):
+            for _ in range(400):
+                time.monotonic()
+                self.body_length = 646
+                await asyncio.sleep(0.001)
+
+    connection = Connection()
+    simulate(connection.poll, seed=0)
+    simulate(connection.poll, seed=0)
     assert not recwarn
