@@ -36,7 +36,10 @@ sys.exit(main(sys.argv[1:]))
 # This writes the cluster.json of a Nomad cluster, without needing Nomad itself.
 SAVE_PRODUCT_PLAN = """
 from pathlib import Path
-from raftsim.agent.cluster.plan import ClusterSpec, make_plan
+try:
+    from raftsim.local_cluster.cluster_spec import ClusterSpec, make_plan
+except ImportError:  # before 0.3.0
+    from raftsim.agent.cluster.plan import ClusterSpec, make_plan
 
 spec = ClusterSpec(program="/usr/local/bin/nomad", pre_vote=False, raft_protocol=3, http_port=0, rpc_port=0)
 make_plan(spec, Path("HOME/clusters/nomad")).save(Path("."))
@@ -80,7 +83,8 @@ class Recorder:
         self._python("-c", RUN_WITH_SMALL_PARTS, "run", "failover.yaml", "-seed=1", trace)
         if self._includes("f72e7d9f"):
             self._raftsim("run", "captions.yaml", "-seed=1", f"-trace={self._output}/captions.jsonl.gz")
-            shutil.copy(self._source / "tests/experiments/user_raft/my_raft.py", self._work)
+            (example,) = self._source.glob("tests/**/my_raft.py")  # Its directory differs between commits.
+            shutil.copy(example, self._work)
             trace = f"-trace={self._output}/user-raft.jsonl.gz"
             self._raftsim("test", "my_raft.py", "-seed=0", "-only=replication", trace)
 
