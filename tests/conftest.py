@@ -16,6 +16,8 @@ import hypothesis.strategies
 import pytest
 from hypothesis.internal.conjecture import providers
 
+import raftsim
+from raftsim import pytest_live_cluster, pytest_virtual_time
 from raftsim.base import system
 
 # A slow machine must not fail a test, so neither profile limits how long an example takes to generate or run.
@@ -35,13 +37,18 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
 
+# Some tests run pytest in this process with raftsim's plugin. Without this marker, pytest warns that it's too late to
+# rewrite raftsim's assertions.
+for _module in (raftsim, pytest_live_cluster, pytest_virtual_time):
+    _module.__doc__ = f"{_module.__doc__} PYTEST_DONT_REWRITE"
+
 # Some tests open thousands of connections, and macOS begins with 256 files.
 system.raise_open_file_limit(10_000)
 
 # Files of long tests without shared fixtures. Their tests are spread over all workers, so that no worker runs such a
 # file alone at the end.
 _FILES_TO_SPREAD = {"docs/test_pages.py", "bughunt/shrink/test_shrinker.py", "sim/test_crash_points.py"}
-_SLOW_FILE = re.compile(rb"^pytestmark = .*pytest\.mark\.slow", re.MULTILINE)
+_SLOW_FILE = re.compile(rb"^pytestmark = (.*|\[\s+)pytest\.mark\.slow", re.MULTILINE)
 
 
 def pytest_sessionstart() -> None:
@@ -62,15 +69,21 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_collection() -> Generator[None, object, object]:
+def pytest_collection(session: pytest.Session) -> Generator[None, object, object]:
     # On first use, Hypothesis registers a random generator and warns if the garbage collector sees no reference to it.
     # On Python 3.14, the gc.freeze() below hides that reference, so the first use has to come earlier.
     hypothesis.find(hypothesis.strategies.none(), lambda _: True)
+
+    # Hypothesis takes seconds to build the Unicode tables that it caches on disk. The xdist controller is idle while
+    # the workers collect, so it builds the tables once for all of them.
+    if session.config.pluginmanager.has_plugin("dsession"):
+        hypothesis.strategies.text().validate()
 
     # Collection creates thousands of objects that live until the end. freeze() exempts them from garbage collection.
     gc.disable()
     result = yield
     gc.freeze()
+    gc.set_threshold(20_000)  # With Python's default, the quick tests spend 5% of their time collecting garbage.
     gc.enable()
     return result
 

@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 PATIENCE_S = 60
 
 
@@ -29,7 +29,6 @@ def call(cluster: LocalCluster, name: str, method: str, target: str, body: objec
         connection.close()
 
 
-@pytest.mark.slow
 def test_readers_on_every_server_wake_and_nothing_wakes_for_a_neighbour(shared_cluster: LocalCluster) -> None:
     leader = shared_cluster.select("leader").plan.name
     _, first, _ = call(shared_cluster, leader, "PUT", "/v1/var/a", {"Items": {"k": "1"}})
@@ -52,7 +51,6 @@ def test_readers_on_every_server_wake_and_nothing_wakes_for_a_neighbour(shared_c
         assert absent.result() == (404, second, "variable not found")
 
 
-@pytest.mark.slow
 def test_when_the_wait_is_over_the_answer_is_what_there_is(shared_cluster: LocalCluster) -> None:
     follower = next(name for name in shared_cluster.nodes if name != shared_cluster.select("leader").plan.name)
     _, index, written = call(shared_cluster, follower, "PUT", "/v1/var/a", {"Items": {"k": "1"}})

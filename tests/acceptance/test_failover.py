@@ -10,7 +10,7 @@ from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_status import NodeStatus
 from tests.acceptance.load import until_acked, writers
 
-pytestmark = [pytest.mark.live, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.timeout(300)]
 
 NEW_LEADER_BOUND_S = 15.0  # generous: this machine may be busy; benchmarks.failover measures the usual time
 
@@ -28,7 +28,6 @@ async def new_leader(cluster: LocalCluster, old: NodeStatus) -> NodeStatus:
             await asyncio.sleep(0.02)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("leaders", [3, pytest.param(10, marks=pytest.mark.soak)])
 async def test_leaders_killed_under_sixteen_writers(cluster: LocalCluster, leaders: int) -> None:
     async with writers(addresses(cluster), count=16) as load:
@@ -45,7 +44,6 @@ async def test_leaders_killed_under_sixteen_writers(cluster: LocalCluster, leade
     assert len(load.acked) > 50 * leaders
 
 
-@pytest.mark.slow
 async def test_a_frozen_leader_answers_no_stale_read_when_it_wakes(cluster: LocalCluster) -> None:
     servers = addresses(cluster)
     async with writers(servers, count=8) as load:

@@ -13,7 +13,7 @@ from nomadpy.variables import ErrCASConflict
 
 from raftsim.local_cluster.cluster import LocalCluster
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 UUID_CHARS = 36
 
 
@@ -43,7 +43,6 @@ def healthy(client: Client) -> OperatorHealthReply:
             time.sleep(0.1)
 
 
-@pytest.mark.slow
 def test_the_operator_s_surface(cluster: LocalCluster) -> None:
     client = client_of(cluster)
     servers = client.operator.raft_get_configuration().servers
@@ -72,7 +71,6 @@ def test_the_operator_s_surface(cluster: LocalCluster) -> None:
         client.operator.raft_remove_peer_by_id(leader.id)
 
 
-@pytest.mark.slow
 def test_one_server_and_its_numbers(shared_cluster: LocalCluster) -> None:
     client = client_of(shared_cluster, "n2")
     assert (client.agent.node_name(), client.agent.region(), client.agent.datacenter()) == (
@@ -95,7 +93,6 @@ def test_one_server_and_its_numbers(shared_cluster: LocalCluster) -> None:
     assert client.operator.license_get()[0] is None
 
 
-@pytest.mark.slow
 def test_variables_locks_and_events(shared_cluster: LocalCluster) -> None:
     client = client_of(shared_cluster)
     created, _ = client.variables.create(Variable(path="app/db", items={"user": "alice"}))
@@ -123,7 +120,6 @@ def test_variables_locks_and_events(shared_cluster: LocalCluster) -> None:
     assert client.variables.peek("app/db")[0] is None
 
 
-@pytest.mark.slow
 def test_tokens_and_policies(new_cluster: Callable[..., LocalCluster]) -> None:
     cluster = new_cluster(nodes=1, raft_protocol=3, acl=True)
     address = f"http://{cluster.nodes['n1'].plan.http_address}"

@@ -20,7 +20,7 @@ from raftsim.client import Client, Refused
 from raftsim.local_cluster.cluster import LocalCluster
 from tests.cli.terminal import run
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 RULES = """
 namespace "default" { variables { path "app/*" { capabilities = ["read", "write"] } } }
@@ -42,7 +42,6 @@ def cluster(new_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     return new_cluster(acl=True)
 
 
-@pytest.mark.slow
 def test_tokens_and_policies_through_any_server_for_any_server(cluster: LocalCluster) -> None:
     leader = cluster.select("leader").plan.name
     follower, other = [name for name in cluster.nodes if name != leader]
@@ -92,7 +91,6 @@ def test_tokens_and_policies_through_any_server_for_any_server(cluster: LocalClu
     assert acl.delete_policy("app")
 
 
-@pytest.mark.slow
 def test_tokens_outlive_a_leader_and_secrets_are_in_no_log(cluster: LocalCluster) -> None:
     leader = cluster.select("leader").plan.name
     asked = next(name for name in cluster.nodes if name != leader)
@@ -111,7 +109,6 @@ def test_tokens_outlive_a_leader_and_secrets_are_in_no_log(cluster: LocalCluster
     assert secret not in run("operator", "raft", "state", cluster.nodes[asked].plan.data_dir).out
 
 
-@pytest.mark.slow
 def test_a_lost_token_is_made_anew_on_the_server_with_the_file(cluster: LocalCluster) -> None:
     lost = client(cluster, "n1").acl.generate_bootstrap()
     file = Path(cluster.nodes["n2"].plan.data_dir) / "server" / "acl-bootstrap-reset"
@@ -124,7 +121,6 @@ def test_a_lost_token_is_made_anew_on_the_server_with_the_file(cluster: LocalClu
         client(cluster, "n2").acl.generate_bootstrap()
 
 
-@pytest.mark.slow
 async def test_the_client_protocol_which_has_no_tokens_is_not_served(cluster: LocalCluster) -> None:
     async with Client([cluster.nodes["n1"].plan.rpc_address], timeout_s=0.1) as mine:
         with pytest.raises(Refused, match="ACLs are enabled"):

@@ -12,7 +12,7 @@ from nomad.api.exceptions import BaseNomadException
 from raftsim.local_cluster.cluster import LocalCluster
 from tests.acceptance.test_python_nomad import client
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 BOUND_S = 30.0  # generous: this machine may be busy
 
@@ -34,7 +34,6 @@ async def seen(wanted: Callable[[], Mapping[str, str]], expected: Mapping[str, s
         pytest.fail(f"expected {expected}, the last seen was {found}")
 
 
-@pytest.mark.slow
 def test_an_agent_knows_itself_its_region_and_that_there_are_no_client_nodes(shared_cluster: LocalCluster) -> None:
     for name, node in shared_cluster.nodes.items():
         about = client(shared_cluster, name).agent.get_agent()
@@ -50,7 +49,6 @@ def test_an_agent_knows_itself_its_region_and_that_there_are_no_client_nodes(sha
         client(shared_cluster, "n1").agent.get_servers()
 
 
-@pytest.mark.slow
 async def test_metrics_have_the_numbers_of_raft(shared_cluster: LocalCluster) -> None:
     leader = client(shared_cluster, shared_cluster.select("leader").plan.name)
     leader.variable.create_variable("app/db", {"Items": {"user": "u"}})
@@ -65,7 +63,6 @@ async def test_metrics_have_the_numbers_of_raft(shared_cluster: LocalCluster) ->
     assert told["nomad.nomad.agent.http.connections"]["Value"] >= 1
 
 
-@pytest.mark.slow
 async def test_members_fail_when_killed_or_paused_and_are_alive_again_afterwards(cluster: LocalCluster) -> None:
     alive = {f"{name}.global": "alive" for name in cluster.nodes}
     leader = cluster.select("leader").plan.name
@@ -78,7 +75,6 @@ async def test_members_fail_when_killed_or_paused_and_are_alive_again_afterwards
         await seen(lambda: statuses(cluster, asked), alive)
 
 
-@pytest.mark.slow
 async def test_a_dead_member_that_is_removed_has_left(cluster: LocalCluster) -> None:
     leader = cluster.select("leader").plan.name
     gone, asked = [name for name in cluster.nodes if name != leader]

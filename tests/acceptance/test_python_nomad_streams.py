@@ -14,7 +14,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from tests.acceptance.test_python_nomad import client
 from tests.agent.processes import PATIENCE_S, running
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 ITEMS = {"Items": {"user": "u"}}
 
@@ -33,7 +33,6 @@ def followed(cluster: LocalCluster, name: str, **wanted: Any) -> Iterator[list[d
     assert not thread.is_alive()
 
 
-@pytest.mark.slow
 def test_every_server_streams_the_same_events(shared_cluster: LocalCluster) -> None:
     written = client(shared_cluster, "n1").variable.create_variable("app/db", ITEMS)
     client(shared_cluster, "n2").variable.create_variable("app/other", ITEMS)
@@ -49,7 +48,6 @@ def test_every_server_streams_the_same_events(shared_cluster: LocalCluster) -> N
     assert put["Events"][0]["Payload"]["Metadata"]["Path"] == put["Events"][0]["Key"] == "app/db"
 
 
-@pytest.mark.slow
 def test_the_log_of_a_server_is_followed_until_ctrl_c(shared_cluster: LocalCluster) -> None:
     plan = shared_cluster.select("leader").plan
     env = os.environ | {"NOMAD_ADDR": f"http://127.0.0.1:{plan.http_port}"}
@@ -60,7 +58,6 @@ def test_the_log_of_a_server_is_followed_until_ctrl_c(shared_cluster: LocalClust
         assert monitor.end(signal.SIGINT) == 130
 
 
-@pytest.mark.slow
 def test_a_log_ends_when_its_server_stops(cluster: LocalCluster) -> None:
     plan = cluster.select("leader").plan
     env = os.environ | {"NOMAD_ADDR": f"http://127.0.0.1:{plan.http_port}"}

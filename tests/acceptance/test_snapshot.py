@@ -15,7 +15,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.server.storage.snapshot_archive import META, STATE, SUMS
 from tests.server.storage.craft import members, meta, packed, sums
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 PATH = "/v1/operator/snapshot"
 FAILED = "failed to restore from snapshot: "
@@ -66,7 +66,6 @@ def refused(address: str, archive: bytes) -> str:
     return body.decode()
 
 
-@pytest.mark.slow
 def test_one_server(new_cluster: Callable[..., LocalCluster]) -> None:
     [address] = addresses(new_cluster(nodes=1))
     put(address, "kept", a="1")
@@ -116,7 +115,6 @@ def test_one_server(new_cluster: Callable[..., LocalCluster]) -> None:
         assert paths(address) == ["kept"]
 
 
-@pytest.mark.slow
 def test_three_servers(new_cluster: Callable[..., LocalCluster]) -> None:
     """Restore megabytes in chunks through a follower. No election starts meanwhile, and the members stay the same."""
     cluster = new_cluster()

@@ -18,7 +18,7 @@ from raftsim.sim.workload import Mix, with_values
 from tests.acceptance.historians import IMPATIENT, PATIENT, historian, judge, until_all_succeed, work_beside
 from tests.acceptance.nemesis import KINDS, Nemesis, until_converged
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 SERVERS, CLIENTS = 5, 32
 CAS = Mix("soak/cas/", keys=40)  # many keys: a key with too many concurrent operations cannot be checked
@@ -29,7 +29,6 @@ CALM_BOUND_S = 60.0  # generous: this machine may be busy
 NewCluster = Callable[..., LocalCluster]
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(240)
 async def test_a_short_storm(new_cluster: NewCluster, tmp_path: Path) -> None:
     await storm(new_cluster(SERVERS, faults=True), tmp_path, for_s=6, seed=1)

@@ -11,6 +11,8 @@ import pytest
 
 from tests.agent.processes import PATIENCE_S, get, running
 
+pytestmark = pytest.mark.slow
+
 CONFIG = """
 name: n1
 ports: {http: 0, rpc: 0}
@@ -58,7 +60,6 @@ def rest(client: socket.socket) -> bytes:
 
 
 @pytest.mark.live
-@pytest.mark.slow
 def test_slow_clients_are_given_up(http: str) -> None:
     with ExitStack() as stack:
         head, body, chunk, idle, half, large, unread = (
@@ -80,7 +81,6 @@ def test_slow_clients_are_given_up(http: str) -> None:
 
 
 @pytest.mark.live
-@pytest.mark.slow
 def test_one_address_has_so_many_connections(http: str) -> None:
     with ExitStack() as stack:
         for _ in range(8):

@@ -14,7 +14,7 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.agent.peers_json import PEERS_INFO, PEERS_JSON
 from tests.agent.processes import PATIENCE_S, Running, get, raftsim, running, wait_until
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.slow, pytest.mark.live]
 
 
 class ThreeAgents:
@@ -69,7 +69,6 @@ def value(address: str, path: str) -> str:
     return str(json.loads(body)["Items"]["value"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("raft_protocol", [2, 3])
 def test_two_of_three_servers_are_permanently_lost(tmp_path: Path, raft_protocol: int) -> None:
     servers = ThreeAgents(tmp_path, raft_protocol)
@@ -113,7 +112,6 @@ def test_two_of_three_servers_are_permanently_lost(tmp_path: Path, raft_protocol
     assert len(list(servers.raft(keeper).parent.glob("before-recovery-*"))) == 1
 
 
-@pytest.mark.slow
 def test_two_survivors_with_the_same_file_continue_together(tmp_path: Path) -> None:
     servers = ThreeAgents(tmp_path, 2)
     with ExitStack() as stack:
@@ -137,7 +135,6 @@ def test_two_survivors_with_the_same_file_continue_together(tmp_path: Path) -> N
             assert sorted(server["id"] for server in members) == sorted(servers.rpc[:2])
 
 
-@pytest.mark.slow
 def test_server_with_an_invalid_file_does_not_start(tmp_path: Path) -> None:
     servers = ThreeAgents(tmp_path, 2)
     servers.raft(0).mkdir(parents=True)

@@ -60,6 +60,7 @@ class Stub:
 
         class Handler(BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"
+            disable_nagle_algorithm = True  # Otherwise, the body waits 40 ms for the headers to be acknowledged.
 
             def answer(self) -> None:
                 sent = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()

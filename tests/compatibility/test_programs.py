@@ -14,6 +14,8 @@ from tests.compatibility.stored import HERE
 from tests.docs.pages import PAGES, blocks
 from tests.docs.play import differences
 
+pytestmark = pytest.mark.slow
+
 
 def programs(page: Path) -> set[str]:
     return {"\n".join(block.body) for block in blocks(page) if block.language == "python"}
@@ -23,7 +25,6 @@ SHOWN = {program for page in PAGES for program in programs(page)}
 CHANGED = [page for page in sorted(HERE.glob("*/programs/*.md")) if not programs(page) <= SHOWN]
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize("page", CHANGED, ids=lambda page: f"{page.parts[-3]}-{page.stem}")
 def test_programs_of_an_earlier_release(page: Path, tmp_path: Path) -> None:

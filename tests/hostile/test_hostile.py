@@ -18,7 +18,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.hostile.attacks import DROP, HALF, RESET, Attack, frame_attack, http_attack
 
-pytestmark = [pytest.mark.live, pytest.mark.linux]
+pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.linux]
 
 AT_ONCE = 40
 CROWD = 150  # simultaneous connections; above the limit for one address
@@ -40,7 +40,6 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
         cluster.destroy()
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(230)
 async def test_an_attack_changes_nothing(cluster: LocalCluster) -> None:
     await attack_and_look(cluster, requests=800, frames=400)

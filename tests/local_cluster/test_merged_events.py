@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from collections.abc import Iterable, Iterator
 from itertools import takewhile
 from pathlib import Path
@@ -12,14 +13,22 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from raftsim.local_cluster.merged_events import MergedEvents
+from raftsim.local_cluster.merged_events import WINDOW_S, MergedEvents
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.trace.events import CRASH, DELIVER, ROLE, START
 
 
+def follow(events: MergedEvents) -> Iterator[list[str]]:
+    """Yield batches of lines. `MergedEvents.follow` never blocks, so poll it instead of spinning."""
+    for lines in events.follow():
+        if not lines:
+            time.sleep(WINDOW_S)
+        yield lines
+
+
 def roles_and_crashes(events: MergedEvents) -> Iterator[tuple[str, str, int]]:
     """(server, role, term) of each new role, and (server, CRASH, 0) of each crash, as they come."""
-    for lines in events.follow():
+    for lines in follow(events):
         for record in map(json.loads, lines):
             if record.get("kind") == ROLE:
                 yield record["node"], record["fields"]["role"], record["fields"]["term"]
@@ -61,7 +70,7 @@ def test_a_page_gets_heartbeats_without_a_second_start_of_the_servers(tmp_path: 
             while sum(record["kind"] == START for record in records(events.recorded())) < 3:
                 cluster.await_leader(60)
             starts = pings = heartbeats = 0
-            for record in records(events.follow()):
+            for record in records(follow(events)):
                 starts += record["kind"] == START
                 if record["kind"] == DELIVER and record["fields"]["type"] == "Ping":
                     pings += 1

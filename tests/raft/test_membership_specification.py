@@ -10,7 +10,7 @@ import pytest
 
 from tests.trace.tlc import JAVA, environment, lay_out, needs_tlc
 
-pytestmark = needs_tlc
+pytestmark = [pytest.mark.slow, needs_tlc]
 SPECIFICATION = Path(__file__).with_name("membership.tla")
 
 
@@ -31,7 +31,6 @@ FOUR_SERVERS = THREE_SERVERS.replace("{a, b, c}", "{a, b, c, d}").replace("MaxLo
 FOUR_SERVERS = FOUR_SERVERS.replace("JointChanges = TRUE", "JointChanges = FALSE")
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("config", [THREE_SERVERS, FOUR_SERVERS], ids=["three servers", "four servers"])
 def test_no_committed_entry_is_lost(tmp_path: Path, config: str) -> None:
@@ -39,7 +38,6 @@ def test_no_committed_entry_is_lost(tmp_path: Path, config: str) -> None:
     assert "Model checking completed. No error has been found." in output, output
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(1200)
 def test_the_model_finds_the_bug_of_a_change_before_the_first_commit_of_a_term(tmp_path: Path) -> None:
     output = checked(tmp_path, FOUR_SERVERS.replace("OwnCommit = TRUE", "OwnCommit = FALSE"))

@@ -17,6 +17,8 @@ from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import PLAIN, Cluster
 
+pytestmark = pytest.mark.slow
+
 SMALL = Settings(max_append_entries=2, max_inflight_appends=2)
 
 
@@ -88,7 +90,6 @@ def heal(cluster: Cluster) -> None:
     assert len(commits) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("settings", [PLAIN, SMALL], ids=["plain", "all"])
 @pytest.mark.parametrize("servers", ["abc", "abcd"])
 @pytest.mark.parametrize("seed", range(6))

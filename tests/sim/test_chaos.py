@@ -16,6 +16,8 @@ from tests import hashseeds, interpreters
 from tests.sim.chaos import Chaos
 from tests.sim.shorts import short
 
+pytestmark = pytest.mark.slow
+
 SEEDS = range(25)
 
 
@@ -26,13 +28,11 @@ def lived(seed: int) -> Chaos:
     return chaos
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 def test_a_seed_is_safe_and_live(seed: int) -> None:
     lived(seed)
 
 
-@pytest.mark.slow
 def test_short_lives() -> None:
     sweep(range(10_000, 10_030), for_s=2)
 
@@ -58,7 +58,6 @@ def sweep(seeds: Iterable[int], for_s: float) -> None:
             raise AssertionError(f"seed {seed}: {error}") from error
 
 
-@pytest.mark.slow
 def test_the_sweep_is_not_vacuous() -> None:
     """The seeds above show every kind of outcome, loss, and change."""
     outcomes: set[str] = set()
@@ -85,7 +84,6 @@ def digest(seed: int) -> str:
     return found.hexdigest()
 
 
-@pytest.mark.slow
 def test_a_seed_repeats_in_two_processes_with_different_hash_seeds() -> None:
     seeds = range(11, 14)
     program = f"from tests.sim.test_chaos import digest\nfor seed in {seeds}: print(digest(seed))"
@@ -94,7 +92,6 @@ def test_a_seed_repeats_in_two_processes_with_different_hash_seeds() -> None:
     assert len(set(one)) == len(seeds)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count", [8, pytest.param(200, marks=pytest.mark.soak)])
 @pytest.mark.parametrize("version", interpreters.SUPPORTED)
 def test_seeds_repeat_under_every_python(version: str, count: int) -> None:

@@ -20,6 +20,8 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.world import World
 from raftsim.trace.events import ROLE, Event
 
+pytestmark = pytest.mark.slow
+
 NETWORKS = [
     NetworkModel(),
     NetworkModel(Normal(0.01, 0.005), loss=0.02),
@@ -41,7 +43,6 @@ class Roles:
             self.told.append((event.node, event.subject.role, event.subject.term))
 
 
-@pytest.mark.slow
 @settings(derandomize=True)
 @given(seed=st.integers(0, 2**16), size=st.sampled_from([3, 4, 5]), network=st.sampled_from(NETWORKS), spells=spells)
 def test_a_server_that_lost_its_links_disturbs_nobody(

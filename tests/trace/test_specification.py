@@ -18,7 +18,7 @@ from tests.docs.compare import agrees
 from tests.docs.pages import DOCS, blocks
 from tests.trace.tlc import difference, environment, lay_out, needs_tlc
 
-pytestmark = needs_tlc
+pytestmark = [pytest.mark.slow, needs_tlc]
 
 FAULTS = """\
 name: faults
@@ -89,19 +89,16 @@ def check_planted_bug(id: str, folder: Path) -> None:
     assert judged(trap, 1, folder) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 4))
 def test_a_run_with_random_faults_conforms(seed: int, tmp_path: Path) -> None:
     check_random_faults(seed, tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("id", PLANTED[:4])
 def test_a_run_with_a_planted_bug_differs(id: str, tmp_path: Path) -> None:
     check_planted_bug(id, tmp_path)
 
 
-@pytest.mark.slow
 def test_the_example_of_the_page(tmp_path: Path) -> None:
     (example,) = (block for block in blocks(DOCS / "how-to" / "read-a-trace.md") if block.language == "shell-session")
     lay_out(tmp_path)

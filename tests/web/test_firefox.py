@@ -14,11 +14,12 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 BROWSER = Path(__file__).with_name("browser")
 PYODIDE = Path(__file__).with_name("node_modules") / "pyodide"
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(1800)
 @pytest.mark.skipif(shutil.which("firefox") is None, reason="no firefox on PATH")
 @pytest.mark.parametrize("subjects", ["harness", "tour lecture site first_screen reload"])

@@ -7,7 +7,7 @@ import pytest
 from tests.acceptance.products.table import COMPARISONS, rows_of
 from tests.http.acl.nomad import obstacle
 
-pytestmark = [pytest.mark.live, pytest.mark.timeout(1200)]
+pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.timeout(1200)]
 
 QUICK = "nomad why: majority"  # its answers do not depend on the load of the machine
 

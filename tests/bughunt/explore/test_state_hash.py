@@ -10,6 +10,8 @@ from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.bughunt.explore.state_search import Explorer, Result
 from tests.bughunt.explore.planted import PLANTED, Plant
 
+pytestmark = pytest.mark.slow
+
 Cluster = tuple[ServerSummary, ...]
 
 
@@ -33,7 +35,6 @@ def watched(bounds: dict[str, Any], *, reduced: bool) -> tuple[Result, set[Clust
     return explorer.run(), explorer.clusters
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -57,7 +58,6 @@ def test_reductions_preserve_the_reachable_states(bounds: dict[str, Any]) -> Non
     assert more.complete
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
 def test_reductions_find_the_same_violation_at_the_same_depth(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch

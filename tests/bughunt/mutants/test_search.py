@@ -9,6 +9,8 @@ import pytest
 
 from raftsim.bughunt.sweep.mutant_hunt import hunt
 
+pytestmark = pytest.mark.slow
+
 SEEDS = 40
 STORM_S = 10.0
 FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't find the mutant
@@ -32,7 +34,6 @@ FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("id", "judges", "seed"), FOUND, ids=[id for id, *_ in FOUND])
 def test_swarm_finds_the_mutant(id: str, judges: set[str], seed: int) -> None:
     found = hunt(id, range(seed, seed + SEEDS), 1, STORM_S)
@@ -40,7 +41,6 @@ def test_swarm_finds_the_mutant(id: str, judges: set[str], seed: int) -> None:
     assert set(found.judges) <= judges
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("id", "storm_s", "seed"),
     [

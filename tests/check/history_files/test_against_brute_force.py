@@ -16,6 +16,8 @@ from raftsim.check import OK, VIOLATED
 from raftsim.check.history_files.history import Reading
 from raftsim.grader.check_history import check_history
 
+pytestmark = pytest.mark.slow
+
 # Keys and values are JSON text, which is also EDN, so that 1, 1.0, and true stay distinct in Python.
 SCALARS = ["1", '"1"', "1.0", "true"]
 VALUES = [*SCALARS, "null", "[1, 1]", "[1, null]"]
@@ -148,7 +150,6 @@ def porcupine_files(calls: Sequence[Call]) -> Iterator[str]:
         yield from json_files([json.dumps(record) for record in records])
 
 
-@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(st.randoms(use_true_random=True), st.sampled_from(["null", '""']), st.integers(1, 2))
 def test_every_format(random: Random, empty: str, key_count: int) -> None:

@@ -8,10 +8,11 @@ from tests.cli.commands.test_acl import sent
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
 
+pytestmark = pytest.mark.slow
+
 POLICY = {"Name": "p", "Description": "", "Rules": "agent {}", "CreateIndex": 3, "ModifyIndex": 4}
 
 
-@pytest.mark.slow
 def test_policies(stub: Stub, tmp_path: Path) -> None:
     stub.on("PUT", "/v1/acl/policy/p")
     stub.on("DELETE", "/v1/acl/policy/p")

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from ruamel.yaml import YAML
 
-from tests.http.cases import archives, test_cases
+from tests.http.cases import archives
 from tests.http.cases.case import Case, case
 from tests.http.cases.described import undescribed
 from tests.http.cases.match import TAGS, Mismatch
@@ -187,6 +187,8 @@ def test_the_sums_of_a_snapshot_are_checked() -> None:
 
 
 def test_a_pending_case_that_passes_fails_the_run() -> None:
+    from tests.http.cases import test_cases  # parses every case file, so keep it out of collection
+
     pending = {param.id: mark for param in test_cases.PARAMS for mark in param.marks if mark.name == "xfail"}
     assert pending.keys() == PENDING.keys()
     assert all(mark.kwargs["strict"] for mark in pending.values())

@@ -86,8 +86,7 @@ def test_there_is_no_checkpoint_of_a_state_that_cannot_be_set(hidden) -> None:
 
 
 FIVE = {"name": "five", "cluster": {"nodes": 5}}
-SOME = {
-    **{name: known.plan for name, known in PLANS.items()},
+OTHER_PLANS = {
     "snapshots": plan(FIVE | {"settings": {"snapshot_threshold_entries": 20}}, "stop n2; put {count: 90}; start n2"),
     "files": plan(FIVE | {"disks": {"form": "bytes"}}, "stop n1; start n1"),
     "autopilot": plan({"name": "a", "cluster": {"nodes": 3, "product": "nomad"}}, "add n4; wait 15s; leave n1"),
@@ -100,8 +99,11 @@ def observe(event):
     digests[-1](event)
 
 
-@pytest.mark.parametrize("name", [pytest.param(name, marks=[pytest.mark.slow] * (name != QUICK)) for name in SOME])
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=[pytest.mark.slow] * (name != QUICK)) for name in PLANS | OTHER_PLANS]
+)
 def test_futures_have_the_events_of_a_new_cluster_with_the_same_past(name, monkeypatch) -> None:
+    chosen = PLANS[name].plan if name in PLANS else OTHER_PLANS[name]
     play, made, played = rehearsal._Simulation._try, [], []
 
     def digested(future, futures):
@@ -117,7 +119,7 @@ def test_futures_have_the_events_of_a_new_cluster_with_the_same_past(name, monke
     def futures_with(save):
         digests[:], played[:] = [lambda _: None], []
         monkeypatch.setattr(rehearsal, "checkpoint", save)
-        return rehearse(SOME[name].scenario(SOME[name].steps), 0, 0, 2), [*played]
+        return rehearse(chosen.scenario(chosen.steps), 0, 0, 2), [*played]
 
     monkeypatch.setattr(rehearsal, "SimTarget", partial(SimTarget, observers=[observe]))
     monkeypatch.setattr(rehearsal._Simulation, "_try", lambda futures, future: play(futures, partial(digested, future)))

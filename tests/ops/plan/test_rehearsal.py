@@ -14,6 +14,8 @@ from raftsim.ops.plan.step_effects import effects_of
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step
 
+pytestmark = pytest.mark.slow
+
 NAMES = ("n1", "n2", "n3", "n4", "n5", "n6")
 VERBS = ("stop", "start", "remove", "promote", "demote", "transfer")
 NO_FAILURES = (999, 1000)  # of all further failures only number 999, which does not exist
@@ -46,7 +48,6 @@ def plans(draw: st.DrawFn) -> tuple[Plan, list[ClusterState]]:
     return plan_of({**head, "steps": steps}), forecasts
 
 
-@pytest.mark.slow
 @given(plans())
 def test_the_forecast_agrees_with_the_simulation(case: tuple[Plan, list[ClusterState]]) -> None:
     plan, forecasts = case

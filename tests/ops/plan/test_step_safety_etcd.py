@@ -14,6 +14,8 @@ from raftsim.ops.plan.plan import Plan
 from tests.ops.plan.etcd_cluster import EtcdCluster, Refused
 from tests.ops.plan.plans import plan
 
+pytestmark = pytest.mark.slow
+
 SURVIVES: Final = "one more death is survived at every moment"
 DEATH: Final = "one more death stops writes"
 STOPS: Final = "writes stop"
@@ -94,7 +96,6 @@ def verdict(assessment: Assessment) -> tuple[str, int]:
     return (REFUSED if problem.refused else STOPS if problem.failure is None else DEATH), number
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", MAINTENANCES)
 def test_the_verdict_is_what_etcd_does(name: str) -> None:
     maintenance, assessment = MAINTENANCES[name], assessed(name)
@@ -105,7 +106,6 @@ def test_the_verdict_is_what_etcd_does(name: str) -> None:
     assert (zone or "") == maintenance.lost_zone
 
 
-@pytest.mark.slow
 def test_a_leader_that_stops_hands_over() -> None:
     assert assessed("stop the leader").rows[1].pause == pytest.approx((0, ELECTION_S), abs=0.1)
 

@@ -19,6 +19,8 @@ from raftsim.server.storage.snapshots import Snapshots
 from tests.server.storage.helpers import SMALL, CrashDisk, fill, frames_in, model, open_wal, put, reopened, vote
 from tests.server.storage.lives import meta_of
 
+pytestmark = pytest.mark.slow
+
 WRITES = [vote(1, "a"), *(put(index, "d" * 40) for index in range(1, 11))]
 
 
@@ -125,7 +127,6 @@ BUGS: list[tuple[Callable[[], None], object, str, object]] = [
 IDS = ["b38", "b40 tried again", "b40 swallowed", "b42", "b47", "b49"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("check", "owner", "name", "bug"),
     BUGS,

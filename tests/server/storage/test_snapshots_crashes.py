@@ -14,6 +14,8 @@ from raftsim.sim.simulated_files import PowerCut
 from tests.server.storage.helpers import SMALL, CrashDisk, open_wal
 from tests.server.storage.lives import Model, Op, after_crash, next_ops, perform, state_of, steps
 
+pytestmark = pytest.mark.slow
+
 OPERATIONS = 200
 PLENTY = 1 << 30
 
@@ -74,7 +76,6 @@ def sweep(seed: int, points: int | None) -> int:
     return cuts
 
 
-@pytest.mark.slow
 def test_power_loss_in_every_operation_of_a_run() -> None:
     assert sweep(seed=1, points=3) > OPERATIONS
 
@@ -86,7 +87,6 @@ def test_power_loss_at_every_byte_of_a_run(seed: int) -> None:
     assert sweep(seed, points=None) > 100 * OPERATIONS
 
 
-@pytest.mark.slow
 @given(st.integers(0, 2**32), st.lists(st.integers(0, 4000), min_size=1, max_size=5))
 @example(3038, [2625])
 def test_power_loss_in_a_random_run(seed: int, powers: list[int]) -> None:

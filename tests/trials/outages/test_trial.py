@@ -13,6 +13,8 @@ from tests.trials.outages.cases import draw_case
 from tests.trials.outages.record import Record
 from tests.trials.runner import PASSED, Batch, run_batch
 
+pytestmark = pytest.mark.slow
+
 
 def run_and_require_pass(batch: Batch) -> None:
     if problem := missing_requirement([batch.product] if batch.product else PRODUCTS):
@@ -26,7 +28,6 @@ def kills_one_of_three(seed: int) -> bool:
     return list(case.victim_ranks) == ["killed"] and len(case.cluster.names) == case.cluster.voters == 3
 
 
-@pytest.mark.slow
 def test_killed_etcd_server(tmp_path: Path) -> None:
     seed = next(filter(kills_one_of_three, range(1000)))
     batch = Batch("outages", [seed], tmp_path, product="etcd")
