@@ -63,6 +63,7 @@ def test_the_scheduler_block_replaces_the_defaults_and_earlier_blocks(tmp_path: 
         loaded(tmp_path, nested(block, {"scheduler_algorithm": "best"}))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "value", "reason"),
     [

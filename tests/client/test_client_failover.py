@@ -199,6 +199,7 @@ def test_waiting_behind_successful_writes_does_not_use_up_the_retry_time() -> No
     simulate(main)
 
 
+@pytest.mark.slow
 def test_the_error_explains_a_silent_server() -> None:
     async def main(cluster: VirtualCluster) -> None:
         async with Client(addresses(cluster, [cluster.pause("n1")]), timeout_s=2) as client:

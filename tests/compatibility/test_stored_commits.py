@@ -187,6 +187,7 @@ def test_a_trace_is_checked_and_replayed(commit: Path) -> None:
     assert main(["replay", str(trace)]) in (SAME, DIFFERENT)
 
 
+@pytest.mark.slow
 @for_commits(COMMITS)
 def test_the_parts_of_a_trace_cover_all_its_events(commit: Path) -> None:
     trace = commit / "failover.jsonl.gz"

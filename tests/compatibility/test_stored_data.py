@@ -109,6 +109,7 @@ def test_an_interrupted_sweep_goes_on(release: Path, tmp_path: Path, monkeypatch
 # configurations
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("form", ["hcl", "json", "toml", "yaml"])
 def test_a_configuration_means_the_same(release: Path, form: str) -> None:
     """A later version may have more settings. Each one speaks its own peer protocol by default."""

@@ -90,6 +90,7 @@ def test_simultaneous_link_changes_are_one_step() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_a_stuck_run_is_recorded_briefly_but_reported_with_the_real_deadline(tmp_path, capsys) -> None:
     file = tmp_path / "stuck.py"
     file.write_text(NEVER_APPLIES)

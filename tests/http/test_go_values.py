@@ -15,6 +15,7 @@ def test_parse_bool() -> None:
     assert [parse_bool(text) for text in ("", "yes", "2", "tRUE", " true")] == [None] * 5
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "result"),
     [
@@ -36,6 +37,7 @@ def test_parse_uint(text: str, result: int | str) -> None:
     assert parse_uint(text) == result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "result"),
     [
@@ -79,6 +81,7 @@ def test_parse_duration(text: str, ns: int | None) -> None:
     assert parse_duration(text) == ns
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ns", "text"),
     [

@@ -52,6 +52,7 @@ def test_a_violation_with_its_causes() -> None:
     assert [cause.event for cause in causes] == sorted((cause.event for cause in causes), reverse=True)
 
 
+@pytest.mark.slow
 def test_invariants_that_held() -> None:
     found = {each.name: each for each in trace(played("leader-isolated", 7)).invariants}
     assert all(each.violation is None for each in found.values())

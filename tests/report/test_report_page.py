@@ -65,6 +65,7 @@ def test_control_characters_are_replaced() -> None:
     assert tag("p", "<", title='"') == '<p title="&quot;">&lt;</p>'
 
 
+@pytest.mark.slow
 def test_the_page_is_self_contained(run: Run) -> None:
     document = page([run])
     assert re.findall(r'(?:src|href|action)="(?!#|data:)', document) == []

@@ -69,6 +69,7 @@ def test_the_tracks_of_perfetto_are_whole(eventful: list[Record], names: Names) 
     assert processes == {"world", "n1", "n2", "n3", "n4"}
 
 
+@pytest.mark.slow
 def test_porcupine_would_find_the_history_linearizable(calm: list[Record]) -> None:
     found = [json.loads(line) for line in porcupine_history.porcupine(calm, decode_command)]
     assert Counter(one["Input"]["Op"] for one in found)["read"] > 5

@@ -115,6 +115,7 @@ def test_shapes(shape: object, value: object, holds: bool) -> None:
     assert fits(shape)(value) == holds
 
 
+@pytest.mark.slow
 def test_every_event_of_a_run_has_a_sentence(eventful: list[Record]) -> None:
     names = Names(runs.header().servers)
     for record in eventful:

@@ -52,6 +52,7 @@ def events(name: str) -> list[dict[str, Any]]:
     return [json.loads(line) for line in (play(name) or b"").splitlines()[1:-1]]
 
 
+@pytest.mark.slow
 def test_the_first_timers_differ_visibly_and_the_shortest_wins() -> None:
     run = events("three-servers")
     timers = next(event["fields"][2:] for event in run if event["kind"] == "fault" and event["fields"][0] == "note")

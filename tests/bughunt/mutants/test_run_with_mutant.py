@@ -102,6 +102,7 @@ def test_dispatch_tables_use_the_replacement(copy: Copy) -> None:
     copy.close()
 
 
+@pytest.mark.slow
 def test_replacing_a_missing_function_fails(copy: Copy) -> None:
     replace, raft = copy.module("bughunt.mutants.mutant").replace, copy.module("raft.raft").Raft
     with pytest.raises(AttributeError, match="no_such_method"):

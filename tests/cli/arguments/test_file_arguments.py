@@ -13,6 +13,7 @@ from tests.cli.commands.test_export import FORMATS
 SCENARIO = "name: mine\nsteps:\n  - until: {leader: one}\n  - check: {elections: {max: 0}}\n"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "option"),
     [

@@ -29,6 +29,7 @@ def test_bundled_scenarios_are_found_by_name_in_any_directory(folder: Path, caps
     assert capsys.readouterr().out.endswith("Replay: raftsim run remove-leader -seed=3\n")
 
 
+@pytest.mark.slow
 def test_an_unknown_name_is_answered_with_the_nearest(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "outage.yaml").write_text("name: outage\nsteps: [{run: 1s}]\n")
     for name, error in (

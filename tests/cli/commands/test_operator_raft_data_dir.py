@@ -109,6 +109,7 @@ def test_corruption_is_an_error_and_nothing_is_changed(tmp_path: Path, shown: An
 # logs
 
 
+@pytest.mark.slow
 def test_logs_are_one_json_object_per_line(tmp_path: Path, shown: Any) -> None:
     fill(tmp_path)
     code, out, err = shown("logs", tmp_path)

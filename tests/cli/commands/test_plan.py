@@ -179,6 +179,7 @@ def test_running_nomad_server_leaves(mine: str, capsys: Capture) -> None:
     ]  # fmt: skip
 
 
+@pytest.mark.slow
 def test_slow_network_is_not_reported_as_too_few_voters(mine: str, capsys: Capture) -> None:
     Path(mine).write_text(
         "name: mine\ncluster: {nodes: 3, election: [500ms, 1s]}\nnetwork: {delay: 900ms}\nsteps: [{stop: n3}]\n"

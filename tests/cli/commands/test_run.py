@@ -196,6 +196,7 @@ def test_watch_view_in_a_terminal() -> None:
     assert "\nPASS  " in pictures[-1]
 
 
+@pytest.mark.slow
 def test_a_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     seeds = set()
     for _ in range(2):

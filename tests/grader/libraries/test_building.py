@@ -54,6 +54,7 @@ def test_a_version_is_pinned_and_then_needs_no_tools(value, exact, tools) -> Non
     assert tools.calls() == calls
 
 
+@pytest.mark.slow
 def test_the_adapter_is_fitted_to_the_release(tools) -> None:
     assert '"example.com/raft/v2/pb"' in (build("gt") / PROGRAM).read_text()
     assert '"example.com/old/raft/pb"' in (build("gt@v1.0.0") / PROGRAM).read_text()

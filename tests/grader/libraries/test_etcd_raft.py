@@ -23,6 +23,7 @@ n2 ADAPTER: answering read 15 at index 61
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("version", "confirmation", "expected"),
     [

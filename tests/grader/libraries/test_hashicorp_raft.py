@@ -20,6 +20,8 @@ from raftsim.grader.rules import MESSAGES
 from raftsim.grader.run import Run
 from tests.grader.libraries.stand_ins import write_files
 
+pytestmark = pytest.mark.slow
+
 REJECTS = "n1 is the leader but didn't accept a command\nn1 [DEBUG] leadership transfer in progress\n"
 STUCK = "goroutine [chan send]: raft.go:1003 in leadershipTransfer\n"
 WENT_BACK = "n2 went back from term 6 to 4\n"
@@ -55,7 +57,6 @@ def simulate(user, seed):
     return ending, repr(events), printed.getvalue()
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(900)  # may include compiling Go's standard library
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
 def test_failed_transfer_is_found_and_replays_exactly(tmp_path, monkeypatch) -> None:
@@ -75,7 +76,6 @@ def test_failed_transfer_is_found_and_replays_exactly(tmp_path, monkeypatch) -> 
     pytest.fail("no seed found the bug")
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(900)
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
 def test_a_fork_that_applies_entries_twice_fails(tmp_path, monkeypatch) -> None:

@@ -122,6 +122,7 @@ def test_a_failover_during_a_rotation_leaves_one_active_key(servers: SimulatedAc
         assert sorted(keys.values()) in (["active"], ["active", "inactive"])
 
 
+@pytest.mark.slow
 def test_a_new_leader_activates_a_prepublished_key(servers: SimulatedAclCluster) -> None:
     servers.ahead_s[servers.leader] = EPOCH_NS / 1e9  # match the clock that the leader activates keys by
     [old] = states(servers)

@@ -15,6 +15,7 @@ def timing(servers: int, failed: int, share: float, *, pre_vote: bool = False) -
     return Timing(servers, failed, 1.0, 2.0, share, pre_vote=pre_vote)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("servers", "failed", "latency", "told"),
     [
@@ -41,6 +42,7 @@ def test_elections_over_a_wide_area_take_as_long_as_was_published(failed: int) -
     assert election_ms == pytest.approx(published("availsim")[f"equal logs, {failed} failed"].mean_ms, rel=0.02)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("servers", "failed"), SIZES)
 def test_the_rule_of_thumb(servers: int, failed: int) -> None:
     """A range of 10 to 20 times the latency: few elections split, and a leader is there in about 20 times the latency.

@@ -151,6 +151,7 @@ def test_two_tls_layers_interoperate(run: Run, pki: Pki) -> None:
     run(main())
 
 
+@pytest.mark.slow
 def test_eof_is_reported_once_and_a_reply_can_follow(run: Run, pki: Pki) -> None:
     """The client ends its stream twice, with a TLS close_notify and a TCP FIN. The protocol sees a single EOF."""
 
@@ -191,6 +192,7 @@ async def raw(server: TlsEchoServer, data: bytes) -> bytes:
     return got
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sent", "answer", "complaint"),
     [
@@ -236,6 +238,7 @@ def test_an_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pyte
     run(main())
 
 
+@pytest.mark.slow
 def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
     """The client sends more data before it reads, which would trigger a reset if the socket were closed."""
     monkeypatch.setattr(connections, "LINGER_S", BOUND_S)
@@ -260,6 +263,7 @@ def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pyte
     run(main())
 
 
+@pytest.mark.slow
 def test_sessions_are_not_resumed(run: Run, pki: Pki) -> None:
     """With a session ticket, a client could reconnect with a certificate that's expired or no longer trusted."""
 

@@ -193,6 +193,7 @@ def test_an_agent_does_not_start_with_invalid_files(pki: Pki, tmp_path: Path) ->
     )
 
 
+@pytest.mark.slow
 def test_a_client_without_files_trusts_the_system() -> None:
     ClientTls()
     with pytest.raises(TlsError, match="no such file"):

@@ -66,6 +66,7 @@ def nothing_came_through(*members: Member) -> None:
         assert member.node.received == []
 
 
+@pytest.mark.slow
 async def test_servers_with_the_same_ca_connect(pki: Pki, peers: Peers) -> None:
     one, two = [await good(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
@@ -158,6 +159,7 @@ async def test_a_cluster_in_another_region_rejects_both_ways(pki: Pki, peers: Pe
     nothing_came_through(one, two)
 
 
+@pytest.mark.slow
 async def test_a_server_without_a_certificate_is_rejected(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await good(pki, peers, "n1", "")
     two = await peers.start("n2", knows="n1", tls=Unnamed(pki.settings(), "global"))

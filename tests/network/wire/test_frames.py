@@ -36,6 +36,7 @@ def test_a_stream_that_ends_inside_a_frame_is_known_as_cut() -> None:
         assert decoder.in_frame
 
 
+@pytest.mark.slow
 @given(st.binary(max_size=300))
 def test_random_bytes_raise_nothing_else(data: bytes) -> None:
     with contextlib.suppress(ProtocolViolation):

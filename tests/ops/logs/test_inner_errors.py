@@ -93,6 +93,7 @@ def test_every_class_has_an_example_and_a_label() -> None:
     assert all(error_class.label for error_class in ErrorClass)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

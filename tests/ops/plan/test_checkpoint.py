@@ -34,6 +34,7 @@ def restore(undo):
         call(*arguments)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("make", "change"),
     [

@@ -75,6 +75,7 @@ def test_etcd_promotion_is_sent_to_the_leader() -> None:
     assert command.endswith(" etcdctl member promote id-2")
 
 
+@pytest.mark.slow
 def test_no_command_is_sent_to_an_etcd_learner() -> None:
     steps = steps_of(model("etcd", n2={"voter": False}), "restart n2")
     assert steps[-1].expect == {"up": ["n2"]}
@@ -142,6 +143,7 @@ def test_etcd_checks_show_alarms_and_column_headings() -> None:
     }
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not (shutil.which("sh") and shutil.which("awk")), reason="sh or awk isn't installed")
 def test_an_etcd_leader_can_have_several_client_urls() -> None:
     rows = "\n".join(f"http://{host}:2379, id-1, 3.4.23, 20 kB, true, false, 2, 9, 9, " for host in "ab")
@@ -150,6 +152,7 @@ def test_an_etcd_leader_can_have_several_client_urls() -> None:
     assert subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True).stdout == "http://a:2379\n"
 
 
+@pytest.mark.slow
 def test_an_active_vault_server_steps_down_before_it_is_removed() -> None:
     step_down, _, remove, stop, _ = steps_of(model("vault"), "leave n1")
     assert step_down.command.endswith("= id-1 ]; then vault operator step-down; fi")

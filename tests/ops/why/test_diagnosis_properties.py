@@ -149,6 +149,7 @@ def test_adding_an_address_never_hides_a_finding(cluster: tuple[Model, list[int]
     assert lasting <= {finding.cause for finding in more.findings}
 
 
+@pytest.mark.slow
 @given(clusters())
 def test_the_order_of_the_addresses_does_not_matter(cluster: tuple[Model, list[int], int]) -> None:
     model, order, _ = cluster

@@ -208,6 +208,7 @@ def test_a_new_cluster_waits_for_its_initial_servers() -> None:
     assert "n2 and n3 are missing.\nStart n2 and n3." in format_diagnosis(diagnosed(world, "n1", "given"))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("faults", "expected"),
     [

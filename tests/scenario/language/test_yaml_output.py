@@ -36,6 +36,7 @@ def test_written_text_plays_the_same_run(name: str) -> None:
     assert (one.verdict, one.digest) == (two.verdict, two.digest)
 
 
+@pytest.mark.slow
 @given(st.integers(1, 3_600_000_000))
 def test_a_time_is_written_to_the_microsecond(micros: int) -> None:
     match = DURATION.fullmatch(duration(micros / 1e6))

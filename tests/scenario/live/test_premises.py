@@ -51,6 +51,7 @@ def test_a_premise_depends_on_the_product(programs, head, skips, runs, reason):
     assert skip_reason(scenario_on(programs / runs, head=head)) == ""
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("head", "key"),
     [

@@ -167,6 +167,7 @@ def test_a_failed_operation_lasts_until_the_next_response() -> None:
     assert report.verdict == PASS, report.reason
 
 
+@pytest.mark.slow
 def test_an_undecided_history_does_not_pass(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("raftsim.check.linearizable", lambda *_: Judgement(UNKNOWN, 9, undecided=(("k",),)))
     file = tmp_path / "x.yaml"

@@ -52,6 +52,7 @@ def test_correct_verdicts_pass() -> None:
     assert summarize(records)[1]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("trial", "message"),
     [

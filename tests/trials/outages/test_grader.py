@@ -97,6 +97,7 @@ WRONG_ANSWERS = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", RIGHT_ANSWERS)
 def test_right_answer_passes(name: str) -> None:
     assert violated(*RIGHT_ANSWERS[name]) == set()

@@ -64,6 +64,7 @@ def test_commands_are_only_for_the_servers_product(product, distribution):
             assert not re.search(r"(?<![%$])\{\w+\}", step.instruction + step.command), cause
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("distribution", ["k3s", "rke2", "kubeadm"])
 def test_a_distributions_members_are_not_added_with_plain_etcd_commands(distribution):
     for cause, steps in printable_repairs("etcd", distribution).items():

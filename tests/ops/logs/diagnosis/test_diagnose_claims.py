@@ -201,6 +201,7 @@ def test_every_server_that_stops_is_named(tmp_path):
     assert "also show a shutdown of c" in summary(explained(tmp_path, STOPPED)[0])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "words"),
     [

@@ -58,6 +58,7 @@ def test_a_single_line_gets_its_cause(tmp_path, line, cause):
     assert causes(tmp_path, {"n1": [line]}) == [cause]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [

@@ -41,6 +41,7 @@ def test_the_page_shows_a_gap_as_unknown_and_links_dots_to_lines(tmp_path):
     assert set(re.findall('href="#(line[^"]*)', killed)) == set(re.findall('<li id="([^"]*)', killed)) != set()
 
 
+@pytest.mark.slow
 def test_the_page_shows_a_line_of_the_proof_that_is_two_events(tmp_path):
     assert main(["explain", f"-report={tmp_path / 'it.html'}", str(RECORDED / "vault-two-killed.log")]) == 0
     assert len(re.findall('<li [^>]*class="proof"', (tmp_path / "it.html").read_text())) == 4
