@@ -88,6 +88,12 @@ def pytest_collection(session: pytest.Session) -> Generator[None, object, object
     return result
 
 
+def pytest_sessionfinish() -> None:
+    # On exit, pytest and Python run several full collections, which take seconds unless the survivors are frozen.
+    gc.collect()
+    gc.freeze()
+
+
 def pytest_runtest_setup(item: pytest.Item) -> None:
     if item.get_closest_marker("linux") and not system.IS_LINUX:
         pytest.skip("needs Linux")
