@@ -1,7 +1,7 @@
 """Run every benchmark for docs/benchmarks.md: python -m benchmarks.all -out=DIR
 
 Each benchmark writes its measurements to DIR/NAME.json and its tables to DIR/NAME.md. DIR/results.md collects all the
-tables under their headings. A full run takes about twenty minutes. If a benchmark fails, it's reported and skipped.
+tables under their headings. A full run takes about half an hour. If a benchmark fails, it's reported and skipped.
 
 With -page=docs/benchmarks.md, the new tables replace the corresponding sections of that page. The page has a separate
 section that describes the machine. If you later rerun some benchmarks on a different machine, their sections get their
@@ -49,9 +49,9 @@ PARTS = (
     Part("failover", "Failover", failover.main, ("-trials=30",)),
     Part("failover_delay", "Failover by network delay", failover_delay.main, ("-seeds=200",)),
     Part("log", "Startup with a long log", recovery.main, ("-parts=log", "-entries=100000,1000000")),
-    Part("swarm", "Swarm", swarm_rate.main, ("-seeds=60",)),
-    Part("simulation", "Simulation", simulation.main, ("-seconds=20", "-rounds=3")),
-    Part("user_raft", "Custom Raft implementations", user_raft.main, ("-seeds=500",)),
+    Part("swarm", "Swarm", swarm_rate.main, ("-seeds=40",)),
+    Part("simulation", "Simulation", simulation.main, ("-seconds=20", "-rounds=3", "-seeds=16")),
+    Part("user_raft", "Custom Raft implementations", user_raft.main, ("-seeds=60",)),
     Part("snapshot", "Snapshot install", recovery.main, ("-parts=snapshot", "-megabytes=100")),
     Part("page", "Web UI", page.main, ("-events=100000,1000000", "-trials=8")),
 )
