@@ -582,9 +582,10 @@ async def test_plain(virtual_cluster): ...
 @pytest.mark.slow
 def test_a_decorator_that_cannot_be_applied_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(DECORATORS)
-    result = pytester.runpytest_inprocess(*OWN)
-    result.assert_outcomes(passed=2, warnings=1)
-    result.stdout.fnmatch_lines(["*ran without its decorator with_own_loop.*"])
+    result = run_with_plugins(pytester, "raftsim", "pytest_asyncio.plugin")
+    result.assert_outcomes(passed=2)
+    (warning,) = (line for line in result.outlines if "SimulationWarning" in line)
+    assert "ran without its decorator with_own_loop." in warning
 
 
 STORED_MONKEYPATCH = """
