@@ -39,7 +39,7 @@ def machine() -> str:
     return (
         f"{os.cpu_count()} x {cpu}, {memory_kb / 2**20:.0f} GB, {platform.system()} {platform.release()}, "
         f"load average {_LOAD_BEFORE:.1f} at the start.\n"
-        f"raftsim {raftsim.__version__}, {platform.python_implementation()} {platform.python_version()}, "
+        f"raftsim {raftsim.__version__}, {platform.python_implementation()} {platform.python_version()},\n"
         f"{', '.join(packages)}, etcd {_etcd_version()}."
     )
 
