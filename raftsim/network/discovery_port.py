@@ -17,7 +17,7 @@ from raftsim.network import listening
 from raftsim.network.addresses import has_name
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.discovery_request import addresses_of, ask_server
-from raftsim.network.peer_streams import FrameReader, require_certificate
+from raftsim.network.peer_streams import FrameReader, NoResponse, require_certificate
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey, KeyChallenge, KeyMismatch
@@ -153,7 +153,12 @@ class DiscoveryPort:
         Returns the reason that the two servers can't be in the same cluster, or "" if they can. Raises the same
         exceptions as `ask_server`.
         """
-        response = await ask_server(address, DiscoveryRequest(self._assembly.view), self._tls, self._key)
+        request = DiscoveryRequest(self._assembly.view)
+        try:
+            response = await ask_server(address, request, self._tls, self._key)
+        except NoResponse:
+            # A server drops its pending queries when it finishes discovery, so one drop isn't a rejection.
+            response = await ask_server(address, request, self._tls, self._key)
         self._record_view(response.view, address)
         return self._assembly.ineligible_reason_for(response.view.info.name)
 

@@ -17,6 +17,10 @@ from raftsim.raft.errors import ProtocolViolation
 _READ_BYTES: Final = 64 << 10
 
 
+class NoResponse(ProtocolViolation):
+    """Raised when the other side closes the connection instead of sending the expected frame."""
+
+
 async def dial(
     host: str, port: int, tls: TlsPorts | None, *, any_region: bool = False
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
@@ -55,10 +59,10 @@ class FrameReader:
         return self._payloads.popleft()
 
     async def expect(self) -> bytes:
-        """Like `next`, but raise ProtocolViolation at EOF."""
+        """Like `next`, but raise NoResponse at EOF."""
         payload = await self.next()
         if payload is None:
-            raise ProtocolViolation("the peer closed the connection without responding")
+            raise NoResponse("the peer closed the connection without responding")
         return payload
 
 

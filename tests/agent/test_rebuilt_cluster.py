@@ -31,7 +31,8 @@ def test_a_stale_server_is_rejected_until_its_data_is_removed(site: Site) -> Non
     assert site.read(1) == "new"
     for number in INITIAL:
         assert "move its data directory aside" in site.agents[number].wait_for(CAUSE)
-    assert site.agents[2].output.count("closed the connection with") < 5, "retries aren't logged"
+    rejections = [line for line in site.agents[2].lines if "raftsim.rpc" in line and CAUSE in line]
+    assert len(rejections) == 1, "retries aren't logged"
     for number in (1, 3):
         why = raftsim("why", f"-address=http://{site.machines.http[number - 1]}")
         assert "Healthy" not in why.stdout

@@ -131,6 +131,25 @@ async def test_a_server_queries_a_cluster_that_dials_it(ports: list[int]) -> Non
     await server.wait_closed()
 
 
+@pytest.mark.parametrize(("dropped", "is_reported"), [(1, False), (2, True)])
+async def test_a_dropped_query_is_only_reported_if_it_recurs(ports, caplog, dropped, is_reported) -> None:
+    responses = [b""] * dropped + [encode_discovery(Answer(DiscoveryView(info_of("n1", ports[0]), "c")))]
+
+    async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with closing(writer):
+            await reader.read(1)
+            writer.write(responses.pop(0))
+            await writer.drain()
+
+    server = await asyncio.start_server(respond, "127.0.0.1", ports[0])
+    assembly = Discovery(info_of("n2", ports[1]), 2, [f"127.0.0.1:{ports[0]}"])
+    decision = await asyncio.wait_for(DiscoveryPort(assembly, 0.01, lambda _: None).run(("127.0.0.1", ports[1]), 0), 30)
+    stop_listening(server)
+    await server.wait_closed()
+    assert decision == Decision("c", None, running=True)
+    assert ("without responding" in caplog.text) == is_reported
+
+
 def _listening(port: int) -> bool:
     with socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
