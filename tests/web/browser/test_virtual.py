@@ -53,12 +53,14 @@ def history() -> Iterator[RewindableCluster]:
         yield history
 
 
+def serving(history: RewindableCluster) -> PageServer:
+    """Serve the web UI as `raftsim demo` does."""
+    return PageServer(0, None, history.follow, history, clock=history.pace, past=history, search=BackgroundCommands())
+
+
 @pytest.fixture(scope="module")
 def server(history: RewindableCluster) -> Iterator[str]:
-    """Serve the web UI as `raftsim demo` does, and yield its URL."""
-    with PageServer(
-        0, None, history.follow, history, clock=history.pace, past=history, search=BackgroundCommands()
-    ) as server:
+    with serving(history) as server:
         yield server.url
 
 
@@ -180,18 +182,54 @@ async def play(page: Page) -> None:
     await expect(pressed).to_be_visible()
 
 
+async def wait_for_event(page: Page, text: str) -> None:
+    await expect(page.locator("#scrub")).to_have_attribute("aria-valuetext", re.compile(text))
+
+
+async def pause_for_intercepting(page: Page) -> None:
+    """Pause the clock, open the message controls, and wait until the UI shows the latest event.
+
+    The trace arrives separately from an action's response, so this adds a harmless hold, m1, and waits for its event.
+    """
+    await page.keyboard.press(" ")
+    await expect(page.locator("#play")).to_have_attribute("aria-pressed", "false")
+    await page.keyboard.press("m")
+    await page.get_by_label("Message type").select_option("timeout-now")
+    await page.locator("#hold").click()
+    await wait_for_event(page, "are held")
+
+
 async def to_a_message(page: Page) -> Locator:
-    """Advance time until a message can be intercepted, and return the controls for it."""
+    """Advance time until a message can be intercepted, and return its controls. The UI must show the latest event."""
     act, player = page.get_by_role("region", name="Actions"), page.locator("#player")
     letters = act.get_by_role("group", name="Intercept a message")
+    await act.get_by_role("heading", name="Actions", exact=True).click()
     for _ in range(STEPS):
         if await letters.is_visible():
-            break
+            return letters
         seen = await player.get_attribute("data-event") or ""
-        await act.get_by_role("heading", name="Actions", exact=True).click()
         await page.keyboard.press("ArrowRight")
         await expect(player).not_to_have_attribute("data-event", seen)
-    return letters
+    pytest.fail(f"no message was in flight after {STEPS} steps")
+
+
+@pytest.fixture
+def new_server() -> Iterator[str]:
+    with remembered() as (history, _), serving(history) as server:
+        yield server.url
+
+
+async def test_a_message_is_not_offered_again_after_its_release(new_server: str, visit: Visit) -> None:
+    page = await opened(visit, new_server)
+    await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
+    await pause_for_intercepting(page)
+    controls = await to_a_message(page)
+    message = await controls.get_by_label("Message in flight").input_value()
+    await controls.get_by_role("button", name="Hold").click()
+    deliver = page.get_by_role("button", name="Deliver m2")
+    await deliver.click()
+    await expect(deliver).to_have_count(0)
+    assert await page.locator(f'#letter option[value="{message}"]').count() == 0
 
 
 async def test_catching_messages_and_partitioning_servers(visit: Visit, address: str) -> None:
@@ -199,23 +237,22 @@ async def test_catching_messages_and_partitioning_servers(visit: Visit, address:
     act, done = page.get_by_role("region", name="Actions"), page.locator("#done")
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
     assert await page.evaluate(WHOM) == ["n1", "n2", "n3"] * 2
-    await page.keyboard.press(" ")
-    await expect(page.locator("#play")).to_have_attribute("aria-pressed", "false")
-    await page.keyboard.press("m")
+    await pause_for_intercepting(page)
     letters = await to_a_message(page)
     x, y, opaque = await page.evaluate(DOT)
     assert opaque == 255
     await page.mouse.click(x, y)
     await expect(letters.get_by_label("Message in flight")).to_be_focused()
     await letters.get_by_role("button", name="Hold").click()
-    await expect(done).to_have_text(re.compile(r"The [\w-]+ from n[123] to n[123] is held as m1\."))
-    await act.get_by_role("button", name="Drop m1").click()
-    await expect(done).to_have_text("Dropped 1 message held as m1.")
+    await expect(done).to_have_text(re.compile(r"The [\w-]+ from n[123] to n[123] is held as m2\."))
+    await act.get_by_role("button", name="Drop m2").click()
+    await expect(done).to_have_text("Dropped 1 message held as m2.")
+    await wait_for_event(page, "dropped manually")
     letters = await to_a_message(page)
     await letters.get_by_label("Delay length").select_option("50 ms")
     await letters.get_by_role("button", name="Delay").click()
-    await expect(done).to_have_text(re.compile(r"is delayed \(held as m2\)\."))
-    late = act.get_by_role("button", name="Drop m2")
+    await expect(done).to_have_text(re.compile(r"is delayed \(held as m3\)\."))
+    late = act.get_by_role("button", name="Drop m3")
     await expect(late).to_be_visible()
     await act.get_by_role("heading", name="Actions", exact=True).click()
     await page.keyboard.press(" ")

@@ -29,6 +29,12 @@ export class MessageControls {
   #catchable = [];
   /** @type {Holds} */
   #holds = {};
+  /**
+   * The send events of the messages intercepted in each run. A released message can't be intercepted again, although
+   * the trace shows it in flight until it's delivered or dropped.
+   * @type {WeakMap<Moment["run"], number[]>}
+   */
+  #intercepted = new WeakMap();
   #drawn = "";
 
   /**
@@ -42,7 +48,7 @@ export class MessageControls {
     setText(byId("catching"), single ? SIMULATED_HINT : LIVE_HINT);
     byId("kind").replaceChildren(...KINDS.map(([kind, text]) => h("option", { value: kind }, text)));
     byId("letters").addEventListener("click", (/** @type {any} */ { target }) => {
-      if (target.dataset.fate) this.#catch(target.dataset.fate, target.textContent);
+      if (target.dataset.fate) void this.#catch(target.dataset.fate, target.textContent);
     });
     byId("letter").addEventListener("change", () => this.#drawMarks());
     byId("hold").addEventListener("click", () => this.#hold());
@@ -62,7 +68,8 @@ export class MessageControls {
   draw(moment, holds) {
     const { run, state, live, seen_s } = moment;
     this.#holds = holds;
-    this.#catchable = this.single && live && !seen_s ? catchable(state.flying.values(), holds) : [];
+    const candidates = this.single && live && !seen_s ? catchable(state.flying.values(), holds) : [];
+    this.#catchable = candidates.filter(({ seq }) => !this.#intercepted.get(run)?.includes(seq));
     const names = [...state.servers.keys()];
     const key = JSON.stringify([this.#catchable.map(({ seq }) => seq), Object.keys(holds), names]);
     if (key !== this.#drawn) this.#fill(run.names, names);
@@ -127,10 +134,15 @@ export class MessageControls {
   };
 
   /** @param {string} fate @param {string} label */
-  #catch(fate, label) {
+  async #catch(fate, label) {
+    const run = this.moment()?.run;
     const inFlight = this.#catchable.find(({ seq }) => String(seq) === byId("letter").value);
-    if (inFlight)
-      void this.act(label, { catch: shortFields(inFlight.message), fate, by_ms: Number(byId("late").value) });
+    if (!run || !inFlight) return;
+    const step = { catch: shortFields(inFlight.message), fate, by_ms: Number(byId("late").value) };
+    const { error } = await this.act(label, step);
+    if (error) return;
+    const stillInFlight = (this.#intercepted.get(run) ?? []).filter((seq) => run.present.flying.has(seq));
+    this.#intercepted.set(run, [...stillInFlight, inFlight.seq]);
   }
 
   #hold() {
