@@ -405,7 +405,7 @@ def test_a_fault_that_no_seed_reaches_is_reported(pytester: pytest.Pytester) -> 
     pytester.makepyfile(LATE_FAULTS)
     result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(passed=2, warnings=1)
-    result.stdout.fnmatch_lines(["*::test_it?never?", "*always returned before any after() action finished*"])
+    result.stdout.fnmatch_lines(["*::test_it?never?", "*always returned before the action kill (*.py:7) finished*"])
 
 
 MARKERS_WITHOUT_FIXTURE = """
@@ -633,3 +633,85 @@ def test_a_timeout_in_a_later_seed_points_to_earlier_seeds(pytester: pytest.Pyte
     pytester.makepyfile(SLOWER_EACH_SEED)
     result = run_with_plugins(pytester, "raftsim")
     result.stdout.fnmatch_lines(["the program didn't finish within 5 s*", "*an earlier seed left state behind."])
+
+
+SEVERAL_ACTIONS = """
+import asyncio
+
+async def test_second_fault(virtual_cluster):
+    virtual_cluster.after(0.01, virtual_cluster.kill, "follower")
+    virtual_cluster.after(5, virtual_cluster.kill, "leader")
+    await asyncio.sleep(0.1)
+
+async def test_nested_fault(virtual_cluster):
+    virtual_cluster.after(0.01, virtual_cluster.after, 5, virtual_cluster.pause, "leader")
+    await asyncio.sleep(0.1)
+
+async def test_restart_as_the_fault(virtual_cluster):
+    virtual_cluster.after(5, virtual_cluster.restart, "leader")
+
+async def test_restart_as_a_repair(virtual_cluster):
+    virtual_cluster.after(5, virtual_cluster.restart, virtual_cluster.kill("leader"))
+
+async def test_unfinished_repair(virtual_cluster):
+    async def heal_and_wait():
+        virtual_cluster.heal()
+        await asyncio.sleep(5)
+
+    virtual_cluster.isolate("client")
+    virtual_cluster.after(0.01, heal_and_wait)
+    await asyncio.sleep(0.1)
+"""
+
+
+@pytest.mark.slow
+def test_each_fault_that_never_ran_is_reported_but_repairs_are_not(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(SEVERAL_ACTIONS)
+    result = run_with_plugins(pytester, "raftsim")
+    result.assert_outcomes(passed=5, warnings=3)
+    result.stdout.fnmatch_lines(["*action kill (*.py:5)*", "*action pause*", "*action restart (*.py:13)*"])
+
+
+FIXTURE_REQUESTED_DURING_A_RUN = """
+import os, pytest
+
+@pytest.fixture
+def environment(monkeypatch):
+    monkeypatch.setenv("FROM_FIXTURE", "1")
+
+@pytest.mark.virtual(seeds=2)
+async def test_it(virtual_cluster, request, monkeypatch):
+    request.getfixturevalue("environment")
+    assert "FROM_FIXTURE" in os.environ and "FROM_TEST" not in os.environ
+    monkeypatch.setenv("FROM_TEST", "1")
+    request.getfixturevalue("tmp_path")
+
+def test_both_patches_are_undone():
+    assert not {"FROM_FIXTURE", "FROM_TEST"} & set(os.environ)
+"""
+
+
+@pytest.mark.slow
+def test_a_fixture_requested_during_a_run_keeps_its_patches(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(FIXTURE_REQUESTED_DURING_A_RUN)
+    run_with_plugins(pytester, "raftsim").assert_outcomes(passed=2)
+
+
+FAILURE_IN_A_TASK_GROUP = """
+import asyncio, pytest
+
+async def check():
+    pytest.fail("lost a write")
+
+async def test_it(virtual_cluster):
+    async with asyncio.TaskGroup() as group:
+        group.create_task(check())
+"""
+
+
+@pytest.mark.slow
+def test_a_failure_in_a_task_group_shows_its_seed_and_events(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(FAILURE_IN_A_TASK_GROUP)
+    result = run_with_plugins(pytester, "raftsim")
+    result.assert_outcomes(failed=1)
+    result.stdout.fnmatch_lines(["*Failed with seed 0*", "*raftsim cluster*"])

@@ -8,20 +8,23 @@ from __future__ import annotations
 import asyncio
 import heapq
 import inspect
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from contextvars import Context, ContextVar, copy_context
 from dataclasses import dataclass, field
+from functools import partial, wraps
 from itertools import count
 from math import inf
 from typing import Any, Final
 
+from raftsim.testing.virtual.call_stacks import caller_location
 from raftsim.testing.virtual.failure import Failure
 from raftsim.testing.virtual.isolation import note_leak
 
 _LATE_S: Final = 0.001  # An async action may start this late, because a busy event loop consumes virtual time.
 _BLOCKED_S: Final = 0.1  # An action may block for long enough to send a few requests.
+_USE_A_THREAD: Final = "Use a regular function as the action, or move the blocking call to asyncio.to_thread."
 
-_is_in_action: Final = ContextVar("is_in_action", default=False)
+_current_action: Final[ContextVar[_Action | None]] = ContextVar("current_action", default=None)
 
 
 @dataclass(order=True)
@@ -30,29 +33,64 @@ class _Action:
     number: int
     function: Callable[..., object]
     args: tuple[Any, ...]
+    location: str  # the program's line that scheduled the action
     context: Context = field(default_factory=copy_context)
+    woke_late: bool = False  # whether a blocking call delayed the action's most recent timer
+
+    @property
+    def name(self) -> str:
+        function = self.function.func if isinstance(self.function, partial) else self.function
+        return getattr(function, "__name__", type(function).__name__)
+
+    @property
+    def label(self) -> str:
+        """A description that identifies the action across seeds."""
+        return f"{self.name} ({self.location})"
 
     def __str__(self) -> str:
-        name = getattr(self.function, "__name__", None) or repr(self.function)
-        return f"the action {name}, which after() scheduled for {self.due:.3f} s,"
+        return f"the action {self.name}, which after() scheduled for {self.due:.3f} s,"
 
 
 @dataclass
-class ActionCounts:
-    scheduled: int = 0
-    finished: int = 0
-    faults: int = 0  # An async action can inject faults without ever finishing.
+class ActionRecord:
+    """What one run's actions did. The sets contain the actions' labels."""
 
-    @property
-    def has_effect(self) -> bool:
-        return bool(self.finished or self.faults)
+    scheduled: set[str] = field(default_factory=set)
+    repairs: set[str] = field(default_factory=set)
+    effective: set[str] = field(default_factory=set)  # An async action can inject faults without ever finishing.
+    has_fault: bool = False  # whether the run injected a fault, in an action or directly
+
+
+def ineffective_actions(records: Sequence[ActionRecord]) -> list[str]:
+    """Return the labels of the actions that had no effect in any run. A test may end before it repairs a fault."""
+    labels = {label for record in records for label in record.scheduled}
+    for record in records:
+        labels -= record.effective
+        if record.has_fault:
+            labels -= record.repairs
+    return sorted(labels)
+
+
+def watch_timer(callback: Callable[..., object], due: float, now: Callable[[], float]) -> Callable[..., object]:
+    """Return a timer's callback. If an action is setting the timer, the callback also records whether it's late."""
+    action = _current_action.get()
+    if action is None:
+        return callback
+    latest = max(due, now()) + _LATE_S
+
+    @wraps(callback)
+    def fire(*args: object) -> None:
+        action.woke_late = now() > latest
+        callback(*args)
+
+    return fire
 
 
 class Actions:
     """The pending actions. Async actions become tasks on `loop`."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop, now: Callable[[], float], failure: Failure) -> None:
-        self.counts = ActionCounts()
+        self.record = ActionRecord()
         self._loop = loop
         self._now = now
         self._failure = failure
@@ -60,14 +98,27 @@ class Actions:
         self._pending: list[_Action] = []  # a heap
         self._tasks: list[asyncio.Task[Any]] = []  # asyncio itself only keeps weak references
 
-    def add(self, seconds: float, function: Callable[..., object], args: tuple[Any, ...]) -> None:
+    def add(self, seconds: float, function: Callable[..., object], args: tuple[Any, ...], *, is_repair: bool) -> None:
         due = self._now() + max(float(seconds), 0)
-        self.counts.scheduled += 1
-        heapq.heappush(self._pending, _Action(due, next(self._numbers), function, args))
+        action = _Action(due, next(self._numbers), function, args, caller_location())
+        self.record.scheduled.add(action.label)
+        if is_repair:
+            self.record.repairs.add(action.label)
+        heapq.heappush(self._pending, action)
 
     def note_fault(self) -> None:
-        """Count a fault if an action injected it."""
-        self.counts.faults += _is_in_action.get()
+        """Record that a fault was injected or repaired, and credit it to the current action."""
+        self.record.has_fault = True
+        if (action := _current_action.get()) is None:
+            return
+        self._note_effect(action)
+        if action.woke_late:
+            note_leak(
+                f"the action {action.label} injected a fault late because the event loop was blocked. {_USE_A_THREAD}"
+            )
+
+    def _note_effect(self, action: _Action) -> None:
+        self.record.effective.add(action.label)
 
     @property
     def deadline(self) -> float:
@@ -80,7 +131,7 @@ class Actions:
         first_new_number = next(self._numbers)
         while self.deadline <= self._now() and self._pending[0].number < first_new_number:
             action = heapq.heappop(self._pending)
-            action.context.run(_is_in_action.set, True)  # noqa: FBT003
+            action.context.run(_current_action.set, action)
             start = self._now()
             try:
                 result = action.context.run(action.function, *action.args)
@@ -92,28 +143,29 @@ class Actions:
                 self._start_task(action, result)
             elif asyncio.isfuture(result):
                 result.add_done_callback(self._check_result)
-                result.add_done_callback(self._count_finished)
+                result.add_done_callback(partial(self._note_finished, action))
             else:
-                self.counts.finished += 1
+                self._note_effect(action)
 
     def _start_task(self, action: _Action, coroutine: Coroutine[Any, Any, object]) -> None:
         def check_start() -> None:
             if self._now() > action.due + _LATE_S:
-                advice = "Use a regular function as the action, or move the blocking call to asyncio.to_thread."
-                self._failure.record(RuntimeError(f"{action} was late because the event loop was blocked. {advice}"))
+                message = f"{action} was late because the event loop was blocked. {_USE_A_THREAD}"
+                self._failure.record(RuntimeError(message))
 
-        async def run_and_count() -> None:
+        async def run_and_record() -> None:
             await coroutine
-            self.counts.finished += 1  # A done callback would be too late if the action has just woken the test.
+            self._note_effect(action)  # A done callback would be too late if the action has just woken the test.
 
         self._loop.call_soon(check_start)
-        task = self._loop.create_task(run_and_count(), context=action.context)
+        task = self._loop.create_task(run_and_record(), context=action.context)
         task.add_done_callback(lambda _: coroutine.close())  # The task may be canceled before it starts.
         task.add_done_callback(self._check_result)
         self._tasks.append(task)
 
-    def _count_finished(self, future: asyncio.Future[Any]) -> None:
-        self.counts.finished += not future.cancelled()
+    def _note_finished(self, action: _Action, future: asyncio.Future[Any]) -> None:
+        if not future.cancelled():
+            self._note_effect(action)
 
     def _check_result(self, future: asyncio.Future[Any]) -> None:
         if not future.cancelled() and (error := future.exception()) is not None:

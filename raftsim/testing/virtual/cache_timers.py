@@ -7,7 +7,7 @@ Other timers must not fire early, because they may be timeouts.
 from __future__ import annotations
 
 import asyncio
-from types import MethodType
+from types import FunctionType, MethodType
 from typing import Final
 
 from raftsim.testing.virtual.cpython_internals import pending_timers
@@ -17,5 +17,5 @@ _CACHE_MODULES: Final = ("aiocache.backends.memory",)  # Every timer that these 
 
 def expire_cache_entries(loop: asyncio.AbstractEventLoop) -> None:
     for callback, args in pending_timers(loop):
-        if type(callback) is MethodType and callback.__module__ in _CACHE_MODULES:
+        if type(callback) in (FunctionType, MethodType) and callback.__module__ in _CACHE_MODULES:
             callback(*args)

@@ -6,6 +6,7 @@ import inspect
 import os
 import sys
 from collections.abc import Callable, Iterable, Iterator
+from itertools import islice
 from types import FrameType
 from typing import Any, Final, TypeVar
 
@@ -70,6 +71,11 @@ def callers() -> Iterator[FrameType]:
     """Yield the program's frames on this thread, starting with the innermost one that isn't part of virtual time."""
     frames = _program_frames(inspect.currentframe())
     return (frame for frame in frames if frame.f_globals.get("__package__") != __package__)
+
+
+def caller_location() -> str:
+    """Return the program's source line that called into virtual time."""
+    return _source_lines(islice(callers(), 1)) or "unknown line"
 
 
 def is_asyncio_calling() -> bool:

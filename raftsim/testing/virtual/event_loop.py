@@ -9,6 +9,7 @@ from concurrent.futures import Executor, ProcessPoolExecutor
 from contextvars import Context
 from typing import Any, NoReturn, Protocol, Self, TypeVar
 
+from raftsim.testing.virtual.actions import watch_timer
 from raftsim.testing.virtual.call_stacks import is_asyncio_calling
 from raftsim.testing.virtual.failure import Failure, Stop
 from raftsim.testing.virtual.isolation import is_simulated, note_outside_thread, outside_simulation, simulated
@@ -154,8 +155,10 @@ class VirtualLoop(asyncio.SelectorEventLoop):
     ) -> asyncio.TimerHandle:
         self.alarm.awake = True
         self._sequence += 1
-        if self._timeline is not None and self._timeline.converts:
-            when = Seconds.on(self._timeline, 0).convert(when)
+        if self._timeline is not None:
+            if self._timeline.converts:
+                when = Seconds.on(self._timeline, 0).convert(when)
+            callback = watch_timer(callback, when, lambda: self._simulation.now)
         return super().call_at(_Deadline(when, self._sequence), callback, *args, context=context)
 
     def create_future(self) -> asyncio.Future[Any]:

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from types import FrameType
 from typing import Any, Final
 
-from raftsim.testing.virtual.call_stacks import callers
+from raftsim.testing.virtual.call_stacks import call_program, callers
 from raftsim.testing.virtual.failure import Stop
 
 _STOPS_TOLERATED: Final = 100  # Cleanup code may legitimately run into a few.
@@ -21,12 +20,11 @@ class ForcedUnwinding:
         self._stops = 0
         self._previous_frames: list[FrameType] = []
 
-    @contextmanager
-    def enabled(self) -> Iterator[None]:
+    def run(self, step: Callable[[], None]) -> None:
         """Run one step of the program, and restore any trace function that this class replaces during the step."""
         trace_function = sys.gettrace()
         try:
-            yield
+            next(_with_own_exception_state(step))
         finally:
             if self._stops > _STOPS_TOLERATED:
                 sys.settrace(trace_function)
@@ -44,6 +42,14 @@ class ForcedUnwinding:
         if catcher is not None:
             catcher.f_trace = _stop_on_next_line
             sys.settrace(lambda *_: None)  # A frame's trace function only runs while tracing is on.
+
+
+def _with_own_exception_state(step: Callable[[], None]) -> Iterator[None]:
+    """Run a step in a generator, because a generator's current exception ends with it.
+
+    Raising from a trace function can skip a handler's cleanup, which would make Stop the context of later exceptions.
+    """
+    yield call_program(step)
 
 
 def _stop_on_next_line(_: FrameType, event: str, __: object) -> Callable[..., Any]:

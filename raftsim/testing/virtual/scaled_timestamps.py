@@ -24,11 +24,14 @@ class ScaledTimestamps:
     """The checks for one run."""
 
     def __init__(self) -> None:
-        # Only each function's last reading is kept. Otherwise, any number in the run's range would match a reading.
+        # Only each function's first and last readings are kept. Otherwise, any number in the run's range would match.
+        self._first_readings_ms: dict[int, int] = {}
         self._last_readings_ms: dict[int, int] = {}
 
     def note_reading(self, now_s: float) -> None:
-        self._last_readings_ms[id(next(callers()).f_code)] = int(now_s * 1000)
+        function_id, now_ms = id(next(callers()).f_code), int(now_s * 1000)
+        self._first_readings_ms.setdefault(function_id, now_ms)
+        self._last_readings_ms[function_id] = now_ms
 
     def check(self, variable: Variable, numbers: Iterable[float]) -> None:
         """Report a variable of the code that's reading the clock if one of its numbers is an old timestamp."""
@@ -41,7 +44,7 @@ class ScaledTimestamps:
 
     def remember(self, new_numbers: Iterable[float]) -> None:
         """Remember the timestamps among the numbers that the run leaves behind."""
-        readings_ms = set(self._last_readings_ms.values())
+        readings_ms = {*self._first_readings_ms.values(), *self._last_readings_ms.values()}
         for number in new_numbers:
             is_distinctive = number > _LARGEST_SHARED_INT and number % _ROUND != 0
             if is_distinctive and any(number // unit in readings_ms for unit in _UNITS_PER_MS):

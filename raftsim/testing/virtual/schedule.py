@@ -17,7 +17,7 @@ from weakref import WeakSet, WeakValueDictionary
 
 from raftsim.testing.virtual.actions import Actions
 from raftsim.testing.virtual.cache_timers import expire_cache_entries
-from raftsim.testing.virtual.call_stacks import call_program, coroutine_location, thread_location
+from raftsim.testing.virtual.call_stacks import coroutine_location, thread_location
 from raftsim.testing.virtual.cpython_internals import open_transports, outside_running_loop, unbind_from_closed_loop
 from raftsim.testing.virtual.event_loop import Simulation, VirtualLoop
 from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
@@ -103,8 +103,7 @@ class Schedule:
         """Run one step. A failure, even a timeout, must not skip the later steps, or it would affect later tests."""
         self._failure.must_stop = False
         try:
-            with self._unwinding.enabled():
-                call_program(step)
+            self._unwinding.run(step)
         except Stop:
             pass
         except BaseException as error:  # noqa: BLE001 - raised by `run`

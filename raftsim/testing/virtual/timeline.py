@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import math
 import operator
+import sys
 import time
 from collections.abc import Callable, Iterable
 from typing import Any, ClassVar, Final, Self, TypeVar, cast
@@ -144,7 +145,11 @@ class Timeline:
 
 
 def _numbers(values: Iterable[Any]) -> list[float]:
-    return [value for value in values if type(value) in (int, float, Seconds, Nanoseconds)]
+    return [value for value in values if type(value) in (int, float, Seconds, Nanoseconds) and _fits_float(value)]
+
+
+def _fits_float(number: float) -> bool:
+    return abs(number) <= sys.float_info.max
 
 
 def _last_digits(seconds: float) -> int:
@@ -186,7 +191,7 @@ class _Reading:
             _, other = _left_behind[id(other)]
         if type(other) is type(self):
             return self.plain(other) + self.plain(self.timeline.offset_s(other.timeline) * self.per_second)
-        if type(other) is self.plain and self.timeline.is_real(other / self.per_second):
+        if type(other) is self.plain and _fits_float(other) and self.timeline.is_real(other / self.per_second):
             return self.plain(self.timeline.from_real(other / self.per_second) * self.per_second)
         return other
 

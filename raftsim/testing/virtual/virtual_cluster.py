@@ -17,6 +17,7 @@ from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 from raftsim.testing.cluster import disk_fault
+from raftsim.testing.virtual.isolation import note_leak
 from raftsim.testing.virtual.schedule import Schedule
 from raftsim.testing.virtual.server_ports import HTTP_PORT
 from raftsim.testing.virtual.sockets import CLIENT
@@ -28,7 +29,7 @@ _POLL_S: Final = 0.01
 
 
 def _fault(method: _Method) -> _Method:
-    """Count a method's calls, so that a test whose actions never inject their faults can be reported."""
+    """Record a method's calls, so that a test whose actions never inject their faults can be reported."""
 
     @wraps(method)
     def inject(cluster: VirtualCluster, /, *args: object, **options: object) -> object:
@@ -116,6 +117,7 @@ class VirtualCluster:
             self._world.pause(name)
         return name
 
+    @_fault
     def resume(self, name: str) -> str:
         """Resume a paused server."""
         name = self._running(name)
@@ -179,6 +181,7 @@ class VirtualCluster:
         self.partition([name])
         return name
 
+    @_fault
     def heal(self) -> None:
         """Heal the partition."""
         self._world.heal()
@@ -202,7 +205,8 @@ class VirtualCluster:
 
         An async action runs as a task. The whole run fails if the action raises an exception or can't run on time.
         """
-        self._schedule.actions.add(seconds, action, args)
+        is_repair = action in (self.heal, self.resume, self.restart)
+        self._schedule.actions.add(seconds, action, args, is_repair=is_repair)
 
     async def wait_for_leader(self, other_than: str = "", timeout_s: float = LEADER_S) -> str:
         """Wait for a leader that isn't `other_than` and can reach a majority, and return its name."""
@@ -284,6 +288,11 @@ async def _is_met(condition: Callable[[], object], timeout_s: float) -> bool:
     """Evaluate a condition. An async one counts as false if it takes longer than `timeout_s`."""
     result = condition()
     if not inspect.iscoroutine(result):
+        if inspect.isawaitable(result):  # The test may only be waiting for a task to exist, so awaiting it could hang.
+            note_leak(
+                "a wait_until() condition returned a future or another awaitable, which counts as true without being "
+                "awaited. Await it in an `async def` condition, or return a bool."
+            )
         return bool(result)
     timeout = asyncio.timeout(timeout_s)
     try:

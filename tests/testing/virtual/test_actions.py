@@ -140,4 +140,21 @@ def test_a_condition_can_return_a_pending_future() -> None:
         await cluster.wait_until(lambda: future, timeout_s=1)
         return future.done()
 
-    assert not simulate(main, limit_s=5)
+    with pytest.warns(SimulationWarning, match="counts as true without being awaited"):
+        assert not simulate(main, limit_s=5)
+
+
+@pytest.mark.parametrize("blocked_s", [0, 1])
+def test_a_fault_that_a_blocking_call_delays_is_reported(blocked_s: float, recwarn: pytest.WarningsRecorder) -> None:
+    async def main(cluster: VirtualCluster) -> None:
+        async def kill_later() -> None:
+            await asyncio.sleep(0.2)
+            cluster.kill("leader")
+
+        cluster.after(0, kill_later)
+        await asyncio.sleep(0.1)
+        time.sleep(blocked_s)  # noqa: ASYNC251
+        await asyncio.sleep(0.2)
+
+    simulate(main)
+    assert any("injected a fault late" in str(warning.message) for warning in recwarn) == bool(blocked_s)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+import queue
 import sys
 import time
 from collections.abc import Callable
@@ -46,3 +48,21 @@ def test_a_retry_loop_cannot_swallow_the_time_limit(retry: Callable[[list[None]]
         simulate(main, limit_s=3)
     assert len(attempts) < ATTEMPTS
     assert sys.gettrace() is trace_function
+
+
+def test_the_interrupted_loop_leaves_no_exception_context_behind() -> None:
+    def poll() -> None:
+        for _ in range(ATTEMPTS):
+            with suppress(BaseException):
+                try:
+                    queue.Queue().get_nowait()
+                except queue.Empty:
+                    time.sleep(1)
+
+    async def main(_: VirtualCluster) -> None:
+        asyncio.get_running_loop().call_soon(poll)
+        await asyncio.sleep(9)
+
+    with pytest.raises(StandsStill):
+        simulate(main, limit_s=3)
+    assert sys.exception() is None

@@ -54,3 +54,20 @@ def test_a_number_that_only_matches_a_reading_in_the_middle_of_a_run_is_not_repo
     simulate(connection.poll, seed=0)
     simulate(connection.poll, seed=0)
     assert not recwarn
+
+
+def test_a_cache_hit_does_not_hide_the_timestamp():
+    class Cache:
+        fetched_ms = None
+
+        async def use_twice(self, cluster):
+            await asyncio.sleep(1.234567 - cluster.now)
+            for _ in range(2):
+                now_ms = int(time.monotonic() * 1000)
+                self.fetched_ms = self.fetched_ms or now_ms
+                await asyncio.sleep(0.1)
+
+    cache = Cache()
+    simulate(cache.use_twice)
+    with pytest.warns(SimulationWarning, match="seems to hold a timestamp"):
+        simulate(cache.use_twice)

@@ -205,3 +205,15 @@ def test_a_busy_wait_on_the_loop_clock_ends() -> None:
         return any(loop.time() > deadline for _ in range(10_000))
 
     assert simulate(main)
+
+
+def test_an_integer_that_is_too_large_for_a_float_is_not_a_timestamp() -> None:
+    class Signer:
+        async def rotate(self, _: VirtualCluster) -> bool:
+            self.rotated_ns = time.monotonic_ns()
+            self.key = random.getrandbits(2048)
+            return time.monotonic_ns() < self.key
+
+    signer = Signer()
+    assert simulate(signer.rotate)
+    assert simulate(signer.rotate)
