@@ -636,7 +636,7 @@ def test_a_timeout_in_a_later_seed_points_to_earlier_seeds(pytester: pytest.Pyte
 
 
 SEVERAL_ACTIONS = """
-import asyncio
+import asyncio, functools
 
 async def test_second_fault(virtual_cluster):
     virtual_cluster.after(0.01, virtual_cluster.kill, "follower")
@@ -649,6 +649,22 @@ async def test_nested_fault(virtual_cluster):
 
 async def test_restart_as_the_fault(virtual_cluster):
     virtual_cluster.after(5, virtual_cluster.restart, "leader")
+    virtual_cluster.link("n1", "n2", delay_s=0.01)
+
+async def test_nothing_to_heal(virtual_cluster):
+    async def flap():
+        virtual_cluster.heal()
+        await asyncio.sleep(5)
+        virtual_cluster.isolate("leader")
+
+    virtual_cluster.after(0, flap)
+    await asyncio.sleep(0.1)
+
+async def test_repairs_with_options(virtual_cluster):
+    virtual_cluster.disk("n1", slow=2)
+    virtual_cluster.after(5, functools.partial(virtual_cluster.disk, "n1", mend=True))
+    virtual_cluster.link("n1", "n2", loss=0.1)
+    virtual_cluster.after(5, virtual_cluster.link, "n1", "n2")
 
 async def test_restart_as_a_repair(virtual_cluster):
     virtual_cluster.after(5, virtual_cluster.restart, virtual_cluster.kill("leader"))
@@ -668,8 +684,8 @@ async def test_unfinished_repair(virtual_cluster):
 def test_each_fault_that_never_ran_is_reported_but_repairs_are_not(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SEVERAL_ACTIONS)
     result = run_with_plugins(pytester, "raftsim")
-    result.assert_outcomes(passed=5, warnings=3)
-    result.stdout.fnmatch_lines(["*action kill (*.py:5)*", "*action pause*", "*action restart (*.py:13)*"])
+    result.assert_outcomes(passed=7, warnings=4)
+    result.stdout.fnmatch_lines(["*kill (*.py:5)*", "*pause (*.py:9)*", "*restart (*.py:13)*", "*action flap*"])
 
 
 FIXTURE_REQUESTED_DURING_A_RUN = """
@@ -686,6 +702,15 @@ async def test_it(virtual_cluster, request, monkeypatch):
     monkeypatch.setenv("FROM_TEST", "1")
     request.getfixturevalue("tmp_path")
 
+@pytest.fixture
+def earlier_patch(monkeypatch):
+    monkeypatch.setenv("FROM_FIXTURE", "0")
+
+async def test_undo(virtual_cluster, earlier_patch, request, monkeypatch):
+    request.getfixturevalue("environment")
+    monkeypatch.undo()
+    assert "FROM_FIXTURE" not in os.environ
+
 def test_both_patches_are_undone():
     assert not {"FROM_FIXTURE", "FROM_TEST"} & set(os.environ)
 """
@@ -694,7 +719,7 @@ def test_both_patches_are_undone():
 @pytest.mark.slow
 def test_a_fixture_requested_during_a_run_keeps_its_patches(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FIXTURE_REQUESTED_DURING_A_RUN)
-    run_with_plugins(pytester, "raftsim").assert_outcomes(passed=2)
+    run_with_plugins(pytester, "raftsim").assert_outcomes(passed=3)
 
 
 FAILURE_IN_A_TASK_GROUP = """

@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import heapq
 import inspect
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Collection, Coroutine, Sequence
 from contextvars import Context, ContextVar, copy_context
 from dataclasses import dataclass, field
 from functools import partial, wraps
@@ -19,6 +19,7 @@ from typing import Any, Final
 from raftsim.testing.virtual.call_stacks import caller_location
 from raftsim.testing.virtual.failure import Failure
 from raftsim.testing.virtual.isolation import note_leak
+from raftsim.testing.virtual.repairs import ONLY_REPAIRS
 
 _LATE_S: Final = 0.001  # An async action may start this late, because a busy event loop consumes virtual time.
 _BLOCKED_S: Final = 0.1  # An action may block for long enough to send a few requests.
@@ -35,7 +36,7 @@ class _Action:
     args: tuple[Any, ...]
     location: str  # the program's line that scheduled the action
     context: Context = field(default_factory=copy_context)
-    woke_late: bool = False  # whether a blocking call delayed the action's most recent timer
+    woke_late: bool = False  # whether a blocking call delayed one of the action's timers
 
     @property
     def name(self) -> str:
@@ -53,21 +54,19 @@ class _Action:
 
 @dataclass
 class ActionRecord:
-    """What one run's actions did. The sets contain the actions' labels."""
+    """What one run's actions did. Actions are identified by label, and faults by the cluster's method name."""
 
-    scheduled: set[str] = field(default_factory=set)
-    repairs: set[str] = field(default_factory=set)
+    scheduled: dict[str, Collection[str]] = field(default_factory=dict)  # the faults that each action would repair
     effective: set[str] = field(default_factory=set)  # An async action can inject faults without ever finishing.
-    has_fault: bool = False  # whether the run injected a fault, in an action or directly
+    faults: set[str] = field(default_factory=set)  # injected by an action or directly
 
 
 def ineffective_actions(records: Sequence[ActionRecord]) -> list[str]:
     """Return the labels of the actions that had no effect in any run. A test may end before it repairs a fault."""
     labels = {label for record in records for label in record.scheduled}
     for record in records:
-        labels -= record.effective
-        if record.has_fault:
-            labels -= record.repairs
+        repairs = {label for label, faults in record.scheduled.items() if record.faults.intersection(faults)}
+        labels -= record.effective | repairs
     return sorted(labels)
 
 
@@ -80,7 +79,7 @@ def watch_timer(callback: Callable[..., object], due: float, now: Callable[[], f
 
     @wraps(callback)
     def fire(*args: object) -> None:
-        action.woke_late = now() > latest
+        action.woke_late |= now() > latest
         callback(*args)
 
     return fire
@@ -98,24 +97,27 @@ class Actions:
         self._pending: list[_Action] = []  # a heap
         self._tasks: list[asyncio.Task[Any]] = []  # asyncio itself only keeps weak references
 
-    def add(self, seconds: float, function: Callable[..., object], args: tuple[Any, ...], *, is_repair: bool) -> None:
+    def add(
+        self, seconds: float, function: Callable[..., object], args: tuple[Any, ...], repaired_faults: Collection[str]
+    ) -> None:
         due = self._now() + max(float(seconds), 0)
-        action = _Action(due, next(self._numbers), function, args, caller_location())
-        self.record.scheduled.add(action.label)
-        if is_repair:
-            self.record.repairs.add(action.label)
+        parent = _current_action.get()
+        location = caller_location() or (parent.location if parent else "unknown line")
+        action = _Action(due, next(self._numbers), function, args, location)
+        self.record.scheduled[action.label] = repaired_faults
         heapq.heappush(self._pending, action)
 
-    def note_fault(self) -> None:
-        """Record that a fault was injected or repaired, and credit it to the current action."""
-        self.record.has_fault = True
+    def note_call(self, method: str, repaired_faults: Collection[str]) -> None:
+        """Record that a cluster's method injected or repaired a fault, and credit it to the current action."""
+        is_repair = not self.record.faults.isdisjoint(repaired_faults)
+        if not is_repair and method in ONLY_REPAIRS:
+            return
+        self.record.faults.add(method)
         if (action := _current_action.get()) is None:
             return
         self._note_effect(action)
-        if action.woke_late:
-            note_leak(
-                f"the action {action.label} injected a fault late because the event loop was blocked. {_USE_A_THREAD}"
-            )
+        if action.woke_late and not is_repair:
+            note_leak(f"a blocking call delayed the action {action.label} before it injected a fault. {_USE_A_THREAD}")
 
     def _note_effect(self, action: _Action) -> None:
         self.record.effective.add(action.label)

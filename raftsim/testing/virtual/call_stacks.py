@@ -74,8 +74,8 @@ def callers() -> Iterator[FrameType]:
 
 
 def caller_location() -> str:
-    """Return the program's source line that called into virtual time."""
-    return _source_lines(islice(callers(), 1)) or "unknown line"
+    """Return the program's source line that called into virtual time, or "" if there's none."""
+    return _source_lines(islice(callers(), 1))
 
 
 def is_asyncio_calling() -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import inspect
 from collections.abc import Callable, Collection
-from functools import wraps
+from functools import partial, wraps
 from typing import Any, Final, TypeVar, cast
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
@@ -18,6 +18,7 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 from raftsim.testing.cluster import disk_fault
 from raftsim.testing.virtual.isolation import note_leak
+from raftsim.testing.virtual.repairs import repaired_faults
 from raftsim.testing.virtual.schedule import Schedule
 from raftsim.testing.virtual.server_ports import HTTP_PORT
 from raftsim.testing.virtual.sockets import CLIENT
@@ -28,12 +29,12 @@ LEADER_S: Final = 20.0
 _POLL_S: Final = 0.01
 
 
-def _fault(method: _Method) -> _Method:
+def _recorded(method: _Method) -> _Method:
     """Record a method's calls, so that a test whose actions never inject their faults can be reported."""
 
     @wraps(method)
     def inject(cluster: VirtualCluster, /, *args: object, **options: object) -> object:
-        cluster._schedule.actions.note_fault()
+        cluster._schedule.actions.note_call(method.__name__, repaired_faults(method.__name__, options))
         return method(cluster, *args, **options)
 
     return cast("_Method", inject)
@@ -90,7 +91,7 @@ class VirtualCluster:
         """Return each server's role, term, and indexes."""
         return [self._status(name) for name in self.names]
 
-    @_fault
+    @_recorded
     def kill(self, name: str) -> str:
         """Kill a server. Every write that it has synced to disk survives."""
         name = self._select(name)
@@ -98,7 +99,7 @@ class VirtualCluster:
             self._world.crash(name)
         return name
 
-    @_fault
+    @_recorded
     def restart(self, name: str) -> str:
         """Restart a server with its existing data, stopping it first if it's running. Partitions stay in place."""
         name = self._select(name)
@@ -109,7 +110,7 @@ class VirtualCluster:
             raise ClusterError(f"{name} failed to start: {halted}")
         return name
 
-    @_fault
+    @_recorded
     def pause(self, name: str) -> str:
         """Pause a server. Its connections stay open."""
         name = self._running(name)
@@ -117,7 +118,7 @@ class VirtualCluster:
             self._world.pause(name)
         return name
 
-    @_fault
+    @_recorded
     def resume(self, name: str) -> str:
         """Resume a paused server."""
         name = self._running(name)
@@ -125,14 +126,14 @@ class VirtualCluster:
             self._world.resume(name)
         return name
 
-    @_fault
+    @_recorded
     def wipe(self, name: str) -> str:
         """Kill a server and delete its log and snapshots. It stays down until you restart it."""
         name = self._select(name)
         self._world.wipe(name)
         return name
 
-    @_fault
+    @_recorded
     def disk(self, name: str, **fault: Any) -> str:
         """Inject a fault into a server's disk, specified by one of these keyword arguments.
 
@@ -152,14 +153,14 @@ class VirtualCluster:
             inject(value)
         return name
 
-    @_fault
+    @_recorded
     def clock(self, name: str, *, rate: float = 1.0, jump_s: float = 0.0) -> str:
         """Move a server's clock forward by `jump_s` seconds, then run it at `rate` times normal speed."""
         name = self._select(name)
         self._world.set_clock(name, rate=rate, jump_s=jump_s)
         return name
 
-    @_fault
+    @_recorded
     def partition(self, *groups: Collection[str]) -> None:
         """Partition the network so that hosts can only reach others in the same group.
 
@@ -181,12 +182,12 @@ class VirtualCluster:
         self.partition([name])
         return name
 
-    @_fault
+    @_recorded
     def heal(self) -> None:
         """Heal the partition."""
         self._world.heal()
 
-    @_fault
+    @_recorded
     def link(
         self, a: str, b: str, *, delay_s: float | tuple[float, float] = (0.0005, 0.002), loss: float = 0.0
     ) -> None:
@@ -205,8 +206,10 @@ class VirtualCluster:
 
         An async action runs as a task. The whole run fails if the action raises an exception or can't run on time.
         """
-        is_repair = action in (self.heal, self.resume, self.restart)
-        self._schedule.actions.add(seconds, action, args, is_repair=is_repair)
+        function, options = (action.func, action.keywords) if isinstance(action, partial) else (action, {})
+        is_own_method = getattr(function, "__self__", None) is self
+        repaired = repaired_faults(function.__name__, options) if is_own_method else ()
+        self._schedule.actions.add(seconds, action, args, repaired)
 
     async def wait_for_leader(self, other_than: str = "", timeout_s: float = LEADER_S) -> str:
         """Wait for a leader that isn't `other_than` and can reach a majority, and return its name."""

@@ -149,6 +149,7 @@ def test_a_fault_that_a_blocking_call_delays_is_reported(blocked_s: float, recwa
     async def main(cluster: VirtualCluster) -> None:
         async def kill_later() -> None:
             await asyncio.sleep(0.2)
+            await asyncio.sleep(0.01)
             cluster.kill("leader")
 
         cluster.after(0, kill_later)
@@ -157,4 +158,4 @@ def test_a_fault_that_a_blocking_call_delays_is_reported(blocked_s: float, recwa
         await asyncio.sleep(0.2)
 
     simulate(main)
-    assert any("injected a fault late" in str(warning.message) for warning in recwarn) == bool(blocked_s)
+    assert any("delayed the action kill_later" in str(warning.message) for warning in recwarn) == bool(blocked_s)

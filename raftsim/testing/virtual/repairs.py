@@ -1,0 +1,17 @@
+"""Tells the `VirtualCluster` calls that repair a fault from those that inject one."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from typing import Final
+
+ONLY_REPAIRS: Final = ("heal", "resume")  # These do nothing to a healthy cluster, unlike `restart`.
+_REPAIRED_FAULTS: Final = {"heal": ("partition",), "resume": ("pause",), "restart": ("kill", "wipe", "disk")}
+
+
+def repaired_faults(method: str, options: Mapping[str, object]) -> Collection[str]:
+    """Return the methods whose faults are repaired by calling `method` with these keyword arguments."""
+    restores_defaults = method in ("link", "clock") and not options
+    if restores_defaults or "mend" in options:
+        return (method,)
+    return _REPAIRED_FAULTS.get(method, ())
