@@ -6,7 +6,7 @@ import time
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
@@ -22,12 +22,23 @@ from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
 
 EVENTS_SHOWN: Final = 12  # number of recent events to show
+_EARLIER_FAULTS_SHOWN: Final = 4  # Otherwise, a series of failed requests would hide the fault that caused it.
 EVENT_WAIT_S: Final = 3.0  # time to wait for the servers' last events to arrive
 EXIT_WAIT_S: Final = 2.0  # time to wait for an unresponsive server, whose process may be exiting
+_FAULTS: Final = {FAULT, PAUSE, RESUME}
 # Faults are taken from the test's own fault history instead of from these events.
 _REPORTED: Final = {ERROR, HALT, OUTCOME, ROLE}
 # Message deliveries are only reported for unanswered requests.
-_REPORTED_IN_VIRTUAL_TIME: Final = {*_REPORTED, FAULT, PAUSE, RESUME, DELIVER}
+_REPORTED_IN_VIRTUAL_TIME: Final = {*_REPORTED, *_FAULTS, DELIVER}
+
+
+class _Event(NamedTuple):
+    at_s: float
+    text: str
+    is_fault: bool
+
+    def __str__(self) -> str:
+        return f"{self.at_s:8.3f}s  {self.text}"
 
 
 class FailureReport:
@@ -62,7 +73,8 @@ class FailureReport:
         while any(self._last_event_s.get(name, 0.0) < now_s for name in running) and time.monotonic() < deadline:
             time.sleep(IDLE_WINDOW_S)
             events = self._events_so_far()
-        events = sorted([*self._history.faults, *events])
+        faults = [_Event(at_s, text, is_fault=True) for at_s, text in self._history.faults]
+        events = sorted([*faults, *events])
         return "\n".join(
             [
                 *(self._state(status) for status in statuses),
@@ -80,7 +92,7 @@ class FailureReport:
             return f"{status.name}  down: {reason}" if reason else f"{status.name}  down"
         return f"{status.name}  {'not responding' if status.process == RUNNING else status.process}"
 
-    def _events_so_far(self) -> list[tuple[float, str]]:
+    def _events_so_far(self) -> list[_Event]:
         """Save all events to the trace, and return the elections, server failures, and failed requests."""
         self._trace.parent.mkdir(parents=True, exist_ok=True)
         with self._trace.open("w", encoding="utf-8") as file:
@@ -106,16 +118,17 @@ def last_events(trace: str) -> str:
         return "\n".join(_recent_lines(_describe(records, Names(records.header.servers), _REPORTED_IN_VIRTUAL_TIME)))
 
 
-def _describe(records: Iterable[Record], names: Names, kinds: Collection[str]) -> list[tuple[float, str]]:
+def _describe(records: Iterable[Record], names: Names, kinds: Collection[str]) -> list[_Event]:
     return [
-        (record.time, sentence(record, names))
+        _Event(record.time, sentence(record, names), is_fault=record.kind in _FAULTS)
         for record in highlights(records)
         if record.kind in kinds and (record.kind != ROLE or record.fields["role"] == LEADER)
     ]
 
 
-def _recent_lines(events: list[tuple[float, str]]) -> list[str]:
-    return [
-        "Recent faults, elections, and failed requests:",
-        *(f"{at_s:8.3f}s  {text}" for at_s, text in events[-EVENTS_SHOWN:]),
-    ]
+def _recent_lines(events: list[_Event]) -> list[str]:
+    earlier, recent = events[:-EVENTS_SHOWN], events[-EVENTS_SHOWN:]
+    lines = ["Recent faults, elections, and failed requests:"]
+    if earlier_faults := [event for event in earlier if event.is_fault]:
+        lines += [*map(str, earlier_faults[-_EARLIER_FAULTS_SHOWN:]), "      ..."]
+    return [*lines, *map(str, recent)]

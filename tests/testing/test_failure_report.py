@@ -1,0 +1,26 @@
+"""The events that a failed test's report lists."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+import requests
+
+from raftsim.testing import simulate
+from raftsim.testing.failure_report import EVENTS_SHOWN, last_events
+
+
+@pytest.mark.slow
+def test_failed_requests_do_not_push_out_the_fault(tmp_path):
+    async def main(cluster):
+        url = cluster.http_address(cluster.isolate("follower")) + "/v1/var/x"
+        for _ in range(EVENTS_SHOWN + 3):
+            await asyncio.to_thread(requests.put, url, json={"Items": {"a": "b"}})
+
+    trace = str(tmp_path / "run.jsonl")
+    simulate(main, trace=trace)
+    _, fault, gap, *failures = last_events(trace).splitlines()
+    assert "is isolated" in fault
+    assert gap.strip() == "..."
+    assert len(failures) == EVENTS_SHOWN
