@@ -654,6 +654,9 @@ async def test_restart_as_the_fault(virtual_cluster):
 async def test_nothing_to_heal(virtual_cluster):
     async def flap():
         virtual_cluster.heal()
+        virtual_cluster.disk("n1", mend=True)
+        virtual_cluster.link("n1", "n2")
+        virtual_cluster.clock("n1")
         await asyncio.sleep(5)
         virtual_cluster.isolate("leader")
 

@@ -19,7 +19,7 @@ from typing import Any, Final
 from raftsim.testing.virtual.call_stacks import caller_location
 from raftsim.testing.virtual.failure import Failure
 from raftsim.testing.virtual.isolation import note_leak
-from raftsim.testing.virtual.repairs import ONLY_REPAIRS
+from raftsim.testing.virtual.repairs import DISRUPTIVE_REPAIRS
 
 _LATE_S: Final = 0.001  # An async action may start this late, because a busy event loop consumes virtual time.
 _BLOCKED_S: Final = 0.1  # An action may block for long enough to send a few requests.
@@ -110,9 +110,10 @@ class Actions:
     def note_call(self, method: str, repaired_faults: Collection[str]) -> None:
         """Record that a cluster's method injected or repaired a fault, and credit it to the current action."""
         is_repair = not self.record.faults.isdisjoint(repaired_faults)
-        if not is_repair and method in ONLY_REPAIRS:
-            return
-        self.record.faults.add(method)
+        if not is_repair:
+            if repaired_faults and method not in DISRUPTIVE_REPAIRS:
+                return  # There was nothing to repair.
+            self.record.faults.add(method)
         if (action := _current_action.get()) is None:
             return
         self._note_effect(action)
