@@ -17,5 +17,6 @@ _CACHE_MODULES: Final = ("aiocache.backends.memory",)  # Every timer that these 
 
 def expire_cache_entries(loop: asyncio.AbstractEventLoop) -> None:
     for callback, args in pending_timers(loop):
+        # An action's timer has a wrapper function, which keeps the method's module. See `watch_timer`.
         if type(callback) in (FunctionType, MethodType) and callback.__module__ in _CACHE_MODULES:
             callback(*args)

@@ -126,6 +126,19 @@ def test_aiocache_entries_expire_when_a_run_ends_but_timeouts_do_not() -> None:
     assert not timed_out.is_set()
 
 
+@pytest.mark.slow
+def test_an_aiocache_entry_that_an_action_sets_also_expires() -> None:
+    get_cache = cache(pytest.importorskip("aiocache").SimpleMemoryCache)
+
+    async def main(cluster: VirtualCluster) -> bool:
+        was_cached = await get_cache().exists("leader")
+        cluster.after(0, lambda: get_cache().set("leader", "n1", ttl=60))
+        await cluster.wait_until(lambda: get_cache().exists("leader"))
+        return was_cached
+
+    assert [simulate(main, seed) for seed in SEEDS] == [False] * 3
+
+
 def test_sockets_from_an_earlier_run_fail_immediately() -> None:
     async def connect(_: VirtualCluster) -> tuple[socket.socket, socket.socket]:
         listener = socket.create_server(("127.0.0.1", 0))
