@@ -10,7 +10,7 @@ Running the program:
 
 - `schedule.py`: advances time while the program and the servers are waiting
 - `actions.py`: the actions that a test schedules with `after`
-- `repairs.py`: tells the calls that repair a fault from those that inject one
+- `repairs.py`: distinguishes the calls that repair a fault from those that inject one
 - `event_loop.py`, `sockets.py`, `socket_selectors.py`: asyncio and blocking I/O on top of `sim/connections.py`
 - `threads.py`, `locks.py`: threads that run one at a time
 - `timeline.py`: converts monotonic timestamps from earlier runs and from real time

@@ -1,4 +1,4 @@
-"""Tells the `VirtualCluster` calls that repair a fault from those that inject one."""
+"""Distinguishes the `VirtualCluster` calls that repair a fault from those that inject one."""
 
 from __future__ import annotations
 

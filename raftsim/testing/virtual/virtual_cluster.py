@@ -293,8 +293,8 @@ async def _is_met(condition: Callable[[], object], timeout_s: float) -> bool:
     if not inspect.iscoroutine(result):
         if inspect.isawaitable(result):  # The test may only be waiting for a task to exist, so awaiting it could hang.
             note_leak(
-                "a wait_until() condition returned a future or another awaitable, which counts as true without being "
-                "awaited. Await it in an `async def` condition, or return a bool."
+                "a wait_until() condition returned a future or another awaitable, which is treated as true without "
+                "being awaited. Await it in an `async def` condition, or return a bool."
             )
         return bool(result)
     timeout = asyncio.timeout(timeout_s)

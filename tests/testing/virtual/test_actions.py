@@ -140,7 +140,7 @@ def test_a_condition_can_return_a_pending_future() -> None:
         await cluster.wait_until(lambda: future, timeout_s=1)
         return future.done()
 
-    with pytest.warns(SimulationWarning, match="counts as true without being awaited"):
+    with pytest.warns(SimulationWarning, match="treated as true without being awaited"):
         assert not simulate(main, limit_s=5)
 
 
