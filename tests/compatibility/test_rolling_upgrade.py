@@ -30,7 +30,7 @@ from tests.compatibility.stored import extract
 
 REPOSITORY = Path(raftsim.__file__).parents[1]
 # Each commit, with the dependencies that it has and this version doesn't.
-RELEASES = {"d331539": ["httptools"], "693641c2": [], "f72e7d9f": [], "71616699": []}
+RELEASES = {"d331539": ["httptools"], "693641c2": [], "f72e7d9f": [], "71616699": [], "26c18acb": []}
 WRITERS = 16
 MIX = Mix("upgrade/", keys=60, gets=2, puts=8)  # many keys: one with too many operations at once cannot be checked
 BETWEEN = 300  # operations between two changes
