@@ -27,7 +27,7 @@ def reset_time_fields(raft: Raft) -> None:
     raft.round = 0
     raft.round_began.clear()
     raft.old_rounds.clear()
-    raft.election_deadline = raft.timeout_deadline = raft.heartbeat_deadline = DUE_S
+    raft.election_deadline = raft.timeout_deadline = raft.heartbeat_deadline = raft.timeout_s = DUE_S
     for progress in raft.progress.values():
         progress.answered_round = progress.probe_round = 0
 

@@ -27,6 +27,7 @@ IGNORED: Final = frozenset(
         "transfer_deadline",
         "deadline",
         "timeout_deadline",
+        "timeout_s",
         "round",
         "round_began",
         "old_rounds",

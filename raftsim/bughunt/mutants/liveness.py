@@ -46,8 +46,8 @@ def timeout_drawn_once() -> None:
 
     def reset(raft: Raft, now: float) -> None:
         shortest, longest = raft.settings.election_timeout_min_s, raft.settings.election_timeout_max_s
-        raft.timeout_deadline = now + timeouts_s.setdefault(raft, round(raft.rng.uniform(shortest, longest), 2))
-        raft.election_deadline = raft.timeout_deadline
+        raft.timeout_s = timeouts_s.setdefault(raft, round(raft.rng.uniform(shortest, longest), 2))
+        raft.election_deadline = raft.timeout_deadline = now + raft.timeout_s
 
     replace(election, "reset_election_timer", reset)
 

@@ -1,0 +1,54 @@
+"""The agent's warning about syncs that are too slow for the election timeout."""
+
+import pytest
+
+from raftsim.agent import slow_disk_log
+from raftsim.agent.slow_disk_log import REPEAT_S, SlowDiskLog
+from raftsim.raft.output import Write
+from raftsim.raft.settings import Settings
+from raftsim.trace.events import SYNCED, WRITE
+
+
+@pytest.fixture
+def warnings_for(monkeypatch):
+    """Return a function that plays (time, event kind, sequence number) triples and returns the warnings."""
+
+    def play(*events, multiplier=1):
+        warnings = []
+        logger = slow_disk_log.logging.getLogger(slow_disk_log.RAFT)
+        monkeypatch.setattr(logger, "warning", lambda text, *values: warnings.append(text % values))
+        clock = [0.0]
+        log = SlowDiskLog(Settings().scaled(multiplier), multiplier, lambda: clock[0])
+        for time, kind, seq in events:
+            clock[0] = time
+            log.acts[kind](Write(seq, None) if kind == WRITE else seq)
+        return warnings
+
+    return play
+
+
+@pytest.mark.parametrize(
+    ("sync_s", "multiplier", "limit", "advice"),
+    [
+        (0.6, 1, "0.5", ", or set server.raft_multiplier to 2 on every server"),
+        (1.4, 2, "1", ", or set server.raft_multiplier to 3 on every server"),
+        (5.1, 1, "0.5", ""),
+    ],
+)
+def test_the_warning_has_the_sync_time_and_a_sufficient_multiplier(warnings_for, sync_s, multiplier, limit, advice):
+    assert warnings_for((0, WRITE, 1), (sync_s, SYNCED, 1), multiplier=multiplier) == [
+        (
+            f"slow disk: a sync took {sync_s:.2f} s. Elections and writes can fail while syncs take over {limit} s. "
+            f"If this continues, use a faster disk{advice}"
+        )
+    ]
+
+
+def test_idle_time_and_the_previous_sync_do_not_count(warnings_for):
+    back_to_back = (0, WRITE, 1), (0.1, WRITE, 2), (0.4, SYNCED, 1), (0.8, SYNCED, 2)
+    assert warnings_for(*back_to_back, (5, WRITE, 3), (5.4, SYNCED, 3)) == []
+
+
+def test_warnings_are_rate_limited(warnings_for):
+    slow_syncs = [event for seq in range(int(REPEAT_S) + 1) for event in ((seq, WRITE, seq), (seq + 0.75, SYNCED, seq))]
+    assert len(warnings_for(*slow_syncs)) == 2
