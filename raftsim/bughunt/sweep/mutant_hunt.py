@@ -26,7 +26,8 @@ class Hunt:
     """The result of a hunt.
 
     Of the `seeds` that were run, `finds` detected the mutant, starting with the seed `first`. `wanted` is the number of
-    detections that ends the hunt. `judges` counts the detections by each check, and `cpu_s` is the total CPU time.
+    detections that ends the hunt. `judges` counts the detections by each check, and `cpu_s` is the total CPU time of
+    the runs with the mutant.
     """
 
     mutant: str
@@ -62,24 +63,27 @@ class Hunt:
 def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt:
     """Run the swarm with a mutant on each of `seeds` until it has been detected `wanted` times.
 
-    Each storm lasts `storm_s` seconds. If `mutant` is empty, no bug is injected, so every detection is a false
-    positive.
+    Each storm lasts `storm_s` seconds. A seed only detects the mutant if it passes without it. If `mutant` is empty, no
+    bug is injected, so every detection is a false positive.
     """
     package = MutatedPackage(mutant)
     play = package.module("bughunt.swarm.swarm_run").play
+    play_unmutated = MutatedPackage("").module("bughunt.swarm.swarm_run").play
     judges: Counter[str] = Counter()
     seeds_run = 0
     first = None
-    cpu_start = process_time()
+    cpu_s = 0.0
     for seed in seeds:
         seeds_run += 1
-        if judge := _failed_check(play, seed, storm_s):
+        cpu_start = process_time()
+        judge = _failed_check(play, seed, storm_s)
+        cpu_s += process_time() - cpu_start
+        if judge and not (mutant and _failed_check(play_unmutated, seed, storm_s)):
             if first is None:
                 first = seed
             judges[judge] += 1
         if judges.total() == wanted:
             break
-    cpu_s = process_time() - cpu_start
     package.close()
     return Hunt(
         mutant,

@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 
+from raftsim.bughunt.swarm import swarm_run
 from raftsim.bughunt.sweep.mutant_hunt import Hunt, at_most, hunt
 
 ID = "any-log-gets-the-vote"
@@ -52,6 +53,15 @@ def test_a_hunt_ends_with_its_last_find() -> None:
     assert one.first is not None
     assert hunt(ID, range(one.first + 1), 9, 5.0).finds == 1
     assert one.seeds > one.first + 1
+
+
+def test_a_seed_that_also_fails_without_the_mutant_is_not_a_find(monkeypatch: pytest.MonkeyPatch) -> None:
+    seed = hunt(ID, range(100), 1, 5.0).first
+    assert seed is not None
+    failure = swarm_run.Ending("violated", "convergence", "a false alarm", {}, {}, 0, 0, 0.0, "")
+    monkeypatch.setattr(swarm_run, "play", lambda *_: failure)  # the mutant runs in a separate copy of the package
+    assert hunt(ID, [seed], 1, 5.0).finds == 0
+    assert hunt("", [seed], 1, 5.0).finds == 1
 
 
 @pytest.mark.slow
