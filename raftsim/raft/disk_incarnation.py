@@ -120,9 +120,9 @@ def _record_reply(raft: RaftState, message: IncarnationCheck, now: float) -> Non
         if not founding.refused:
             raft.events.append(DiskLost(peer))
         founding.refused.add(peer)
-        if asking and message.term > raft.term:
-            # Adopting the term makes this server reject new incarnations as well. A REPLACED server skips this step
-            # because it has a leader, and a higher term would depose that leader.
+        if raft.term == 0 and message.term > 0:
+            # Any term makes this server reject new incarnations as well. It ignores later terms, because they may come
+            # from a removed server that keeps campaigning, and each of them would depose the leader.
             raft.follow(message.term, None)
 
 
