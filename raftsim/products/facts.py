@@ -69,6 +69,7 @@ class Product:
     removes_dead_s: float | None = None  # how soon autopilot removes a dead server, or None if it never does
     removal_window_s: tuple[float, float] | None = None  # the earliest and latest time for that removal
     accepts_quorum_loss: bool = False  # whether the leader starts a change that the new voters can't commit
+    confirms_changes: bool = False  # whether the new voters must reply to a new heartbeat before a change starts
     chooses_successor: bool = False  # whether the product, rather than the operator, picks the target of a transfer
     adds_before_start: bool = False  # whether a new voter counts toward quorum before its process starts
     has_one_learner: bool = False  # whether a cluster can have only one non-voter at a time

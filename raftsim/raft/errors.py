@@ -42,6 +42,7 @@ CHANGE_IN_FLIGHT = "change in flight"  # an earlier configuration isn't committe
 # Single-server changes require a commit in the current term (dissertation 4.1, as corrected in 2015).
 NO_OWN_COMMIT = "no commit in this term"
 NO_REPLY_YET = "no reply yet"  # the new configuration depends on a server that isn't responding
+UNCONFIRMED = "unconfirmed"  # the new configuration's quorum hasn't replied to a heartbeat since the request
 TRANSFER_IN_PROGRESS = "transfer in progress"  # a leadership transfer is underway
 NO_TARGET = "no target"  # there's no voter to transfer leadership to
 NOT_A_VOTER = "not a voter"

@@ -31,6 +31,8 @@ class Settings:
     max_inflight_appends: int = 64
     max_inflight_bytes: int = 16 << 20
     max_uncommitted_bytes: int = 64 << 20
+    # Before changing the voters, wait until the new quorum has replied to a new heartbeat. hashicorp/raft doesn't.
+    confirm_changes: bool = True
 
     def __post_init__(self) -> None:
         for setting in fields(self):

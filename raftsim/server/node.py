@@ -248,7 +248,7 @@ class Node:
 
         Most replies and syncs don't need a turn.
         """
-        if has_output(self.raft) or self.router.waiting:
+        if has_output(self.raft) or self.router.has_retries:
             self.clock.schedule_turn()
 
     def turn(self) -> None:

@@ -13,6 +13,7 @@ from raftsim.raft.messages import Append, AppendReply, VoteReply
 from raftsim.raft.roles import LEADER
 from raftsim.server.requests import LEADERSHIP_LOST, UNKNOWN, Command, Outcome
 from tests.raft.harness import PLAIN, Cluster, Host, command, log_of, terms_of
+from tests.raft.members import ANY_ROUND
 from tests.server.harness import leader_of_three
 
 ABC = of("a", "b", "c")
@@ -76,14 +77,14 @@ def test_b50_an_append_from_below_the_base_of_the_log() -> None:
 def test_b55_a_change_while_another_is_in_flight() -> None:
     cluster = Cluster(*"abc")
     leader = cluster.elect("a")
-    leader.raft.change([Change(REMOVE, "c")], leader.time.now)
+    leader.raft.change([Change(REMOVE, "c")], leader.time.now, ANY_ROUND)
     assert refusal_of(leader, Change(LEARNER, "d", "d")) == CHANGE_IN_FLIGHT
 
 
 def refusal_of(leader: Host, change: Change) -> str:
     """The reason for which the change is refused; empty if it is accepted."""
     try:
-        leader.raft.change([change], leader.time.now)
+        leader.raft.change([change], leader.time.now, ANY_ROUND)
     except Rejected as rejected:
         return rejected.reason
     return ""
@@ -93,7 +94,7 @@ def test_b58_a_leader_removes_itself() -> None:
     cluster = Cluster(*"ab")
     leader = cluster.elect("a")
     cluster.down.add("b")
-    index, _ = leader.raft.change([Change(REMOVE, "a")], leader.time.now)
+    index, _ = leader.raft.change([Change(REMOVE, "a")], leader.time.now, ANY_ROUND)
     leader.turn()
     assert leader.raft.commit < index
 

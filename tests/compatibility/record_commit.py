@@ -12,8 +12,11 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import time
 from io import BytesIO
 from pathlib import Path
+from typing import Any
+from urllib.request import ProxyHandler, Request, build_opener
 
 from tests.agent.processes import wait_until
 from tests.compatibility.stored import COMMIT_INPUTS, HERE, PLAN_OPTIONS, STORED_HTTP_PORT, extract
@@ -137,20 +140,27 @@ class Recorder:
         assert agent["member"]["Tags"]["build"].replace("-dev.", ".dev") == version[1]
 
     def _roll_back_a_configuration(self) -> None:
-        """Pause one follower and demote the other. The new configuration has no quorum, so the leader rolls it back."""
+        """Stall one follower's disk and demote the other follower, so that the leader has to roll the change back.
+
+        The stalled follower confirms the change, because it responds to heartbeats until it has an entry to write.
+        """
         servers = json.loads(self._raftsim("operator", "api", "/v1/operator/raft/configuration"))["Servers"]
-        paused, demoted = (server for server in servers if not server["Leader"])
+        stalled, demoted = (server for server in servers if not server["Leader"])
         (leader,) = (server for server in servers if server["Leader"])
-        leader_port = SERVERS[leader["Node"].removesuffix(".global")]
-        paused_name = paused["Node"].removesuffix(".global")
-        self._raftsim("cluster", "node", "pause", "-name=stored", paused_name)
+        wait_until(lambda: len({self._log_of(name)[-1] for name in SERVERS}) == 1)
+        self._stall_disk(stalled, until=time.monotonic() + 60)
         try:
-            options = f"-address=http://127.0.0.1:{leader_port}", f"-peer-id={demoted['ID']}"
-            self._raftsim("operator", "raft", "demote-peer", *options)
+            self._raftsim("operator", "raft", "demote-peer", f"-address={_url(leader)}", f"-peer-id={demoted['ID']}")
         except subprocess.CalledProcessError:
             pass  # the outcome is unknown; test_stored_commits.py checks that the log has the rollback
         finally:
-            self._raftsim("cluster", "node", "resume", "-name=stored", paused_name)
+            self._stall_disk(stalled, until=0)
+
+    def _stall_disk(self, server: dict[str, Any], *, until: float) -> None:
+        body = json.dumps({"disk": {"stalled_until": until}}).encode()
+        headers = {"X-Nomad-Token": self._environment["NOMAD_TOKEN"]}
+        request = Request(f"{_url(server)}/v1/raftsim/fault", body, headers, method="PUT")
+        build_opener(ProxyHandler({})).open(request, timeout=10).close()
 
     def _compact_at(self, entries: int) -> None:
         for port in SERVERS.values():
@@ -181,6 +191,10 @@ class Recorder:
     def _python(self, *words: object) -> str:
         command = [sys.executable, *map(str, words)]
         return subprocess.check_output(command, cwd=self._work, env=self._environment, text=True)
+
+
+def _url(server: dict[str, Any]) -> str:
+    return f"http://127.0.0.1:{SERVERS[server['Node'].removesuffix('.global')]}"
 
 
 def main(commit: str) -> None:

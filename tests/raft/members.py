@@ -10,6 +10,8 @@ from raftsim.raft.errors import Rejected
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host
 
+ANY_ROUND = 0  # earlier replies count, as if the request had been waiting since the election
+
 
 def add(id: str) -> Change:
     """Add `id` as a voter, or make a non-voter a voter."""
@@ -27,7 +29,7 @@ def remove(id: str) -> Change:
 
 def change(host: Host, *changes: Change) -> int:
     """Begin the change and end the turn. Returns the index of the configuration."""
-    index, term = host.raft.change(changes, host.time.now)
+    index, term = host.raft.change(changes, host.time.now, ANY_ROUND)
     assert term == host.raft.term
     host.turn()
     return index
@@ -37,7 +39,7 @@ def rejected(host: Host, *changes: Change) -> Rejected:
     """Check that the change is refused and has no effect."""
     before = host.raft.log.last_index, host.raft.config
     with pytest.raises(Rejected) as refusal:
-        host.raft.change(changes, host.time.now)
+        host.raft.change(changes, host.time.now, ANY_ROUND)
     assert (host.raft.log.last_index, host.raft.config) == before
     return refusal.value
 

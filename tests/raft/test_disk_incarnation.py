@@ -7,6 +7,7 @@ from random import Random
 
 import pytest
 
+from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
@@ -90,8 +91,19 @@ def test_initial_server_that_lost_its_vote_keeps_its_incarnation() -> None:
     assert server.founding.incarnation == 7
 
 
+def test_a_wiped_server_does_not_adopt_the_rising_terms_of_a_removed_server() -> None:
+    """Each new term would depose the leader and restart the snapshot that the wiped server is receiving."""
+    first = Entry(0, CONFIG, of("a", "b", "c"))
+    server = Raft("c", Restored(HardState(), [first], incarnation=7), Settings(), Random(1), 0.0)
+    server.receive(IncarnationCheck(3, "b", "c", 0, knows=0, begun=True, answer=True), 0.1)
+    assert server.term == 3  # so that it rejects new incarnations
+    server.receive(Append(4, "a", "c", 0, 0), 0.2)
+    server.receive(IncarnationCheck(5, "b", "c", 0, knows=0, begun=True, answer=True), 0.3)
+    assert (server.term, server.leader) == (4, "a")
+
+
 def test_late_reply_does_not_depose_the_leader() -> None:
-    """Before losing its vote, the server would have adopted the higher term. Now that would depose its leader."""
+    """The server has lost its vote and follows a leader, which a higher term would depose."""
     server = replaced_founder()
     server.receive(IncarnationCheck(5, "b", "c", 0, knows=0, begun=True, answer=True), 0.2)
     assert (server.term, server.leader) == (1, "a")
@@ -197,10 +209,10 @@ def test_change_is_rolled_back_only_once_if_the_old_voters_also_need_a_lost_disk
     leader = elected(world)
     world.run(1)
     wiped = [name for name in world.names if name != leader]
+    before = raft(world, leader).log.last_index
+    demotion = start_change(world, leader, changes(world, **{wiped[0]: LEARNER}))
     for name in wiped:
         world.wipe(name)
-    before = raft(world, leader).log.last_index
-    demotion = world.submit(leader, changes(world, **{wiped[0]: LEARNER}))
     world.run(0.02)
     for name in wiped:
         world.restart(name)
@@ -260,10 +272,10 @@ def test_a_disk_that_is_lost_while_another_server_is_demoted_does_not_block_the_
     leader = elected(world)
     unlucky, healthy = (name for name in world.names if name != leader)
     world.run(1)
+    demotion = start_change(world, leader, changes(world, **{healthy: LEARNER}))
     world.crash(unlucky)
     if lost:
         world.wipe(unlucky)
-    demotion = world.submit(leader, changes(world, **{healthy: LEARNER}))
     world.run(0.02)
     if lost:
         world.restart(unlucky)
@@ -319,8 +331,8 @@ def test_change_that_needs_a_lost_disk_is_rolled_back_while_the_third_server_is_
     unlucky, away = (name for name in world.names if name != leader)
     world.crash(away)
     world.run(2)
+    start_change(world, leader, changes(world, **{away: LEARNER}))
     world.wipe(unlucky)
-    world.submit(leader, changes(world, **{away: LEARNER}))
     world.run(0.02)
     world.restart(unlucky)
     world.run(3)
@@ -335,9 +347,9 @@ def test_only_peers_json_recovers_if_the_leader_also_crashes() -> None:
     leader = elected(world)
     unlucky, healthy = (name for name in world.names if name != leader)
     world.run(1)
+    start_change(world, leader, changes(world, **{healthy: LEARNER}))
     world.crash(unlucky)
     world.wipe(unlucky)
-    world.submit(leader, changes(world, **{healthy: LEARNER}))
     world.run(0.02)
     world.crash(leader)
     world.restart(unlucky)

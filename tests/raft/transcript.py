@@ -30,6 +30,7 @@ from raftsim.raft.messages import Append, AppendReply, Install, InstallReply, Me
 from raftsim.raft.output import Committed, ConfigChanged, Event, RoleChanged
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host
+from tests.raft.members import ANY_ROUND
 
 # the words for messages and events
 
@@ -204,7 +205,7 @@ class Player:
 
     def do_change(self, id: str, *words: str) -> None:
         changes = [Change(OPS[op], who, who) for op, who in (each.split() for each in " ".join(words).split(","))]
-        self.cluster[id].raft.change(changes, self.cluster.time.now)
+        self.cluster[id].raft.change(changes, self.cluster.time.now, ANY_ROUND)
         self.cluster[id].turn()
 
     def do_transfer(self, id: str, target: str | None = None) -> None:

@@ -283,6 +283,25 @@ def acknowledge(station: Station, *, by: str = "b") -> None:
     station.receive(AppendReply(raft.term, by, station.id, ok=True, index=raft.log.last_index, round=raft.round))
 
 
+def confirm(station: Station, *, by: str = "b") -> None:
+    """The followers in `by` reply to the leader's latest round, without acknowledging any new entries."""
+    raft = station.node.raft
+    station.wait(0)  # a waiting change starts its round at the next timer
+    replies = [
+        AppendReply(raft.term, id, station.id, ok=True, index=raft.progress[id].match, round=raft.round) for id in by
+    ]
+    station.receive(*replies)
+
+
+def begin_change(station: Station, request: Request, *, confirmed_by: str = "b") -> list[Outcome]:
+    """Request a change to the voters, and let the followers in `confirmed_by` confirm it, so that it's appended."""
+    config_index = station.node.raft.config_index
+    outcomes = station.ask(request)
+    confirm(station, by=confirmed_by)
+    assert station.node.raft.config_index > config_index
+    return outcomes
+
+
 def depose(station: Station, *, term: int | None = None) -> None:
     """A message of a higher term arrives, whose leader is still unknown."""
     higher = station.node.raft.term + 1 if term is None else term

@@ -11,7 +11,7 @@ from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.server.requests import Command, RemovePeer
-from tests.server.harness import Station, acknowledge, do, follower_of_b, leader_of_three, state_of
+from tests.server.harness import Station, acknowledge, begin_change, do, follower_of_b, leader_of_three, state_of
 
 THREE = of("a", "b", "c")
 FOUR = simple(THREE, [Change(LEARNER, "d", "host:4")])
@@ -138,7 +138,8 @@ def test_a_snapshot_holds_the_configuration_of_its_index() -> None:
     """The latest configuration has a higher index and may be undone."""
     station = leader_of_three(snapshot_threshold_entries=4)
     do(station, b"1")
-    station.ask(Command(b"2"), RemovePeer(id="c"))
+    station.ask(Command(b"2"))
+    begin_change(station, RemovePeer(id="c"))
     station.sync()
     raft = station.node.raft
     assert (raft.config_index, raft.config.voters) == (5, ("a", "b"))

@@ -34,7 +34,7 @@ from raftsim.server.requests import (
 )
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
-from tests.server.harness import ALL, Station, acknowledge, depose, follower_of_b, heartbeat, leader_of_three
+from tests.server.harness import ALL, Station, acknowledge, confirm, depose, follower_of_b, heartbeat, leader_of_three
 
 X = Command(b"x")
 
@@ -262,7 +262,8 @@ def test_a_relay_is_never_relayed_on() -> None:
 
 def test_forwarded_requests_at_a_deposed_leader_are_unknown_or_returned() -> None:
     station = leader_of_three()
-    station.receive(Relay("b", "a", 70, RemovePeer(id="c")))  # proposed
+    station.receive(Relay("b", "a", 70, RemovePeer(id="c")))
+    confirm(station)  # the first removal is proposed
     station.receive(Relay("b", "a", 71, RemovePeer(id="b")))  # waits for the first
     station.receive(Relay("b", "a", 72, ALL))
     depose(station)

@@ -35,7 +35,17 @@ from raftsim.server.requests import (
     RemovePeer,
     TransferLeadership,
 )
-from tests.server.harness import Station, World, acknowledge, depose, follower_of_b, heartbeat, leader_of_three
+from tests.server.harness import (
+    Station,
+    World,
+    acknowledge,
+    begin_change,
+    confirm,
+    depose,
+    follower_of_b,
+    heartbeat,
+    leader_of_three,
+)
 
 DONE = [Outcome(OK, None)]
 
@@ -79,7 +89,7 @@ def test_membership_that_is_not_stale_is_confirmed_like_any_read() -> None:
 
 def test_a_removal_is_ok_when_it_is_committed() -> None:
     station = leader_of_three()
-    outcomes = station.ask(RemovePeer(id="c"))
+    outcomes = begin_change(station, RemovePeer(id="c"))
     station.sync()
     assert outcomes == []
     acknowledge(station)
@@ -128,7 +138,7 @@ def test_a_deposed_leader_does_not_answer_from_its_outdated_configuration(reques
 
 def test_a_peer_is_not_reported_missing_while_its_removal_is_uncommitted() -> None:
     station = leader_of_three()
-    station.ask(RemovePeer(id="c"))
+    begin_change(station, RemovePeer(id="c"))
     repeated = station.ask(RemovePeer(id="c"))
     station.sync()
     acknowledge(station, by="c")
@@ -151,7 +161,7 @@ def test_a_join_is_not_ok_while_the_same_join_is_uncommitted() -> None:
 def test_a_second_change_waits_for_the_first() -> None:
     """When it was refused, the second of two operators had to retry by hand."""
     station = leader_of_three()
-    first, second = station.ask(RemovePeer(id="b")), station.ask(RemovePeer(id="c"))
+    first, second = begin_change(station, RemovePeer(id="b"), confirmed_by="c"), station.ask(RemovePeer(id="c"))
     station.sync()
     assert (first, second, station.node.raft.config_index) == ([], [], 3)
     acknowledge(station, by="c")
@@ -163,7 +173,7 @@ def test_a_second_change_waits_for_the_first() -> None:
 
 def test_a_waiting_removal_is_checked_against_the_later_configuration() -> None:
     station = leader_of_three()
-    first, again = station.ask(RemovePeer(id="c")), station.ask(RemovePeer(id="c"))
+    first, again = begin_change(station, RemovePeer(id="c")), station.ask(RemovePeer(id="c"))
     station.sync()
     acknowledge(station)
     assert first == DONE
@@ -176,6 +186,7 @@ def test_a_change_waits_for_the_first_commit_of_the_term() -> None:
     outcomes = station.ask(RemovePeer(id="c"))
     assert station.node.raft.config_index == 1
     acknowledge(station)
+    confirm(station)
     assert station.node.raft.config_index == 3
     station.sync()
     acknowledge(station)
@@ -191,7 +202,7 @@ def test_a_leader_that_is_not_ready_refuses_a_change_after_the_wait_for_a_leader
 
 def test_a_leader_may_remove_itself_and_says_so_before_it_goes() -> None:
     station = leader_of_three()
-    outcomes = station.ask(RemovePeer(id="a"))
+    outcomes = begin_change(station, RemovePeer(id="a"), confirmed_by="bc")
     station.sync()
     acknowledge(station, by="b")
     assert outcomes == []
@@ -202,7 +213,7 @@ def test_a_leader_may_remove_itself_and_says_so_before_it_goes() -> None:
 
 def test_a_change_under_way_is_unknown_when_leadership_is_lost_and_one_that_waits_goes_on() -> None:
     station = leader_of_three()
-    under_way, waiting = station.ask(RemovePeer(id="b")), station.ask(RemovePeer(id="c"))
+    under_way, waiting = begin_change(station, RemovePeer(id="b"), confirmed_by="c"), station.ask(RemovePeer(id="c"))
     depose(station)
     assert under_way == [Outcome(UNKNOWN, reason=LEADERSHIP_LOST)]
     assert waiting == []
@@ -234,7 +245,7 @@ def test_a_non_voter_comes_and_gets_its_vote() -> None:
     acknowledge(station)
     assert outcomes == DONE
     acknowledge(station, by="d")
-    outcomes = station.ask(PROMOTE)
+    outcomes = begin_change(station, PROMOTE, confirmed_by="bd")
     station.sync()
     acknowledge(station)
     assert outcomes == []  # two of four
@@ -282,11 +293,13 @@ def test_a_change_to_an_invalid_configuration_is_refused(changes: tuple[tuple[st
 
 def test_a_change_waits_behind_another() -> None:
     station = listening()
-    first, second, third = station.ask(RemovePeer(id="c")), station.ask(PROMOTE), station.ask(RemovePeer(id="z"))
+    first = begin_change(station, RemovePeer(id="c"))
+    second, third = station.ask(PROMOTE), station.ask(RemovePeer(id="z"))
     station.sync()
     assert station.node.raft.config.voters == ("a", "b")
     acknowledge(station)
     assert (first, second) == (DONE, [])
+    confirm(station)
     station.sync()
     acknowledge(station)
     assert second == DONE
@@ -298,7 +311,7 @@ def test_a_change_waits_behind_another() -> None:
 
 def test_a_change_that_waits_too_long_is_refused() -> None:
     station = leader_of_three(settings=Settings(check_quorum=False), request_timeout_s=0.5)
-    first, second = station.ask(RemovePeer(id="c")), station.ask(LISTEN)
+    first, second = begin_change(station, RemovePeer(id="c")), station.ask(LISTEN)
     station.wait(0.6)
     assert (first, second) == ([Outcome(UNKNOWN, reason=TIMED_OUT)], [Outcome(REFUSED, reason=TIMED_OUT)])
     station.sync()
@@ -316,7 +329,7 @@ def test_a_joint_change_is_ok_when_it_was_left() -> None:
     """When the answer came with the commit of the joint configuration, the operator stopped servers that the cluster
     still needed to leave it."""
     station = listening()
-    outcomes = station.ask(REPLACE)
+    outcomes = begin_change(station, REPLACE)
     assert station.node.raft.config.joint
     station.sync()
     for by in "bd":
@@ -332,7 +345,7 @@ def test_a_joint_change_is_ok_when_it_was_left() -> None:
 @pytest.mark.parametrize("half", [False, True])
 def test_a_joint_change_is_unknown_when_leadership_is_lost(half: bool) -> None:
     station = listening()
-    outcomes = station.ask(REPLACE)
+    outcomes = begin_change(station, REPLACE)
     station.sync()
     if half:
         for by in "bd":
@@ -349,7 +362,7 @@ def test_a_joint_change_is_unknown_when_leadership_is_lost(half: bool) -> None:
 def test_a_joint_change_during_a_transfer_is_ok_in_the_end() -> None:
     """The joint configuration is left after the transfer, by this leader, because the transfer failed."""
     station = listening()
-    outcomes = station.ask(REPLACE)
+    outcomes = begin_change(station, REPLACE)
     station.sync()
     station.ask(TransferLeadership(id="b"))
     acknowledge(station, by="d")
@@ -367,7 +380,7 @@ def test_a_joint_change_during_a_transfer_is_ok_in_the_end() -> None:
 
 def test_a_leader_that_replaces_itself_says_so_before_it_goes() -> None:
     station = listening()
-    outcomes = station.ask(ChangeMembership(((VOTER, "d", ""), (REMOVE, "a", ""))))
+    outcomes = begin_change(station, ChangeMembership(((VOTER, "d", ""), (REMOVE, "a", ""))), confirmed_by="bc")
     for by in "bcd":
         station.sync()
         acknowledge(station, by=by)
@@ -380,7 +393,7 @@ def test_a_leader_that_replaces_itself_says_so_before_it_goes() -> None:
 
 def test_a_change_behind_a_joint_one_waits_until_it_was_left() -> None:
     station = listening()
-    first, second = station.ask(REPLACE), station.ask(RemovePeer(id="b"))
+    first, second = begin_change(station, REPLACE), station.ask(RemovePeer(id="b"))
     station.sync()
     for by in "bd":
         acknowledge(station, by=by)
@@ -388,6 +401,7 @@ def test_a_change_behind_a_joint_one_waits_until_it_was_left() -> None:
     station.sync()
     acknowledge(station, by="d")
     assert (first, second) == (DONE, [])
+    confirm(station, by="d")
     assert station.node.raft.config.voters == ("a", "d")
 
 
@@ -406,7 +420,7 @@ def test_a_follower_passes_it_on() -> None:
 
 def test_a_waiting_change_continues_under_the_next_leader() -> None:
     station = leader_of_three()
-    station.ask(RemovePeer(id="b"))
+    begin_change(station, RemovePeer(id="b"), confirmed_by="c")
     waiting = station.ask(LISTEN)
     depose(station)
     station.receive(heartbeat(station, term=2, leader="c"))

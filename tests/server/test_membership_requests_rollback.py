@@ -3,6 +3,7 @@
 import pytest
 
 from raftsim.bughunt.mutants.trap_functions.membership import stall_during_a_removal, transfer_during_a_removal
+from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import members
 from raftsim.bughunt.swarm.final_repair import elected
@@ -41,9 +42,9 @@ def test_a_waiting_removal_stays_blocked_while_the_healthy_follower_pauses(seed)
 @pytest.mark.parametrize("seed", range(3))
 def test_an_isolated_leader_does_not_resign_with_a_configuration_that_needs_a_lost_disk(seed):
     world, leader, wiped, healthy = cluster_of_three(seed)
+    removal = start_change(world, leader, RemovePeer(id=world.ids[healthy]))
     world.wipe(wiped)
     world.isolate(leader)
-    removal = world.submit(leader, RemovePeer(id=world.ids[healthy]))
     world.run(2)
     assert removal.outcome.kind == UNKNOWN
     assert failure_response(removal.outcome).body.decode() == (
@@ -65,23 +66,25 @@ def test_a_leader_rolls_its_change_back_before_it_gives_up_leadership(situation,
 @pytest.mark.parametrize("forwarded", [False, True])
 def test_the_response_to_a_rolled_back_removal_names_the_missing_voter(forwarded):
     world, leader, dead, healthy = cluster_of_three()
+    raft = world.hosts[leader].node.raft
+    removal = world.submit(healthy if forwarded else leader, RemovePeer(id=world.ids[healthy]))
+    assert world.run_until(lambda: len(raft.config.voters) == 2, 1)
     world.crash(dead)
-    outcome = world.ask(healthy if forwarded else leader, RemovePeer(id=world.ids[healthy]))
-    response = failure_response(outcome)
+    assert world.run_until(lambda: removal.outcome is not None, 5)
+    response = failure_response(removal.outcome)
     assert (response.status, response.headers["X-Raft-Outcome"]) == (500, UNKNOWN)
     assert response.body.decode().removeprefix("rpc error: " if forwarded else "") == (
         f"membership change rolled back: the new configuration had no quorum without {world.ids[dead]}."
         " The previous configuration is in effect"
     )
-    raft = world.hosts[leader].node.raft
     assert raft.config_index <= raft.commit
     assert sorted(members(world)) == ["n1", "n2", "n3"]
 
 
 def test_a_repeated_removal_is_not_answered_from_a_configuration_that_is_then_rolled_back():
     world, leader, dead, healthy = cluster_of_three()
+    start_change(world, leader, RemovePeer(id=world.ids[healthy]))
     world.crash(dead)
-    world.submit(leader, RemovePeer(id=world.ids[healthy]))
     world.run(0.25)
     repeated = world.ask(leader, RemovePeer(id=world.ids[healthy]))
     assert repeated.kind == REFUSED

@@ -28,7 +28,7 @@ from raftsim.server.requests import (
     RemovePeer,
     TransferLeadership,
 )
-from tests.server.harness import ALL, Station, World, acknowledge, follower_of_b, heartbeat, leader_of_three
+from tests.server.harness import ALL, Station, World, acknowledge, confirm, follower_of_b, heartbeat, leader_of_three
 
 THREE = of("a", "b", "c")
 
@@ -249,6 +249,7 @@ def test_a_change_of_members_waits_for_the_end_of_it() -> None:
     station.ask(TransferLeadership(id="b"))
     outcomes = station.ask(RemovePeer(id="b"), ChangeMembership(((LEARNER, "d", "host:4"),)))
     silent(station, 1.3)
+    confirm(station, by="c")
     for _ in range(2):
         station.sync()
         acknowledge(station, by="c")

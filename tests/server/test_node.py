@@ -14,7 +14,16 @@ from raftsim.server.requests import Command, RemovePeer
 from raftsim.server.roster import MAX_SEEN
 from raftsim.trace.events import APPLY, COMMIT, OUTCOME, REQUEST, ROLE, SEND, SYNCED, WRITE
 from raftsim.trace.events import CONFIG as CONFIGURATION
-from tests.server.harness import ALL, Station, acknowledge, depose, follower_of_b, heartbeat, leader_of_three
+from tests.server.harness import (
+    ALL,
+    Station,
+    acknowledge,
+    begin_change,
+    depose,
+    follower_of_b,
+    heartbeat,
+    leader_of_three,
+)
 
 
 def test_promises_leave_after_their_write_and_in_order() -> None:
@@ -115,7 +124,7 @@ def test_links_go_to_the_members_of_the_configuration_in_force() -> None:
 def test_a_server_being_removed_keeps_its_link_until_it_was_told() -> None:
     """When the link was closed at once, a removed server never learned of its removal and kept starting elections."""
     station = leader_of_three()
-    station.ask(RemovePeer(id="c"))
+    begin_change(station, RemovePeer(id="c"))
     assert station.node.raft.config.voters == ("a", "b")
     assert station.peers == {"b": "b", "c": "c"}
     station.sync()
@@ -129,7 +138,7 @@ def test_a_server_being_removed_keeps_its_link_until_it_was_told() -> None:
 
 def test_a_leader_that_is_deposed_lets_a_leaving_server_go() -> None:
     station = leader_of_three()
-    station.ask(RemovePeer(id="c"))
+    begin_change(station, RemovePeer(id="c"))
     depose(station)
     assert station.peers == {"b": "b"}
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected
@@ -44,8 +45,8 @@ def joint_halves_apart(seed: int) -> World:
         assert change(world, **{name: LEARNER}).kind == OK
     world.run(2)
     old = [name for name in ("n1", "n2", "n3") if name != leader]
+    start_change(world, leader, changes(world, **dict.fromkeys(old, REMOVE), n4=VOTER, n5=VOTER))
     world.partition([[leader, "n4", "n5"]])
-    world.submit(leader, changes(world, **dict.fromkeys(old, REMOVE), n4=VOTER, n5=VOTER))
     world.run(0.1)
     assert leading(world).config.joint
     world.crash(leader)
@@ -54,13 +55,13 @@ def joint_halves_apart(seed: int) -> World:
 
 
 def change_by_a_deposed_leader(seed: int) -> World:
-    """A leader that is cut off begins a change; when it is back, another one leads."""
+    """A leader is isolated as soon as it starts a change; when it is back, another one leads."""
     world = World(3, seed=seed)
     old = elected(world)
     world.run(1)
     gone = next(name for name in world.names if name != old)
+    start_change(world, old, changes(world, **{gone: REMOVE}))
     world.isolate(old)
-    world.submit(old, changes(world, **{gone: REMOVE}))
     assert world.run_until(lambda: world.leader() not in {None, old}, 10)
     world.heal()
     world.run(1)

@@ -11,6 +11,7 @@ from raftsim.bughunt.mutants.trap_functions.membership import (
     only_learners_replicate,
     only_new_voters_reachable,
     only_new_voters_replicate,
+    removal_after_unnoticed_failure,
     removal_repeated,
     removal_waits_through_a_partition,
     snapshot_before_change,
@@ -27,6 +28,8 @@ from raftsim.server.membership_requests import MembershipRequests
 def _queue_changes_only_if(condition: str) -> None:
     """Weaken the server's check that queues a membership request until the protocol can start a change."""
     edit(MembershipRequests, "change", ("not self._raft.open_to_change", f"self._raft.transfer_target or {condition}"))
+    # The implementations that had these bugs don't wait for a heartbeat round either.
+    replace(membership, "_check_confirmed", lambda *_: None)
 
 
 @with_trap(only_learners_replicate)
@@ -231,6 +234,21 @@ def removal_unchecked_without_quorum() -> None:
     edit(membership, "_check_quorum", ("silent = ", skip_check))
 
 
+@with_trap(removal_after_unnoticed_failure)
+@mutant(
+    "B65", "a removal relies on replies from before the request", needs=("membership", "crash"), judge="convergence"
+)
+def removal_unconfirmed() -> None:
+    """A leader starts a removal if the remaining voters have replied recently, without sending a new heartbeat.
+
+    One of those voters may have failed since. If the leader then restarts before it rolls the change back, the cluster
+    can't recover without the dead server.
+
+    Source: Raft dissertation section 4.2.1 (availability during membership changes); raftsim before 0.4.0
+    """
+    replace(membership, "_check_confirmed", lambda *_: None)
+
+
 @with_trap(transfer_during_a_removal)
 @mutant(
     "B21",
@@ -279,6 +297,6 @@ def not_found_before_commit() -> None:
     edit(
         MembershipRequests,
         "change",
-        ("if not self._raft.open_to_change:", f"if not self._raft.open_to_change and not ({is_absent}):"),
+        ("not self._raft.open_to_change:", f"not self._raft.open_to_change and not ({is_absent}):"),
         ("self._confirm(job)", "self._jobs.finish(job, changes)"),
     )

@@ -135,7 +135,7 @@ def refused_demotion_raises() -> None:
 
     Source: Raft dissertation section 6.2 (without check quorum, a leader stays in office when most disks are lost)
     """
-    edit(membership, "replace_wiped_voters", ("except Rejected:", "except Rejected:\n            raise"))
+    edit(membership, "replace_wiped_voters", ("# Even if", "else:\n                raise\n            # Even if"))
 
 
 @with_trap(stale_data_returns)

@@ -7,6 +7,7 @@
 - `losses.py`: permanent crashes and lost disks, and how many of them the cluster must tolerate
 - `change_faults.py`: faults in the middle of a membership change
 - `change_history.py`: when each membership change started, and whether its leader abandoned it
+- `confirmations.py`: which voters replied to the leader after a membership change was requested
 - `blocks.py`: whether a membership change has blocked the cluster, and whether the leader could have avoided that
 - `final_repair.py`: the state that the cluster must reach after the faults
 - `slow_network.py`: a failover on a slow network

@@ -4,9 +4,10 @@ A server uses the latest configuration in its log, whether or not it's committed
 a permanently lost server, and the leader fails before rolling the change back. Then no server can be elected, and the
 only way to recover is with peers.json.
 
-It takes a leader an election timeout to detect a failure. A block is therefore unavoidable only if the change started
-within an election timeout of the failure that caused the block. Even then, a leader that could have rolled the change
-back must do so, rather than step down, transfer leadership, or carry on. Any other block is a bug.
+A leader can rule out earlier failures by sending a heartbeat after the request arrives. A block is therefore
+unavoidable only if a quorum of the new configuration replied to such a heartbeat, and then lost a server within an
+election timeout of the change. Even then, a leader that could have rolled the change back must do so, rather than step
+down, transfer leadership, or carry on. Any other block is a bug.
 """
 
 from __future__ import annotations
@@ -82,12 +83,13 @@ def _is_electable(candidate: Raft, survivors: list[Raft]) -> bool:
 def _classify(world: World, losses: Losses, raft: Raft) -> Block:
     config = raft.config
     log = expected_state(world).node(world.name_of(raft.id)).log
-    started = losses.history.started(log, log.last)
+    start = losses.history.start_at(log, log.last)
+    started = start.time
     lost_at = {world.name_of(id): losses.lost_at(config, id) for id in config.members() if config.is_voter(id)}
     had_quorum_before = losses.keeps_quorum(config, until=started - losses.timeout_s)
     has_quorum_after = losses.keeps_quorum(config, until=started + losses.timeout_s)
     lost_voters = {name: time for name, time in lost_at.items() if time < inf}
-    raced = had_quorum_before and not has_quorum_after
+    raced = has_quorum(config, start.confirmed_by) and had_quorum_before and not has_quorum_after
     return Block(started, lost_voters, unavoidable=raced and not _missed_rollback(losses, raft, log))
 
 

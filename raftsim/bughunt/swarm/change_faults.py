@@ -16,13 +16,15 @@ from raftsim.raft.change_ops import LEARNER, REMOVE
 from raftsim.raft.messages import AppendReply
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.message_match import Match
-from raftsim.server.requests import NOT_FOUND, ChangeMembership, Outcome, RemovePeer, TransferLeadership
+from raftsim.server.requests import NOT_FOUND, ChangeMembership, Outcome, RemovePeer, Request, TransferLeadership
+from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
 
 TRIES: Final = 9  # maximum attempts to choose a set of disks that excludes the leader's
 ROUNDS: Final = 10  # number of heartbeat intervals during which a follower rejects every Append
 TURNS: Final = 20  # number of times per heartbeat interval that the rejections are delivered
 STEPS_PER_TIMEOUT: Final = 20  # reads per election timeout, to keep an isolated leader busy
+LOSS_FIRST: Final = 0.5  # the probability that a server is lost before a change is requested, not after it starts
 LEASE_READS: Final = 40  # reads sent to a leader that may hold a lease
 
 
@@ -55,7 +57,7 @@ class ChangeFaults:
         if not self._settings.lease_reads or not others:
             return
         last_voter = others[0]
-        self._change(leader, REMOVE, [name for name in world.names if name != last_voter])
+        world.submit(leader, self._request(REMOVE, [name for name in world.names if name != last_voter]))
 
         def agreed() -> bool:
             raft = raft_of(world, last_voter)
@@ -74,17 +76,18 @@ class ChangeFaults:
         world.heal()
 
     def lose_disks(self, leader: str) -> None:
-        """Wipe disks, then have the leader start a membership change that depends on a wiped server.
+        """Wipe disks that a membership change depends on, either before it's requested or as soon as it starts.
 
         The leader is also isolated with a probability of 50%.
         """
-        self.change_after_loss(leader, isolated=self._rng.random() < 0.5)
+        self.change_with_loss(leader, loss_first=self._rng.random() < LOSS_FIRST, isolated=self._rng.random() < 0.5)
 
-    def change_after_loss(self, leader: str, *, isolated: bool) -> None:
-        """Wipe a minority of the voters, then demote or remove other voters until half of the remaining ones are wiped.
+    def change_with_loss(self, leader: str, *, loss_first: bool, isolated: bool) -> None:
+        """Wipe a minority of the voters, and demote or remove other voters until half of the remaining ones are wiped.
 
-        Only the current leader can roll this change back. If that leader can't be deposed, it must roll the change
-        back, and any block is a violation. Otherwise, a block is classified at the end of the run (see blocks.py).
+        With `loss_first`, the leader must not start the change. Otherwise, only the current leader can roll the change
+        back. If that leader can't be deposed, any block is a violation. If it can, a block is classified at the end of
+        the run (see blocks.py).
         """
         world, rng = self._world, self._rng
         is_secure = self._wait_until_secure(leader)
@@ -94,12 +97,18 @@ class ChangeFaults:
         lost = self._choose_disks(followers)
         if not lost:
             return
+        healthy = [name for name in followers if name not in lost]
+        request = self._request(rng.choice([LEARNER, REMOVE]), healthy[: len(followers) + 1 - 2 * len(lost)])
+        if not loss_first:
+            start_change(world, leader, request)
+            if not self._losses.tolerates(lost):
+                return
         for name in lost:
             self._losses.wipe(name)
         if isolated:
             world.isolate(leader)
-        healthy = [name for name in followers if name not in lost]
-        self._change(leader, rng.choice([LEARNER, REMOVE]), healthy[: len(followers) + 1 - 2 * len(lost)])
+        if loss_first:
+            world.submit(leader, request)
         world.run(rng.uniform(0, 0.05))
         for name in lost:
             world.restart(name)
@@ -132,10 +141,11 @@ class ChangeFaults:
         return world.leader() == leader and max(terms) == leading(world).term and settled(world)
 
     def remove_healthy_voters(self, leader: str) -> None:
-        """Ask the leader to remove all healthy followers while another follower is dead, then repeat one removal.
+        """Kill a follower permanently, ask the leader to remove all the others, and then repeat one removal.
 
-        The leader may or may not have detected the failure. It's also isolated, asked to transfer leadership, or given
-        a stalled disk. Any resulting block is classified at the end of the run (see blocks.py).
+        The follower is killed long before the request, just before it, or as soon as the change starts. The leader is
+        also isolated, asked to transfer leadership, or given a stalled disk. Any resulting block is classified at the
+        end of the run (see blocks.py).
         """
         world = self._world
         rng = self._rng
@@ -151,13 +161,18 @@ class ChangeFaults:
             world.disk(leader).stall(2 * timeout_s)
             world.submit(leader, write(world, "removal", ""))
             world.run(timeout_s / 2)
-        if victim is not None and losses.tolerates([victim]):
-            losses.kill_permanently(victim)
-        if leader_fault == "isolation":
-            world.run(rng.choice([0, 2 * timeout_s]))
         # A transfer needs a healthy target that keeps its vote, so remove the leader instead of the target.
         removed = [leader, *healthy[1:]] if leader_fault == "transfer" else healthy
-        self._change(leader, REMOVE, removed)
+        request = self._request(REMOVE, removed)
+        loss_first = rng.random() < LOSS_FIRST
+        if not loss_first:
+            start_change(world, leader, request)
+        if victim is not None and losses.tolerates([victim]):
+            losses.kill_permanently(victim)
+        if loss_first:
+            if leader_fault == "isolation":
+                world.run(rng.choice([0, 2 * timeout_s]))
+            world.submit(leader, request)
         world.run(rng.uniform(0, timeout_s / 2))
         remove_peer(world, leader, removed[0])
         if leader_fault == "transfer":
@@ -193,7 +208,7 @@ class ChangeFaults:
             return
         target, *outgoing = others[:3]
         world.cut(leader, target)
-        self._change(leader, LEARNER, outgoing)
+        start_change(world, leader, self._request(LEARNER, outgoing))
         world.submit(leader, TransferLeadership(id=world.ids[target]))
         world.run(self._settings.election_timeout_min_s * 0.8)
         world.crash(leader)
@@ -250,10 +265,21 @@ class ChangeFaults:
         others = [name for name in voters if name != leader and name not in self._losses.dead]
         return self._rng.sample(others, len(others))
 
-    def _change(self, leader: str, op: str, names: Sequence[str]) -> None:
+    def _request(self, op: str, names: Sequence[str]) -> ChangeMembership:
         world = self._world
-        changes = tuple((op, world.ids[name], world.hosts[name].info.address) for name in names)
-        world.submit(leader, ChangeMembership(changes))
+        return ChangeMembership(tuple((op, world.ids[name], world.hosts[name].info.address) for name in names))
+
+
+def start_change(world: World, leader: str, request: Request) -> PendingOutcome:
+    """Submit a membership request, and run until the leader has appended the change or the request has ended.
+
+    The new quorum has then confirmed the change, but no follower has received it yet.
+    """
+    raft = raft_of(world, leader)
+    config_index = 0 if raft is None else raft.config_index
+    pending = world.submit(leader, request)
+    world.run_until(lambda: raft is None or raft.config_index != config_index or pending.outcome is not None, ELECT_S)
+    return pending
 
 
 def remove_peer(world: World, via: str, name: str) -> None:

@@ -1,10 +1,11 @@
-"""Records when each membership change in a simulated run started, and whether its leader abandoned it."""
+"""Records when each membership change in a simulated run started, who confirmed it, and if it was abandoned."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from math import inf
 
+from raftsim.bughunt.swarm.confirmations import Confirmations
 from raftsim.check.expected_state import LEADER, ExpectedState
 from raftsim.check.reference_log import ReferenceLog
 from raftsim.raft.config import Config
@@ -19,25 +20,34 @@ def expected_state(world: World) -> ExpectedState:
     return world.judges.expected
 
 
+@dataclass(frozen=True, slots=True)
+class ChangeStart:
+    """When a change to the voters started, and the IDs of the servers that had confirmed it (confirmations.py)."""
+
+    time: float
+    confirmed_by: frozenset[str]
+
+
 @dataclass(slots=True)
 class ConfigEntry:
     """A configuration that a leader appended after `previous`.
 
-    `started` is the start time of the change that chose this configuration's voters. `abandoned` means that the leader
-    stepped down or transferred leadership while this was its latest configuration and still uncommitted.
+    `start` describes the change that chose this configuration's voters. `abandoned` means that the leader stepped
+    down or transferred leadership while this was its latest configuration and still uncommitted.
     """
 
     index: int
     term: int
     config: Config
     previous: Config
-    started: float
+    start: ChangeStart
     abandoned: bool = False
 
 
 class ChangeHistory:
     def __init__(self, world: World) -> None:
         self._world = world
+        self._confirmations = Confirmations(world)
         self._entries: dict[tuple[int, int], ConfigEntry] = {}  # keyed by index and term
         self._latest: dict[str, ConfigEntry] = {}  # each current leader's latest entry, keyed by name
         world.listeners[CONFIG].append(self._record)
@@ -50,10 +60,10 @@ class ChangeHistory:
         config_index, _ = log.config_at(index)
         return self._entries.get((config_index, log.terms[config_index]))
 
-    def started(self, log: ReferenceLog, index: int) -> float:
-        """Return when the change that chose the voters at `index` started, or -inf for the initial voters."""
+    def start_at(self, log: ReferenceLog, index: int) -> ChangeStart:
+        """Return the start of the change that chose the voters at `index`. Its time is -inf for the initial voters."""
         entry = self.entry_at(log, index)
-        return -inf if entry is None else entry.started
+        return ChangeStart(-inf, frozenset()) if entry is None else entry.start
 
     def pending(self) -> list[ConfigEntry]:
         """Return the uncommitted configurations that may still be committed."""
@@ -68,13 +78,13 @@ class ChangeHistory:
         index, config = event.subject.index, event.subject.config
         previous_index, previous = server.log.config_at(index - 1)
         if previous_index > server.commit:  # a rollback restores the voter set from an earlier change
-            started = self.started(server.log, previous_index - 1)
+            start = self.start_at(server.log, previous_index - 1)
         # The second half of a joint change, or a change that only affects non-voters.
         elif previous.joint or previous.voters == config.voters:
-            started = self.started(server.log, previous_index)
+            start = self.start_at(server.log, previous_index)
         else:
-            started = event.time
-        entry = ConfigEntry(index, server.term, config, previous, started)
+            start = ChangeStart(event.time, self._confirmations.voters_for(event.node, previous, config))
+        entry = ConfigEntry(index, server.term, config, previous, start)
         self._entries[index, server.term] = entry
         self._latest[event.node] = entry
 

@@ -70,7 +70,7 @@ class Losses:
         if committed is None or not self._is_founded():
             return False
         timeout_ago = self._world.now - self.timeout_s
-        older_changes = [entry.config for entry in self.history.pending() if entry.started < timeout_ago]
+        older_changes = [entry.config for entry in self.history.pending() if entry.start.time < timeout_ago]
         return all(self.keeps_quorum(config, without=names) for config in (committed, *older_changes))
 
     def choose_disks(self) -> list[str]:

@@ -57,8 +57,8 @@ class Ending:
     """The result of a run. `judge` is the check that failed or was undecided, and `text` explains why.
 
     Two verdicts don't indicate a bug. `unrecoverable` means that the failure came after too many disks were lost to
-    leave a quorum, and `text` lists those disks. `blocked` means that a membership change raced a failure that the
-    leader couldn't have detected yet (see blocks.py).
+    leave a quorum, and `text` lists those disks. `blocked` means that a membership change depends on a server that
+    failed right after confirming it (see blocks.py).
 
     `facts` counts rare events, and `drawn` holds the run's random choices as plain data. A given seed always produces
     the same result, including `digest`.
@@ -237,9 +237,7 @@ class Run:
             require(world, block.unavoidable, final_repair.CONVERGENCE, f"avoidable block: {block}")
             require(world, holds_committed_log(world), final_repair.DURABILITY, "no server has all committed entries")
             return block
-        # A wiped server hasn't heard from a leader yet, so a removed server could disrupt the cluster through it.
-        disruptable_via_wiped = weather.wipe > 0 and not weather.settings.pre_vote
-        final_repair.recover(world, retire=not weather.protected or disruptable_via_wiped, dead=losses.dead)
+        final_repair.recover(world, retire=not weather.protected, dead=losses.dead)
         votes_restored = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), REGAIN_VOTE_S)
         require(world, votes_restored, final_repair.CONVERGENCE, "a server that lost its disk never regained its vote")
         return None

@@ -112,8 +112,8 @@ def sweep(
     once, with the command to reproduce it. It also lists rare situations that never occurred and therefore weren't
     tested.
 
-    A membership change that starts within an election timeout of a permanent failure can block the cluster. No leader
-    could avoid that, so these seeds are counted separately and don't affect the exit code.
+    A membership change can block the cluster if a voter fails permanently right after confirming it, and the leader
+    also fails. No leader could avoid that, so these seeds are counted separately and don't affect the exit code.
 
     The exit code is 0 if every seed passes, 1 if there's a violation, 2 for invalid input, 3 if there are no violations
     but some runs are inconclusive, 4 if the workers fail, and 130 after Ctrl-C, which prints the results so far.

@@ -22,6 +22,7 @@ FACTS: Final = Product(
     program="raftsim",
     address_variable="NOMAD_ADDR",
     has_fast_failover=True,
+    confirms_changes=True,
     transfers_before=("leave",),
     follows_moves=True,
     members="raftsim operator raft list-peers",

@@ -88,6 +88,7 @@ def _dropped_settings(scenario: Scenario) -> dict[str, str]:
         "fast_failover": (settings.fast_failover, product.has_fast_failover),
         "own_timeout": (settings.own_timeout, product.own_timeout),
         "leader_lease": (settings.leader_lease, product.leader_lease),
+        "confirm_changes": (settings.confirm_changes, product.confirms_changes),
         "raft_protocol": (cluster.raft_protocol, 3),
         "leader_setup": (f"{cluster.node_settings.leader_setup_s:g}s", f"{product.leader_setup_s:g}s"),
         "member_wait": (f"{cluster.node_settings.member_wait_s:g}s", f"{product.member_wait_s:g}s"),
@@ -111,6 +112,7 @@ def _implied_by_product(scenario: Scenario) -> Iterator[str]:
         "prevote": not settings.pre_vote,
         "own_timeout": settings.own_timeout,
         "leader_lease": settings.leader_lease,
+        "confirm_changes": not settings.confirm_changes,
     }
     return (key for key, differs in rules.items() if differs)
 

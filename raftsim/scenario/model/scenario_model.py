@@ -114,13 +114,14 @@ class ScenarioCluster:
         return max(DEFAULT_WITHIN_S, _SLOW_FAILOVER_TIMEOUTS * self.settings.election_timeout_min_s)
 
     def with_election_rules(self) -> ScenarioCluster:
-        """Return a copy whose servers replace a leader the way `product` does."""
+        """Return a copy whose servers replace a leader and change the voters the way `product` does."""
         product = self.product
         settings = replace(
             self.settings,
             fast_failover=self.settings.fast_failover and product.has_fast_failover,
             own_timeout=product.own_timeout,
             leader_lease=product.leader_lease,
+            confirm_changes=product.confirms_changes,
         )
         node_settings = replace(
             self.node_settings, leader_setup_s=product.leader_setup_s, member_wait_s=product.member_wait_s

@@ -48,6 +48,7 @@ def test_swarm_finds_the_mutant(id: str, judges: set[str], seed: int) -> None:
         ("change-never-taken-back", 3, 21),
         ("rollback-needs-quorum", 5, 21),
         ("removal-unchecked-without-quorum", 5, 10),
+        ("removal-unconfirmed", 5, 0),
         ("not-found-before-commit", 5, 30),
         ("failover-window-fixed", 5, 83),
         ("transfer-before-rollback", 5, 21),

@@ -1,4 +1,4 @@
-"""A blocked cluster is excused only if the change started within an election timeout of the failure."""
+"""A blocked cluster is excused only if the failed server had confirmed the change."""
 
 import json
 from random import Random
@@ -7,6 +7,7 @@ import pytest
 
 from raftsim.bughunt.swarm import swarm_run
 from raftsim.bughunt.swarm.blocks import Block, find_block
+from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.cluster_queries import converged
 from raftsim.bughunt.swarm.final_repair import elected, repair
 from raftsim.bughunt.swarm.losses import Losses
@@ -17,7 +18,7 @@ from raftsim.cli.main import main
 from raftsim.raft import membership
 from raftsim.raft.change_ops import REMOVE
 from raftsim.raft.settings import Settings
-from raftsim.server.requests import TransferLeadership
+from raftsim.server.requests import RemovePeer, TransferLeadership
 from raftsim.sim.world import World
 from tests.sim.scenes import changes, followers
 
@@ -44,14 +45,29 @@ def block_after_repair(world, losses):
 
 
 @pytest.mark.parametrize("lose", [Losses.kill_permanently, Losses.wipe])
-def test_a_change_right_after_a_failure_blocks_unavoidably(lose):
+def test_a_failure_after_the_confirmation_blocks_unavoidably(lose):
     world, losses, leader, lost, healthy = three_servers()
+    start_change(world, leader, changes(world, **{healthy: REMOVE}))
     lose(losses, lost)
-    world.run(0.3)
-    start_removal_and_crash(world, leader, healthy)
+    world.run(0.05)
+    world.crash(leader)
     block = block_after_repair(world, losses)
     assert block.unavoidable
-    assert block.started - block.lost_voters[lost] == pytest.approx(0.3)
+    assert block.started == block.lost_voters[lost]
+
+
+@pytest.mark.parametrize("lose", [Losses.kill_permanently, Losses.wipe])
+@pytest.mark.parametrize("unnoticed_s", [0, 0.3])
+@pytest.mark.parametrize("selector", ["id", "address"])
+def test_a_change_without_a_confirmation_blocks_avoidably(lose, unnoticed_s, selector):
+    world, losses, leader, lost, healthy = three_servers(Settings(confirm_changes=False))
+    world.run(1)
+    lose(losses, lost)
+    world.run(unnoticed_s)
+    start_change(world, leader, RemovePeer(**{selector: getattr(world.hosts[healthy].info, selector)}))
+    world.run(0.05)
+    world.crash(leader)
+    assert not block_after_repair(world, losses).unavoidable
 
 
 @pytest.mark.parametrize("lose", [Losses.kill_permanently, Losses.wipe])
@@ -69,8 +85,8 @@ def test_a_change_after_a_failure_that_the_leader_could_see_blocks_avoidably(los
 def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quorum, monkeypatch):
     monkeypatch.setattr(membership, "roll_back_change", lambda *_: None)
     world, losses, leader, dead, healthy = three_servers(Settings(check_quorum=check_quorum))
+    start_change(world, leader, changes(world, **{healthy: REMOVE}))
     losses.kill_permanently(dead)
-    world.submit(leader, changes(world, **{healthy: REMOVE}))
     repair(world, losses.dead, losses.corrupt)
     assert not find_block(world, losses).unavoidable
 
@@ -78,8 +94,8 @@ def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quor
 def test_a_leader_that_transfers_instead_of_rolling_back_is_not_excused(monkeypatch):
     monkeypatch.setattr(membership, "may_need_rollback", lambda _: False)
     world, losses, leader, dead, healthy = three_servers()
+    start_change(world, leader, changes(world, **{leader: REMOVE}))
     losses.kill_permanently(dead)
-    world.submit(leader, changes(world, **{leader: REMOVE}))
     world.submit(leader, TransferLeadership(id=world.ids[healthy]))
     assert not block_after_repair(world, losses).unavoidable
 
@@ -95,8 +111,8 @@ def test_the_loss_of_a_quorum_is_not_excused():
 
 def test_a_change_that_is_rolled_back_blocks_nothing():
     world, losses, leader, dead, healthy = three_servers()
+    start_change(world, leader, changes(world, **{healthy: REMOVE}))
     losses.kill_permanently(dead)
-    world.submit(leader, changes(world, **{healthy: REMOVE}))
     assert block_after_repair(world, losses) is None
 
 

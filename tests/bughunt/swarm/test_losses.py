@@ -4,6 +4,7 @@ from random import Random
 
 import pytest
 
+from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, converged
 from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, KILLED_PERMANENTLY
 from raftsim.bughunt.swarm.fault_schedule import Storm
@@ -70,8 +71,8 @@ def test_a_pending_change_restricts_losses_only_after_an_election_timeout():
     world, losses = healthy(3)
     leader = elected(world)
     removed, needed = followers(world)
+    start_change(world, leader, changes(world, **{removed: REMOVE}))
     world.isolate(leader)
-    world.submit(leader, changes(world, **{removed: REMOVE}))
     world.run(0.1)
     world.crash(leader)
     world.isolate(needed)  # so that no other leader replaces the change

@@ -20,13 +20,13 @@ def one_voter_left(seed: int) -> None:
 def disk_lost(seed: int) -> None:
     """Wipe one follower while the leader is demoting or removing the other."""
     faults, leader = _faults(seed, 3, Settings())
-    faults.change_after_loss(leader, isolated=False)
+    faults.change_with_loss(leader, loss_first=False, isolated=False)
 
 
 def disk_lost_while_isolated(seed: int) -> None:
     """Run `disk_lost` with the leader isolated, so it can reach neither the wiped follower nor the healthy one."""
     faults, leader = _faults(seed, 3, Settings())
-    faults.change_after_loss(leader, isolated=True)
+    faults.change_with_loss(leader, loss_first=False, isolated=True)
 
 
 def majority_lost(seed: int) -> None:

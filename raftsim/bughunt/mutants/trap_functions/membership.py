@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.bughunt.swarm.change_faults import remove_peer
+from raftsim.bughunt.swarm.change_faults import remove_peer, start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, elected, require
@@ -64,8 +64,8 @@ def only_new_voters_reachable(seed: int) -> None:
     n4 and n5 are a majority of the new configuration, but they aren't voters in the old one.
     """
     world, leader, old = with_two_learners(seed)
-    world.partition([[leader, "n4", "n5"], *([name] for name in old)])
     replace_followers(world, leader, old)
+    world.partition([[leader, "n4", "n5"], *([name] for name in old)])
     world.run(0.1)
     assert leading(world).config.joint
     world.crash(leader)
@@ -130,8 +130,9 @@ def snapshot_before_change(seed: int) -> None:
     leader = elected(world)
     assert world.ask(leader, put("key", "third")).kind == OK
     change = world.hold(Match(kinds={"append"}, src={world.ids[leader]}, index=lambda index: index > 4))
+    world.disk(leader).stall(0.05)  # so that entry 4 isn't committed until the change has started
     world.submit(leader, put("key", "fourth"))
-    submit(world, leader, **{others(world, leader)[0]: REMOVE})
+    start(world, leader, **{others(world, leader)[0]: REMOVE})
     world.run(0.1)
     assert change.caught
     assert leading(world).snapshot is not None
@@ -162,14 +163,29 @@ def removal_waits_through_a_partition(seed: int) -> None:
     require(world, has_leader, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}")
 
 
-def transfer_during_a_removal(seed: int) -> None:
-    """Kill a follower, then immediately ask the leader to remove itself and transfer leadership."""
+def removal_after_unnoticed_failure(seed: int) -> None:
+    """Kill one follower, request the other's removal before the leader has noticed, and then restart the leader."""
     world = World(3, seed=seed)
     leader = elected(world)
     dead, healthy = others(world, leader)
     world.run(1)
     world.crash(dead)
-    submit(world, leader, **{leader: REMOVE})
+    world.submit(leader, RemovePeer(id=world.ids[healthy]))
+    world.run(0.2)
+    world.crash(leader)
+    world.restart(leader)
+    has_leader = world.run_until(lambda: world.leader() is not None, RECOVERY_DEADLINE_S)
+    require(world, has_leader, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}")
+
+
+def transfer_during_a_removal(seed: int) -> None:
+    """Have the leader start removing itself, then immediately kill a follower and request a leadership transfer."""
+    world = World(3, seed=seed)
+    leader = elected(world)
+    dead, healthy = others(world, leader)
+    world.run(1)
+    start(world, leader, **{leader: REMOVE})
+    world.crash(dead)
     world.submit(leader, TransferLeadership(id=world.ids[healthy]))
     world.run(RECOVERY_DEADLINE_S)
     require(
@@ -178,7 +194,7 @@ def transfer_during_a_removal(seed: int) -> None:
 
 
 def stall_during_a_removal(seed: int) -> None:
-    """Stall the leader's disk briefly, kill one follower, and ask the leader to remove the other."""
+    """Stall the leader's disk briefly, have it start removing one follower, and kill the other."""
     world = World(3, seed=seed)
     leader = elected(world)
     dead, healthy = others(world, leader)
@@ -186,8 +202,8 @@ def stall_during_a_removal(seed: int) -> None:
     world.disk(leader).stall(1.5)
     world.submit(leader, put("key", "value"))
     world.run(0.5)
+    start(world, leader, **{healthy: REMOVE})
     world.crash(dead)
-    submit(world, leader, **{healthy: REMOVE})
     world.run(RECOVERY_DEADLINE_S)
     require(
         world, world.leader() is not None, CONVERGENCE, f"{leader} and {healthy} can't elect a leader without {dead}"
@@ -195,15 +211,15 @@ def stall_during_a_removal(seed: int) -> None:
 
 
 def removal_repeated(seed: int) -> None:
-    """Kill one follower, then request the other's removal twice before the first attempt is rolled back."""
+    """Start removing one follower, kill the other, and repeat the request before the change is rolled back."""
     world = World(3, seed=seed)
     leader = elected(world)
     dead, healthy = others(world, leader)
     world.run(1)
+    start(world, leader, **{healthy: REMOVE})
     world.crash(dead)
-    for _ in range(2):
-        remove_peer(world, leader, healthy)
-        world.run(0.25)
+    world.run(0.25)
+    remove_peer(world, leader, healthy)
     world.run(10)
 
 
@@ -225,27 +241,35 @@ def with_two_learners(seed: int) -> tuple[World, str, list[str]]:
 
 
 def start_change_while_isolated(world: World) -> tuple[World, str]:
-    """Isolate the leader, ask it to remove a server, and wait for a new leader to be elected.
+    """Isolate the leader as soon as it starts removing a server, and wait for a new leader to be elected.
 
     Returns the simulation and the old leader.
     """
     old = elected(world)
     converge(world)
+    start(world, old, **{others(world, old)[0]: REMOVE})
     world.isolate(old)
-    submit(world, old, **{others(world, old)[0]: REMOVE})
     assert world.run_until(lambda: world.leader() not in {None, old}, 10)
     return world, old
 
 
 def replace_followers(world: World, leader: str, old: list[str]) -> None:
-    """Replace the followers in `old` with n4 and n5, which requires joint consensus."""
-    submit(world, leader, **dict.fromkeys(old, REMOVE), n4=VOTER, n5=VOTER)
+    """Start replacing the followers in `old` with n4 and n5, which requires joint consensus."""
+    start(world, leader, **dict.fromkeys(old, REMOVE), n4=VOTER, n5=VOTER)
 
 
 def submit(world: World, leader: str, **ops: str) -> PendingOutcome:
     """Request a single membership change, where `ops` maps server names to operations."""
-    changes = [(op, world.ids[name], world.hosts[name].info.address) for name, op in ops.items()]
-    return world.submit(leader, ChangeMembership(tuple(changes)))
+    return world.submit(leader, _request(world, ops))
+
+
+def start(world: World, leader: str, **ops: str) -> None:
+    """Request a change like `submit`, and run until the leader has appended it."""
+    assert start_change(world, leader, _request(world, ops)).outcome is None
+
+
+def _request(world: World, ops: dict[str, str]) -> ChangeMembership:
+    return ChangeMembership(tuple((op, world.ids[name], world.hosts[name].info.address) for name, op in ops.items()))
 
 
 def hold_appends(world: World, leader: str, followers: list[str]) -> Hold:
