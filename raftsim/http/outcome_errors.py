@@ -34,6 +34,7 @@ _MESSAGES: Final[Mapping[str, Callable[[Outcome], str]]] = {
     requests.TIMED_OUT: lambda outcome: _timed_out(outcome.kind == UNKNOWN),
     requests.TOO_LARGE: lambda outcome: f"the response is too large to send between servers ({outcome.detail} bytes)",
     requests.TOO_OLD: lambda outcome: _too_old(**outcome.detail),
+    requests.NOT_CAUGHT_UP: lambda outcome: _not_caught_up(**outcome.detail),
 }
 _CODES: Final = {requests.INVALID: 400, requests.BUSY: 429}
 _TRANSIT_FAILURES: Final = (requests.UNREACHABLE, requests.LINK_LOST, requests.TIMED_OUT)
@@ -78,6 +79,18 @@ def _too_old(needed: int, servers: Sequence[str]) -> str:
     return (
         f"request rejected, nothing was changed: it takes peer protocol {needed} on every server to use this feature, "
         f"so upgrade {outdated} first"
+    )
+
+
+def _not_caught_up(empty: bool) -> str:
+    if empty:
+        return (
+            "this server has no data, because it hasn't joined a cluster or its disk was wiped. Use a server that has"
+            " the data, or copy that server's data directory"
+        )
+    return (
+        "this server hasn't caught up with a leader, so its state may be missing data that's on its disk. Try again"
+        " once it has caught up. To back it up without a leader, stop the server and copy its data directory"
     )
 
 

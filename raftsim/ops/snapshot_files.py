@@ -64,5 +64,18 @@ def checked(archive: BinaryIO, error_prefix: str) -> Meta:
         return at_once(check_archive(archive, MAX_BYTES))[0]
 
 
+def saved_index(path: Path) -> int:
+    """Return the index of an archive that was just downloaded. Raises Failure if it's empty or isn't an archive."""
+    from raftsim.server.storage.archive_meta import EMPTY, ArchiveError
+    from raftsim.server.storage.snapshot_archive import read_meta
+
+    error_prefix = "Failed to get snapshot file"
+    with opened(str(path), error_prefix) as archive, failing(ArchiveError, error_prefix):
+        index = read_meta(archive).index
+    if index == 0:
+        raise Failure(f"{error_prefix}: {EMPTY}. To back the server up, stop it and copy its data directory")
+    return index
+
+
 def open_error(error: OSError) -> str:
     return f"open {error.filename}: {(error.strerror or str(error)).lower()}" if error.filename else str(error)

@@ -19,13 +19,14 @@ from raftsim.machine.base import Listener, Machine, leasing
 from raftsim.machine.sessions import Sessions
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
-from raftsim.raft.messages import AppendReply, Message, VoteReply
+from raftsim.raft.messages import Append, AppendReply, Message, VoteReply
 from raftsim.raft.output import ChunkRequest, Committed, ConfigChanged, DiskLost, Output, RoleChanged, RolledBack
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from raftsim.server import peer_messages, requests
 from raftsim.server.autopilot import Autopilot
+from raftsim.server.catch_up import CatchUp
 from raftsim.server.compaction import Compaction
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.initial_config import InitialConfig
@@ -76,6 +77,7 @@ class Node:
     ) -> None:
         self.info = info
         self.raft = Raft(info.id, restored, settings, rng, clock.now())
+        self.catch_up = CatchUp(self.raft)
         self.disk = disk
         self.network = network
         self.clock = clock
@@ -128,6 +130,7 @@ class Node:
             local_handlers=local_handlers,
             gate=gate,
             detector=self.failure_detector,
+            catch_up=self.catch_up,
         )
         self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.take)
         self.autopilot = Autopilot(
@@ -163,6 +166,8 @@ class Node:
             self.latencies.record_reply(message.src, now)
         elif type(message) is VoteReply:
             self.clock.schedule_turn()  # a rejected vote may move the next election earlier
+        elif self.catch_up.target is None and type(message) is Append and message.term == self.raft.term:
+            self.catch_up.leader_found(message.commit)
         self._turn_if_due()
 
     def _receive_for_server(self, message: Relay | RelayReply | MemberInfo | Ping) -> None:
@@ -323,6 +328,8 @@ class Node:
                 elif isinstance(event, RoleChanged):
                     interrupted = True
             if interrupted:
+                if self.raft.role == LEADER:
+                    self.catch_up.leader_found(self.raft.commit)
                 self.router.role_changed()
             self.links.update()
         return interrupted

@@ -33,6 +33,8 @@ UNREACHABLE: Final = "unreachable"  # the request was never sent; detail: the le
 INVALID: Final = "invalid"  # detail: what's wrong with the request
 # detail: {"needed": peer protocol version, "servers": members that lack it or have never been seen}.
 TOO_OLD: Final = "too old"
+# A stale request reached a server whose state is incomplete (catch_up.py). detail: {"empty": whether it has no data}.
+NOT_CAUGHT_UP: Final = "not caught up"
 # Reasons for `unknown`
 LEADERSHIP_LOST: Final = "leadership lost"  # the leader was deposed after proposing the request
 LINK_LOST: Final = "link lost"  # the connection broke after the request was sent to the leader
@@ -123,7 +125,8 @@ class ReadMembership:
 class ReadState:
     """Read this server's entire state, at a read index unless `stale` is set.
 
-    The `ok` value is a StateSnapshot, which is never sent to another server.
+    Even a stale state includes everything that this server has ever applied. Otherwise, the request is refused with
+    NOT_CAUGHT_UP. The `ok` value is a StateSnapshot, which is never sent to another server.
     """
 
     stale: bool = False

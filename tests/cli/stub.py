@@ -31,7 +31,7 @@ class Stub:
         self.arrived = threading.Event()  # a request for the path "hold" has arrived and waits for `release`
         self.release = threading.Event()
         self.hold = ""
-        self._answers: dict[tuple[str, str], tuple[int, str, dict[str, str]]] = {}
+        self._answers: dict[tuple[str, str], tuple[int, str | bytes, dict[str, str]]] = {}
         self._server = _Server(("127.0.0.1", 0), self._handler())
         self._thread = threading.Thread(target=self._server.serve_forever, args=(0.01,))
         self._thread.start()
@@ -47,7 +47,7 @@ class Stub:
 
     def on(self, method: str, path: str, body: object = "", status: int = 200, **headers: str) -> None:
         """Set the answer: a text as it is, any other value as JSON. If `path` has a query, that must match, too."""
-        self._answers[method, path] = (status, body if isinstance(body, str) else json.dumps(body), headers)
+        self._answers[method, path] = (status, body if isinstance(body, str | bytes) else json.dumps(body), headers)
 
     def close(self) -> None:
         self.release.set()
@@ -76,9 +76,10 @@ class Stub:
                     self.send_header(name, value)
                 if stub.raftsim:
                     self.send_header("Raftsim", "1")
-                self.send_header("Content-Length", str(len(body.encode())))
+                data = body.encode() if isinstance(body, str) else body
+                self.send_header("Content-Length", str(len(data)))
                 self.end_headers()
-                self.wfile.write(body.encode())
+                self.wfile.write(data)
 
             do_GET = do_POST = do_PUT = do_DELETE = answer  # noqa: N815 - the names that http.server calls
 

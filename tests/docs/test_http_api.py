@@ -27,6 +27,7 @@ DETAILS = {
     "invalid": "...",
     "lagging": "...",
     "too large": "SIZE",
+    "not caught up": {"empty": False},
 }
 
 

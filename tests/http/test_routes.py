@@ -53,6 +53,7 @@ def test_redirects_are_printable() -> None:
 def test_every_failure_reason_has_a_message() -> None:
     details: dict[str, Any] = {requests.NOT_FOUND: {"id": "x"}, requests.LAST_VOTER: []}
     details[requests.TOO_OLD] = {"needed": 7, "servers": ["n3"]}
+    details[requests.NOT_CAUGHT_UP] = {"empty": True}
     names = ("OK", "REFUSED", "UNKNOWN")
     reasons = {v for k, v in vars(requests).items() if k.isupper() and isinstance(v, str) and k not in names}
     assert len(reasons) >= 12

@@ -166,6 +166,7 @@ def test_entries_applied_later_are_not_in_the_state() -> None:
 
 def test_a_follower_without_a_leader_returns_only_a_stale_state() -> None:
     station = follower_of_b()
+    station.receive(Append(1, "b", "a", 1, 0, [Entry(1, COMMAND, b"x")], 2, 0))
     station.node.link_lost("b")
     stale, _ = taken(station.ask(STALE)[0])
     assert stale.index == station.node.applied_index
@@ -185,8 +186,8 @@ def test_a_server_that_has_just_started_waits_for_its_own_snapshot() -> None:
     outcomes: list[Outcome] = []
     station.node.request(STALE, outcomes.append)
     station.turn()
-    while not outcomes:
-        station.turn()
+    while station.unsynced:
+        station.sync()
     meta, state = taken(outcomes[0])
     assert meta.index >= saved.index
     assert state == b"one|two|three"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 import time
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
@@ -20,7 +21,7 @@ from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import columnize, format_kv
 from raftsim.http.go_values import quote
-from raftsim.ops.snapshot_files import checked, open_error, opened, redact_file
+from raftsim.ops.snapshot_files import checked, open_error, opened, redact_file, saved_index
 
 PATH: Final = "/v1/operator/snapshot"
 _UNITS: Final = ("B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB")
@@ -44,7 +45,13 @@ snapshot = GoGroup(
     ("Save a snapshot to a timestamped file", "raftsim operator snapshot save"),
     ("Save one server's state, even if there's no leader", "raftsim operator snapshot save -stale backup.snap"),
 )
-@option("stale", help="Save this server's local state, which may be missing recent writes. Works without a leader.")
+@option(
+    "stale",
+    help=(
+        "Save this server's local state, which may be missing recent writes. Works without a leader, provided that the "
+        "server has caught up with one since it started."
+    ),
+)
 @option("redact", dest="without_secrets", help="Remove secrets before the file is saved. See the redact command.")
 @click.argument("file", metavar="<filename>", default="")
 @with_client()
@@ -67,6 +74,7 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
             chunks = client.download(PATH, stale="true" if stale else "")
             first = next(chunks, b"")  # Fetch the first chunk now, so that a failed request doesn't create a file.
             _write(temp_path, first, chunks)
+        index = saved_index(temp_path)
         if without_secrets:
             redact_file(temp_path)
         temp_path.rename(name)
@@ -76,7 +84,9 @@ def save(client: Client, *, file: str, stale: bool, without_secrets: bool) -> No
     except Failure:
         temp_path.unlink(missing_ok=True)
         raise
-    print(f"State file written to {name}")
+    print(f"State file written to {name}", flush=True)
+    # This goes to stderr so that stdout matches Nomad's.
+    print(f"The snapshot includes all writes up to index {index}", file=sys.stderr)
 
 
 def _write(path: Path, first: bytes, chunks: Iterable[bytes]) -> None:

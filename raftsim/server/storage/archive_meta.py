@@ -14,6 +14,8 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import SnapshotMeta
 
 CANNOT_RESTORE: Final = "Raft error when restoring snapshot: "
+# Release 0.3.0 and earlier saved such archives from a server that had restarted without a leader.
+EMPTY: Final = "the snapshot is empty, because its server hadn't applied any log entries"
 # Nomad rejects this version up front. That's deliberate, because a Nomad server that fails in the middle of a restore
 # can never start again.
 VERSION: Final = 2
@@ -44,6 +46,8 @@ class Meta:
             raise ArchiveError(f"{CANNOT_RESTORE}unsupported snapshot version {self.version}")
         if self.size != size:
             raise ArchiveError(f"{CANNOT_RESTORE}failed to write snapshot, size didn't match ({size} != {self.size})")
+        if self.index == 0:
+            raise ArchiveError(f"{CANNOT_RESTORE}{EMPTY}. Restoring it would delete everything, so use another backup")
 
     def with_size(self, size: int) -> bytes:
         """Return this `meta.json`, updated for a state of `size` bytes."""

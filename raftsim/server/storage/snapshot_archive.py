@@ -79,6 +79,18 @@ def check_archive(file: BinaryIO, max_state_bytes: int) -> Generator[None, None,
     return parsed_meta, size
 
 
+def read_meta(file: BinaryIO) -> Meta:
+    """Return an archive's metadata without reading or validating its state. Raises ArchiveError or OSError."""
+    try:
+        stream = _open(file)
+        name, size = next(_members(stream), ("", 0))
+        if name != META or size > MAX_META_BYTES:
+            raise CorruptData(f"the archive doesn't start with a valid {META}")
+        return parse_meta(b"".join(_content(stream, size)))
+    except CorruptData as error:
+        raise ArchiveError(f"{_FAILED}failed reading snapshot: {error}") from None
+
+
 def archived_state(file: BinaryIO) -> Iterator[bytes]:
     """Yield the state from a validated archive, in pieces of up to a megabyte."""
     stream = _open(file)

@@ -24,8 +24,9 @@ from tests.server.storage.craft import archive, meta
 
 PATH = "/v1/operator/snapshot"
 BODY = "what an archive is to a stub"
-DIGEST = "sha-256=" + base64.b64encode(sha256(BODY.encode()).digest()).decode()
-DIGEST_512 = "sha-512=" + base64.b64encode(sha512(BODY.encode()).digest()).decode()
+SAVED = archive()
+DIGEST = "sha-256=" + base64.b64encode(sha256(SAVED).digest()).decode()
+DIGEST_512 = "sha-512=" + base64.b64encode(sha512(SAVED).digest()).decode()
 OTHER = "sha-256=" + base64.b64encode(sha256(b"").digest()).decode()
 
 
@@ -38,14 +39,14 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.mark.slow
 @pytest.mark.parametrize("digest", [DIGEST, DIGEST_512])
 def test_save(stub: Stub, here: Path, digest: str) -> None:
-    stub.on("GET", PATH, BODY, Digest=digest)
+    stub.on("GET", PATH, SAVED, Digest=digest)
     assert run("operator", "snapshot", "save", "-stale", "it.snap", NOMAD_ADDR=stub.address) == (
         0,
         "State file written to it.snap\n",
-        "",
+        "The snapshot includes all writes up to index 9\n",
     )
     assert [path.name for path in here.iterdir()] == ["it.snap"]
-    assert (here / "it.snap").read_text() == BODY
+    assert (here / "it.snap").read_bytes() == SAVED
     assert stub.asked == [("GET", f"{PATH}?stale=true")]
     exists = 'Destination file already exists: "it.snap"\n'
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address) == (1, "", exists)
@@ -53,7 +54,7 @@ def test_save(stub: Stub, here: Path, digest: str) -> None:
 
 @pytest.mark.slow
 def test_a_name_with_the_time_in_it(stub: Stub, here: Path) -> None:
-    stub.on("GET", PATH, BODY, Digest=DIGEST)
+    stub.on("GET", PATH, SAVED, Digest=DIGEST)
     code, out, _ = run("operator", "snapshot", "save", NOMAD_ADDR=stub.address)
     [path] = here.iterdir()
     assert (code, out) == (0, f"State file written to {path.name}\n")
@@ -64,7 +65,7 @@ def test_a_name_with_the_time_in_it(stub: Stub, here: Path) -> None:
 @pytest.mark.slow
 def test_a_file_with_secrets_is_for_its_owner_alone(stub: Stub, here: Path) -> None:
     (here / "it.snap.tmp").touch(0o644)  # left by a command that was killed
-    stub.on("GET", PATH, BODY, Digest=DIGEST)
+    stub.on("GET", PATH, SAVED, Digest=DIGEST)
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address).code == 0
     assert stat.S_IMODE((here / "it.snap").stat().st_mode) == 0o600
 
@@ -80,9 +81,25 @@ def test_a_file_with_secrets_is_for_its_owner_alone(stub: Stub, here: Path) -> N
     ],
 )
 def test_a_file_with_a_wrong_digest_is_not_kept(stub: Stub, here: Path, digest: str, problem: str) -> None:
-    stub.on("GET", PATH, BODY, Digest=digest)
+    stub.on("GET", PATH, SAVED, Digest=digest)
     error = f"Failed to get snapshot file: {problem}\n"
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
+    assert list(here.iterdir()) == []
+
+
+@pytest.mark.parametrize(
+    ("body", "problem"),
+    [
+        (archive(described=meta(Index=0)), "the snapshot is empty"),
+        (gzip.compress(bytes(1024)), "doesn't start with a valid meta.json"),
+    ],
+    ids=["from a restarted 0.3.0 server", "no archive"],
+)
+def test_a_useless_file_is_not_kept(stub: Stub, here: Path, body: bytes, problem: str) -> None:
+    stub.on("GET", PATH, body, Digest="sha-256=" + base64.b64encode(sha256(body).digest()).decode())
+    code, _, error = run("operator", "snapshot", "save", "-stale", "it.snap", NOMAD_ADDR=stub.address)
+    assert code == 1
+    assert problem in error
     assert list(here.iterdir()) == []
 
 
@@ -92,7 +109,7 @@ def test_an_error_leaves_no_file(stub: Stub, here: Path) -> None:
     error = "Failed to get snapshot file: Unexpected response code: 500 (No path to region)\n"
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
     assert list(here.iterdir()) == []
-    stub.on("GET", PATH, BODY, Digest=DIGEST)
+    stub.on("GET", PATH, SAVED, Digest=DIGEST)
     error = "Failed to create file: open no/it.snap.tmp: no such file or directory\n"
     assert run("operator", "snapshot", "save", "no/it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
 
@@ -228,8 +245,11 @@ def test_redact(here: Path) -> None:
 
 
 def test_save_without_secrets(stub: Stub, here: Path) -> None:
-    stub.on("GET", PATH, BODY, Digest=DIGEST)
-    error = "Failed to redact snapshot: failed to decompress snapshot: gzip: invalid header\n"
+    stub.on("GET", PATH, SAVED, Digest=DIGEST)
+    error = (
+        "Failed to redact snapshot: not a raftsim state (expected sessions in format 1 and within the limits); it may "
+        "have come from Nomad\n"
+    )
     assert run("operator", "snapshot", "save", "-redact", "it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
     assert list(here.iterdir()) == []
 

@@ -36,7 +36,7 @@ from tests.http.contract import REFUSED, TEXT, UNKNOWN, Case, check, names
 from tests.http.fakes import PATIENCE_S, Client, FakeAgent, Reply, ok, refused, unknown
 from tests.http.test_responder import REGIONS, rest
 from tests.network.helpers import eventually
-from tests.server.storage.craft import archive, members
+from tests.server.storage.craft import archive, members, meta
 
 PATH = "/v1/operator/snapshot"
 GET = f"GET {PATH} HTTP/1.1\r\nHost: x\r\n\r\n".encode()
@@ -166,6 +166,17 @@ async def test_restore_rejected_by_the_cluster(
     reply = await client.reply()
     assert (reply.status[9:12], reply.body.decode()) == ("500", text)
     assert headers.items() <= reply.headers.items()
+    await client.close()
+
+
+async def test_an_archive_from_a_server_that_had_applied_nothing_is_rejected(
+    server: HttpServer, agent: FakeAgent
+) -> None:
+    client = await begun(server, sized(archive(described=meta(Index=0))))
+    reply = await client.reply()
+    assert reply.status[9:12] == "500"
+    assert b"the snapshot is empty" in reply.body
+    assert steps_taken(agent) == b""
     await client.close()
 
 

@@ -1,0 +1,140 @@
+"""A server that hasn't caught up since it started doesn't pass its partial state off as its data."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from raftsim.raft.config import of
+from raftsim.raft.log import COMMAND, NOOP, Entry, SnapshotMeta
+from raftsim.raft.messages import Append, Install
+from raftsim.server.requests import NOT_CAUGHT_UP, OK, REFUSED, Outcome, Query, ReadState, Request
+from tests.server.harness import Station, depose, follower_of_b, heartbeat, leader_of_three
+
+SAVE = ReadState(stale=True)
+READ = Query(("all",), stale=True)
+BEHIND = Outcome(REFUSED, reason=NOT_CAUGHT_UP, detail={"empty": False})
+WRITES = [Entry(1, COMMAND, b"%d" % number) for number in range(8)]
+LAST = 1 + len(WRITES)  # the index of the last write
+WHOLE = b"0|1|2|3|4|5|6|7"
+
+
+def outcome_of(station: Station, request: Request) -> Outcome:
+    outcomes = station.ask(request)
+    station.wait(station.node_settings.leader_wait_s + 1)
+    (outcome,) = outcomes
+    return outcome
+
+
+def saved(station: Station) -> bytes:
+    outcome = outcome_of(station, SAVE)
+    assert outcome.kind == OK
+    return b"".join(outcome.value.parts)
+
+
+def restart(station: Station) -> None:
+    station.node.stop()
+    station.start()
+
+
+def restarted(*, with_snapshot: bool = False, **node_settings: Any) -> Station:
+    """Return a follower that applied all of WRITES and then restarted. Its snapshot has the first four."""
+    station = follower_of_b(snapshot_threshold_entries=5 if with_snapshot else 100, **node_settings)
+    station.receive(Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0))
+    station.work()
+    station.receive(Append(1, "b", "a", 5, 1, WRITES[4:], LAST, 0))
+    station.sync()
+    assert station.node.applied_index == LAST
+    restart(station)
+    assert station.node.applied_index == (5 if with_snapshot else 0)
+    return station
+
+
+@pytest.mark.parametrize("with_snapshot", [False, True])
+@pytest.mark.parametrize("stale_request", [SAVE, READ])
+def test_a_restarted_server_without_a_leader_refuses(stale_request: Request, with_snapshot: bool) -> None:
+    assert outcome_of(restarted(with_snapshot=with_snapshot), stale_request) == BEHIND
+
+
+def test_a_server_that_never_joined_has_nothing_to_save() -> None:
+    station = Station("a", of("a", "b", "c"))
+    assert outcome_of(station, SAVE) == Outcome(REFUSED, reason=NOT_CAUGHT_UP, detail={"empty": True})
+    assert outcome_of(station, READ) == Outcome(OK, ())
+
+
+def test_a_server_that_has_caught_up_needs_no_leader() -> None:
+    station = restarted(with_snapshot=True)
+    station.receive(heartbeat(station, term=1, leader="b", commit=LAST))
+    station.wait(60)
+    assert station.node.raft.leader is None
+    assert saved(station) == WHOLE
+
+
+def test_requests_wait_for_the_whole_replay() -> None:
+    station = restarted(apply_batch_entries=1)
+    outcomes = station.ask(SAVE, READ)
+    assert outcomes == []
+    station.receive(heartbeat(station, term=1, leader="b", commit=LAST))
+    state, commands = (outcome.value for outcome in outcomes)
+    assert (state.meta.index, b"".join(state.parts), b"|".join(commands)) == (LAST, WHOLE, WHOLE)
+
+
+def test_a_new_leaders_commit_index_can_be_too_low() -> None:
+    station = restarted()
+    station.receive(heartbeat(station, term=2, leader="c", commit=4))
+    assert station.node.applied_index == 4
+    assert outcome_of(station, SAVE) == outcome_of(station, READ) == BEHIND
+    station.receive(Append(2, "c", "a", LAST, 1, [Entry(2, NOOP)], LAST + 1, 0))
+    assert saved(station) == WHOLE
+
+
+def test_a_message_from_before_the_restart_is_not_enough() -> None:
+    station = restarted()
+    station.receive(Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0))
+    assert outcome_of(station, SAVE) == BEHIND
+
+
+def test_a_deposed_leader_is_not_enough() -> None:
+    station = restarted()
+    depose(station)
+    restart(station)
+    station.receive(heartbeat(station, term=1, leader="b", commit=0))
+    assert station.node.catch_up.target is None
+
+
+def test_entries_that_were_applied_but_not_synced_count() -> None:
+    station = follower_of_b()
+    station.receive(Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0))
+    station.sync()
+    station.receive(Append(1, "b", "a", 5, 1, WRITES[4:], LAST, 0))
+    assert station.node.applied_index == LAST
+    station.disk.unsynced.clear()
+    restart(station)
+    station.receive(heartbeat(station, term=1, leader="b", commit=LAST))
+    assert station.node.applied_index == 5
+    assert outcome_of(station, SAVE) == BEHIND
+
+
+def test_a_wiped_server_refuses_until_it_reaches_the_leaders_commit_index() -> None:
+    station = Station("a", of("a", "b", "c"))
+    station.receive(Append(1, "b", "a", 1, 0, WRITES[:2], LAST, 0))
+    assert outcome_of(station, SAVE) == BEHIND
+    meta = SnapshotMeta(5, 1, of("a", "b", "c"), 1)
+    station.receive(Install(1, "b", "a", meta, 0, b"0|1|2|3", last=True, round=0))
+    station.sync()
+    assert station.node.applied_index == 5
+    assert outcome_of(station, SAVE) == BEHIND
+    station.receive(Append(1, "b", "a", 5, 1, WRITES[4:], LAST, 0))
+    assert saved(station) == WHOLE
+
+
+@pytest.mark.parametrize("ready", [False, True])
+def test_a_leader_has_caught_up_once_it_applies_an_entry_of_its_term(ready: bool) -> None:
+    station = leader_of_three(ready=ready)
+    depose(station)
+    assert outcome_of(station, SAVE).kind == (OK if ready else REFUSED)
+
+
+def test_a_restarted_server_still_looks_up_tokens() -> None:
+    assert outcome_of(restarted(), Query(("acl", ""), stale=True)).kind == OK
