@@ -97,6 +97,7 @@ class WaitingServer(Contacts):
             rng=Random(),
             settings=config.settings,
             node_settings=config.node_settings,
+            history_id="",  # it has no history yet, and never registers a session
         )
         process = secrets.token_hex(8)
         if plan is None:

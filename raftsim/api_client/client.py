@@ -217,11 +217,11 @@ class Client:
             self._require_raftsim(connection)
             return self._decoded(self._request(connection, method, path, query, document))
 
-    def upload(self, method: str, path: str, file: BinaryIO) -> None:
+    def upload(self, method: str, path: str, file: BinaryIO, **query: str) -> None:
         """Send a write request with `file` as the body. Raises Failure if the server isn't raftsim."""
         with self._connected(TRANSFER_TIMEOUT_S) as connection:
             self._require_raftsim(connection)
-            self._decoded(connection.request(method, self._target(path, {}), self.headers, file))
+            self._decoded(connection.request(method, self._target(path, query), self.headers, file))
 
     def raw(
         self,

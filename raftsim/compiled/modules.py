@@ -27,6 +27,7 @@ _COMPILED: Final = (
     "server/storage/wal.py",
     "machine/acl_machine.py",
     "machine/autopilot_config.py",
+    "machine/continuity.py",
     "machine/packing.py",
     "machine/replicated_config.py",
     "machine/scheduler_config.py",

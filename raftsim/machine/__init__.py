@@ -5,8 +5,9 @@ An agent imports its state machine from the `raftsim.machine` configuration key,
 
 `base.py` defines the interface. `standard.py` builds the default state machine, which is Nomad's variables
 (`variable*.py`) wrapped in client sessions (`session*.py`). Every server also wraps its state machine in the ACL state
-(`acl_*.py`) and the replicated configurations (`*_config.py`). `locks.py` is a small example of a custom state machine.
-`packing.py` encodes MessagePack for commands, snapshots, and the log.
+(`acl_*.py`) and the replicated configurations (`*_config.py`). `continuity.py` and `lease_merge.py` carry indexes and
+leases across a restore. `locks.py` is a small example of a custom state machine. `packing.py` encodes MessagePack for
+commands, snapshots, and the log.
 """
 
 from raftsim.machine.base import Change, InvalidRequest, Listener, Machine, UnreadableState, at_once

@@ -24,7 +24,7 @@ _ROWS_PER_PART: Final = 1000
 
 class Lock(NamedTuple):
     owner: str
-    token: int  # the log index of the command that acquired the lock
+    token: int  # the index of the command that acquired the lock
 
 
 def acquire_command(name: str, owner: str) -> bytes:

@@ -3,6 +3,9 @@
 The format is a sequence of MessagePack objects. A ("sessions", format, count) header is followed by every session,
 least recently used first. Each session is a tuple of its fields, with its results sorted by sequence number. The inner
 state machine's state comes next. Equal states produce identical bytes.
+
+Earlier releases require that a session's ID is at most the index of its last use. If the table has a bound ID, every
+such index is stored with _USED_FLAG added, so that those releases can still restore an archive.
 """
 
 from __future__ import annotations
@@ -18,7 +21,9 @@ from raftsim.machine.base import Slices
 from raftsim.machine.packing import pack
 
 MAX_NUMBER: Final = (1 << 63) - 1
+FIRST_BOUND_ID: Final = 1 << 61  # IDs that are bound to a history range from here to twice this; lower IDs are indexes
 
+_USED_FLAG: Final = 2 * FIRST_BOUND_ID
 _KIND: Final = "sessions"
 _FORMAT: Final = 1
 _PART_BYTES: Final = 1 << 20
@@ -76,8 +81,9 @@ def is_number(value: object, lowest: int = 1) -> bool:
 def pack_table(table: list[Row]) -> Iterator[bytes]:
     """Yield the packed table in parts of about a megabyte."""
     part = bytearray(pack((_KIND, _FORMAT, len(table))))
+    flag = _USED_FLAG if any(row[0] >= FIRST_BOUND_ID for row in table) else 0
     for id, opened_ns, used, forgotten, results in table:
-        part += pack((id, opened_ns, used, forgotten, sorted(results)))
+        part += pack((id, opened_ns, used + flag, forgotten, sorted(results)))
         if len(part) >= _PART_BYTES:
             yield bytes(part)
             part.clear()
@@ -152,7 +158,7 @@ def _session(row: Any) -> tuple[int, Session]:
         case (id, opened_ns, used, forgotten, tuple(pairs)) if is_number(id) and is_number(used) and id <= used:
             if is_number(opened_ns, 0) and is_number(forgotten, 0):
                 results, size = _results(pairs, forgotten)
-                return id, Session(opened_ns, used, forgotten, results, size)
+                return id, Session(opened_ns, used % _USED_FLAG, forgotten, results, size)
     raise ValueError("malformed session record")
 
 

@@ -14,10 +14,12 @@ from typing import Any, Final, NamedTuple
 import msgpack
 
 from raftsim.base.errors import Failure, failing
+from raftsim.machine import continuity
 from raftsim.machine.acl_commands import describe
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import AUTOPILOT, WithAutopilot
 from raftsim.machine.base import at_once
+from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.sessions import Sessions
@@ -79,6 +81,8 @@ def entry_contents(entry: Entry) -> dict[str, Any]:
         return {"CommandType": "autopilot", "Body": _config_command(AUTOPILOT, entry.data)}
     if entry.data.startswith(_SCHEDULER):
         return {"CommandType": "scheduler", "Body": _config_command(SCHEDULER, entry.data)}
+    if entry.data.startswith(continuity.PREFIX):
+        return {"CommandType": "restore", "Body": {"MinIndex": continuity.min_index_of(entry.data)}}
     if entry.data.startswith(_SESSION):
         return {"CommandType": "session", "Body": _plain(_unpacked(entry.data.removeprefix(_SESSION)))}
     match _unpacked(entry.data):
@@ -127,7 +131,7 @@ def _configuration(config: Config) -> dict[str, Any]:
 def state_at(inspection: Inspection, last_index: int) -> dict[str, Any]:
     """Replay the log up to `last_index` and return the variables as JSON data. Raises Failure."""
     variables = Variables()
-    machine = WithAcl(WithAutopilot(Sessions(variables)))
+    machine = WithContinuity(WithAcl(WithAutopilot(Sessions(variables))), variables)
     restored = inspection.restored
     base = 0
     usable = [meta for meta, _ in inspection.snapshots if restored.base_index <= meta.index <= last_index]

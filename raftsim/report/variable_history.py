@@ -88,16 +88,19 @@ def variable_history(
     changes = {call.command: _change(call.request, call.command, decode) for call in calls if call.command}
     written: dict[Version, str | None] = {}
     unseen = []
+    log_indexes: dict[str, int] = {}  # where each command was last applied
     for record in applied:
         index, entry = record.fields
         if entry["kind"] == _RESTORE:
             raise NotCheckable(f"a restore replaced the entire state at event {record.seq}")
         data = str(entry["data"]) if entry["kind"] == _COMMAND else ""
+        log_indexes[data] = max(index, log_indexes.get(data, 0))
         change = changes[data] if data in changes else _change(record, data, decode)
         if change is not None:
             written[change.key, index] = change.value
             if data not in changes:
                 unseen.append((change.key, change.value))
+    _check_no_offset(calls, log_indexes)
     for version, value in _observed_versions(calls, changes.values()):
         if version not in written:
             written[version] = value
@@ -108,6 +111,14 @@ def variable_history(
         change = changes.get(attempts[0].command)
         operations += _read(attempts[0]) if change is None else _write(attempts, change, written)
     return operations
+
+
+def _check_no_offset(calls: Iterable[Call], log_indexes: Mapping[str, int]) -> None:
+    """Raise NotCheckable if the modify indexes aren't log indexes, which this history uses to identify versions."""
+    for call in calls:
+        match call.result:
+            case int(seq), {"result": "ok", "index": int(index)} if index > log_indexes.get(call.command, index):
+                raise NotCheckable(f"event {seq} has an index that a restore raised before the recording started")
 
 
 def _change(record: Record, data: str, decode: Decode) -> _Change | None:

@@ -15,7 +15,8 @@ from typing import Final
 
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import WithAutopilot
-from raftsim.machine.base import Listener, Machine, leasing
+from raftsim.machine.base import Listener, Machine, lease_keeping, leasing
+from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.sessions import Sessions
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
@@ -46,6 +47,7 @@ from raftsim.server.requests import OK, REFUSED, Outcome, Relay, RelayReply, Req
 from raftsim.server.rolling_upgrades import OldProtocolMachine, UpgradeGate
 from raftsim.server.root_key_activation import RootKeyActivation
 from raftsim.server.roster import Roster
+from raftsim.server.session_binding import SessionBinding
 from raftsim.server.snapshot_restore import SnapshotRestore
 from raftsim.server.token_expiry import TokenExpiry
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, MEMORY, READ, RESTORE, ROLE, ROLLBACK, SEND, SYNCED, WRITE
@@ -58,6 +60,7 @@ class Node:
 
     `restored` is the state loaded from disk. `rng` generates the election timeouts and the first request number.
     `listener` is notified of changes to ACL tokens and policies. `view` gives other code read-only access to the node.
+    `history_id` identifies the cluster's history, and goes into the IDs of the sessions that this server registers.
     """
 
     def __init__(
@@ -72,6 +75,7 @@ class Node:
         rng: Random,
         settings: Settings,
         node_settings: NodeSettings,
+        history_id: str,
         observer: Observer | None = None,
         listener: Listener | None = None,
     ) -> None:
@@ -94,6 +98,7 @@ class Node:
         self.messages_after_sync: deque[tuple[int, list[Message]]] = deque()
         self.links = PeerLinks(self.raft, network)
         locks = leasing(machine)
+        lease_keeper = lease_keeping(machine)
         self.replay = machine.replay if isinstance(machine, Sessions) else None
         autopilot_machine = WithAutopilot(machine)
         acl_machine = WithAcl(autopilot_machine)
@@ -103,6 +108,7 @@ class Node:
         if info.peer_protocol < peer_messages.PEER_PROTOCOL:
             machine = OldProtocolMachine(machine, locks, info.peer_protocol)
             self.replay = None  # OldProtocolMachine has to check every entry
+        machine = self.continuity = WithContinuity(machine, lease_keeper)
         self.restore_buffer = RestoreBuffer(machine)
         self.snapshot_restore = SnapshotRestore(machine, disk)
         self.compaction = Compaction(self.raft, machine, self.restore_buffer, disk, node_settings)
@@ -119,10 +125,11 @@ class Node:
             requests.AnnounceLeave: self.failure_detector.announce_leave,
             requests.ContactServers: self._refuse_contact,
         }
-        gate = UpgradeGate(self.raft, machine, locks, self.failure_detector.roster.known)
+        known = self.failure_detector.roster.known
+        gate = UpgradeGate(self.raft, machine, locks, known)
         self.router = RequestRouter(
             raft=self.raft,
-            machine=machine,
+            machine=self.continuity,
             restore_buffer=self.restore_buffer,
             network=network,
             jobs=jobs,
@@ -131,6 +138,7 @@ class Node:
             gate=gate,
             detector=self.failure_detector,
             catch_up=self.catch_up,
+            session_binding=SessionBinding(self.raft, self.continuity, known, history_id),
         )
         self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.take)
         self.autopilot = Autopilot(
@@ -368,7 +376,7 @@ class Node:
         commands = [entry.data for entry in entries if entry.kind == COMMAND and isinstance(entry.data, bytes)]
         if self.replay is None or len(commands) < len(entries) or any(index <= hi for index in self.router.proposed):
             return
-        count = self.replay(first, commands)
+        count = self.replay(first + self.continuity.offset, commands)
         observer = self.observer
         if observer is not None:
             for applied in enumerate(entries[:count], first):

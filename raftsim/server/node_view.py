@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Final, Protocol
 
+from raftsim.machine.continuity import WithContinuity
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored
 from raftsim.raft.output import Committed, ConfigChanged, RoleChanged
@@ -115,6 +116,7 @@ class NodeView:
             "raft_protocol": node.info.raft_protocol,
             "peer_protocol": node.info.peer_protocol,
             "applied_index": node.applied_index,
+            "index_offset": node.continuity.offset,
             "pending_requests": len(node.router.jobs.open),
             "compaction": node.compaction.policy,
             "autopilot": node.autopilot.view(),
@@ -150,6 +152,7 @@ class NodeParts(Protocol):
     autopilot: Autopilot
     initial_config: InitialConfig
     latencies: LatencySamples
+    continuity: WithContinuity
     applied_index: int
     durable_seq: int
 

@@ -3,7 +3,8 @@
 The saved state is replicated through the log in parts, as RESTORE_STEP entries, and every server buffers the parts. The
 last step replaces the state either on all servers, at the same index, or on none. A restore is therefore atomic across
 crashes and leader changes, and it overwrites everything that clients wrote before the last step. `Machine.replace`
-describes how a state machine treats the indexes and sessions from the old log.
+describes how a state machine treats the indexes and sessions from the old log. A command just before the last step sets
+the lowest index that clients may see afterward (machine/continuity.py).
 
 Invariants:
 
@@ -17,9 +18,10 @@ from __future__ import annotations
 from collections.abc import Generator, Iterable, Iterator
 from typing import Any, Final
 
-from raftsim.machine.base import Machine, Slices
+from raftsim.machine.base import CONTINUITY_SINCE, Machine, Slices
+from raftsim.machine.continuity import MAX_INDEX, prepare_restore_command
 from raftsim.raft.log import Entry
-from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Outcome, RestoreStep
+from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Command, Outcome, RestoreStep
 
 PART_BYTES: Final = 1 << 20
 # These two limits affect how servers apply the log, so they must never change between versions.
@@ -30,6 +32,8 @@ _ATTEMPTS: Final = 3
 _BEGIN: Final = 0
 _PART: Final = 1
 _END: Final = 2
+
+Step = RestoreStep | Command
 
 
 class RestoreBuffer:
@@ -135,16 +139,24 @@ class RestoreBuffer:
         return refusal
 
 
-def restore_steps(state: Iterable[bytes]) -> Generator[RestoreStep, Outcome, Outcome]:
+def restore_steps(
+    state: Iterable[bytes], *, saved_index: int, min_index: int = 0, peer_protocol: int = CONTINUITY_SINCE
+) -> Generator[Step, Outcome, Outcome]:
     """Yield the requests that restore `state`, which can be split into pieces of any size.
+
+    Afterward, the indexes that clients see exceed `saved_index`, the index at which the state was saved, and are at
+    least `min_index`. If the receiving server emulates an older `peer_protocol`, it restores as that release did.
 
     Send each request's outcome back into the generator. Each request may go to a different server. The generator
     returns the overall outcome:
 
-    - `ok`, whose value is {"index": the index of the entry that replaced the state}
+    - `ok`, whose value is {"index": the log index of the entry that replaced the state}
     - `refused`, in which case nothing has changed. The reason is INVALID if `state` isn't a valid state.
     - `unknown`
     """
+    lowest_index = max(saved_index + 1, min_index)
+    if lowest_index > MAX_INDEX:
+        return Outcome(REFUSED, reason=INVALID, detail=f"the index {lowest_index} exceeds the limit of {MAX_INDEX}")
     begin_outcome = yield from _retry_until_known(_step(_BEGIN))
     if begin_outcome.kind != OK:
         return _refused_outcome(begin_outcome)
@@ -155,6 +167,10 @@ def restore_steps(state: Iterable[bytes]) -> Generator[RestoreStep, Outcome, Out
         if part_outcome.kind != OK or part_outcome.value["refused"]:
             return _refused_outcome(part_outcome)
         count += 1
+    if peer_protocol >= CONTINUITY_SINCE or min_index:
+        prepare_outcome = yield from _retry_until_known(Command(prepare_restore_command(lowest_index)))
+        if prepare_outcome.kind != OK:
+            return _refused_outcome(prepare_outcome)
     # Don't retry, because a retry couldn't tell whether the first attempt took effect.
     end_outcome = yield _step(_END, restore_id, count)
     if end_outcome.kind != OK:
@@ -166,7 +182,7 @@ def restore_steps(state: Iterable[bytes]) -> Generator[RestoreStep, Outcome, Out
     )
 
 
-def _retry_until_known(step: RestoreStep) -> Generator[RestoreStep, Outcome, Outcome]:
+def _retry_until_known(step: Step) -> Generator[Step, Outcome, Outcome]:
     """Retry a step while its outcome is unknown. This is safe because repeating a step has no effect."""
     for _ in range(_ATTEMPTS):
         outcome = yield step

@@ -8,7 +8,7 @@ from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.messages import Message
 from raftsim.server.requests import Relay, RelayReply
 
-PEER_PROTOCOL: Final = 8  # the peer protocol version of this release (see rolling_upgrades.py)
+PEER_PROTOCOL: Final = 9  # the peer protocol version of this release (see rolling_upgrades.py)
 OLDEST_PROTOCOL: Final = 6  # the oldest version that is still supported
 
 

@@ -136,8 +136,8 @@ class ReadState:
 class StateSnapshot:
     """The result of a ReadState request.
 
-    `parts` is the result of `Machine.snapshot`. It's deliberately not a dataclass field, so that a trace records only
-    `meta` and doesn't consume the iterator.
+    `meta.index` includes the index offset, like every index in the state (machine/continuity.py). `parts` is the state.
+    It's deliberately not a dataclass field, so that a trace records only `meta` and doesn't consume the iterator.
     """
 
     meta: SnapshotMeta

@@ -6,7 +6,8 @@ Downgrading is impossible after the first such command, because an old server st
 snapshot.
 
 Peer protocol 7 introduced variable locks and the protocol announcement itself. Peer protocol 8 introduced two ACL
-commands.
+commands. Peer protocol 9 introduced session IDs that are bound to a history (session_binding.py), and restores that
+preserve indexes and leases (machine/continuity.py).
 """
 
 from __future__ import annotations
@@ -15,7 +16,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
-from raftsim.machine.base import Leasing, Machine, Slices, UnreadableState
+from raftsim.machine import continuity
+from raftsim.machine.base import CONTINUITY_SINCE, Leasing, Machine, Slices, UnreadableState
 from raftsim.machine.variable_commands import LOCKS_SINCE
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
@@ -54,7 +56,8 @@ class UpgradeGate:
             # lock.
             return None
         names = [known[id].info.name for id in older if id in known and known[id].info.peer_protocol < needed]
-        if isinstance(request, Command) and needed:
+        # An operator may need a restore while a member is dead, and an old member that returns stops at the restore.
+        if isinstance(request, Command) and needed and not request.data.startswith(continuity.PREFIX):
             names += [id for id in older if id not in known]
         if not names:
             return None
@@ -63,6 +66,8 @@ class UpgradeGate:
     def _required_protocol(self, request: Request) -> int:
         if isinstance(request, Command):
             return self._machine.check_command(request.data) or 0
+        if isinstance(request, RestoreStep) and self._known[self._raft.id].info.peer_protocol >= CONTINUITY_SINCE:
+            return CONTINUITY_SINCE  # this also refuses the steps that an older server forwards
         return LOCKS_SINCE  # a restored state may also contain locks
 
 
@@ -76,7 +81,11 @@ class NewerState(UnreadableState):
 
 
 class OldProtocolMachine:
-    """The `Machine` of a server that speaks an older peer protocol. Newer commands and states raise NewerState."""
+    """The `Machine` of a server that speaks an older peer protocol. Newer commands and states raise NewerState.
+
+    Peer protocol 9 is exempt. Its commands come from ordinary sessions and restores, after which scenarios that were
+    written for earlier releases expect to roll a server back.
+    """
 
     def __init__(self, machine: Machine, leasing: Leasing | None, peer_protocol: int) -> None:
         self._machine = machine
@@ -103,7 +112,7 @@ class OldProtocolMachine:
             self._require(LOCKS_SINCE, "the state in the snapshot")
 
     def _require(self, needed: int, subject: str) -> None:
-        if needed > self._peer_protocol:
+        if needed > self._peer_protocol and needed != CONTINUITY_SINCE:
             raise NewerState(
                 f"{subject} requires peer protocol {needed}, but this server speaks {self._peer_protocol}. Upgrade "
                 "the server"

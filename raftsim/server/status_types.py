@@ -171,6 +171,7 @@ class ServerStatus(RaftStatus):
     raft_protocol: int
     peer_protocol: int
     applied_index: int
+    index_offset: int  # what the state machine adds to log indexes (machine/continuity.py)
     pending_requests: int
     compaction: dict[str, int]  # the fields of `requests.SetCompaction`
     autopilot: AutopilotStatus | None  # None except on the leader

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final
 
-from raftsim.machine.base import Lease, Listener, Machine, Slices, at_once, leasing, report_changes
+from raftsim.base.lazy_dataclass import dataclass
+from raftsim.machine.base import Lease, Listener, Machine, Slices, at_once, lease_keeping, leasing, report_changes
 from raftsim.server.requests import OK, Command
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
 from raftsim.trace.command_text import unwrap_command
@@ -17,7 +18,19 @@ from raftsim.trace.events import REQUEST, Event
 
 EQUAL_ANSWERS: Final = "equal answers"  # the name that violations report for this check
 
-Work = bytes | list[bytes]  # a command, or the chunks of a state that an operator restored
+
+@dataclass(frozen=True, slots=True)
+class Replacement:
+    """A state that an operator restored, and whether the restore kept the current leases."""
+
+    chunks: list[bytes]
+    keeps_leases: bool
+
+    def apply_to(self, machine: Machine, index: int) -> Slices[None]:
+        keeper = lease_keeping(machine)
+        if keeper is not None:
+            keeper.keep_leases(keep=self.keeps_leases)
+        return machine.replace(index, iter(self.chunks))
 
 
 class Reference:
@@ -29,7 +42,7 @@ class Reference:
         self._machine = new_machine()
         self.samples = Samples(self._machine)
         self._report = report
-        self._work: dict[int, Work] = {}  # keyed by log index, in order
+        self._work: dict[int, bytes | Replacement] = {}  # keyed by index, in order
         self._results: dict[int, Any] = {}
         self._known_results: set[tuple[bytes, str]] = set()  # (command, result) pairs
         self._client_commands: dict[tuple[str, int], bytes] = {}  # client commands, keyed by server and request number
@@ -57,11 +70,11 @@ class Reference:
             expected = _unwrap_result(data, self._results[index])
             self._compare(name, f"'{request_text(data)}' at index {index}", actual, expected, restored=restored)
 
-    def replaced(self, index: int, state: list[bytes]) -> None:
+    def replaced(self, index: int, replacement: Replacement) -> None:
         """Apply an operator's restore, which replaces the state at `index`."""
         if index > self.index and not self._ended:
-            at_once(self._machine.replace(index, iter(state)))
-            self._work[index] = state
+            at_once(replacement.apply_to(self._machine, index))
+            self._work[index] = replacement
             self.index = index
 
     def queried(self, name: str, query: tuple[Any, ...], result: Any, *, restored: bool) -> None:
@@ -105,8 +118,8 @@ class Reference:
         """
         replay = self._new_machine()
         for index, work in self._work.items():
-            if isinstance(work, list):
-                at_once(replay.replace(index, iter(work)))
+            if isinstance(work, Replacement):
+                at_once(work.apply_to(replay, index))
             elif plain_answer(replay.apply(index, work)) != self._results[index]:
                 return "the same commands produce different results"
         return (
@@ -127,6 +140,7 @@ class ComparedMachine:
         self._index = 0  # the index of the last applied command, or 0 if a snapshot has been restored since
         self._restored = False
         self._needs_query = False  # whether the restored state has yet to be queried
+        self._keeps_leases = False
 
     def listen(self, listener: Listener) -> None:
         """See `EventSource`."""
@@ -135,6 +149,10 @@ class ComparedMachine:
     def leases(self) -> dict[tuple[str, str], Lease]:
         """See `Leasing`."""
         return {} if self._leasing is None else self._leasing.leases()
+
+    def keep_leases(self, *, keep: bool) -> None:
+        """See `LeaseKeeping`."""
+        self._keeps_leases = keep
 
     def check_command(self, data: bytes) -> int | None:
         return self._machine.check_command(data)
@@ -166,9 +184,9 @@ class ComparedMachine:
         self._needs_query = True
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        chunks = list(state)
-        yield from self._machine.replace(index, iter(chunks))
-        self._reference.replaced(index, chunks)
+        replacement = Replacement(list(state), self._keeps_leases)
+        yield from replacement.apply_to(self._machine, index)
+        self._reference.replaced(index, replacement)
         self._index = index
         self._restored = False
 

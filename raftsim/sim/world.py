@@ -146,12 +146,14 @@ class World(Simulation[Host]):
         self.timeline.at(self.now, self._contacts.contact, pending)
         return pending
 
-    def restore(self, name: str, state: Iterable[bytes]) -> PendingOutcome:
+    def restore(self, name: str, state: Iterable[bytes], *, saved_index: int = 0) -> PendingOutcome:
         """Replace the state machine's state on all servers, as if an operator had restored a snapshot through `name`.
 
+        `saved_index` is the index at which the state was saved, which matters if it's from another cluster.
         The handle's `request` is the current step, and its `outcome` comes from `operator_restore.restore_steps`.
         """
-        return self.submit_all(name, restore_steps(state))
+        peer_protocol = self.hosts[name].info.peer_protocol
+        return self.submit_all(name, restore_steps(state, saved_index=saved_index, peer_protocol=peer_protocol))
 
     def leave(self, name: str) -> PendingOutcome:
         """Make server `name` leave the cluster as it would during a graceful shutdown, but keep it running.

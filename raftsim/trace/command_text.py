@@ -25,6 +25,9 @@ _MIN_TIMESTAMP: Final = 10**6  # Threshold at which an integer is assumed to be 
 _INTERNAL_COMMAND: Final = re.compile(rb"\xc1([a-z]+)")
 _TEXT: Final = re.compile(rb"[ -~]+")
 _SESSION: Final = b"\xc1"  # followed by MessagePack
+# The start of a session registration as a client sends it, (0, time), and as the leader logs it, (3, time, history).
+_REGISTER: Final = _SESSION + b"\x92\x00"
+_BOUND_REGISTER: Final = _SESSION + b"\x93\x03"
 
 
 @lru_cache(maxsize=64)  # Cached, because every server writes and applies the same command.
@@ -53,6 +56,17 @@ def unwrap_command(data: bytes) -> bytes | None:
         case [_, _, _, bytes(inner_data)]:
             return inner_data
     return None
+
+
+def as_sent(data: bytes) -> bytes:
+    """Return a logged command as its client sent it. The leader changes only session registrations."""
+    if not data.startswith(_BOUND_REGISTER):
+        return data
+    try:
+        time_ns: bytes = msgpack.packb(msgpack.unpackb(data[len(_SESSION) :])[1])
+    except (ValueError, msgpack.UnpackException):
+        return data
+    return _REGISTER + time_ns
 
 
 def _describe(data: bytes) -> str:

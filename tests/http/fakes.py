@@ -12,6 +12,7 @@ from raftsim.http.server_interface import AclInfo, OtherRegion
 from raftsim.raft.output import Committed
 from raftsim.server.change_events import Events
 from raftsim.server.node_view import NodeView
+from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.server.requests import OK, REFUSED, STOPPED, UNKNOWN, Outcome, Request
 from raftsim.trace.server_event_buffer import ServerEventBuffer
 
@@ -64,6 +65,7 @@ def status_of(role: str = "leader", **changes: Any) -> dict[str, Any]:
         "id": ADDRESSES[0],
         "name": "n1.global",
         "address": ADDRESSES[0],
+        "peer_protocol": PEER_PROTOCOL,
         "role": role,
         "term": 3,
         "vote": None,

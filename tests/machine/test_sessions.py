@@ -203,9 +203,9 @@ class ExpiryByClock(Sessions):
 class OldestExpires(Sessions):
     """Replaces the oldest session instead of the least recently used one."""
 
-    def _register(self, index: int, time_ns: int) -> dict[str, Any]:
+    def _register(self, id: int, index: int, time_ns: int) -> dict[str, Any]:
         self._sessions = dict(sorted(self._sessions.items()))
-        return super()._register(index, time_ns)
+        return super()._register(id, index, time_ns)
 
 
 class OrderLostInSnapshot(Sessions):

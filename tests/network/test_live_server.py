@@ -333,7 +333,7 @@ async def test_a_large_restore_reaches_all_servers_and_survives_a_restart(cluste
     leader = await cluster.leader()
     follower = min(set(cluster.servers) - {leader})
     assert (await cluster.put(follower, "old")).kind == OK
-    outcome = await cluster.servers[follower].call_all(restore_steps(archive()))
+    outcome = await cluster.servers[follower].call_all(restore_steps(archive(), saved_index=0))
     assert outcome == Outcome(OK, {"index": outcome.value["index"]})
     await cluster.agreed()
     servers = list(cluster.servers.values())

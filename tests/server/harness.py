@@ -81,8 +81,10 @@ class Station:
         settings: Settings | None = None,
         node_settings: NodeSettings | None = None,
         seed: int = 0,
+        history_id: str = "history",
     ) -> None:
         self.id = id
+        self.history_id = history_id
         self.clock = clock or HandClock()
         self.settings = settings or Settings()
         self.node_settings = node_settings or NodeSettings()
@@ -117,6 +119,7 @@ class Station:
             rng=Random(f"{self.seed}/{self.id}/{self.lives}"),
             settings=self.settings,
             node_settings=self.node_settings,
+            history_id=self.history_id,
             observer=lambda kind, subject: self.told.append((kind, subject)),
         )
         self.node.start()

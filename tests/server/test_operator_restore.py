@@ -36,7 +36,7 @@ def taken(index: int, refused: str = "") -> Outcome:
 
 def drive(state: list[bytes], answer: Callable[[RestoreStep], Outcome]) -> tuple[Outcome, list[bytes]]:
     """Return the restore's outcome and its steps."""
-    requests = restore_steps(state)
+    requests = restore_steps(state, saved_index=0, peer_protocol=8)  # only the steps that the buffer sees
     sent = [next(requests)]
     while True:
         try:

@@ -39,7 +39,7 @@ def archive() -> list[bytes]:
     for number in range(200):
         assert world.ask(leader, put("k0", f"{number}")).kind == OK
     assert world.ask(leader, Command(register_command(0))).kind == OK
-    return state_of(world, leader)
+    return list(world.ask(leader, ReadState()).value.parts)
 
 
 def state_of(world: World, name: str) -> list[bytes]:
@@ -112,8 +112,7 @@ def test_a_snapshot_of_any_server_can_be_restored_in_another_cluster() -> None:
 
 
 @pytest.mark.slow
-def test_a_restore_does_not_keep_the_archives_indexes() -> None:
-    """The archive's indexes are far ahead of this log, so later writes would reuse them."""
+def test_every_variable_gets_the_index_of_the_restore() -> None:
     world = World(3, seed=4)
     restoring = world.restore(elected(world), archive())
     assert finish(world, restoring) == OK

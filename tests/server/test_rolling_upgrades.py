@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.acl_commands import delete_policies_command, if_unchanged_command
+from raftsim.machine.base import CONTINUITY_SINCE
 from raftsim.machine.variable_commands import LOCKS_SINCE, acquire_command, release_command
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
@@ -64,7 +65,7 @@ def test_a_lock_does_not_let_newer_commands_through() -> None:
     change = Command(if_unchanged_command(1, delete_policies_command(["p"])))
     for _ in range(2):
         for name in world.names:
-            assert "n2.global" not in behind(world.ask(name, change), PEER_PROTOCOL)
+            assert "n2.global" not in behind(world.ask(name, change), 8)
         assert world.ask("n1", ACQUIRE).value["result"] == "ok"
     restart(world, "n1", PEER_PROTOCOL)
     restart(world, "n3", PEER_PROTOCOL)
@@ -101,7 +102,7 @@ def test_a_restore_is_refused_during_an_upgrade() -> None:
     handle = world.restore(elected(world), [b"whatever it is"])
     assert world.run_until(lambda: handle.outcome is not None, 5.0)
     assert handle.outcome is not None
-    assert list(behind(handle.outcome)) == ["n2.global"]
+    assert list(behind(handle.outcome, CONTINUITY_SINCE)) == ["n2.global"]
     restart(world, "n2", PEER_PROTOCOL)
     handle = world.restore(elected(world), [b"whatever it is"])
     assert world.run_until(lambda: handle.outcome is not None, 5.0)

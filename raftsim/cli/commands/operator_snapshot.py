@@ -11,12 +11,12 @@ from typing import Any, Final
 
 import click
 
-from raftsim.api_client.client import Client, reported
+from raftsim.api_client.client import Client, record, reported
 from raftsim.base import system
 from raftsim.base.errors import Failure, failing
 from raftsim.base.private_files import owner_only
 from raftsim.cli.arguments.client_options import with_client
-from raftsim.cli.arguments.go_style_options import GoGroup, option
+from raftsim.cli.arguments.go_style_options import GoGroup, number_option, option
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import columnize, format_kv
@@ -99,22 +99,43 @@ def _write(path: Path, first: bytes, chunks: Iterable[bytes]) -> None:
         system.sync(file.fileno())
 
 
-@snapshot.command("restore", ("Restore a snapshot", "raftsim operator snapshot restore backup.snap"))
+@snapshot.command(
+    "restore",
+    ("Restore a snapshot", "raftsim operator snapshot restore backup.snap"),
+    ("Restore into a rebuilt cluster", "raftsim operator snapshot restore -min-index=1000000000 backup.snap"),
+)
+@number_option(
+    "min-index",
+    1,
+    help=(
+        "Continue at this index or higher. A rebuilt cluster can't know which indexes were issued after the snapshot "
+        "was saved, so pass a number above all of them."
+    ),
+)
 @click.argument("file", metavar="<filename>")
 @with_client(writes=True)
-def restore(client: Client, *, file: str) -> None:
+def restore(client: Client, *, file: str, min_index: int | None) -> None:
     """Restore the cluster state from a snapshot.
 
     The current state is discarded, but the membership doesn't change. The restore is atomic: if it fails or the file is
-    corrupt, the state is left unchanged.
+    corrupt, the state is left unchanged. Indexes continue above both the cluster's and the snapshot's, and locked
+    variables stay locked.
     """
     try:
         archive = Path(file).open("rb")  # noqa: SIM115 - an OSError of the upload has another message
     except OSError as error:
         raise Failure(f"Error opening snapshot file: {quote(open_error(error))}") from error
     with archive, reported("Failed to get restore snapshot"):
-        client.upload("PUT", PATH, archive)
+        if min_index:
+            _require_min_index(client)
+        client.upload("PUT", PATH, archive, min_index=str(min_index or ""))
     print("Snapshot Restored")
+
+
+def _require_min_index(client: Client) -> None:
+    """Raise Failure if the server would silently ignore `min_index`."""
+    if "index_offset" not in record(client.read("/v1/raftsim/status")):
+        raise Failure("Error: the server is too old for -min-index, so nothing was restored. Upgrade it to 0.4.0.")
 
 
 @snapshot.command(

@@ -7,17 +7,19 @@ response header. An upload is fully received and verified before any of it is se
 from __future__ import annotations
 
 import base64
-from collections.abc import AsyncGenerator, Callable
+from collections.abc import AsyncGenerator, Callable, Generator
 from typing import BinaryIO, Final
 
 from raftsim.http.background_work import BackgroundWork
 from raftsim.http.errors import HttpError
+from raftsim.http.go_values import parse_uint, quote
 from raftsim.http.outcome_errors import failure_response
 from raftsim.http.params import check_region, regional_params
+from raftsim.http.query import Query
 from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead, text_response
 from raftsim.http.server_interface import ServerInfo
-from raftsim.server.operator_restore import MAX_BYTES, restore_steps
-from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState, RestoreStep, StateSnapshot
+from raftsim.server.operator_restore import MAX_BYTES, Step, restore_steps
+from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState, StateSnapshot
 from raftsim.server.storage import snapshot_archive
 from raftsim.server.storage.archive_meta import CANNOT_RESTORE, ArchiveError
 from raftsim.server.storage.snapshot_archive import archived_state, check_archive
@@ -25,6 +27,8 @@ from raftsim.server.storage.snapshot_archive import archived_state, check_archiv
 PATH: Final = "/v1/operator/snapshot"
 UPLOADS: Final = ("PUT", "POST")
 MAX_UPLOAD_BYTES: Final = MAX_BYTES + (4 << 20)  # enough for an incompressible state plus the rest of the archive
+# Half of the largest integer that every JSON parser represents exactly, which leaves room for later indexes.
+MAX_MIN_INDEX: Final = 1 << 52
 _SNIFFED: Final = "application/x-gzip"
 _FAILED: Final = "failed to restore from snapshot: "
 
@@ -89,11 +93,15 @@ async def _receive_and_restore(
 
 
 async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork, file: BinaryIO) -> HttpResponse:
+    min_index = _min_index(request.query)
     check_region(request.query, info)
+    peer_protocol = info.node.status(measured=False)["peer_protocol"]
     try:
         meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
         meta.check(size)
-        outcome = await _propose_state(work, file)
+        state = archived_state(file)
+        steps = restore_steps(state, saved_index=meta.index, min_index=min_index, peer_protocol=peer_protocol)
+        outcome = await _propose_state(work, steps)
     except ArchiveError as error:
         leader = await work.ask(ReadMembership())  # Nomad reports a missing leader before a bad archive
         return text_response(500, f"{_FAILED}{error}") if leader.kind == OK else failure_response(leader)
@@ -104,9 +112,19 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
     return failure_response(outcome)
 
 
-async def _propose_state(work: BackgroundWork, file: BinaryIO) -> Outcome:
+def _min_index(query: Query) -> int:
+    """Return the `min_index` parameter, or 0 if it's missing. Raises HttpError 400 if it's invalid."""
+    if "min_index" not in query:
+        return 0
+    text = query.first("min_index")
+    min_index = parse_uint(text)
+    if isinstance(min_index, str) or min_index > MAX_MIN_INDEX:
+        raise HttpError(400, f"min_index must be an integer from 0 to {MAX_MIN_INDEX}, got {quote(text)}")
+    return min_index
+
+
+async def _propose_state(work: BackgroundWork, steps: Generator[Step, Outcome, Outcome]) -> Outcome:
     """Send the archived state to the cluster, one part at a time."""
-    steps = restore_steps(archived_state(file))
     last_outcome: Outcome | None = None
     while True:
         step = await work.off_loop(_next, steps.send, last_outcome)
@@ -115,7 +133,7 @@ async def _propose_state(work: BackgroundWork, file: BinaryIO) -> Outcome:
         last_outcome = await work.ask(step)
 
 
-def _next(send: Callable[[Outcome | None], RestoreStep], last_outcome: Outcome | None) -> RestoreStep | Outcome:
+def _next(send: Callable[[Outcome | None], Step], last_outcome: Outcome | None) -> Step | Outcome:
     """Return the next restore step, or the final outcome if the restore is finished."""
     try:
         return send(last_outcome)

@@ -20,6 +20,7 @@ _KEYS: Final[Mapping[str, Callable[[Node], Any]]] = {
     "ready": lambda node: node.raft.ready and node.router.setup.is_over(),
     "commit_index": attrgetter("raft.commit"),
     "applied_index": attrgetter("applied_index"),
+    "index_offset": attrgetter("continuity.offset"),
     "last_log_index": attrgetter("raft.log.last_index"),
     "last_log_term": attrgetter("raft.log.last_term"),
     "configuration": lambda node: configuration(node.raft),

@@ -223,7 +223,7 @@ class RunContext:
         for fault in self.fault_table.of("clock", name):  # a server can't read its clock while it's down
             fault.report_effects()
         if (status := self._view.statuses.get(name)) is not None:
-            self.server_groups.history.committed[name] = status["commit_index"]
+            self.server_groups.history.committed[name] = status["commit_index"] + status.get("index_offset", 0)
         return self.fault_table.begin(Fault("down", name))
 
     def wipe(self, name: str) -> EffectCount:

@@ -21,7 +21,7 @@ from raftsim.raft.config import Change, Config, Server, enter_joint, of
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, HardState, SnapshotMeta, bootstrapped
 from raftsim.raft.output import Write
 from raftsim.server.operator_restore import restore_steps
-from raftsim.server.requests import OK, Outcome
+from raftsim.server.requests import OK, Outcome, RestoreStep
 from raftsim.server.storage.data_dir import DataDir
 from tests.agent.processes import get, raftsim, running, wait_until
 from tests.cli.stub import Stub
@@ -215,19 +215,19 @@ def test_state_starts_from_a_snapshot(tmp_path: Path, shown: Any, *, sessions: b
 def test_an_operators_restore_is_in_the_state(tmp_path: Path, shown: Any) -> None:
     machine = standard_machine()
     machine.apply(1, put_command("default", "back", {"a": "1"}, None, 5))
-    requests, entries = restore_steps(machine.snapshot()), list(LOG)
+    requests, entries = restore_steps(machine.snapshot(), saved_index=900), list(LOG)
     step = next(requests)
     with suppress(StopIteration):
         while True:
-            entries.append(Entry(1, RESTORE_STEP, step.data))
+            entries.append(Entry(1, RESTORE_STEP if isinstance(step, RestoreStep) else COMMAND, step.data))
             step = requests.send(Outcome(OK, {"index": len(LOG) + 2, "refused": ""}))
     path = fill(tmp_path, entries)
     _, out, _ = shown("logs", path)
-    assert [json.loads(line)["LogType"] for line in out.splitlines()[len(LOG) + 1 :]] == ["LogRestoreStep"] * 4
+    logged = [json.loads(line) for line in out.splitlines()[len(LOG) + 1 :]]
+    assert [entry["LogType"] for entry in logged] == ["LogRestoreStep"] * 3 + ["LogCommand", "LogRestoreStep"]
+    assert (logged[3]["CommandType"], logged[3]["Body"]) == ("restore", {"MinIndex": 901})
     _, out, _ = shown("state", path)
-    assert [(each["Path"], each["ModifyIndex"]) for each in json.loads(out)["Variables"]] == [
-        ("back", len(entries) + 1)
-    ]
+    assert [(each["Path"], each["ModifyIndex"]) for each in json.loads(out)["Variables"]] == [("back", 901)]
     _, out, _ = shown("state", f"-last-index={len(entries)}", path)
     assert "back" not in out
 

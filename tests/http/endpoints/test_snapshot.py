@@ -18,6 +18,7 @@ from raftsim.http import background_work
 from raftsim.http.background_work import MAX_TRANSFERS
 from raftsim.http.endpoints import snapshot
 from raftsim.http.http_server import HttpServer
+from raftsim.machine.continuity import prepare_restore_command
 from raftsim.network.limits import HttpLimits
 from raftsim.raft.config import of
 from raftsim.raft.log import SnapshotMeta
@@ -26,6 +27,7 @@ from raftsim.server.requests import (
     LEADERSHIP_LOST,
     NO_LEADER,
     STOPPED,
+    Command,
     Outcome,
     ReadMembership,
     ReadState,
@@ -45,6 +47,7 @@ CHUNKED = b"Transfer-Encoding: chunked\r\n\r\n"
 META = SnapshotMeta(7, 3, of("a"), 1)
 NO_GZIP = "failed to decompress snapshot: gzip: invalid header"
 FAILED = "failed to restore from snapshot: "
+BAD_MIN_INDEX = "min_index must be an integer from 0 to 4503599627370496, got "
 LATE = "timed out reading the request"
 
 
@@ -100,6 +103,9 @@ STALE = ReadState(stale=True)
 CASES = [
     Case(f"GET {PATH}?region=mars", 500, "No path to region", TEXT),
     Case(f"PUT {PATH}?region=mars", 500, "No path to region", TEXT),
+    Case(f"PUT {PATH}?min_index=-1", 400, f'{BAD_MIN_INDEX}"-1"', TEXT),
+    Case(f"PUT {PATH}?min_index=", 400, f'{BAD_MIN_INDEX}""', TEXT),
+    Case(f"PUT {PATH}?min_index=4503599627370497", 400, f'{BAD_MIN_INDEX}"4503599627370497"', TEXT),
     Case(f"GET {PATH}?wait=5", 400, "Invalid wait time", TEXT),
     Case(f"GET {PATH}", 500, "No cluster leader", REFUSED, asks=ReadState(), outcome=refused(NO_LEADER)),
     Case(f"GET {PATH}?stale", 500, "raft is already shutdown", REFUSED, asks=STALE, outcome=refused(STOPPED)),
@@ -148,6 +154,17 @@ async def test_a_restored_snapshot_may_be_larger_than_other_bodies(
     await client.close()
 
 
+@pytest.mark.parametrize(("query", "min_index"), [(b"", 10), (b"?min_index=3", 10), (b"?min_index=500", 500)])
+async def test_a_restore_continues_above_the_archives_index(
+    server: HttpServer, agent: FakeAgent, query: bytes, min_index: int
+) -> None:
+    agent.outcome = taken()
+    client = await begun(server, sized(archive()).replace(b" HTTP/1.1", query + b" HTTP/1.1", 1))
+    assert (await client.reply()).status == "HTTP/1.1 200 OK"
+    assert agent.asked[-2] == Command(prepare_restore_command(min_index))
+    await client.close()
+
+
 OUTCOMES: list[tuple[Outcome, str, dict[str, str]]] = [
     (refused(NO_LEADER), "No cluster leader", REFUSED),
     (refused(INVALID, "no"), f"{FAILED}Raft error when restoring snapshot: no", TEXT),
@@ -184,7 +201,7 @@ async def test_an_archive_from_a_server_that_had_applied_nothing_is_rejected(
 async def test_unknown_outcome_is_reported(server: HttpServer, agent: FakeAgent) -> None:
     agent.held = True
     client = await begun(server, sized(archive()))
-    for outcome in (taken(), taken(), unknown(LEADERSHIP_LOST)):
+    for outcome in (taken(), taken(), ok(None), unknown(LEADERSHIP_LOST)):
         await eventually(lambda: agent.waiting)
         agent.waiting.pop()(outcome)
     reply = await client.reply()
