@@ -65,8 +65,11 @@ def test_a_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None
 @pytest.mark.parametrize(
     ("plain", "reason"),
     [
-        (("raftsim", 10, 9, "whatever", "comes", "then"), "the peer supports versions 9 to 10, but this server uses 8"),
-        (("raftsim", 5, "cluster-a", ()), "the peer uses version 5, but this server supports 6 to 8"),
+        (
+            ("raftsim", 11, 10, "whatever", "comes", "then"),
+            "the peer supports versions 10 to 11, but this server uses 9",
+        ),
+        (("raftsim", 5, "cluster-a", ()), "the peer uses version 5, but this server supports 6 to 9"),
         (("redis", 1, "cluster-a"), "the remote side doesn't speak the raftsim peer protocol"),
         (("raftsim",), "the remote side doesn't speak the raftsim peer protocol"),
         (("raftsim", 7, 6, "cluster-a"), "expected a hello"),
@@ -87,7 +90,7 @@ def test_adjacent_versions_accept_each_other() -> None:
     info = (*INFOS.to_plain(THEIRS.info), "news")
     newer = ("raftsim", PEER_PROTOCOL + 1, PEER_PROTOCOL, tag, cluster, info, *rest, 0)
     assert accept_hello(msgpack.packb(newer), MINE) == THEIRS
-    with pytest.raises(ProtocolViolation, match="the peer supports versions 8 to 9, but this server uses 6"):
+    with pytest.raises(ProtocolViolation, match="the peer supports versions 9 to 10, but this server uses 6"):
         accept_hello(msgpack.packb(newer), older)
 
 
