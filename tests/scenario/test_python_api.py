@@ -226,3 +226,11 @@ def test_steps_accept_the_parameter_name_of_earlier_releases() -> None:
     assert not cluster.holds(wish={"leader": "one"})
     cluster.until(wish={"leader": "one"})
     assert cluster.holds({"leader": "one"})
+
+
+@pytest.mark.parametrize(
+    "condition", [{"votrs": 99}, {"leader": "n9"}, {"voters": 3, "role": "leader"}, {"acked": "present"}, {}]
+)
+def test_holds_rejects_an_invalid_condition(condition: dict[str, object]) -> None:
+    with pytest.raises(BadScenario):
+        Cluster.simulated(1).holds(condition)

@@ -232,6 +232,8 @@ def _settled(status: ServerStatus | None) -> bool:
 
 
 def _values(view: ObservedState, server: Selector | None, field: str) -> dict[str, int | None]:
+    if server is None and field == "voters" and view.configuration() is None:
+        return {}  # A deposed leader's configuration isn't the cluster's.
     names = server.find(view) if server is not None else tuple(view.leaders()[:1])
     return {name: _field_value(view, name, field) for name in names}
 

@@ -15,7 +15,7 @@ from raftsim.scenario.model.partition_shapes import links_of_server
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, WriteVariable
-from raftsim.scenario.steps.put_and_get import PATH, Batch, Reads, describe_writes, numbered_writes
+from raftsim.scenario.steps.put_and_get import PATH, Batch, DirectWrites, Reads, describe_writes, numbered_writes
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
 from raftsim.scenario.steps.server_step import ServerStep
@@ -255,7 +255,8 @@ class Put:
 
     async def take(self, context: RunContext) -> None:
         context.find(self.via)
-        writes = [self.only] if self.only else numbered_writes(len(context.batches) + 1, self.count, self.keys)
+        number = 1 + sum(not isinstance(batch, DirectWrites) for batch in context.batches)
+        writes = [self.only] if self.only else numbered_writes(number, self.count, self.keys)
         batch = Batch(writes, self.clients, _sender(context, self.via), context.batches)
         context.batches.append(batch)
         if not self.wait:

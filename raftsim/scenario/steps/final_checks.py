@@ -9,10 +9,11 @@ from raftsim import check
 from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
+from raftsim.scenario.model.direct_writes import value_of
 from raftsim.scenario.model.history_periods import as_open, history_since, periods
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.variable_requests import ITEM, ReadVariable, WriteVariable
+from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UNDECIDED
 from raftsim.server.requests import OK, Outcome
@@ -45,7 +46,8 @@ class Durable:
         for path, values in expected.items():
             actual = await _read(context, path)
             if actual not in values:
-                message = f"acknowledged write {path} = {values[0]} was lost: a read returned {actual or 'nothing'}"
+                write = f"deletion of {path}" if values[0] is None else f"write {path} = {values[0]}"
+                message = f"acknowledged {write} was lost: a read returned {actual or 'nothing'}"
                 raise context.violated(message, DURABILITY)
         if committed_index is not None:
             history = [as_open(operation) if operation.index > committed_index else operation for operation in history]
@@ -277,4 +279,4 @@ async def _submit_with_retries(context: RunContext, request: WriteVariable | Rea
 async def _read(context: RunContext, path: str) -> str | None:
     """Return a variable's value from a linearizable read, or None if it doesn't exist."""
     variable = (await _submit_with_retries(context, ReadVariable(path))).value["variable"]
-    return None if variable is None else str(variable["Items"][ITEM])
+    return None if variable is None else value_of(variable["Items"])

@@ -12,6 +12,7 @@ from urllib.parse import quote
 from raftsim.base.lazy_dataclass import dataclass
 from raftsim.products.facts import Membership
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.scenario.model.direct_writes import write_in_call
 from raftsim.scenario.model.history_periods import Restore
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Call, Reply, change_members, remove_peer, transfer_leadership
@@ -20,7 +21,7 @@ from raftsim.scenario.steps.fault_actions import stop_server, transfer_if_leader
 from raftsim.scenario.steps.response_matching import expand_body, expand_references, format_reply, mismatch, value_at
 from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
-from raftsim.server.requests import OK, REFUSED
+from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 RETRY_DELAY_S: Final = 0.5  # delay between attempts when `retry` is set
 AUTOPILOT_S: Final = 15.0  # autopilot promotes a server after it has been healthy for 10 s
@@ -62,9 +63,13 @@ class Remove:
 
 async def _remove(context: RunContext, name: str, retry_policy: RetryPolicy) -> None:
     id = context.target.ids[name]
-    via, reply = await _retry_until_done(
-        context, f"remove {name}", retry_policy, remove_peer(id), lambda view, _: view.is_removed(id)
-    )
+
+    def is_done(view: ObservedState, reply: Reply) -> bool:
+        # If the server was never seen as a member, a configuration without it may predate its addition.
+        groups = view.server_groups
+        return groups.configurations.excludes(id) and (reply.outcome == OK or name in groups.removed)
+
+    via, reply = await _retry_until_done(context, f"remove {name}", retry_policy, remove_peer(id), is_done)
     context.say(f"removed {name} via {via} (outcome: {reply.outcome})")
 
 
@@ -357,12 +362,17 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
     name = context.find(step.server)[0]
     target = expand_references(step.target, context, partial(quote, safe=""))
     body = expand_references(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
-    ticket = context.target.call(name, Call(step.method, target, body, step.token, step.reset_index))
-    if not await context.wait(lambda _: ticket.reply is not None, step.within_s) or ticket.reply is None:
+    call = Call(step.method, target, body, step.token, step.reset_index)
+    ticket = context.target.call(name, call)
+    await context.wait(lambda _: ticket.reply is not None, step.within_s)
+    reply = ticket.reply
+    if write := write_in_call(call):
+        context.record_write(write, reply.outcome if reply else UNKNOWN)
+    if reply is None:
         raise context.timed_out(
             f"operator {step.text}: no response within {context.limit(step.within_s)}", step.within_s
         )
-    return name, ticket.reply
+    return name, reply
 
 
 def _check_product(context: RunContext, changes: tuple[tuple[str, str], ...], *, stops: bool = False) -> None:

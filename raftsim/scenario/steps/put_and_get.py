@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable, Sequence
 from math import inf
 
 from raftsim.base.lazy_dataclass import dataclass
+from raftsim.scenario.model.direct_writes import DirectWrite
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ITEM, ReadVariable, WriteVariable
 from raftsim.scenario.steps.timed_actions import ROUNDING_S
@@ -24,6 +25,7 @@ NOT_SENT = "not sent"
 Send = Callable[[WriteVariable], Ticket | None]  # returns None if no server is available
 SendRead = Callable[[ReadVariable], Ticket | None]  # returns None if no server is available
 Outstanding = tuple[WriteVariable, Ticket]
+Expected = dict[str, list[str | None]]  # the possible values of each path, with None for a deleted variable
 
 
 @dataclass(slots=True)
@@ -50,23 +52,18 @@ class Batch:
     def __init__(self, writes: Sequence[WriteVariable], clients: int, send: Send, before: Iterable[Batch] = ()) -> None:
         self._send = send
         self._clients = [Client(deque()) for _ in range(clients)]
-        self._results: dict[str, list[tuple[str, str]]] = {}  # path -> (value, outcome), in order
+        self._results: dict[str, list[tuple[str | None, str]]] = {}  # path -> (value, outcome), in order
         self.failures: Counter[str] = Counter()  # by reason, for messages
         paths = {path: position for position, path in enumerate(dict.fromkeys(write.path for write in writes))}
         for write in writes:
             self._clients[paths[write.path] % clients].queue.append(write)
         self._clients = [client for client in self._clients if client.queue]  # a client is removed after its last write
-        self._replaced = {
-            (path, value)
-            for batch in before
-            for path in paths
-            for value, kind in batch._results.get(path, ())
-            if kind == OK
-        }
+        self._replaced: set[tuple[str, str | None]] = set()
+        self._replace(paths, before)
         self._completed_at_restore: dict[
             str, int
         ] = {}  # path -> number of writes completed at the last snapshot restore
-        self._in_flight_at_restore: set[str] = set()  # values whose writes were in flight during that restore
+        self._in_flight_at_restore: set[tuple[str, str | None]] = set()  # as (path, value) pairs
 
     def pump(self) -> None:
         """Record the outcomes of completed writes, and send the next writes."""
@@ -102,20 +99,21 @@ class Batch:
     def acknowledged_since_restore(self) -> int:
         """Return the number of acknowledged writes that no snapshot restore can have discarded."""
         return sum(
-            kind == OK and value not in self._in_flight_at_restore
+            kind == OK and (path, value) not in self._in_flight_at_restore
             for path, results in self._results.items()
             for value, kind in results[self._completed_at_restore.get(path, 0) :]
         )
 
-    def expect(self, values: dict[str, list[str]]) -> None:
+    def expect(self, values: Expected) -> None:
         """Add to `values` the possible values of every path that has an acknowledged write.
 
         The last acknowledged value comes first in each list.
         """
         for path, results in sorted(self._results.items()):
             later = results[self._completed_at_restore.get(path, 0) :]
-            acked = [value for value, kind in later if kind == OK and value not in self._in_flight_at_restore]
-            unknown = [value for value, kind in results if kind == UNKNOWN or value in self._in_flight_at_restore]
+            in_flight = self._in_flight_at_restore
+            acked = [value for value, kind in later if kind == OK and (path, value) not in in_flight]
+            unknown = [value for value, kind in results if kind == UNKNOWN or (path, value) in in_flight]
             previous = values.get(path, [])
             if acked:
                 still_possible = [value for value in previous if (path, value) not in self._replaced]
@@ -135,16 +133,42 @@ class Batch:
         """
         self._completed_at_restore = counts_before
         self._in_flight_at_restore = {
-            value for path, results in self._results.items() for value, _ in results[counts_before.get(path, 0) :]
+            (path, value)
+            for path, results in self._results.items()
+            for value, _ in results[counts_before.get(path, 0) :]
         }
-        self._in_flight_at_restore.update(
-            client.outstanding[0].value for client in self._clients if client.outstanding is not None
+        outstanding = [client.outstanding[0] for client in self._clients if client.outstanding is not None]
+        self._in_flight_at_restore.update((write.path, write.value) for write in outstanding)
+
+    def _replace(self, paths: Iterable[str], before: Iterable[Batch]) -> None:
+        """Record that this batch overwrites the values that earlier batches have written to `paths` so far."""
+        self._replaced.update(
+            (path, value)
+            for batch in before
+            for path in paths
+            for value, kind in batch._results.get(path, ())
+            if kind == OK
         )
 
     def _record(self, write: WriteVariable, outcome: Outcome) -> None:
         self._results.setdefault(write.path, []).append((write.value, outcome.kind))
         if outcome.kind != OK:
             self.failures[outcome.reason] += 1
+
+
+class DirectWrites(Batch):
+    """The writes that a scenario sent one at a time between two `put` steps, such as with `operator` steps."""
+
+    def __init__(self, before: Iterable[Batch]) -> None:
+        super().__init__((), 0, lambda _: None)
+        self._before = tuple(before)
+
+    def add(self, write: DirectWrite, outcome: str) -> None:
+        """Record a write that has finished."""
+        self._results.setdefault(write.path, []).append((write.value, outcome))
+        if outcome == OK:
+            self._replace((write.path,), self._before)
+            self._replaced.add((write.path, write.value))  # A restored snapshot may bring this value back.
 
 
 def describe_writes(counts: Counter[str]) -> str:

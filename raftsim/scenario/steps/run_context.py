@@ -16,12 +16,13 @@ from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.client_results import ClientGroupResults
 from raftsim.scenario.model.conditions import Condition
+from raftsim.scenario.model.direct_writes import DirectWrite
 from raftsim.scenario.model.fault_table import Fault, FaultTable
 from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import EffectCount, Held, Target
-from raftsim.scenario.steps.put_and_get import Batch, Reads
+from raftsim.scenario.steps.put_and_get import Batch, DirectWrites, Expected, Reads
 from raftsim.scenario.steps.role_lines import RoleLines
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, STOPPED, VIOLATED, Report, with_state
 from raftsim.scenario.steps.timed_actions import TimedActions
@@ -58,7 +59,7 @@ class RunContext:
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
         self.snapshots: dict[str, SavedState] = {}
-        self.restored: dict[str, list[str]] = {}  # the variables in the most recently restored snapshot
+        self.restored: Expected = {}  # the variables in the most recently restored snapshot
         self.reads: list[Reads] = []
         self.always: tuple[Condition, ...] = ()
         self.product = PRODUCTS[RAFTSIM]
@@ -114,7 +115,7 @@ class RunContext:
             for name, status in statuses.items():
                 if status is not None and status is not previous.get(name):
                     self._note_role(name, status["role"], status["term"])
-                    self._note_members(status)
+                    self._note_members(name, status)
         for name, hold in self.holds.items():
             self.server_groups.held[name] = len(hold.held)
         if self._look is not None:
@@ -157,8 +158,16 @@ class RunContext:
                     raise Ended(STOPPED, f"the run was stopped after {self._until_s:g} s")
                 return False
 
-    def expected_values(self) -> dict[str, list[str]]:
-        """Return the possible values of every variable that has an acknowledged write from a `put` step."""
+    def record_write(self, write: DirectWrite, outcome: str) -> None:
+        """Record the outcome of a write that isn't part of a `put` step."""
+        batch = self.batches[-1] if self.batches else None
+        if not isinstance(batch, DirectWrites):
+            batch = DirectWrites(self.batches)
+            self.batches.append(batch)
+        batch.add(write, outcome)
+
+    def expected_values(self) -> Expected:
+        """Return the possible values of every variable that has an acknowledged write from a step."""
         values = dict(self.restored)
         for batch in self.batches:
             batch.expect(values)
@@ -229,6 +238,7 @@ class RunContext:
     def wipe(self, name: str) -> EffectCount:
         """Kill a server and give it an empty disk. The old disk's faults don't carry over."""
         self.fault_table.forget(self.fault_table.of("disk", name))
+        self.server_groups.configurations.forget(name)
         return self.target.faults.wipe(name)
 
     def committed_by(self, servers: tuple[str, ...]) -> int:
@@ -257,12 +267,13 @@ class RunContext:
             reason += ". That's the default timeout, which you can change with 'within'"
         return self.violated(reason, LIVENESS)
 
-    def _note_members(self, status: ServerStatus) -> None:
+    def _note_members(self, name: str, status: ServerStatus) -> None:
         """Record which servers were added or removed in this server's committed configuration.
 
         This catches changes from any source, including autopilot, which removes servers without a step.
         """
         configuration = status["configuration"]
+        self.server_groups.configurations.note(name, configuration)
         index, old_members = self._configured
         if not configuration["committed"] or configuration["index"] <= index:
             return
@@ -274,9 +285,9 @@ class RunContext:
         self.server_groups.removed |= old_members - members
         planned_changes = status["autopilot"]["wishes"] if status["autopilot"] else ()
         for change in planned_changes:
-            name = self._names_by_id.get(change["id"], "")
-            if change["does"] == "remove" and name in old_members - members:
-                self.say(f"autopilot removed {name}")
+            peer = self._names_by_id.get(change["id"], "")
+            if change["does"] == "remove" and peer in old_members - members:
+                self.say(f"autopilot removed {peer}")
 
     def _note_role(self, name: str, role: str, term: int) -> None:
         previous = self._last_roles[name]
@@ -339,11 +350,11 @@ class Line:
 class SavedState:
     """A snapshot that an operator saved.
 
-    `writes` holds the possible values of each variable that `put` had written. `began` and `ended` are the start and
+    `writes` holds the possible values of each variable that had been written. `began` and `ended` are the start and
     end times of the save request.
     """
 
     archive: bytes
-    writes: dict[str, list[str]]
+    writes: Expected
     began: float
     ended: float

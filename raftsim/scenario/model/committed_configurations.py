@@ -1,0 +1,50 @@
+"""Track the newest committed configuration, so that steps and conditions don't trust a server that's out of date."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from raftsim.server.status_types import ConfigurationStatus
+
+
+class CommittedConfigurations:
+    """The last committed configuration that each server reported, including servers that have since gone down."""
+
+    def __init__(self) -> None:
+        self._reported: dict[str, ConfigurationStatus] = {}
+        self._abandoned: set[str] = set()
+
+    def note(self, name: str, configuration: ConfigurationStatus) -> None:
+        """Record a server's current configuration."""
+        if configuration["committed"] and configuration["servers"] and name not in self._abandoned:
+            self._reported[name] = configuration
+
+    def forget(self, name: str) -> None:
+        """Record that a server's disk was wiped."""
+        self._reported.pop(name, None)
+        self._abandoned.discard(name)
+
+    def start_over(self, abandoned: Iterable[str]) -> None:
+        """Record a forced recovery, which can reuse log indexes. The `abandoned` servers keep the old history."""
+        self._reported.clear()
+        self._abandoned = set(abandoned)
+
+    def excludes(self, id: str) -> bool:
+        """Return whether the newest committed configuration is known and doesn't contain this server."""
+        newest = self._newest()
+        return newest is not None and id not in _votes(newest)
+
+    def supersedes(self, configuration: ConfigurationStatus) -> bool:
+        """Return whether a newer configuration with a different membership has been committed."""
+        newest = self._newest()
+        if newest is None or newest["index"] <= configuration["index"]:
+            return False
+        # A product's indexes are estimates, so its servers can report different ones for the same configuration.
+        return _votes(newest) != _votes(configuration)
+
+    def _newest(self) -> ConfigurationStatus | None:
+        return max(self._reported.values(), key=lambda configuration: configuration["index"], default=None)
+
+
+def _votes(configuration: ConfigurationStatus) -> dict[str, bool]:
+    return {server["id"]: server["voter"] for server in configuration["servers"]}

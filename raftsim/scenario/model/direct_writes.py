@@ -1,0 +1,68 @@
+"""Recognize the variable writes that a scenario sends without a `put` step, so that `acked: present` covers them."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from typing import Any, Final
+from urllib.parse import parse_qs, unquote
+
+from raftsim.base.lazy_dataclass import dataclass
+from raftsim.machine.base import InvalidRequest
+from raftsim.machine.variable_commands import ACQUIRE, PUT_LOCKED, check_command, decode_command
+from raftsim.scenario.model.operator_calls import Call
+from raftsim.scenario.model.variable_requests import ITEM, NAMESPACE
+
+_VARIABLES: Final = "/v1/var/"
+
+
+@dataclass(frozen=True, slots=True)
+class DirectWrite:
+    """A write to a variable in the default namespace. `value` is None if the write deletes the variable."""
+
+    path: str
+    value: str | None
+
+
+def value_of(items: Mapping[str, str]) -> str:
+    """Return a string that represents all of a variable's items."""
+    return items[ITEM] if items.keys() == {ITEM} else json.dumps(items, sort_keys=True, ensure_ascii=False)
+
+
+def write_in_command(data: bytes) -> DirectWrite | None:
+    """Return the write that a state machine command makes, or None if the command doesn't write a variable."""
+    try:
+        check_command(data)
+    except InvalidRequest:
+        return None
+    kind, namespace, path, items, *_ = decode_command(data)
+    if namespace != NAMESPACE:
+        return None
+    if kind == "delete":
+        return DirectWrite(path, None)
+    return DirectWrite(path, value_of(items)) if kind in ("put", PUT_LOCKED, ACQUIRE) and items else None
+
+
+def write_in_call(call: Call) -> DirectWrite | None:
+    """Return the write that an operator API request makes, or None if the request doesn't write a variable."""
+    route, _, query_string = call.target.partition("?")
+    query = parse_qs(query_string, keep_blank_values=True)
+    if not route.startswith(_VARIABLES) or query.keys() & {"lock-renew", "lock-release"}:
+        return None
+    path = unquote(route.removeprefix(_VARIABLES))
+    namespace = query.get("namespace", [""])[0] or NAMESPACE
+    if call.method == "DELETE":
+        return DirectWrite(path, None) if namespace == NAMESPACE else None
+    body = _fields(call.body)
+    items = body.get("items")
+    if call.method == "GET" or (body.get("namespace") or namespace) != NAMESPACE:
+        return None
+    if not items or not isinstance(items, dict):
+        return None
+    return DirectWrite(path, value_of({key: value or "" for key, value in items.items()}))
+
+
+def _fields(body: bytes) -> dict[str, Any]:
+    """Return the fields of a JSON request body. Their names are lowercased, because the API ignores case."""
+    document = json.loads(body or b"{}")
+    return {name.lower(): value for name, value in document.items()} if isinstance(document, dict) else {}
