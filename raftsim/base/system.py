@@ -36,7 +36,19 @@ else:
     import resource
     from os import WNOHANG, fork, pread, pwrite, set_blocking, setsid
     from select import poll
-    from signal import ITIMER_REAL, SIGALRM, SIGCONT, SIGHUP, SIGINT, SIGKILL, SIGSTOP, SIGTERM, SIGUSR1, setitimer
+    from signal import (
+        ITIMER_REAL,
+        SIGALRM,
+        SIGCONT,
+        SIGHUP,
+        SIGINT,
+        SIGKILL,
+        SIGQUIT,
+        SIGSTOP,
+        SIGTERM,
+        SIGUSR1,
+        setitimer,
+    )
     from socket import AF_UNIX, recv_fds, send_fds
 
     TERMINATION_SIGNALS: tuple[int, ...] = (SIGINT, SIGTERM, SIGHUP)
@@ -143,6 +155,39 @@ def signal_group(leader: int, number: int) -> None:
     if sys.platform != "win32":
         with suppress(ProcessLookupError, PermissionError):  # macOS raises PermissionError for a group of zombies
             os.killpg(leader, number)
+
+
+def group_exists(leader: int) -> bool:
+    """Return whether a process group has any members, including zombies and other users' processes."""
+    if sys.platform == "win32":
+        return False
+    try:
+        os.killpg(leader, 0)
+    except OSError as error:
+        return not isinstance(error, ProcessLookupError)
+    return True
+
+
+def session_members(leader: int) -> dict[int, int]:
+    """Return the PID and the process group of every visible process in a session, which may include zombies."""
+    members: dict[int, int] = {}
+    if sys.platform != "win32":
+        for pid in _pids():
+            with suppress(ProcessLookupError, PermissionError):
+                if os.getsid(pid) == leader:
+                    members[pid] = os.getpgid(pid)
+    return members
+
+
+def _pids() -> list[int]:
+    if sys.platform == "darwin":
+        import psutil
+
+        return [pid for pid in psutil.pids() if pid]  # To system calls, PID 0 means the caller.
+    try:
+        return [int(name) for name in os.listdir("/proc") if name.isdigit()]
+    except OSError:
+        return []
 
 
 def die_with_parent() -> bool:

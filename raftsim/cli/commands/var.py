@@ -204,16 +204,16 @@ def lock(
 ) -> int:
     """Run a command while holding a variable's lock.
 
-    raftsim waits for the lock, creating the variable if necessary, and renews the lock until your command exits. It
-    then releases the lock and exits with your command's exit code. If the lock is lost, your command receives SIGTERM,
-    followed by SIGKILL 5 seconds later.
+    raftsim waits for the lock, creating the variable if necessary, and renews the lock until your command and the
+    processes that it started have exited. It then releases the lock and exits with your command's exit code. If the
+    lock is lost or raftsim is killed, those processes receive SIGTERM, followed by SIGKILL 5 seconds later.
 
     Your command can read the lock ID from RAFTSIM_LOCK_ID. RAFTSIM_LOCK_INDEX contains a number that increases with
     each new holder.
     """
     from raftsim.agent.config_values import parse_duration
     from raftsim.api_client.variable_lock import Lock
-    from raftsim.ops.locked_command import run_locked
+    from raftsim.ops.lock.locked_command import run_locked
 
     variable_options.require_one_namespace(client)
     if not command:

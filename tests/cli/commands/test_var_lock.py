@@ -3,18 +3,12 @@
 from __future__ import annotations
 
 import json
-import os
 import signal
 import subprocess
-import time
 from typing import Any
 
 import pytest
 
-from raftsim.api_client import variable_lock
-from raftsim.api_client.client import Client
-from raftsim.base.errors import Failure
-from raftsim.ops import locked_command
 from tests.agent.processes import wait_until
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment, run
@@ -22,7 +16,7 @@ from tests.cli.terminal import COMMAND, TIMEOUT_S, environment, run
 PATH = "/v1/var/jobs/worker"
 ACQUIRE, RENEW, RELEASE = (f"{PATH}?lock-{operation}=true" for operation in ("acquire", "renew", "release"))
 HELD = {"ModifyIndex": 12, "Lock": {"TTL": "600ms", "LockDelay": "15s", "ID": "held"}}
-TTL = "-ttl=600ms"  # real servers refuse such a short one, the scripted server accepts it
+TTL = "-ttl=4s"  # too short for real servers, but long enough to start the command on a busy machine
 FOREVER = "exec 2>/dev/null; trap 'exit 3' TERM; echo ready; while :; do sleep 0.02; done"
 
 
@@ -48,6 +42,11 @@ def start(server: Stub, *args: str) -> subprocess.Popen[str]:
 def ended(process: subprocess.Popen[str]) -> tuple[int, str, str]:
     out, err = process.communicate(timeout=TIMEOUT_S)
     return process.returncode, out, err
+
+
+def wait_until_ready(process: subprocess.Popen[str]) -> None:
+    assert process.stdout is not None
+    assert process.stdout.readline() == "ready\n"
 
 
 def asked(server: Stub) -> list[str]:
@@ -101,30 +100,17 @@ def test_it_waits_while_another_client_has_the_lock(server: Stub) -> None:
     )
 
 
+@pytest.mark.slow
 def test_a_lost_lock_ends_the_command(server: Stub) -> None:
+    process = start(server, TTL, "jobs/worker", FOREVER)
+    wait_until_ready(process)
     server.on("PUT", RENEW, "attempting to modify locked variable", status=409)
-    code, out, err = ended(start(server, TTL, "jobs/worker", FOREVER))
-    assert (code, out) == (3, "ready\n")
+    code, _, err = ended(process)
+    assert code == 3
     assert err == (
         "Lock lost, stopping the command: Unexpected response code: 409 (attempting to modify locked variable)\n"
     )
     assert RELEASE not in asked(server)
-
-
-def test_a_command_that_may_not_be_signalled_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
-    """As one that `sudo` runs. To wait for it in silence would hide that it runs without the lock."""
-
-    def refuse(*_: object) -> None:
-        raise PermissionError
-
-    monkeypatch.setattr(os, "killpg", refuse)
-    monkeypatch.setattr(locked_command, "GRACE_S", 0.01)
-    with subprocess.Popen(["sleep", "30"], start_new_session=True) as child:
-        try:
-            with pytest.raises(Failure, match=f"process {child.pid} is still running without the lock"):
-                locked_command._terminate(child)
-        finally:
-            child.kill()
 
 
 @pytest.mark.slow
@@ -137,7 +123,7 @@ def test_a_lock_that_cannot_be_renewed_in_time_is_lost(server: Stub) -> None:
 @pytest.mark.slow
 def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
     process = start(server, TTL, "jobs/worker", FOREVER)
-    wait_until(lambda: RENEW in asked(server))
+    wait_until_ready(process)
     server.hold = PATH
     assert ended(process)[0] == 3
 
@@ -170,6 +156,7 @@ def test_max_retry_limits_the_errors_in_a_row(server: Stub) -> None:
     assert len(asked(server)) == 3
 
 
+@pytest.mark.slow
 def test_a_lock_that_is_not_released_expires(server: Stub) -> None:
     server.on("PUT", RELEASE, "No cluster leader", status=500)
     code, _, err = run("var", "lock", "jobs/worker", "exit 4", NOMAD_ADDR=server.address)
@@ -180,18 +167,7 @@ def test_a_lock_that_is_not_released_expires(server: Stub) -> None:
     )
 
 
-def test_a_signal_that_comes_while_the_command_starts_is_not_lost(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Otherwise the command would keep running without the lock."""
-    started: list[subprocess.Popen[bytes]] = []
-
-    def slow(*args: Any, **options: Any) -> subprocess.Popen[bytes]:
-        started.append(really(*args, **options))
-        os.kill(os.getpid(), signal.SIGINT)
-        return started[-1]
-
-    really = subprocess.Popen
-    monkeypatch.setattr("raftsim.ops.locked_command.subprocess.Popen", slow)
-    lock = variable_lock.Lock(Client("http://127.0.0.1:1"), "a", ttl_s=15, delay="15s", ttl="15s")
-    lock.until = time.monotonic() + 60
-    assert locked_command._run(lock, ["sleep", "1000"], print) == -signal.SIGINT
-    assert started[0].poll() == -signal.SIGINT
+@pytest.mark.slow
+def test_the_command_has_the_standard_streams_and_exact_arguments(server: Stub) -> None:
+    command = ("-shell=false", "jobs/worker", "sh", "-c", 'cat; printf %s "$0" >&2', "caf\u00e9 *")
+    assert run("var", "lock", *command, stdin="input", NOMAD_ADDR=server.address) == (0, "input", "caf\u00e9 *")

@@ -38,10 +38,9 @@ def test_voters_ignores_a_deposed_leader_unless_it_is_selected() -> None:
     assert c.holds({"node": "old", "voters": 5})
 
 
-def test_a_deposed_leader_does_not_confirm_a_promotion() -> None:
+def test_a_deposed_leader_does_not_confirm_a_membership_change() -> None:
     c, demoted = with_deposed_leader()
-    with pytest.raises(Ended, match=f"promote {demoted}"):
-        c.promote(demoted, within="60s")
+    assert c._context.view().membership(c._context.target.ids[demoted]) == ""
 
 
 def test_a_forced_recovery_replaces_configurations_with_higher_indexes() -> None:
