@@ -13,12 +13,12 @@ The standard exit codes are listed below. Individual commands may define others.
 from __future__ import annotations
 
 import gc
-import io
 import os
 import sys
 from collections.abc import Sequence
 
 from raftsim.cli.startup_gc import postpone_first_collection
+from raftsim.cli.text_encoding import configure_stdout, restart_if_undecodable
 
 _VERSION_FLAGS = ("-v", "-version", "--version")
 
@@ -30,10 +30,9 @@ def main(argv: Sequence[str] | None = None) -> int:
     """
     args = list(sys.argv[1:] if argv is None else argv)
     if argv is None:
+        restart_if_undecodable(args)
         postpone_first_collection()
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        # Escape characters that the terminal's encoding can't represent.
-        sys.stdout.reconfigure(errors="backslashreplace")
+    configure_stdout()
     try:
         try:
             if argv is None and "COMP_LINE" in os.environ:

@@ -1,1 +1,1 @@
-"""Tools for operators: `why`, `twin`, `plan`, log analysis, drills, recording, and reading a server's files."""
+"""Tools for operators: `why`, `twin`, `plan`, log analysis, drills, locks, recording, and reading server files."""

@@ -39,7 +39,7 @@ class ServerLoop:
     """The event loop and log shared by in-process servers. Call `close` after the servers have stopped."""
 
     def __init__(self, directory: Path) -> None:
-        self._log = (directory / "agents.log").open("a")
+        self._log = (directory / "agents.log").open("a", encoding="utf-8")
         self._propagated = _LOGGER.propagate
         self.logs = Logs("INFO", as_json=False, stream=self._log)
         self.logs.release()

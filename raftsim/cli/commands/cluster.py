@@ -200,7 +200,7 @@ def logs(*, name: str | None, node: str) -> None:
     """
     path = _open(name).select(node).log_path
     try:
-        with path.open(errors="replace") as log:
+        with path.open(encoding="utf-8", errors="replace") as log:
             shutil.copyfileobj(log, sys.stdout)
     except FileNotFoundError:
         raise Failure(f"{node} has no log yet") from None

@@ -81,7 +81,7 @@ def modules() -> dict[str, str]:
         {"name": name.partition("/")[2], "title": title(load(str(path))), "run": name}
         for name, path in groups()[LECTURES].items()
     ]
-    template = (Path(grader.__file__).parent / "templates" / "raft.py").read_text()
+    template = (Path(grader.__file__).parent / "templates" / "raft.py").read_text("utf-8")
     return {
         "trace/event_schema.js": _shapes(),
         "trace/event_words.js": WORDS_HEADER + json.dumps(WORDS, indent=2) + ";\n",
@@ -137,4 +137,4 @@ def _subject(module: ModuleType) -> dict[str, Any]:
 
 if __name__ == "__main__":
     for name, text in modules().items():
-        (STATIC / name).write_text(text)
+        (STATIC / name).write_text(text, "utf-8")

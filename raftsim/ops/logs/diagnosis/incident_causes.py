@@ -15,7 +15,7 @@ from raftsim.ops.logs.events import ELECTION_S, Event, clock
 from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, Incident, incidents, leader_of
 from raftsim.ops.logs.load_catalog import catalog_for
 from raftsim.ops.why.findings import Confidence
-from raftsim.report.formatting import duration_text
+from raftsim.report.formatting import plain_duration
 
 _QUOTED_LINES: Final = 4
 _PROVEN, _LIKELY, _SYMPTOM = Confidence.PROVEN, Confidence.LIKELY, Confidence.SYMPTOM
@@ -132,7 +132,7 @@ def time_values(event: Event, start: float) -> dict[str, str]:
     # A logged duration ends at the line's timestamp, so the problem started that much earlier.
     since = max(start - 30 - duration_s(event), 1)
     return {
-        "took": duration_text(duration_s(event)) if event["duration"] else "",
+        "took": plain_duration(duration_s(event)) if event["duration"] else "",
         "since": clock(since, date=start - since > 3600) if start else "",
     }
 

@@ -20,7 +20,7 @@ def scenario(conclusion: Conclusion) -> str:
     wait_for_leader = {"until": {"leader": "one"}, "as": "old", "within": "60s"}
     document = {
         "name": cause.id,
-        "about": summary(conclusion).replace("\N{NO-BREAK SPACE}", " "),
+        "about": summary(conclusion),
         "cluster": cluster,
         "steps": [wait_for_leader, *yaml_output.read(cause.scenario)],
     }

@@ -6,7 +6,7 @@ from math import inf
 
 from raftsim.ops.logs.events import UNNAMED, Event, clock
 from raftsim.ops.logs.incidents import STEP_DOWN_EVENTS, Incident, leader_of
-from raftsim.report.formatting import count, duration_text
+from raftsim.report.formatting import count, plain_duration
 
 
 def outcome(incident: Incident) -> str:
@@ -40,7 +40,7 @@ def _time_without_leader(incident: Incident, election: Event) -> str:
     step_downs = incident.find(*STEP_DOWN_EVENTS, "stop", by=incident.old, before=election.time + 1)
     if incident.old and step_downs:
         seconds = election.time - step_downs[0].time
-        return f", after {duration_text(seconds)} without a leader" if seconds >= 1 else ""
+        return f", after {plain_duration(seconds)} without a leader" if seconds >= 1 else ""
 
     # A timeout only proves that this server had no leader, and only until it became a follower again.
     before = election.time - 0.001
@@ -49,4 +49,4 @@ def _time_without_leader(incident: Incident, election: Event) -> str:
         "timeout", by=election.server, after=followed[-1].time if followed else -inf, before=before
     )
     seconds = election.time - timeouts[0].time if timeouts and election.kind == "leader" else 0
-    return f", after it hadn't heard from a leader for at least {duration_text(seconds)}" if seconds >= 1 else ""
+    return f", after it hadn't heard from a leader for at least {plain_duration(seconds)}" if seconds >= 1 else ""

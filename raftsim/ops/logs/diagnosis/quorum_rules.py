@@ -18,7 +18,7 @@ from raftsim.ops.logs.incidents import (
     leader_of,
 )
 from raftsim.ops.why.names import listed
-from raftsim.report.formatting import duration_text
+from raftsim.report.formatting import plain_duration
 
 _REPEATED_CAMPAIGNS: Final = 3
 _CAMPAIGNING_S: Final = 2
@@ -156,7 +156,7 @@ def _time_campaigning(incident: Incident, server: str) -> str:
     for kind in CAMPAIGN_EVENTS:  # A single campaign logs several kinds of events.
         times = sorted({event.time for event in incident.find(kind, by=server, after=since)})
         if len(times) >= _REPEATED_CAMPAIGNS and times[-1] - times[0] >= _CAMPAIGNING_S:
-            return duration_text(times[-1] - times[0])
+            return plain_duration(times[-1] - times[0])
     return ""
 
 

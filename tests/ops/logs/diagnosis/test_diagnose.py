@@ -242,7 +242,7 @@ WRITTEN = {
     ),
     "a clock that is ahead makes no freeze": (
         {"a": [line.replace("00:01.", "00:06.") for line in CUT_OFF], "b": WINS},
-        ("late-answers", "for up to 501\xa0ms"),
+        ("late-answers", "for up to 501 ms"),
     ),
     "alone": (
         {"a": [at(0, failed(2, "EOF")), at(1, STEPS_DOWN)]},
@@ -262,7 +262,7 @@ WRITTEN = {
     ),
     "slow disk": (
         {"a": [etcd(1, "wal: sync duration of 2.6s, expected less than 1s"), etcd(1, LATE_HEARTBEAT)]},
-        ("slow-disk", "took 2.60\xa0s. As the leader"),
+        ("slow-disk", "took 2.60 s. As the leader"),
     ),
     "etcd's guess is no proof of the disk": (
         {"a": [etcd(1, LATE_HEARTBEAT)]},
@@ -347,7 +347,7 @@ WRITTEN = {
     ),
     "slow entries in etcd 3.1": (
         {"a": [etcd(1, "etcdserver: apply entries took too long [103.6ms for 1 entries]")]},
-        ("slow", "up to 104\xa0ms"),
+        ("slow", "up to 104 ms"),
     ),
     "no peer tells the members": (
         {"a": [etcd(1, "etcdmain: cannot fetch cluster info from peer urls: EOF")]},
@@ -423,7 +423,7 @@ def test_incidents_are_separate_and_the_unfinished_one_is_first(tmp_path):
     lost, slow = explained(tmp_path, {"a": [*sorted([*flaps, harmless]), at(900, STEPS_DOWN)]})
     assert history_remarks(lost)[0].startswith("The logs show no new leader through 10:15:00.")
     assert history_remarks(slow)[:2] == [
-        "a was elected again at 10:00:02, after 2.00\xa0s without a leader.",
+        "a was elected again at 10:00:02, after 2.00 s without a leader.",
         "This happened 2 more times, most recently at 2024-03-01 10:03:20.",
     ]
     assert [quote.text for _, quote in slow.notes] == [harmless]

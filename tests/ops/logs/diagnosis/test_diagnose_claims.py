@@ -70,7 +70,7 @@ def test_two_lost_servers_of_an_unknown_number_are_no_reason_to_recover(tmp_path
 
 def test_a_server_that_followed_again_was_not_without_a_leader_all_the_time(tmp_path):
     lines = [*stands(2)[:2], at(1, role(2, "follower")), *stands(2, 60)[:2], at(62, role(2, "leader"))]
-    assert incident_outcome(explained(tmp_path, {"b": lines})[0]).endswith("for at least 2.00\xa0s.")
+    assert incident_outcome(explained(tmp_path, {"b": lines})[0]).endswith("for at least 2.00 s.")
 
 
 def test_warnings_alone_cannot_show_a_winner(tmp_path):

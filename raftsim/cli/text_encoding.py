@@ -1,0 +1,43 @@
+"""Keep arguments and output intact when the locale's encoding isn't UTF-8."""
+
+from __future__ import annotations
+
+import codecs
+import io
+import os
+import sys
+from collections.abc import Sequence
+from contextlib import suppress
+
+_ESCAPE = "raftsim.escape"
+
+
+def restart_if_undecodable(args: Sequence[str]) -> None:
+    """Restart the command in Python's UTF-8 mode if the locale is ASCII and an argument isn't.
+
+    An argument may be text or a filename. Outside that mode, no single decoding works for both.
+    """
+    if sys.getfilesystemencoding() == "ascii" and not all(arg.isascii() for arg in args):
+        from raftsim.base.system import exec_program
+
+        exec_program([sys.executable, "-P", "-m", "raftsim", *args], {**os.environ, "PYTHONUTF8": "1"})
+
+
+def configure_stdout() -> None:
+    """Write UTF-8 to files and pipes, which programs read. A terminal keeps its own encoding."""
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        codecs.register_error(_ESCAPE, _escape)
+        sys.stdout.reconfigure(encoding=sys.stdout.encoding if sys.stdout.isatty() else "utf-8", errors=_ESCAPE)
+
+
+def _escape(error: UnicodeError) -> tuple[bytes, int]:
+    """Replace the characters that stdout can't encode with JSON escapes, so that JSON keeps its meaning."""
+    import json
+
+    assert isinstance(error, UnicodeEncodeError)
+    text = error.object[error.start : error.end]
+    if error.encoding == "utf-8":
+        # In an ASCII locale, Python represents each byte of a non-ASCII filename as a surrogate.
+        with suppress(UnicodeError):
+            return text.encode("utf-8", "surrogateescape").decode().encode(), error.end
+    return json.dumps(text)[1:-1].encode(), error.end
