@@ -47,8 +47,9 @@ class Supervisor:
         if time.monotonic() >= self._deadline:
             self._report(messages.NotStarted(NOT_RENEWED))
             return
+        environment = {os.fsdecode(name): os.fsdecode(value) for name, value in self._start.environment.items()}
         try:
-            child = subprocess.Popen(self._start.command, env=self._start.environment, start_new_session=True)
+            child = subprocess.Popen(self._start.command, env=environment, start_new_session=True)
         except OSError as error:
             self._report(messages.NotStarted(error.strerror or str(error)))
             return
