@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 
+from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected
@@ -49,8 +50,8 @@ def removal_of_the_leader(world: World, old: str) -> None:
     gone, last = others(world, old)
     assert change(world, **{gone: REMOVE}).kind == OK
     world.run(0.2)
+    start_change(world, old, changes(world, **{old: REMOVE}))
     world.cut(last, old)
-    world.submit(old, changes(world, **{old: REMOVE}))
     world.run(0.05)
     restart(world, last)
 
@@ -94,8 +95,8 @@ def joint_halves(world: World, old: str) -> None:
 def removed_voter(world: World, old: str) -> None:
     """Only the leader knows that a voter is removed. The others elect another leader with its vote."""
     gone, kept = others(world, old)
+    start_change(world, old, changes(world, **{gone: REMOVE}))
     world.isolate(old)
-    world.submit(old, changes(world, **{gone: REMOVE}))
     restart(world, gone, kept)
 
 
@@ -116,7 +117,7 @@ def test_no_way_to_a_vote_makes_a_read_by_lease_stale(way: Callable[[World, str]
         world.run(1)
         old = elected(world)
         way(world, old)
-        for _ in range(40):
+        for _ in range(50):
             for name in world.alive:
                 world.submit(name, put("key", repr(world.now)))
             reads_until(world, old, lambda: False, within_s=0.025)
