@@ -8,7 +8,7 @@ from itertools import combinations, permutations
 from math import isinf
 from typing import Any, Final
 
-from raftsim.bughunt.shrink.swarm_recording import LEAD, MERGED, Act
+from raftsim.bughunt.shrink.swarm_recording import APPEND_CHANGE, LEAD, MERGED, Act
 from raftsim.bughunt.shrink.swarm_replay import CONVERGE_S, TAIL_S
 from raftsim.scenario.language.yaml_output import Document, Step, duration
 from raftsim.scenario.model.operator_calls import CHANGES
@@ -92,6 +92,7 @@ _STEPS: Final[Mapping[str, Callable[..., list[Step]]]] = {
     **{verb: partial(_on_server, verb) for verb in ("crash", "restart", "wipe", "pause", "resume")},
     "add": lambda name: [{"join": {"ids": [name], "member": False}}],
     LEAD: lambda name: [{"until": {"node": name, "role": "leader"}}],
+    APPEND_CHANGE: lambda _: [],  # the preceding `run` step ends at that time
     "heal": lambda: [{"heal": "all"}],
     "clog": lambda src, dst, for_s: [{"link": {"from": src, "to": dst, "clog": duration(for_s)}}],
     "disk": _disk,

@@ -11,7 +11,7 @@ from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.play_candidate import Played
 from raftsim.bughunt.shrink.shrinker import TRIES, Budget, BudgetExhausted, DoesNotFail, OnProgress
-from raftsim.bughunt.shrink.swarm_recording import LEAD, Act, Recording
+from raftsim.bughunt.shrink.swarm_recording import APPEND_CHANGE, LEAD, Act, Recording
 from raftsim.bughunt.shrink.swarm_replay import FINAL_CHECKS, Replayed
 from raftsim.bughunt.swarm.final_repair import SERVICE
 from raftsim.bughunt.sweep.seed_result import signature
@@ -61,10 +61,9 @@ class SwarmShrinker:
         self._budget = budget
         self._progress = progress
         seeds = [seed, *(other for other in range(SEEDS) if other != seed)]
-        without_elections = [
-            act for act in recording.acts if act.verb != LEAD
-        ]  # most failures don't depend on which server is the leader
-        replays = (self._replay(acts, other) for acts in (without_elections, recording.acts) for other in seeds)
+        # Most failures don't depend on which server is the leader, or on exactly when a change starts.
+        at_fixed_times = [act for act in recording.acts if act.verb not in (LEAD, APPEND_CHANGE)]
+        replays = (self._replay(acts, other) for acts in (at_fixed_times, recording.acts) for other in seeds)
         replayed = next(filter(None, replays), None)
         if replayed is None:
             raise NoScenario(_explain_no_replay(recording))

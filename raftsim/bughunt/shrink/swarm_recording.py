@@ -21,6 +21,7 @@ from raftsim.trace.events import Event
 
 MERGED: Final = ("cut", "mend")  # simultaneous actions with one of these verbs are merged
 LEAD: Final = "lead"  # the verb for winning an election
+APPEND_CHANGE: Final = "append-change"  # the verb for appending a configuration, if the next action is timed to that
 _UNCHANGED_VERBS: Final = ("crash", "wipe", "restart", "heal", "add")
 # Maps the name of a disk fault in the trace to its name and value in a scenario.
 _FAULTS: Final[Mapping[str, Callable[..., tuple[str, Any]]]] = {
@@ -82,6 +83,7 @@ class _Recorder:
         self.acts: list[Act] = []
         self.name_of: Callable[[str], str] = str  # maps a server ID to its name, once the simulation exists
         self._relayed: dict[str, Any] = {}  # server -> the request that another server just forwarded to it
+        self._new_config: Event | None = None  # the latest configuration change, unless an action has followed it
 
     def observe(self, event: Event) -> None:
         node, subject = event.node, event.subject
@@ -91,6 +93,8 @@ class _Recorder:
             self._act(event, event.kind, node)
         elif event.kind == events.ROLE and subject.role == LEADER:
             self._act(event, LEAD, node)
+        elif event.kind == events.CONFIG:
+            self._new_config = event
         elif event.kind == events.DELIVER and isinstance(subject, Relay):
             self._relayed[node] = subject.request
         elif event.kind == events.REQUEST and self._relayed.pop(node, None) is not subject[1]:
@@ -125,6 +129,9 @@ class _Recorder:
 
     def _act(self, event: Event, verb: str, *args: Any) -> None:
         time_s = round(event.time, 6)
+        if self._new_config is not None and self._new_config.time == event.time:
+            self.acts.append(Act(time_s, APPEND_CHANGE, (self._new_config.node,)))
+        self._new_config = None
         if verb in MERGED and self.acts and (self.acts[-1].time_s, self.acts[-1].verb) == (time_s, verb):
             args = self.acts.pop().args + args
         self.acts.append(Act(time_s, verb, args))

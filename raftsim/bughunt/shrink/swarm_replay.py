@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, Final
 
-from raftsim.bughunt.shrink.swarm_recording import LEAD, MERGED, Act
+from raftsim.bughunt.shrink.swarm_recording import APPEND_CHANGE, LEAD, MERGED, Act
 from raftsim.bughunt.swarm import cluster_queries, final_repair
 from raftsim.bughunt.swarm.cluster_queries import raft_of, wipeable
 from raftsim.bughunt.sweep.seed_result import signature
@@ -84,12 +85,17 @@ def _retimed(world: World, acts: Sequence[Act]) -> Iterator[Act]:
     """Advance the simulation to each action's time, and yield the action adapted to this simulation.
 
     Elections finish at different times in a replay, so later actions are shifted accordingly. If a different server
-    wins, it swaps roles with the original winner in the later actions.
+    wins, it swaps roles with the original winner in the later actions. Membership changes also start at different
+    times, because they wait for a round trip.
     """
     offset_s = 0.0
     names = {name: name for name in world.names}  # name in the recording -> name in this simulation
     for act in acts:
-        if act.verb != LEAD:
+        if act.verb == APPEND_CHANGE:
+            if world.run_until(partial(_has_pending_change, world, _renamed(act.args[0], names)), TAIL_S):
+                world.run(1e-6)  # so that the rounded time isn't before the change
+                offset_s = world.now - act.time_s
+        elif act.verb != LEAD:
             world.run(max(0.0, act.time_s + offset_s - world.now))
         elif world.run_until(lambda: world.leader() is not None, TAIL_S):
             offset_s = world.now - act.time_s
@@ -99,6 +105,11 @@ def _retimed(world: World, acts: Sequence[Act]) -> Iterator[Act]:
             swap = {expected: winner, winner: expected}
             names = {old: swap.get(new, new) for old, new in names.items()}
         yield _with_target(world, Act(round(world.now, 6), act.verb, _renamed(act.args, names)))
+
+
+def _has_pending_change(world: World, name: str) -> bool:
+    raft = raft_of(world, name) if name in world.hosts else None
+    return raft is not None and raft.config_index > raft.commit
 
 
 def _renamed(value: Any, names: Mapping[str, str]) -> Any:
@@ -145,6 +156,8 @@ def perform(world: World, act: Act) -> bool:
         return False
     if act.verb == LEAD:
         return bool(world.leader() == act.args[0])
+    if act.verb == APPEND_CHANGE:
+        return _has_pending_change(world, act.args[0])
     if act.verb in _ON_SERVER:
         (name,) = act.args
         if not _ON_SERVER[act.verb](world, name):

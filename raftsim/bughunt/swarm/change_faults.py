@@ -25,6 +25,10 @@ ROUNDS: Final = 10  # number of heartbeat intervals during which a follower reje
 TURNS: Final = 20  # number of times per heartbeat interval that the rejections are delivered
 STEPS_PER_TIMEOUT: Final = 20  # reads per election timeout, to keep an isolated leader busy
 LOSS_FIRST: Final = 0.5  # the probability that a server is lost before a change is requested, not after it starts
+# The faults for a leader that's asked for a removal. A restart after the change has started always blocks the cluster,
+# which isolation followed by a restart already covers.
+FAULTS_DURING_CHANGE: Final = ("isolation", "transfer", "stall")
+FAULTS_AFTER_LOSS: Final = (*FAULTS_DURING_CHANGE, "isolation", "restart", "restart")
 LEASE_READS: Final = 40  # reads sent to a leader that may hold a lease
 
 
@@ -144,8 +148,8 @@ class ChangeFaults:
         """Kill a follower permanently, ask the leader to remove all the others, and then repeat one removal.
 
         The follower is killed long before the request, just before it, or as soon as the change starts. The leader is
-        also isolated, asked to transfer leadership, or given a stalled disk. Any resulting block is classified at the
-        end of the run (see blocks.py).
+        also isolated, restarted, asked to transfer leadership, or given a stalled disk. Any resulting block is
+        classified at the end of the run (see blocks.py).
         """
         world = self._world
         rng = self._rng
@@ -156,7 +160,8 @@ class ChangeFaults:
         has_dead_voter = any(world.name_of(id) in losses.dead for id in leading(world).config.voters)
         if not healthy or (victim is None and not has_dead_voter):
             return
-        leader_fault = rng.choice(["isolation", "isolation", "transfer", "stall"])
+        loss_first = rng.random() < LOSS_FIRST
+        leader_fault = rng.choice(FAULTS_AFTER_LOSS if loss_first else FAULTS_DURING_CHANGE)
         if leader_fault == "stall":  # stall first, so that the leader detects the stall before the dead follower
             world.disk(leader).stall(2 * timeout_s)
             world.submit(leader, write(world, "removal", ""))
@@ -164,7 +169,6 @@ class ChangeFaults:
         # A transfer needs a healthy target that keeps its vote, so remove the leader instead of the target.
         removed = [leader, *healthy[1:]] if leader_fault == "transfer" else healthy
         request = self._request(REMOVE, removed)
-        loss_first = rng.random() < LOSS_FIRST
         if not loss_first:
             start_change(world, leader, request)
         if victim is not None and losses.tolerates([victim]):
@@ -179,6 +183,9 @@ class ChangeFaults:
             world.submit(leader, TransferLeadership(id=world.ids[healthy[0]]))
         if leader_fault == "isolation":
             self._isolate_and_restart_on_change(leader)
+        elif leader_fault == "restart" and leader in world.alive:
+            world.crash(leader)
+            world.restart(leader)
         else:
             world.run(2 * timeout_s)
 
