@@ -8,28 +8,30 @@ from pathlib import Path
 
 from benchmarks.systems import VALUE_BYTES
 from raftsim.agent.config import load
-from raftsim.agent.identity import Identity, establish
+from raftsim.agent.identity import identify
+from raftsim.agent.startup import StoredState
 from raftsim.machine.variable_commands import put_command
+from raftsim.raft.config import Config
 from raftsim.raft.log import bootstrapped
 from raftsim.server.storage.data_dir import DataDir
 
 
 @contextmanager
-def fresh(config_path: Path) -> Iterator[tuple[DataDir, Identity]]:
+def fresh(config_path: Path) -> Iterator[tuple[DataDir, Config]]:
     """Create the data directory for the agent with this configuration file.
 
-    Its log contains the initial Raft configuration.
+    Yields the directory and the initial Raft configuration, which its log contains.
     """
     config = load([config_path], {}, dev=False)
     assert config.data_dir is not None
     server_dir = config.data_dir / "server"
     server_dir.mkdir(parents=True)
-    identity = establish(config, server_dir)
-    data = DataDir.open(server_dir, cluster_id=identity.cluster_id, server_id=identity.id)
+    own, settings = identify(config, server_dir, StoredState())
+    assert settings.plan is not None, "the agent must be an initial server"
+    data = DataDir.open(server_dir, cluster_id=config.cluster_id or "benchmark", server_id=own.id)
     try:
-        assert identity.first is not None, "the agent must be an initial server"
-        data.bootstrap(bootstrapped(identity.first))
-        yield data, identity
+        data.bootstrap(bootstrapped(settings.plan))
+        yield data, settings.plan
     finally:
         data.close()
 

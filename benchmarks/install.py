@@ -81,9 +81,8 @@ def _state(target_bytes: int) -> _State:
 
 def _write_snapshot(node: ClusterNode, state: _State) -> None:
     """Write `state` to the disk of a server that has never started, as if it had received the snapshot."""
-    with fresh(node.directory / "agent.json") as (data, identity):
-        assert identity.first is not None, "the agent must be an initial server"
-        meta = SnapshotMeta(1 + state.variables, 1, identity.first, 1)
+    with fresh(node.directory / "agent.json") as (data, first):
+        meta = SnapshotMeta(1 + state.variables, 1, first, 1)
         offset = 0
         for number, part in enumerate(state.parts, start=1):
             chunk = Chunk(meta, offset, part, last=number == len(state.parts))

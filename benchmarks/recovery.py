@@ -82,11 +82,11 @@ def _recover(entries: int) -> Row:
 
 def _write_log(config_path: Path, entries: int) -> None:
     """Write a log with `entries` entries for the server with this configuration file."""
-    with fresh(config_path) as (data, identity):
+    with fresh(config_path) as (data, first):
         for seq, start in enumerate(range(0, entries, _BATCH), start=1):
             numbers = range(start, min(start + _BATCH, entries))
             batch = [Entry(1, COMMAND, put(number % PATHS, number)) for number in numbers]
-            data.append([Write(seq, HardState(1, identity.id) if seq == 1 else None, 2 + start, batch)])
+            data.append([Write(seq, HardState(1, first.voters[0]) if seq == 1 else None, 2 + start, batch)])
 
 
 def _await_write(port: int) -> None:

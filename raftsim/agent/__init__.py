@@ -2,7 +2,8 @@
 
 `main.py` runs the process, and `agent.py` builds the server and its HTTP API. The `formats` package parses
 configuration files, `config_schema.py` defines their keys, `config_sources.py` merges them, and `config.py` holds the
-result. Until the agent knows which cluster it belongs to, `waiting_server.py` stands in for the server.
+result. `startup.py` decides how the server starts, from what `identity.py` and `stored_state.py` find. Until the agent
+knows which cluster it belongs to, `waiting_server.py` stands in for the server.
 `raftsim.local_cluster` runs clusters of agents.
 """
 

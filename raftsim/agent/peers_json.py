@@ -17,14 +17,13 @@ from typing import Any, Final
 
 from raftsim.agent import ConfigError
 from raftsim.agent.config_values import MAX_SERVERS
-from raftsim.agent.identity import Identity
 from raftsim.agent.server_files import as_uuid, read_file
 from raftsim.base import log_markers
 from raftsim.base.text_files import decode_text
 from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Config, Server, check
 from raftsim.server.storage.files import OsDirectory, publish
-from raftsim.server.storage.identity import Identity as Owner
+from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.quorum_recovery import complete_replacement, replace_members
 
 PEERS_JSON: Final = "peers.json"
@@ -36,7 +35,8 @@ If this directory contains a peers.json file when the server starts, that file r
 only when a majority of the servers are permanently lost, so the cluster can't elect a leader or remove servers. If the
 cluster has a leader, use 'raftsim operator raft remove-peer' instead.
 
-1. Stop all remaining servers. Make sure the lost servers can't come back, or you'll end up with two clusters.
+1. Stop all remaining servers. Make sure the lost servers can't come back. The recovered cluster rejects them, but a
+   majority of them would keep serving clients as a separate cluster.
 2. Run 'raftsim operator raft logs' on each remaining server to find the most up-to-date log. That's the log whose last
    entry has the highest term. If the terms are equal, it's the one with the highest last index. A longer log isn't
    necessarily more up to date. Any entries that were stored only on the lost servers are gone.
@@ -62,36 +62,40 @@ directory when the cluster is healthy again.
 """
 
 
-def recover(server_dir: Path, raft_protocol: int, identity: Identity) -> list[str]:
-    """Apply peers.json if it exists, and return messages for the operator.
+def complete_interrupted_recovery(server_dir: Path) -> list[str]:
+    """Finish a recovery that a crash interrupted, and return messages for the operator. Raises StorageError."""
+    backup_dir = complete_replacement(server_dir, PEERS_JSON)
+    if backup_dir is None:
+        return []
+    return [f"completed an interrupted {PEERS_JSON} recovery; the old state is saved in {backup_dir}"]
+
+
+def recover(server_dir: Path, raft_protocol: int, owner: Identity, address: str) -> list[str]:
+    """Apply peers.json to the data of `owner`, the server at `address`, and return messages for the operator.
 
     Raises ConfigError if the file is invalid, or StorageError if the state can't be recovered.
     """
-    notes = []
-    raft = server_dir / "raft"
-    backup_dir = complete_replacement(server_dir, PEERS_JSON)
-    if backup_dir is not None:
-        notes.append(f"completed an interrupted {PEERS_JSON} recovery; the old state is saved in {backup_dir}")
-    path = raft / PEERS_JSON
+    path = server_dir / "raft" / PEERS_JSON
     members = read_peers(path, raft_protocol)
     if members is None:
-        return notes
-    if identity.id not in members.members():
-        description = identity.address if raft_protocol == 2 else f"{identity.address}, ID {identity.id}"
+        return []
+    if owner.server_id not in members.members():
+        description = address if raft_protocol == 2 else f"{address}, ID {owner.server_id}"
         raise ConfigError(f"{path}: this server ({description}) isn't listed")
     result = replace_members(
         server_dir,
         members,
-        whose=Owner(identity.cluster_id, identity.id),
+        whose=owner,
         order=PEERS_JSON,
         aside=time.strftime("before-recovery-%Y%m%dT%H%M%SZ", time.gmtime()),
     )
     names = [f"{id}{'' if members.is_voter(id) else ' (non-voter)'}" for id in members.members()]
-    notes.append(
+    summary = (
         f"{path}{log_markers.PEERS_JSON_APPLIED} Members: {', '.join(names)}. The log ends at index "
-        f"{result.last_index} in term {result.last_term}. The old state is saved in {result.aside}"
+        f"{result.last_index} in term {result.last_term}. The new history is {result.history.id!r}, so servers "
+        f"without this file must rejoin with empty data directories. The old state is saved in {result.aside}"
     )
-    return [*notes, *result.notes]
+    return [summary, *result.notes]
 
 
 def reject_misplaced(data_dir: Path | None, server_dir: Path) -> None:

@@ -5,13 +5,13 @@ from __future__ import annotations
 import logging
 import secrets
 from collections.abc import Callable, Collection, Iterator, Mapping
-from pathlib import Path
 from random import Random
 from typing import Final
 
-from raftsim.agent import ConfigError, identity
+from raftsim.agent import ConfigError
 from raftsim.agent.config import AgentConfig
 from raftsim.agent.contacts import Contacts, log_progress
+from raftsim.agent.startup import Action, BootstrapSettings, Startup
 from raftsim.machine.base import Machine
 from raftsim.network.clock import LoopClock
 from raftsim.network.discovery_port import DiscoveryPort
@@ -61,17 +61,15 @@ class _WaitingView(NodeView):
         status = super().status(measured=measured)
         status["why"]["waits_for"] = self._assembly.waits_for
         status["why"]["waits_for_join"] = self._assembly.waits_for_join
+        status["why"]["waits_for_leader"] = self._assembly.waits_for_leader
         return status
 
 
 class WaitingServer(Contacts):
     """A server that doesn't belong to a cluster yet.
 
-    `plan` is the initial configuration, if it's already known. `met` lists the servers contacted at an operator's
-    request.
+    `met` lists the servers contacted at an operator's request.
     """
-
-    faults = None
 
     def __init__(
         self,
@@ -80,7 +78,8 @@ class WaitingServer(Contacts):
         machine: Machine,
         regions: Regions,
         tls: TlsPorts | None,
-        plan: Config | None = None,
+        settings: BootstrapSettings,
+        startup: Startup,
     ) -> None:
         super().__init__()
         self.met: list[str] = []
@@ -99,19 +98,17 @@ class WaitingServer(Contacts):
             node_settings=config.node_settings,
             history_id="",  # it has no history yet, and never registers a session
         )
-        process = secrets.token_hex(8)
-        if plan is None:
-            self._assembly = Discovery(info, config.bootstrap_expect, config.retry_join, (regions.mine,), process)
-        else:
-            self._assembly = PlannedDiscovery(info, plan, (regions.mine,), process)
+        self._assembly = _discovery_for(info, settings, startup, regions)
         self.node = _WaitingView(self._node, self._assembly)
-        self._has_plan = plan is not None
-        self._max_tries = _max_discovery_tries(config, info, plan)
+        self._has_plan = settings.plan is not None
+        self._max_tries = _max_discovery_tries(config, info, settings.plan)
         # With a plan, `log_progress` reports every change, so the periodic reports would only repeat it.
         self._on_progress: Callable[[str], None] = _logger.debug if self._has_plan else _logger.info
         self._port = DiscoveryPort(self._assembly, config.retry_interval_s, self._report, tls, regions, config.key)
 
     async def start(self) -> None:
+        """Raises OSError with a user-facing message if the port can't be opened."""
+        await self._port.listen(self._config.rpc_bind)
         self._clock.start(self._node.turn)
         self._node.start()
         if self._has_plan:
@@ -119,6 +116,7 @@ class WaitingServer(Contacts):
 
     async def stop(self) -> None:
         await self.cancel()
+        await self._port.close()
         self._clock.stop()
         self._node.stop()
 
@@ -130,23 +128,24 @@ class WaitingServer(Contacts):
     async def leave(self) -> Outcome:
         return Outcome(OK)
 
-    async def decide(self, server_dir: Path, on_progress: Callable[[str], None] | None) -> Decision:
-        """Wait until the cluster is known, then record the decision in the data directory and return it.
+    async def decide(self, on_progress: Callable[[str], None] | None) -> Decision:
+        """Wait until the cluster is known, and return the decision.
 
         `on_progress` is called with a message for each attempt. If it's None, the messages are logged instead.
 
-        Raises ConfigError after `retry_max` attempts or if the cluster file can't be read, and OSError if the port
-        can't be opened. May also raise StorageError.
+        Raises ConfigError after `retry_max` attempts, or if the cluster isn't the configured one.
         """
         config = self._config
         self._on_progress = on_progress or self._on_progress
-        decision = await self._port.run(config.rpc_bind, self._max_tries)
+        decision = await self._port.run(self._max_tries)
         if decision is None:
             attempts = "attempt" if config.retry_max == 1 else "attempts"
             raise ConfigError(f"gave up after {config.retry_max} {attempts}: {self._assembly.waits_for}")
-        decision = _with_configured_id(decision, config.cluster_id)
-        identity.record_decision(config, server_dir, decision)
-        if decision.running:
+        if config.cluster_id not in ("", decision.cluster_id):
+            raise ConfigError(
+                f"the servers in retry_join belong to cluster {decision.cluster_id!r}, not {config.cluster_id!r}"
+            )
+        if decision.first is None and (self._has_plan or config.bootstrap_expect):
             _logger.warning(
                 "this server has no data, so it's joining the existing cluster %r as a non-voter. That's expected "
                 "if you're adding or replacing a server. If you meant to bootstrap a new cluster, stop all servers, "
@@ -171,6 +170,19 @@ class WaitingServer(Contacts):
         self._node.clients_gone(waited)
 
 
+def _discovery_for(info: PeerInfo, settings: BootstrapSettings, startup: Startup, regions: Regions) -> Discovery:
+    regional = (regions.mine,)
+    process = secrets.token_hex(8)
+    contacts, cluster_id = startup.contacts, settings.cluster_id
+    if startup.action is Action.JOIN:
+        return Discovery(info, 0, (), regional, process, contacts=contacts, configured_id=cluster_id, only_joins=True)
+    if settings.plan is not None:
+        return PlannedDiscovery(info, settings.plan, regional, process, contacts=contacts, configured_id=cluster_id)
+    listed = settings.retry_join
+    further = set(contacts) - set(listed)
+    return Discovery(info, settings.expect, listed, regional, process, contacts=further, configured_id=cluster_id)
+
+
 def _max_discovery_tries(config: AgentConfig, info: PeerInfo, plan: Config | None) -> int:
     """Return the maximum number of discovery attempts, or 0 for no limit."""
     if not config.retry_join:
@@ -180,15 +192,3 @@ def _max_discovery_tries(config: AgentConfig, info: PeerInfo, plan: Config | Non
     # `retry_max` applies to the addresses in `retry_join`, but this server queries the addresses in its plan.
     are_same = {info.address, *config.retry_join} == {server.address for server in plan.servers}
     return config.retry_max if are_same else 0
-
-
-def _with_configured_id(decision: Decision, configured_id: str) -> Decision:
-    """Apply the configured cluster ID to the decision if this server is bootstrapping a cluster.
-
-    Raises ConfigError if the decision is to join a cluster with a different ID.
-    """
-    if configured_id in ("", decision.cluster_id):
-        return decision
-    if decision.first is None:
-        raise ConfigError(f"the servers in retry_join belong to cluster {decision.cluster_id!r}, not {configured_id!r}")
-    return Decision(configured_id, decision.first)

@@ -68,6 +68,9 @@ class ServerInfo(Protocol):
     def cluster_id(self) -> str: ...
 
     @property
+    def history_id(self) -> str: ...
+
+    @property
     def name(self) -> str:
         """The server's name without its region, such as `n1`."""
 

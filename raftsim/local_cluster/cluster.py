@@ -198,9 +198,8 @@ class LocalCluster:
     def register(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
         """Choose a new node's ID and ports and write its files, without starting it. Then call `prepare`."""
         self._require_unowned()
-        cluster_id = next((status.raft["cluster_id"] for status in self.status() if status.raft), None)
-        if cluster_id is None:
-            raise ClusterError("can't get the cluster ID: no server is responding")
+        if not any(status.raft for status in self.status()):
+            raise ClusterError("can't add a server: no server is responding")
         with self._locked():
             self.plan = load_plan(self.directory).with_added_node(
                 self.directory, name, ids_are_names=self._ids_are_names
@@ -208,7 +207,7 @@ class LocalCluster:
             added = self.plan.nodes[-1]
             node = self.nodes[added.name] = self._make_node(added, self.directory / added.name)
             try:
-                self._write_config(node, cluster_id)
+                self._write_config(node)
                 if not self.plan.spec.program:
                     node.write_id()
                 self.plan.save(self.directory)
@@ -356,11 +355,11 @@ class LocalCluster:
         self._log_action(what, node.plan.name)
         return node.plan.name
 
-    def _write_config(self, node: ClusterNode, cluster_id: str = "") -> None:
+    def _write_config(self, node: ClusterNode) -> None:
         if isinstance(node, ProductNode):  # a product node writes its own configuration on every start
             node.directory.mkdir()
             return
-        config = self.plan.agent_config(node.plan, cluster_id)
+        config = self.plan.agent_config(node.plan)
         if self._certificates:
             config["tls"] = self._certificates.agent_block()
         if self.credentials.token:
@@ -408,6 +407,7 @@ class LocalCluster:
     def _start(self, nodes: Sequence[ClusterNode]) -> None:
         launched: list[ClusterNode] = []
         try:
+            self._prepare_empty_initial_nodes(nodes)
             with ForkingProcess() as forking:
                 start = forking.start if CAN_FORK and len(nodes) > 1 else execute
                 for node in nodes:
@@ -424,6 +424,20 @@ class LocalCluster:
             if isinstance(error, OSError):
                 raise ClusterError(f"can't start a server: {error}") from None
             raise
+
+    def _prepare_empty_initial_nodes(self, nodes: Sequence[ClusterNode]) -> None:
+        """Keep wiped initial servers from bootstrapping a new cluster while a server that was added later has data.
+
+        Their configuration doesn't list the added servers, so they couldn't find the cluster on their own.
+        """
+        added = [node for node in self.nodes.values() if node.plan not in self.plan.initial_nodes]
+        if not added or self.plan.spec.program:
+            return
+        may_bootstrap = not any(node.has_data() for node in added)
+        for node in nodes:
+            if node not in added and not node.has_data():
+                node.set_bootstrap_settings(self.plan.agent_config(node.plan, may_bootstrap=may_bootstrap))
+                node.write_id()
 
     def _stop(self, nodes: Sequence[ClusterNode]) -> None:
         for node in nodes:

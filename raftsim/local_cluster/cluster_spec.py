@@ -90,20 +90,22 @@ class Plan:
     nodes: tuple[NodePlan, ...]
     cluster_id: str = ""
 
-    def agent_config(self, node: NodePlan, cluster_id: str = "") -> dict[str, Any]:
-        """Return a node's agent configuration. `cluster_id` is required for a node that was added later."""
+    @property
+    def initial_nodes(self) -> tuple[NodePlan, ...]:
+        return self.nodes[: self.spec.nodes]
+
+    def agent_config(self, node: NodePlan, *, may_bootstrap: bool = True) -> dict[str, Any]:
+        """Return a node's agent configuration. Without `may_bootstrap`, even an initial server only joins."""
         spec = self.spec
-        initial_nodes = self.nodes[: self.spec.nodes]
         server: dict[str, Any] = {"enabled": True, "raft_protocol": spec.raft_protocol}
-        bootstrap: dict[str, Any]
-        if node in initial_nodes:
+        bootstrap: dict[str, Any] = {"cluster_id": self.cluster_id} if self.cluster_id else {}
+        if may_bootstrap and node in self.initial_nodes:
             server["bootstrap_expect"] = spec.nodes
-            servers = [{"id": peer.id, "address": peer.rpc_address, "name": peer.name} for peer in initial_nodes]
-            bootstrap = {"servers": servers}
-            if self.cluster_id:
-                bootstrap["cluster_id"] = self.cluster_id
+            bootstrap["servers"] = [
+                {"id": peer.id, "address": peer.rpc_address, "name": peer.name} for peer in self.initial_nodes
+            ]
         else:
-            bootstrap = {"join": True, "cluster_id": cluster_id}
+            bootstrap["join"] = True
         config: dict[str, Any] = {
             "name": node.name,
             "data_dir": node.data_dir,

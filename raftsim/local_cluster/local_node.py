@@ -26,6 +26,7 @@ from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.server_starters import Child, Start, execute
+from raftsim.server.storage.data_dir import WAL
 
 KILL_WAIT_S = 10.0
 _MAX_LOG_BYTES = 10 << 20  # size above which the log is rotated to agent.log.1 on the next start
@@ -80,6 +81,18 @@ class ClusterNode:
         config["raftsim"]["peer_protocol"] = peer_protocol
         self.write_config(config)
 
+    def set_bootstrap_settings(self, source: Mapping[str, Any]) -> None:
+        """Make the next process find its cluster as the configuration `source` specifies."""
+        config = self._config()
+        for block, key in (("server", "bootstrap_expect"), ("raftsim", "servers"), ("raftsim", "join")):
+            config[block].pop(key, None)
+            if key in source[block]:
+                config[block][key] = source[block][key]
+        self.write_config(config)
+
+    def has_data(self) -> bool:
+        return (self.raft_dir / WAL).is_dir()
+
     def move_to(self, plan: NodePlan) -> None:
         """Make the next process use the RPC address in `plan`. The configured list of initial servers is unchanged."""
         config = self._config()
@@ -89,7 +102,7 @@ class ClusterNode:
         self.plan = plan
 
     def write_id(self) -> None:
-        """Write the node-id file for a node that was added later, so its agent doesn't generate a different ID."""
+        """Write the node-id file for a node that only joins, so its agent doesn't generate a different ID."""
         if self.plan.id != self.plan.rpc_address:
             server_dir = Path(self.plan.data_dir) / "server"
             server_dir.mkdir(parents=True, exist_ok=True)
@@ -98,7 +111,8 @@ class ClusterNode:
     def wipe(self) -> None:
         """Delete the Raft log and snapshots. Raises ClusterError on failure."""
         try:
-            shutil.rmtree(self.raft_dir)
+            with suppress(FileNotFoundError):  # a server that hasn't found its cluster has no Raft state
+                shutil.rmtree(self.raft_dir)
         except OSError as error:
             raise ClusterError(f"{error.filename}: {error.strerror}") from None
 

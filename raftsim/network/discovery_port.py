@@ -10,6 +10,7 @@ import logging
 import time
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from math import inf
 from typing import Final
 
@@ -32,7 +33,8 @@ from raftsim.network.wire.foreign_protocols import ForeignProtocol
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.network.wire.handshake import read_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Decision, Discovery, DiscoveryView
+from raftsim.server.discovery import Decision, Discovery
+from raftsim.server.discovery_view import DiscoveryView
 from raftsim.server.regions import Regions
 
 ROUND_S: Final = 1.0  # interval between queries to known servers (updates are sent immediately)
@@ -67,30 +69,41 @@ class DiscoveryPort:
         self._warnings = ConnectionWarnings(_logger)
         self._next_try = -inf
         self._tries = 0
+        self._retry_early = False
+        self._waited_for_leader = False
         self._out_of_tries_at = inf
         self._view_changed = asyncio.Event()
         self._decided = asyncio.Event()
         self._answering: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
-        self._stopped = False
+        self._server: asyncio.Server | None = None
 
-    async def run(self, bind_address: tuple[str, int], max_tries: int) -> Decision | None:
-        """Listen on `bind_address` until discovery reaches a decision, and return the decision. Raises OSError.
+    async def listen(self, bind_address: tuple[str, int]) -> None:
+        """Start responding to other servers. Raises OSError with a user-facing message."""
+        warn = self._warnings.warn
+        self._server = await listening.listen(self._connect, *bind_address, self._tls, warn, self._api_url)
+
+    async def run(self, max_tries: int) -> Decision | None:
+        """Query other servers until discovery reaches a decision, then close the port and return the decision.
 
         Returns None after `max_tries` attempts plus the assembly's grace period. A `max_tries` of 0 means no limit.
         """
-        server = await listening.listen(self._connect, *bind_address, self._tls, self._warnings.warn, self._api_url)
         try:
             while self._assembly.decision is None and not self._should_give_up(max_tries):
                 await self._round_until_decided()
             return self._assembly.decision
         finally:
-            self._stopped = True
-            listening.stop_listening(server)
-            for task, writer in self._answering.items():
-                task.cancel()
-                writer.transport.abort()
-            await asyncio.gather(*self._answering, return_exceptions=True)
-            await server.wait_closed()
+            await self.close()
+
+    async def close(self) -> None:
+        server, self._server = self._server, None
+        if server is None:
+            return
+        listening.stop_listening(server)
+        for task, writer in self._answering.items():
+            task.cancel()
+            writer.transport.abort()
+        await asyncio.gather(*self._answering, return_exceptions=True)
+        await server.wait_closed()
 
     def _should_give_up(self, max_tries: int) -> bool:
         if not 0 < max_tries <= self._tries:
@@ -117,18 +130,20 @@ class DiscoveryPort:
         loop = asyncio.get_running_loop()
         self._view_changed.clear()
         retry_due = loop.time() >= self._next_try
-        if retry_due:
-            self._next_try = inf  # reset if a member dials this server during the round
-        to_try = assembly.to_try if retry_due else ()
+        to_try = assembly.to_try if retry_due or self._retry_early else ()
+        self._retry_early = False
         resolved = await asyncio.gather(*map(self._resolve, to_try))
         addresses = sorted(set(assembly.others).union(*resolved))
         problems = await asyncio.gather(*map(self._ask, addresses))
+        self._update(assembly.searched)
         if retry_due:
             self._tries += 1
-            self._next_try = min(self._next_try, loop.time() + self._retry_interval_s)
+            self._next_try = loop.time() + self._retry_interval_s
         if assembly.decision is not None:
             return
-        if retry_due:
+        has_found_cluster = assembly.waits_for_leader and not self._waited_for_leader
+        self._waited_for_leader = assembly.waits_for_leader
+        if retry_due or has_found_cluster:
             for message in (*filter(None, problems), assembly.waits_for):
                 self._on_progress(message)
         wait_s = ROUND_S if assembly.others else self._next_try - loop.time()
@@ -172,14 +187,19 @@ class DiscoveryPort:
             return f"{address}: {error}"
         except OSError as error:
             _logger.debug("can't query %s: %s", address, error or type(error).__name__)
+            self._update(partial(self._assembly.unreachable, address))
         self._assembly.rejections.pop(address, None)
         return ""
 
     def _record_view(self, view: DiscoveryView, queried_address: str) -> None:
         if self._regions is not None:
             self._regions.merge(view.regional, time.monotonic())
+        self._update(partial(self._assembly.receive_view, view, queried_address))
+
+    def _update(self, change: Callable[[], None]) -> None:
+        """Apply a change to the discovery state, and start the next round early if the other servers need to know."""
         old_view = self._assembly.view
-        self._assembly.receive_view(view, queried_address)
+        change()
         if self._assembly.decision is not None:
             self._decided.set()
         elif self._assembly.view != old_view:
@@ -189,7 +209,7 @@ class DiscoveryPort:
         return asyncio.StreamReaderProtocol(asyncio.StreamReader(), self._admit)
 
     def _admit(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if self._stopped or len(self._answering) >= MAX_QUESTIONS:
+        if self._server is None or len(self._answering) >= MAX_QUESTIONS:
             writer.transport.abort()
             return
         task = asyncio.get_running_loop().create_task(self._serve(reader, writer))
@@ -226,12 +246,13 @@ class DiscoveryPort:
             if exchange.challenge:
                 writer.write(exchange.challenge)
                 exchange.check(await frames.expect())
+            met = self._assembly.view.met
             self._record_view(request.view, "")
+            # The sender may be on the join list under another address, such as its gossip port.
+            self._retry_early |= self._assembly.view.met != met
             writer.write(exchange.with_proof(encode_discovery(Answer(self._assembly.view))))
             return
         require_certificate(writer.transport, self._tls, writer.write)
         address = read_hello(payload).info.address
-        if address not in self._assembly.missing:
-            self._assembly.dialed_by_member(address)
-            self._next_try = -inf
+        if self._assembly.dialed_by_member(address):
             self._view_changed.set()

@@ -19,7 +19,7 @@ from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import DiscoveryView
+from raftsim.server.discovery_view import LEADERLESS, DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.roster import MAX_SEEN
 
@@ -36,7 +36,15 @@ class IdentityClaims:
     """Tracks the last known process for each server ID."""
 
     def __init__(self, own_hello: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
-        self._request = DiscoveryRequest(DiscoveryView(own_hello.info, own_hello.cluster_id, process=own_hello.process))
+        own_view = DiscoveryView(
+            own_hello.info,
+            own_hello.cluster_id,
+            process=own_hello.process,
+            coordinated=True,
+            history=own_hello.history,
+            reported_stage=LEADERLESS,  # an empty server at the old address must query this one before it joins
+        )
+        self._request = DiscoveryRequest(own_view)
         self._tls = tls
         self._key = key
         self._claims: dict[str, _Claim] = {}  # keyed by server ID

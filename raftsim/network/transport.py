@@ -27,6 +27,7 @@ from raftsim.network.wire.handshake import Hello
 from raftsim.network.wire.message_codec import decode, encode
 from raftsim.network.wire.refusal import IdentityTaken
 from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo, PeerMessage
 from raftsim.server.ports import Observer
 from raftsim.server.requests import TOO_LARGE, UNKNOWN, Outcome, RelayReply
@@ -52,6 +53,7 @@ class TcpNetwork:
         info: PeerInfo,
         cluster_id: str,
         *,
+        history: History | None = None,
         region: str = "",
         api_url: str = "",
         limits: RpcLimits | None = None,
@@ -63,7 +65,7 @@ class TcpNetwork:
     ) -> None:
         self.dropped = 0
         self.process = secrets.token_hex(8)
-        self._own_hello = Hello(cluster_id, info, region, self.process)
+        self._own_hello = Hello(cluster_id, info, region, self.process, history=history)
         self._limits = limits or RpcLimits()
         self._rng = rng or Random()
         self._faults = faults

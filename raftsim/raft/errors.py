@@ -63,6 +63,20 @@ class EntriesLost(RaftError):
         )
 
 
+class Diverged(RaftError):
+    """Raised when this server's committed entries conflict with the leader's log. The server must stop.
+
+    This happens only if a forced recovery elected a leader without entries that this server has in its snapshot.
+    """
+
+    def __init__(self, leader: str, index: int) -> None:
+        super().__init__(
+            f"this server has committed entries up to index {index}, and leader {leader} doesn't have all of them. "
+            "The cluster was recovered with peers.json from a server with an older log. To keep those entries, recover "
+            "it again from this server alone. Otherwise, move this server's data directory aside and restart it"
+        )
+
+
 class ProtocolViolation(RaftError):
     """Raised when a peer sends a message that no correct peer would send.
 

@@ -78,6 +78,7 @@ def on_install(raft: RaftState, message: Install, now: float) -> None:
     if message.term < raft.term:
         raft.send_after_sync(_install_reply(raft, message, 0, done=False, round=0))
         return
+    raft.check_descent(message.src, meta.index, meta.term)
     election.on_leader_contact(raft, message.term, message.src, now)
     if meta.index > raft.commit:
         _accept_chunk(raft, message)

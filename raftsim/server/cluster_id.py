@@ -1,8 +1,7 @@
-"""Generation of cluster IDs, which keep the servers and data of different clusters apart.
+"""Generation of cluster IDs, which keep the servers, data, and clients of different clusters apart.
 
-Raft assumes that two log entries with the same index and term are identical, but that holds only within one cluster. A
-cluster that is rebuilt on the same addresses reuses the same indexes and terms, so Raft alone can't detect a server
-that still has the earlier cluster's data. That server would vote, and would serve old values as if they were current.
+A cluster keeps its ID through a forced recovery, and an operator can reuse an ID. See history.py for the identity that
+changes in those cases.
 """
 
 from __future__ import annotations
@@ -18,12 +17,12 @@ _ID_CHARS: Final = 16
 
 def new_cluster_id(initial_servers: Iterable[Server], nonce: str) -> str:
     """Return the ID of a new cluster. `nonce` is a random string that no other bootstrap uses."""
-    return _digest(f"{_listing(initial_servers)}{nonce}\n")
+    return short_digest(f"{_listing(initial_servers)}{nonce}\n")
 
 
 def legacy_cluster_id(initial_servers: Iterable[Server]) -> str:
     """Return the ID that releases before 0.3.0 compute. It's the same for every bootstrap of these servers."""
-    return _digest(_listing(initial_servers))
+    return short_digest(_listing(initial_servers))
 
 
 def cluster_conflict(peer_name: str, peer_cluster_id: str, own_cluster_id: str) -> str:
@@ -33,17 +32,21 @@ def cluster_conflict(peer_name: str, peer_cluster_id: str, own_cluster_id: str) 
     """
     if peer_cluster_id == own_cluster_id:
         return ""
-    printable_name = peer_name if peer_name.isprintable() else repr(peer_name)
     return (
-        f"{printable_name} belongs to cluster {peer_cluster_id!r}, but this server belongs to {own_cluster_id!r}. "
-        "One of them may have data from an earlier cluster on the same addresses. Stop the server whose cluster ID "
-        "differs from the rest, move its data directory aside, and restart it"
+        f"{printable(peer_name)} belongs to cluster {peer_cluster_id!r}, but this server belongs to "
+        f"{own_cluster_id!r}. One of them may have data from an earlier cluster on the same addresses. Stop the server "
+        "whose cluster ID differs from the rest, move its data directory aside, and restart it"
     )
+
+
+def printable(peer_name: str) -> str:
+    """Quote a name that could otherwise forge log lines."""
+    return peer_name if peer_name.isprintable() else repr(peer_name)
 
 
 def _listing(servers: Iterable[Server]) -> str:
     return "".join(f"{server.id} {server.address}\n" for server in sorted(servers, key=lambda server: server.id))
 
 
-def _digest(text: str) -> str:
+def short_digest(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()[:_ID_CHARS]

@@ -106,7 +106,9 @@ class NodeView:
             **raft_reasons,
             "rejected": node.failure_detector.rejected(now),
             "waits_for": self._waits_for(raft_reasons["memory"], servers),
-            "waits_for_join": False,  # the agent sets this while the server has no cluster
+            # The agent sets these while the server has no cluster.
+            "waits_for_join": False,
+            "waits_for_leader": False,
         }
         server_status: ServerStatus = {
             **raft_status,  # type: ignore[typeddict-item]  # mypy expects the optional keys to come from here

@@ -1,30 +1,42 @@
-"""Discovery for a server that already knows its cluster's initial servers, but not the cluster ID."""
+"""Discovery for a server that already knows its cluster's initial servers, but not whether the cluster exists."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 from math import inf
 
 from raftsim.raft.config import Config
-from raftsim.server.cluster_id import legacy_cluster_id, new_cluster_id
-from raftsim.server.discovery import Decision, Discovery, DiscoveryView, describe_found_servers
+from raftsim.server.cluster_id import legacy_cluster_id
+from raftsim.server.discovery import Decision, Discovery, describe_found_servers
+from raftsim.server.discovery_view import LEADERLESS, LED, SEARCHING, DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
 
 
 class PlannedDiscovery(Discovery):
-    """Agrees on a cluster ID with the other servers in `plan`, the initial configuration.
+    """Bootstraps a cluster with the other servers in `plan`, the initial configuration, unless there already is one.
 
-    If any of them already has a cluster ID, this server adopts it. Otherwise, all of them must respond before the
-    coordinator generates the ID. The coordinator is the server with the lowest address among those that have the plan.
-    Servers that only have `retry_join` adopt the ID along with the plan.
+    A running cluster is joined whatever its initial servers were. Otherwise, all servers in the plan must respond
+    before the coordinator generates the IDs. The coordinator is the server with the lowest address among those that
+    have the plan. Servers that only have `retry_join` adopt the IDs along with the plan.
     """
 
     def __init__(
-        self, own_info: PeerInfo, plan: Config, regional: tuple[RegionServer, ...] = (), process: str = ""
+        self,
+        own_info: PeerInfo,
+        plan: Config,
+        regional: tuple[RegionServer, ...] = (),
+        process: str = "",
+        *,
+        contacts: Iterable[str] = (),
+        configured_id: str = "",
     ) -> None:
         other_addresses = [server.address for server in plan.servers if server.id != own_info.id]
-        super().__init__(own_info, len(plan.servers), other_addresses, regional, process)
+        expect = len(plan.servers)
+        super().__init__(
+            own_info, expect, other_addresses, regional, process, contacts=contacts, configured_id=configured_id
+        )
         self._plan = plan
         self._planned = tuple((server.id, server.address) for server in plan.servers)
         self._has_contact = False
@@ -37,7 +49,7 @@ class PlannedDiscovery(Discovery):
     @property
     def others(self) -> list[str]:
         """The addresses to query in every round. This includes missing servers, because all of them are required."""
-        return sorted((self._views.keys() | self._listed) - {self._own_info.address})
+        return sorted({*self._views, *self._members, *self._listed} - {self._own_info.address})
 
     @property
     def grace_s(self) -> float:
@@ -68,6 +80,8 @@ class PlannedDiscovery(Discovery):
                 "cluster. To rejoin that cluster, make its servers reachable. To bootstrap a new cluster, stop them "
                 "and restart this server"
             )
+        elif searching := [view.info.address for view in self._planned_views() if view.stage == SEARCHING]:
+            parts.append(f"waiting for {', '.join(searching)} to rule out an existing cluster")
         elif not missing and self._coordinator() != self._own_info.address:
             parts.append(
                 f"waiting for {self._coordinator()} to generate the cluster ID. If this persists, check its logs"
@@ -75,35 +89,31 @@ class PlannedDiscovery(Discovery):
         return "; ".join(parts)
 
     def _ineligible_reason(self, view: DiscoveryView, asked: str) -> str:
-        if view.first and sorted(view.first) != sorted(self._planned):
+        # Only a bootstrap needs equal plans. A running cluster may have grown, or been recovered with other members.
+        if view.stage not in (LEADERLESS, LED) and view.first and sorted(view.first) != sorted(self._planned):
             addresses = ", ".join(address for _, address in view.first)
             return f"{view.info.name} has different initial servers: {addresses}"
         if reason := super()._ineligible_reason(view, asked):
             return reason
-        # Without `has_term`, a compacted log looks like the empty log of a server that joins during the bootstrap.
-        if view.cluster_id and not view.has_term and not self._confirms_plan(view):
+        # Before 0.3.0, a compacted log looks like the empty log of a server that joins during the bootstrap.
+        is_ambiguous = view.cluster_id and not view.coordinated and not view.first
+        if is_ambiguous and view.cluster_id not in (legacy_cluster_id(self._plan.servers), self._configured_id):
             return (
                 f"{view.info.name} runs a release before 0.3.0 and doesn't report the initial servers of cluster "
                 f"{view.cluster_id!r}. If that cluster is running, upgrade that server"
             )
         return ""
 
-    def _confirms_plan(self, view: DiscoveryView) -> bool:
-        """Return whether the other server's cluster is known to have started from this plan."""
-        return sorted(view.first) == sorted(self._planned) or view.cluster_id == legacy_cluster_id(self._plan.servers)
+    @property
+    def _ignores_other_clusters(self) -> bool:
+        return True
 
-    def _adopt(self, view: DiscoveryView) -> Decision:
-        # If the plan isn't confirmed, the cluster has a term (see `_ineligible_reason`). Its bootstrap is therefore
-        # complete and doesn't depend on this server.
-        first = self._plan if self._confirms_plan(view) else None
-        return Decision(view.cluster_id, first, view.shows_running_cluster)
-
-    def _try_bootstrap(self) -> None:
+    def _bootstrap(self) -> Decision | None:
         views = self._planned_views()
-        if len({view.info.id for view in views}) < len(self._planned) - 1 or self._unanswered_members:
-            return
-        if self._coordinator() == self._own_info.address:
-            self.decision = Decision(new_cluster_id(self._plan.servers, self._process), self._plan)
+        have_all_met = len({view.info.id for view in views}) == len(self._planned) - 1
+        if not have_all_met or self._coordinator() != self._own_info.address:
+            return None
+        return self._new_cluster(self._plan, views)
 
     def _coordinator(self) -> str:
         return min([self._own_info.address, *(view.info.address for view in self._planned_views() if view.first)])

@@ -79,6 +79,8 @@ class WhyStatus(RaftReasons):
     waits_for: NotRequired[str | None]  # a message that explains why this server isn't in a running cluster yet
     # Whether the server needs a manual join, because it has no cluster and no address to try.
     waits_for_join: NotRequired[bool]
+    # Whether the server has no data, and has found a cluster that it can't join until that cluster has a leader.
+    waits_for_leader: NotRequired[bool]
 
 
 class LatencySummary(TypedDict):
@@ -177,3 +179,4 @@ class ServerStatus(RaftStatus):
     autopilot: AutopilotStatus | None  # None except on the leader
     measured: NotRequired[MeasuredStatus]  # omitted by `status(measured=False)`, which the simulator uses
     cluster_id: NotRequired[str]  # added by the HTTP API and the agent, but not to a status fetched from the leader
+    history_id: NotRequired[str]  # added along with `cluster_id`

@@ -20,7 +20,7 @@ from typing import Final, Literal, Protocol
 
 from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.config import Config
-from raftsim.raft.log import Restored, SnapshotMeta
+from raftsim.raft.log import HardState, Restored, SnapshotMeta
 from raftsim.raft.output import ChunkRequest, Write
 from raftsim.server.ports import Disk
 from raftsim.server.storage.errors import NoSpace, StorageError
@@ -116,11 +116,11 @@ class SimDisk(Disk):
         """Open the disk for a starting server. Raises StorageError if the contents are unusable, or PowerCut."""
         return self.store.start()
 
-    def replace_members(self, members: Config) -> None:
+    def replace_members(self, members: Config, hard: HardState) -> None:
         """Apply a peers.json file while the server is down. Raises ValueError if the disk stores bytes."""
         if not isinstance(self.store, RecordStore):
             raise ValueError("peers.json recovery requires a disk that stores records")
-        self.store.replace_members(members)
+        self.store.replace_members(members, hard)
 
     def refuse(self, reason: str) -> StorageError:
         """Make every future startup fail with `reason`, and return the error that will be raised."""

@@ -8,7 +8,7 @@ from random import Random
 from typing import Final
 
 from raftsim.raft.config import Config
-from raftsim.raft.log import CONFIG, Entry, Restored, SnapshotMeta
+from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Chunk, Write
 from raftsim.server.storage.errors import LogRefused, StorageError
 from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
@@ -95,10 +95,10 @@ class RecordStore(Store):
         self._compacting = (last_seq, index)
         self._compact()
 
-    def replace_members(self, members: Config) -> None:
+    def replace_members(self, members: Config, hard: HardState) -> None:
         """Replace the members in every stored configuration, like server/storage/quorum_recovery.py."""
         contents = self._contents
-        contents.hard = replace(contents.hard, founder=True)
+        contents.hard = hard
         contents.entries = [
             Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry for entry in contents.entries
         ]

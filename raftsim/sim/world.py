@@ -2,8 +2,8 @@
 
 Server IDs are addresses in Raft protocol 2 and UUIDs in protocol 3, and `ids` maps names to IDs. A newly added server
 has an empty disk, and it isn't a member until a configuration includes it. When one of the initial servers is wiped,
-its new disk contains the initial configuration, just as it would for an agent restarted with the same configuration
-file.
+its new disk contains the initial configuration, and the other initial servers refuse to confirm it. If they can't, the
+server starts with an empty log instead, like an agent that has found a running cluster.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from raftsim.server import graceful_leave
 from raftsim.server.cluster_id import new_cluster_id
 from raftsim.server.failure_detector import PING_INTERVAL_S
 from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.history import History
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.operator_restore import restore_steps
 from raftsim.server.peer_messages import PEER_PROTOCOL
@@ -106,6 +107,8 @@ class World(Simulation[Host]):
         self._initial_names = self.names
         self._genesis = initial(Server(info.id, info.address) for info in map(self._members.add, self.names))
         self.cluster_id = new_cluster_id(self._genesis.servers, str(Random(f"{seed}/cluster ID").getrandbits(64)))
+        self._history = History(self.cluster_id)
+        self._wiped: set[str] = set()  # servers that haven't started since they lost their data
         self.reference = Reference(machine, self._report_mismatch) if compared else None
         if self.reference is not None:
             self._listen(self.reference.observe, (REQUEST, OUTCOME))
@@ -228,8 +231,11 @@ class World(Simulation[Host]):
         host = self.hosts[name]
         if any(other.info.address == host.info.address for other in self.hosts.values() if other.node is not None):
             host.halted = f"can't listen for peers on {host.info.address}: another server is using that address"
-        else:
-            super().start(name)
+            return
+        if name in self._wiped and self._must_join(name):
+            host.wipe(Restored(incarnation=self._members.new_incarnation()))
+        self._wiped.discard(name)
+        super().start(name)
 
     def add(self, name: str, raft_protocol: int | None = None) -> None:
         """Start a new server with an empty disk. It isn't part of any configuration yet.
@@ -248,6 +254,7 @@ class World(Simulation[Host]):
             self.crash(name)
         self._record_fault("wipe", name)
         self.hosts[name].wipe(self._new_store(name))
+        self._wiped.add(name)
 
     def restart_with_stale_data(self, name: str, requests: Iterable[Request] = ()) -> None:
         """Restart a server with a data directory left over from an earlier cluster at the same addresses.
@@ -259,6 +266,7 @@ class World(Simulation[Host]):
         if self.hosts[name].node is not None:
             self.crash(name)
         self._record_fault("stale data", name)
+        self._wiped.discard(name)
         self.hosts[name].install_stale_disk(earlier.hosts[name].disk.restored(), earlier.cluster_id)
         self.start(name)
 
@@ -288,7 +296,8 @@ class World(Simulation[Host]):
         """Start recovering from quorum loss by giving a server a peers.json file.
 
         `members` maps each member's name to whether it's a voter. Raises ValueError if any server is up, because that
-        server would keep running the old cluster alongside the new one.
+        server would keep running the old cluster alongside the new one. Servers that keep their data and don't get the
+        same file stay outside the recovered cluster, and their events aren't recorded.
         """
         if self.alive:
             raise ValueError(f"{', '.join(self.alive)} must be stopped first, or the cluster would split in two")
@@ -296,8 +305,14 @@ class World(Simulation[Host]):
         voters = tuple(sorted(self.ids[member] for member, is_voter in members.items() if is_voter))
         learners = tuple(sorted(self.ids[member] for member, is_voter in members.items() if not is_voter))
         config = check(Config(voters, learners=learners, servers=servers))
+        if name in self._wiped:
+            raise ValueError("no Raft state to recover")
         disk = self.hosts[name].disk
-        disk.replace_members(config)
+        self._history = self.hosts[name].recover(config, Random(f"{self.seed}/{name}/{self.now}").getrandbits(64))
+        for host in self.hosts.values():
+            host.set_current_history(self._history)
+            if host.is_foreign and not host.has_followed_leader():
+                self._wiped.add(host.name)
         self._record_fault("recover", name, *members)
         if self.reference is not None:
             self.reference.end()
@@ -320,7 +335,7 @@ class World(Simulation[Host]):
     # Internals
 
     def _set_up(self, name: str, contents: Restored) -> None:
-        self.place(Host(self._members.infos[name], name, contents, self._server_config))
+        self.place(Host(self._members.infos[name], name, contents, self._server_config, self._history))
 
     def _run_earlier_cluster(self, member: str, requests: Iterable[Request]) -> World:
         """Bootstrap another cluster with the same initial servers, add `member` if necessary, and stop `member`."""
@@ -344,6 +359,15 @@ class World(Simulation[Host]):
         earlier.run(EARLIER_CLUSTER_S)
         earlier.stop(member)
         return earlier
+
+    def _must_join(self, name: str) -> bool:
+        """Return whether a wiped server must start with an empty log rather than the initial configuration."""
+        members = [host for host in self.hosts.values() if host.name != name and not host.is_foreign]
+        if not self._history.recoveries:
+            initial_members = (host for host in members if host.name in self._initial_names)
+            if name not in self._initial_names or any(host.has_term() for host in initial_members):
+                return False
+        return any(host.has_term() for host in members)
 
     def _new_store(self, name: str) -> Restored:
         store = bootstrapped(self._genesis) if name in self._initial_names else Restored()

@@ -361,18 +361,18 @@ def test_member_whose_region_changed_is_isolated(tmp_path: Path) -> None:
         assert not leader(machines, 2)
 
 
-def test_peers_json_cannot_merge_two_regions(tmp_path: Path) -> None:
+def test_peers_json_cannot_merge_two_clusters(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
-    for number, region in ((1, "oslo"), (2, "rome")):
-        with running(*machines.agent(number, expect=1, region=region), "-cluster-id=same") as agent:
+    for number in (1, 2):
+        with running(*machines.agent(number, expect=1), "-cluster-id=same") as agent:
             agent.wait_for("entering leader state")
     ids = [(tmp_path / f"n{number}/server/node-id").read_text() for number in (1, 2)]
     members = [{"id": id, "address": address} for id, address in zip(ids, machines.rpc, strict=True)]
     for number in (1, 2):
         (tmp_path / f"n{number}/server/raft/peers.json").write_text(json.dumps(members))
     with (
-        running(*machines.agent(1, expect=1, region="oslo"), "-cluster-id=same") as first,
-        running(*machines.agent(2, expect=1, region="rome"), "-cluster-id=same"),
+        running(*machines.agent(1, expect=1), "-cluster-id=same") as first,
+        running(*machines.agent(2, expect=1), "-cluster-id=same"),
     ):
-        first.wait_for(CONFLICT)
+        first.wait_for("recovered separately")
         assert not leader(machines, 1)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import errno
 import json
+import os
 import shutil
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -10,12 +12,12 @@ from typing import Any
 
 import pytest
 
-from raftsim.agent import ConfigError
-from raftsim.agent.identity import Identity
+from raftsim.agent import ConfigError, peers_json
 from raftsim.agent.peers_json import (
     MAX_FILE_BYTES,
     PEERS_INFO,
     PEERS_JSON,
+    complete_interrupted_recovery,
     read_peers,
     recover,
     reject_misplaced,
@@ -26,9 +28,11 @@ from raftsim.local_cluster.history import RECOVERY, read_history
 from raftsim.raft.config import Config, Server, of
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, Entry, HardState, Restored, SnapshotMeta, bootstrapped
 from raftsim.raft.output import Write
+from raftsim.server.history import History
 from raftsim.server.storage import quorum_recovery
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.inspection import inspect
 
 A, B, C, D = (f"127.0.0.1:{4647 + 10 * i}" for i in range(4))
@@ -39,8 +43,14 @@ HARD = HardState(4, B)
 RECOVERED = HardState(4, B, founder=True)  # the operator's file gives it a vote
 
 
-def whose(config: Config = OLD, id: str = A) -> Identity:
-    return Identity(id, id, "c1", config)
+def recover_as(path: Path, id: str = A, raft_protocol: int = 2) -> list[str]:
+    return recover(path, raft_protocol, Identity("c1", id), id)
+
+
+def history_of(path: Path) -> History:
+    identity = inspect(path).identity
+    assert identity is not None
+    return identity.known_history
 
 
 def fill(path: Path, *, snapshot: int = 0, id: str = A) -> Path:
@@ -80,17 +90,19 @@ def aside(path: Path) -> Path:
 
 
 @pytest.mark.slow
-def test_every_configuration_is_replaced_and_nothing_else_changes(tmp_path: Path) -> None:
+def test_every_configuration_is_replaced_and_no_other_entry_changes(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A, D])
-    (note,) = recover(tmp_path, 2, whose())
+    (note,) = recover_as(tmp_path)
     assert f"{file}: followed. Members: {A}, {D}. The log ends at index 9 in term 3" in note
-    assert opened(tmp_path) == Restored(RECOVERED, with_members(of(A, D), LOG))
+    restored = opened(tmp_path)
+    assert restored.entries == with_members(of(A, D), LOG)
+    assert restored.hard.founder
 
 
 def test_cluster_history_includes_the_recovery(tmp_path: Path) -> None:
     file = order(fill(tmp_path / "data"), [A])
-    (note,) = recover(tmp_path / "data", 2, whose())
+    (note,) = recover_as(tmp_path / "data")
     (tmp_path / "n1").mkdir()
     (tmp_path / "n1" / "agent.log").write_text(f"2026-11-23T07:00:01.000Z [WARN]  raftsim.agent: {note}\n")
     (found,) = read_history(tmp_path, Plan(ClusterSpec(), (NodePlan("n1", A, 4646, 4647, ""),)))
@@ -101,7 +113,7 @@ def test_cluster_history_includes_the_recovery(tmp_path: Path) -> None:
 def test_snapshot_gets_the_new_members_and_the_log_continues_after_it(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=6)
     order(tmp_path, [A])
-    recover(tmp_path, 2, whose())
+    recover_as(tmp_path)
     meta = SnapshotMeta(6, 1, of(A), 1)
     assert opened(tmp_path) == Restored(RECOVERED, LOG[6:], 6, 1, meta)
     data = DataDir.open(tmp_path, cluster_id="c1", server_id=A)
@@ -115,7 +127,7 @@ def test_snapshot_gets_the_new_members_and_the_log_continues_after_it(tmp_path: 
 def test_snapshot_that_covers_the_whole_log(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=9)
     order(tmp_path, [A])
-    (note,) = recover(tmp_path, 2, whose())
+    (note,) = recover_as(tmp_path)
     assert "The log ends at index 9 in term 3" in note
     assert opened(tmp_path) == Restored(RECOVERED, [], 9, 3, SnapshotMeta(9, 3, of(A), 1))
 
@@ -129,7 +141,7 @@ def test_survivors_keep_matching_entries(tmp_path: Path) -> None:
     data.close()
     for path, id in ((longer, A), (shorter, B)):
         order(path, [A, B, D])
-        recover(path, 2, whose(id=id))
+        recover_as(path, id)
     long, short = (inspect(path).restored.entries for path in (longer, shorter))
     assert long[:5] == short[:5]
     assert (short[5].term, short[5].data) == (2, of(A, B, D))
@@ -141,7 +153,7 @@ def test_old_state_is_preserved_and_can_be_restored(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=6)
     before = inspect(tmp_path)
     order(tmp_path, [A])
-    recover(tmp_path, 2, whose())
+    recover_as(tmp_path)
     kept = inspect(aside(tmp_path))
     assert (kept.restored, kept.identity) == (before.restored, before.identity)
     assert json.loads((aside(tmp_path) / "raft" / PEERS_JSON).read_text()) == [A]
@@ -155,9 +167,9 @@ def test_old_state_is_preserved_and_can_be_restored(tmp_path: Path) -> None:
 def test_peers_json_is_applied_only_once(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A])
-    assert recover(tmp_path, 2, whose())
+    assert recover_as(tmp_path)
     assert not file.exists()
-    assert recover(tmp_path, 2, whose()) == []
+    assert recover_as(tmp_path) == []
     assert sorted(place.name for place in (tmp_path / "raft").iterdir()) == [
         "LOCK",
         "identity.json",
@@ -171,12 +183,76 @@ def test_non_voters_and_an_unlisted_server(tmp_path: Path) -> None:
     fill(tmp_path, id=ID_A)
     file = order(tmp_path, [{"id": ID_A, "address": A}, {"id": ID_B.upper(), "address": B, "non_voter": True}])
     with pytest.raises(ConfigError, match=rf"peers\.json: this server \({C}, ID {C}\) isn't listed$"):
-        recover(tmp_path, 3, whose(id=C))
+        recover_as(tmp_path, C, raft_protocol=3)
     assert file.exists()
-    (followed,) = recover(tmp_path, 3, whose(id=ID_A))
+    (followed,) = recover_as(tmp_path, ID_A, raft_protocol=3)
     assert f"Members: {ID_A}, {ID_B} (non-voter)." in followed
     members = inspect(tmp_path).restored.entries[0].data
     assert members == Config((ID_A,), learners=(ID_B,), servers=(Server(ID_A, A), Server(ID_B, B)))
+
+
+def test_survivors_with_the_same_file_share_a_new_history(tmp_path: Path) -> None:
+    files = {"a": (A, [A, B]), "b": (B, [B, A]), "c": (C, [A, B, C])}
+    for name, (id, peers) in files.items():
+        order(fill(tmp_path / name, id=id), peers)
+        recover_as(tmp_path / name, id)
+    a, b, c = (history_of(tmp_path / name) for name in files)
+    assert a == b
+    assert len({a, c, History("c1")}) == 3
+
+
+def test_correcting_the_file_on_one_survivor_keeps_the_survivors_together(tmp_path: Path) -> None:
+    first, second = fill(tmp_path / "a"), fill(tmp_path / "b", id=B)
+    for peers in ([A, D], [A, B], [A, B]):
+        order(first, peers)
+        recover_as(first)
+    order(second, [A, B])
+    recover_as(second, B)
+    assert history_of(first) == history_of(second)
+
+
+def test_recovering_again_after_a_leader_renews_the_history(tmp_path: Path) -> None:
+    order(fill(tmp_path), [A, B])
+    recover_as(tmp_path)
+    first = history_of(tmp_path)
+    data = DataDir.open(tmp_path, cluster_id="c1", server_id=A)
+    term = data.restored.hard.term + 1
+    data.append([Write(1, HardState(term, A, founder=True), len(LOG) + 1, [Entry(term, NOOP)])])
+    data.close()
+    order(tmp_path, [A, B])
+    recover_as(tmp_path)
+    assert history_of(tmp_path).id != first.id
+    assert history_of(tmp_path).recoveries == 2
+
+
+def test_recoveries_in_the_same_second_keep_every_backup(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(peers_json.time, "strftime", lambda *_: "before-recovery-now")
+    fill(tmp_path)
+    for _ in range(3):
+        order(tmp_path, [A])
+        recover_as(tmp_path)
+    backups = sorted(tmp_path.glob("before-recovery-*"))
+    assert [backup.name for backup in backups] == [f"before-recovery-now{suffix}" for suffix in ("", "-2", "-3")]
+    assert inspect(backups[0]).restored.entries == LOG
+
+
+def test_old_state_stays_inside_a_raft_directory_on_another_file_system(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    raft = tmp_path / "raft"
+    real_rename = os.rename
+
+    def rename(source: Path, target: Path) -> None:
+        if Path(source).is_relative_to(raft) != Path(target).is_relative_to(raft):
+            raise OSError(errno.EXDEV, "Invalid cross-device link")
+        real_rename(source, target)
+
+    monkeypatch.setattr(os, "rename", rename)
+    order(fill(tmp_path), [A])
+    (note,) = recover_as(tmp_path)
+    assert str(aside(raft)) in note
+    assert inspect(aside(raft)).restored.entries == LOG
+    assert opened(tmp_path).entries == with_members(of(A), LOG)
 
 
 class Crash(Exception):
@@ -204,19 +280,20 @@ def test_recovery_interrupted_at_any_step_completes_on_the_next_start(
 
         monkeypatch.setattr(quorum_recovery, "_move", move)
         try:
-            recover(path, 2, whose())
+            recover_as(path)
             steps = survived
         except Crash:
             monkeypatch.setattr(quorum_recovery, "_move", really)
-            (note,) = recover(path, 2, whose())
+            (note,) = complete_interrupted_recovery(path)
             assert "completed an interrupted peers.json recovery" in note
         assert opened(path) == Restored(RECOVERED, LOG[6:], 6, 1, SnapshotMeta(6, 1, of(A), 1))
         assert inspect(aside(path)).restored == before
+        assert (history_of(aside(path)), history_of(path).recoveries) == (History("c1"), 1)
         names = {place.name for place in (path / "raft").iterdir()}
         assert names == {"LOCK", "identity.json", "snapshots", "wal"}
         if steps:
             break
-    assert steps == 6
+    assert steps == 7
 
 
 def test_crash_while_writing_the_new_state_keeps_the_old_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -230,10 +307,10 @@ def test_crash_while_writing_the_new_state_keeps_the_old_state(tmp_path: Path, m
     with monkeypatch.context() as patch:
         patch.setattr(quorum_recovery, "publish", crash)
         with pytest.raises(Crash):
-            recover(tmp_path, 2, whose())
+            recover_as(tmp_path)
     assert (tmp_path / "raft" / "recovering.tmp").is_dir()
     assert inspect(tmp_path).restored == before
-    assert recover(tmp_path, 2, whose())
+    assert recover_as(tmp_path)
     assert opened(tmp_path).snapshot == SnapshotMeta(6, 1, of(A), 1)
 
 
@@ -244,7 +321,7 @@ def test_nothing_to_recover(tmp_path: Path, *, begun: bool) -> None:
     (tmp_path / "raft").mkdir(exist_ok=True)
     file = order(tmp_path, [A])
     with pytest.raises(StorageError, match="no Raft state to recover"):
-        recover(tmp_path, 2, whose())
+        recover_as(tmp_path)
     assert file.exists()
 
 
@@ -253,10 +330,10 @@ def test_running_server_and_foreign_data_are_left_alone(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A, B])
     with pytest.raises(StorageError, match=f"contains data for server '{A}', but this is server '{B}'"):
-        recover(tmp_path, 2, whose(id=B))
+        recover_as(tmp_path, B)
     data = DataDir.open(tmp_path, cluster_id="c1", server_id=A)
     with pytest.raises(StorageError, match="in use by process"):
-        recover(tmp_path, 2, whose())
+        recover_as(tmp_path)
     data.close()
     assert file.exists()
     assert opened(tmp_path).entries == LOG
@@ -312,7 +389,7 @@ def test_invalid_file_is_rejected_and_changes_nothing(
     file = tmp_path / "raft" / PEERS_JSON
     file.write_bytes(text.encode(errors="surrogateescape"))
     with pytest.raises(ConfigError) as caught:
-        recover(tmp_path, raft_protocol, whose())
+        recover_as(tmp_path, raft_protocol=raft_protocol)
     assert str(caught.value).startswith(f"{file}: ")
     assert message in str(caught.value)
     assert "\n" not in str(caught.value)

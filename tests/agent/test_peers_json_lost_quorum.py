@@ -12,6 +12,7 @@ import pytest
 
 from raftsim.agent.free_ports import free_ports
 from raftsim.agent.peers_json import PEERS_INFO, PEERS_JSON
+from raftsim.server.storage.data_dir import DataDir
 from tests.agent.processes import PATIENCE_S, Running, get, raftsim, running, wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.live]
@@ -137,12 +138,14 @@ def test_two_survivors_with_the_same_file_continue_together(tmp_path: Path) -> N
 
 def test_server_with_an_invalid_file_does_not_start(tmp_path: Path) -> None:
     servers = ThreeAgents(tmp_path, 2)
-    servers.raft(0).mkdir(parents=True)
+    DataDir.open(servers.raft(0).parent, cluster_id="c", server_id=servers.rpc[0]).close()
     file = servers.raft(0) / PEERS_JSON
     file.write_text('["127.0.0.1:4647"\n"127.0.0.1:4657"]')
     done = raftsim("agent", f"-config={servers.configs[0]}")
     assert done.returncode == 1
     assert done.stderr == f"==> Error starting agent: {file}: line 2, column 1: invalid JSON: Expecting ',' delimiter\n"
+    shutil.rmtree(servers.raft(0))
+    servers.raft(0).mkdir()
     file.write_text(json.dumps(servers.rpc))
     done = raftsim("agent", f"-config={servers.configs[0]}")
     assert done.stderr == f"==> Error starting agent: {servers.raft(0)}: no Raft state to recover\n"

@@ -54,7 +54,7 @@ def test_deleting_only_the_raft_directories_also_gives_a_new_id(site: Site) -> N
 
 
 @pytest.mark.parametrize("survivor", [3, 4], ids=["initial server", "added server"])
-def test_empty_servers_never_bootstrap_again_under_the_id_of_a_survivor(site: Site, survivor: int) -> None:
+def test_empty_servers_do_not_bootstrap_until_the_last_survivor_is_wiped(site: Site, survivor: int) -> None:
     earlier_id = site.cluster_id(*INITIAL)
     site.start(4)
     site.write("old")
@@ -64,6 +64,13 @@ def test_empty_servers_never_bootstrap_again_under_the_id_of_a_survivor(site: Si
     site.start(survivor)
     for number in emptied:
         site.start(number)
-        site.agents[number].wait_for(f"joining the existing cluster {earlier_id!r}")
+        site.agents[number].wait_for(f"found cluster {earlier_id!r}")
     assert site.read(1) is None
     assert not any(site.status(number)["leader"] for number in site.agents)
+    why = raftsim("why", *(f"-address=http://{site.machines.http[number - 1]}" for number in site.agents))
+    assert "peers.json" in why.stdout
+
+    site.kill(survivor)
+    site.erase(survivor)
+    site.start(survivor)
+    assert site.cluster_id(*INITIAL) != earlier_id

@@ -1,8 +1,10 @@
 """The server that does not know its cluster yet."""
 
 from collections.abc import Callable
+from dataclasses import replace
 
 from raftsim.agent.config import load
+from raftsim.agent.startup import Action, BootstrapSettings, Startup
 from raftsim.agent.waiting_server import WaitingServer
 from raftsim.machine.standard import standard_machine
 from raftsim.server.peer_messages import PeerInfo
@@ -11,9 +13,11 @@ from raftsim.server.requests import OK, Outcome, ReadStatus, Request
 
 
 async def test_requests_that_wait_for_a_leader_go_to_the_member_that_it_becomes() -> None:
-    config = load([], {}, dev=True)
+    config = replace(load([], {}, dev=True), rpc_bind=("127.0.0.1", 0))
     regions = Regions(RegionServer("global", "a", "http://a"))
-    waiting = WaitingServer(config, PeerInfo("a", "a.global", "a", 3), standard_machine(), regions, None)
+    info = PeerInfo("a", "a.global", "a", 3)
+    settings, startup = BootstrapSettings("a"), Startup(Action.SEARCH)
+    waiting = WaitingServer(config, info, standard_machine(), regions, None, settings, startup)
     await waiting.start()
     outcomes: list[Outcome] = []
     taken: list[Request] = []

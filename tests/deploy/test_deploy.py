@@ -15,7 +15,8 @@ import pytest
 from ruamel.yaml import YAML
 
 from raftsim.agent.config import load
-from raftsim.agent.identity import establish, plan_without_cluster_id
+from raftsim.agent.identity import identify
+from raftsim.agent.startup import StoredState
 from raftsim.cli.arguments.go_style_options import GoOption
 from raftsim.cli.commands.agent import agent
 from raftsim.cli.main import main
@@ -57,10 +58,10 @@ def check(tmp_path: Path, text: str, names: list[str], addresses: list[str]) -> 
         assert not config.warnings
         assert sorted(config.retry_join) == sorted(addresses)
         (tmp_path / name).mkdir()
-        plan = plan_without_cluster_id(config, tmp_path / name)
-        assert plan is not None
-        assert plan.address == address
-        found.append(plan.first)
+        own, settings = identify(config, tmp_path / name, StoredState())
+        assert settings.plan is not None
+        assert own.address == address
+        found.append(settings.plan)
     assert found == [found[0]] * len(names)
 
 
@@ -104,8 +105,8 @@ def test_the_configuration_for_three_machines(tmp_path: Path, capsys: pytest.Cap
     assert main(["config", "validate", str(DEPLOY / "server.hcl")]) == 0
     assert capsys.readouterr().err == ""
     for name, address in (("n1", "10.0.0.1:4647"), ("n3", "10.0.0.3:4647")):
-        identity = establish(load([DEPLOY / "server.hcl"], {"name": name}, dev=False), tmp_path)
-        assert identity.address == address
+        own, _ = identify(load([DEPLOY / "server.hcl"], {"name": name}, dev=False), tmp_path, StoredState())
+        assert own.address == address
 
 
 def test_the_page_shows_that_configuration() -> None:

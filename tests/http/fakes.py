@@ -165,6 +165,7 @@ class FakeAgent:
     waiting: list[Callable[[Outcome], None]] = field(default_factory=list)
     gone: list[Callable[[Outcome], None]] = field(default_factory=list)  # callbacks whose clients are gone
     cluster_id: str = "c"
+    history_id: str = "h"
     name: str = "n1"
     region: str = "global"
     regions: dict[str, OtherRegion] = field(default_factory=dict)

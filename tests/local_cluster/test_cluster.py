@@ -177,6 +177,7 @@ def test_restart_reports_that_the_cluster_has_shut_down(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_node_with_another_servers_data_reports_it(cluster: LocalCluster) -> None:
     cluster.start()
+    wait_until(lambda: all(status.term for status in cluster.status()))
     cluster.stop()
     data = [Path(node.data_dir) for node in cluster.plan.nodes]
     shutil.rmtree(data[0])

@@ -14,7 +14,7 @@ from raftsim.local_cluster.state_dir import cluster_dir
 from raftsim.raft.config import of
 from raftsim.raft.log import bootstrapped
 from raftsim.server.storage.data_dir import DataDir
-from tests.agent.processes import PATIENCE_S
+from tests.agent.processes import PATIENCE_S, wait_until
 
 
 def test_clusters_on_the_same_ports_get_different_ids(tmp_path: Path) -> None:
@@ -94,3 +94,33 @@ def test_a_server_with_stale_data_does_not_start_and_keeps_the_data(
         current.restart("n3")
     assert list((raft_dir / "wal").glob("*.wal"))
     current.destroy()  # only this object can reap the processes that it started
+
+
+@pytest.mark.slow
+@pytest.mark.live
+@pytest.mark.parametrize(("nodes", "raft_protocol"), [(1, 2), (2, 3)])
+def test_wiped_initial_servers_only_bootstrap_again_once_no_added_server_has_data(
+    tmp_path: Path, nodes: int, raft_protocol: int
+) -> None:
+    spec = ClusterSpec(nodes=nodes, http_port=0, rpc_port=0, raft_protocol=raft_protocol)
+    cluster = LocalCluster.create(tmp_path / "c", spec, tied=True)
+    initial_names = list(cluster.nodes)
+    try:
+        cluster.start()
+        leader = cluster.await_leader(PATIENCE_S)
+        added = cluster.add()
+        path = f"/v1/agent/join?address={added.rpc_address}"
+        cluster.nodes[leader.name].exchange(path, {}, cluster.credentials)
+        wait_until(lambda: cluster.status()[-1].term)
+        cluster.kill(added.name)
+        for name in initial_names:
+            cluster.wipe(name)
+        cluster.start_together(initial_names)
+        assert all(status.raft["why"]["waits_for_join"] for status in cluster.status()[:nodes])
+
+        for name in cluster.nodes:
+            cluster.wipe(name)
+        cluster.start()
+        assert cluster.await_leader(PATIENCE_S).raft["history_id"] != leader.raft["history_id"]
+    finally:
+        cluster.kill_all()

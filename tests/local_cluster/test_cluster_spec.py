@@ -9,7 +9,8 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent.config import load
-from raftsim.agent.identity import establish
+from raftsim.agent.identity import identify
+from raftsim.agent.startup import StoredState
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, load_plan, make_plan
 from raftsim.local_cluster.errors import ClusterError
@@ -54,9 +55,9 @@ def test_nodes_agree_on_the_initial_configuration(tmp_path: Path, raft_protocol:
         assert not config.warnings
         assert config.data_dir is not None
         config.data_dir.mkdir(parents=True)
-        found.append(establish(config, config.data_dir))
-    assert [identity.id for identity in found] == [node.id for node in cluster.plan.nodes]
-    assert len({(identity.cluster_id, identity.first) for identity in found}) == 1
+        found.append(identify(config, config.data_dir, StoredState()))
+    assert [own.id for own, _ in found] == [node.id for node in cluster.plan.nodes]
+    assert len({(settings.cluster_id, settings.plan) for _, settings in found}) == 1
 
 
 @pytest.mark.parametrize(

@@ -43,9 +43,7 @@ class Cluster:
         data.bootstrap(bootstrapped(initial(members)))
         self.machines[id] = Variables()
         return LiveServer(
-            history_id="history",
             info=info_of(id, port),
-            cluster_id="c",
             data=data,
             listen=("127.0.0.1", port),
             machine=Sessions(self.machines[id]),

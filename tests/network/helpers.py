@@ -8,10 +8,12 @@ import socket
 from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
 
+from raftsim.network.discovery_port import DiscoveryPort
 from raftsim.network.remote_log import LogRequest, LogTap
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.messages import Vote
+from raftsim.server.discovery import Decision
 from raftsim.server.peer_messages import PeerInfo, PeerMessage
 from raftsim.server.requests import OK, Outcome, Request
 
@@ -114,3 +116,9 @@ class FakeNode:
 
 def vote(src: str, dst: str, term: int = 1) -> Vote:
     return Vote(term, src, dst, 0, 0)
+
+
+async def discovering(port: DiscoveryPort, number: int) -> asyncio.Task[Decision | None]:
+    """Open the discovery port on the given port number, and return the task that waits for its decision."""
+    await port.listen(("127.0.0.1", number))
+    return asyncio.create_task(port.run(0))

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from contextlib import closing
 from dataclasses import replace
-from socket import socket
 
 import pytest
 
@@ -22,9 +21,11 @@ from raftsim.network.wire.discovery_messages import (
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Decision, Discovery, DiscoveryView
+from raftsim.server.discovery import Decision, Discovery
+from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.history import History
 from raftsim.server.regions import MAX_SERVERS, RegionServer
-from tests.network.helpers import eventually, info_of, vote
+from tests.network.helpers import discovering, info_of, vote
 from tests.network.peers import Peers, connected, received
 
 
@@ -95,8 +96,7 @@ async def test_the_default_gossip_port_falls_back_to_the_rpc_port(
 
 async def test_a_server_without_a_cluster_rejects_invalid_connections(ports: list[int]) -> None:
     assembly = Discovery(info_of("n1", ports[0]), 2, [])
-    deciding = asyncio.create_task(DiscoveryPort(assembly, 60, lambda _: None).run(("127.0.0.1", ports[0]), 0))
-    await eventually(lambda: _listening(ports[0]))
+    deciding = await discovering(DiscoveryPort(assembly, 60, lambda _: None), ports[0])
     for garbage in (frame(b"\xc1"), b"GET / HTTP/1.1\r\n\r\n", b""):
         reader, writer = await asyncio.open_connection("127.0.0.1", ports[0])
         writer.write(garbage)
@@ -107,7 +107,7 @@ async def test_a_server_without_a_cluster_rejects_invalid_connections(ports: lis
         f"127.0.0.1:{ports[0]}", DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), None
     )
     assert answer.view.cluster_id == ""
-    assert await asyncio.wait_for(deciding, 30) == Decision("c", None, running=True)
+    assert await asyncio.wait_for(deciding, 30) == Decision("c", History("c"), None)
 
 
 async def test_a_server_queries_a_cluster_that_dials_it(ports: list[int]) -> None:
@@ -121,11 +121,10 @@ async def test_a_server_queries_a_cluster_that_dials_it(ports: list[int]) -> Non
 
     server = await asyncio.start_server(tell, "127.0.0.1", ports[0])
     assembly = Discovery(info_of("n2", ports[1]), 2, [])
-    deciding = asyncio.create_task(DiscoveryPort(assembly, 60, lambda _: None).run(("127.0.0.1", ports[1]), 0))
-    await eventually(lambda: _listening(ports[1]))
+    deciding = await discovering(DiscoveryPort(assembly, 60, lambda _: None), ports[1])
     _, writer = await asyncio.open_connection("127.0.0.1", ports[1])
     writer.write(encode_hello(Hello("c", member)))
-    assert await asyncio.wait_for(deciding, 30) == Decision("c", None, running=True)
+    assert await asyncio.wait_for(deciding, 30) == Decision("c", History("c"), None)
     writer.close()
     stop_listening(server)
     await server.wait_closed()
@@ -143,13 +142,8 @@ async def test_a_dropped_query_is_only_reported_if_it_recurs(ports, caplog, drop
 
     server = await asyncio.start_server(respond, "127.0.0.1", ports[0])
     assembly = Discovery(info_of("n2", ports[1]), 2, [f"127.0.0.1:{ports[0]}"])
-    decision = await asyncio.wait_for(DiscoveryPort(assembly, 0.01, lambda _: None).run(("127.0.0.1", ports[1]), 0), 30)
+    decision = await asyncio.wait_for(await discovering(DiscoveryPort(assembly, 0.01, lambda _: None), ports[1]), 30)
     stop_listening(server)
     await server.wait_closed()
-    assert decision == Decision("c", None, running=True)
+    assert decision == Decision("c", History("c"), None)
     assert ("without responding" in caplog.text) == is_reported
-
-
-def _listening(port: int) -> bool:
-    with socket() as probe:
-        return probe.connect_ex(("127.0.0.1", port)) == 0

@@ -12,7 +12,7 @@ from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.network.wire.handshake import Hello, encode_hello
-from raftsim.server.discovery import DiscoveryView
+from raftsim.server.discovery_view import DiscoveryView
 from raftsim.server.roster import MAX_SEEN
 from tests.network.helpers import FakeNode, eventually, info_of, vote
 from tests.network.peers import LIMITS

@@ -18,7 +18,7 @@ from raftsim.network.event_loop import loop_factory, run
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
 from raftsim.raft.output import Write
 from raftsim.raft.roles import FOLLOWER
-from raftsim.server.discovery import DiscoveryView
+from raftsim.server.discovery_view import DiscoveryView
 from raftsim.server.operator_restore import restore_steps
 from raftsim.server.requests import (
     LEADERSHIP_LOST,

@@ -406,3 +406,12 @@ def test_an_operator_may_remove_a_wiped_server() -> None:
     assert change(world, **{name: REMOVE}).kind == OK
     world.run(5)
     assert name not in members(world)
+
+
+def test_a_wiped_sole_founder_does_not_regain_its_vote_by_restarting_with_the_first_entry() -> None:
+    restored = Restored(HardState(term=3), [Entry(0, CONFIG, of("a"))], incarnation=7)
+    server = Raft("a", restored, Settings(), Random(0), 0.0)
+    for now in range(10):
+        server.tick(float(now))
+    assert not server.founding.founder
+    assert server.term == 3

@@ -12,7 +12,9 @@ import pytest
 
 from raftsim.raft.config import initial
 from raftsim.server.cluster_id import legacy_cluster_id
-from raftsim.server.discovery import Decision, Discovery, DiscoveryView, name_is_met
+from raftsim.server.discovery import Decision, Discovery, name_is_met
+from raftsim.server.discovery_view import BOOTSTRAPPING, LEADERLESS, LED, SEARCHING, DiscoveryView
+from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
 
@@ -21,6 +23,23 @@ SEEDS = 300
 
 def info(name: str) -> PeerInfo:
     return PeerInfo(f"id-{name}", f"{name}.global", f"{name}:1", 3)
+
+
+def joins(cluster_id: str) -> Decision:
+    return Decision(cluster_id, History(cluster_id), None)
+
+
+def member(name: str, stage: str, history: str = "x", first: str = "") -> DiscoveryView:
+    """Return the view of a member of cluster x, whose initial servers are named by the letters in `first`."""
+    return DiscoveryView(
+        info(name),
+        "x",
+        first=tuple((info(other).id, info(other).address) for other in first),
+        coordinated=True,
+        has_term=stage != BOOTSTRAPPING,
+        history=History(history),
+        reported_stage=stage,
+    )
 
 
 class Crowd:
@@ -41,8 +60,15 @@ class Crowd:
         if decision is None:
             return self.servers[name].view
         first = decision.first
+        has_leader = decision.history.id in self.begun()
         return DiscoveryView(
-            info(name), decision.cluster_id, first=tuple((s.id, s.address) for s in first.servers) if first else ()
+            info(name),
+            decision.cluster_id,
+            first=tuple((server.id, server.address) for server in first.servers) if first else (),
+            coordinated=True,
+            has_term=has_leader,
+            history=decision.history,
+            reported_stage=LED if has_leader else BOOTSTRAPPING,
         )
 
     def ask(self, name: str, address: str, *, answered: bool = True) -> None:
@@ -62,6 +88,13 @@ class Crowd:
 
     def hear(self, name: str, view: DiscoveryView, asked: str) -> None:
         self.servers[name].receive_view(view, asked)
+        self.record(name)
+
+    def finish_search(self, name: str) -> None:
+        self.servers[name].searched()
+        self.record(name)
+
+    def record(self, name: str) -> None:
         decision = self.servers[name].decision
         if decision is not None:
             self.decided.setdefault(name, decision)
@@ -70,16 +103,17 @@ class Crowd:
         for name, server in self.servers.items():
             for address in [*server.to_try, *server.others]:
                 self.ask(name, address)
+            self.finish_search(name)
 
     def begun(self) -> set[str]:
-        """Return the IDs of the clusters that can elect a leader, because all their initial servers chose them."""
+        """Return the IDs of the histories that can elect a leader, because all their initial servers chose them."""
         chosen = {name: decision for name, decision in self.decided.items() if decision.first is not None}
         return {
-            decision.cluster_id
+            decision.history.id
             for decision in chosen.values()
             if decision.first is not None
             and all(
-                chosen.get(server.address[:1], Decision("", None)).cluster_id == decision.cluster_id
+                chosen.get(server.address[:1], joins("")).history == decision.history
                 for server in decision.first.servers
             )
         }
@@ -120,8 +154,9 @@ def test_a_server_that_finds_a_cluster_joins_it(expect: int) -> None:
     first = tuple((f"id-{name}", f"{name}:1") for name in "bcd")
     newcomer = Discovery(info("a"), expect, ["b:1"])
     newcomer.receive_view(DiscoveryView(info("b"), "x", first=first), "b:1")
-    assert newcomer.decision == Decision("x", None)
+    assert newcomer.decision == joins("x")
     late = Discovery(info("d"), 3, ["b:1"])
+    late.searched()
     late.receive_view(DiscoveryView(info("b"), "x", first=first), "b:1")
     assert late.decision is not None
     assert late.decision.first is not None
@@ -180,6 +215,7 @@ def test_one_of_a_hosts_two_addresses_is_enough() -> None:
 
 def test_own_address_and_aliases_do_not_count_as_extra_servers() -> None:
     server = Discovery(info("a"), 2, ["a:1", "localhost:1", "other-name-of-b:1"])
+    server.searched()
     server.receive_view(server.view, "localhost:1")
     assert server.missing == ["other-name-of-b:1"]
     server.receive_view(DiscoveryView(info("b"), "", 2, ("a:1", "b:1"), complete=True), "other-name-of-b:1")
@@ -208,6 +244,8 @@ def test_partitions_and_restarts_never_lead_to_two_clusters(seed: int) -> None:
             address = rng.choice([*server.missing, *server.others, f"{name}:1"])
             if side[name] == side.get(address[:1]) and rng.random() < 0.8:
                 crowd.ask(name, address, answered=rng.random() < 0.8)
+            if rng.random() < 0.5:
+                crowd.finish_search(name)
             if rng.random() < 0.03 and name not in crowd.decided:
                 crowd.servers[name] = crowd.start(name)
             ever |= crowd.begun()
@@ -217,18 +255,19 @@ def test_partitions_and_restarts_never_lead_to_two_clusters(seed: int) -> None:
 def test_the_runs_above_could_have_two_clusters_and_often_have_one() -> None:
     """Join lists with no common address allow two clusters. Most of the random runs bootstrap one cluster."""
     apart = Crowd("abcd", 2, {"a": "b", "b": "a", "c": "d", "d": "c"})
-    for _ in range(3):
+    for _ in range(4):
         apart.round()
     assert len(apart.begun()) == 2
 
 
 def test_a_server_dialed_by_a_cluster_does_not_bootstrap_without_it() -> None:
     server = Discovery(info("c"), 2, [])
+    server.searched()
     server.dialed_by_member("a:1")
     server.receive_view(DiscoveryView(info("d"), "", 2, ("c:1", "d:1"), complete=True), "")
     assert server.decision is None
     server.receive_view(DiscoveryView(info("a"), "x"), "a:1")
-    assert server.decision == Decision("x", None, running=True)
+    assert server.decision == joins("x")
 
 
 def test_a_hostname_that_dials_must_respond_again() -> None:
@@ -277,4 +316,64 @@ def test_the_cluster_of_another_region_is_not_joined() -> None:
     server.receive_view(DiscoveryView(info("b"), "x", regional=(there,)), "b:1")
     assert (server.decision, server.missing, server.others) == (None, ["c:1"], [])
     server.receive_view(DiscoveryView(replace(info("c"), name="c.a"), "y"), "c:1")
-    assert server.decision == Decision("y", None)
+    assert server.decision == joins("y")
+
+
+@pytest.mark.parametrize("first", ["", "ab", "bc"])
+def test_an_empty_server_waits_until_the_cluster_has_a_leader(first: str) -> None:
+    server = Discovery(info("a"), 2, ["b:1"])
+    server.searched()
+    server.receive_view(member("b", LEADERLESS, first=first), "b:1")
+    assert server.decision is None
+    assert (server.waits_for_leader, server.view.stage, server.others) == (True, SEARCHING, ["b:1"])
+    assert "peers.json" in server.waits_for
+    server.receive_view(member("b", LED, "recovered", first), "b:1")
+    assert server.decision == Decision("x", History("recovered"), None)
+
+
+def test_a_cluster_that_only_one_server_knows_of_blocks_the_bootstrap_until_it_is_wiped() -> None:
+    crowd = Crowd("abc", 3, {})
+    crowd.hear("c", member("d", LEADERLESS), "")
+    for _ in range(4):
+        crowd.round()
+    assert not crowd.decided
+    crowd.servers["d"] = Discovery(info("d"), 0, [])
+    for _ in range(4):
+        crowd.round()
+    assert len(crowd.begun()) == 1
+
+
+def test_a_member_that_missed_the_first_election_cannot_confirm_a_wiped_server() -> None:
+    server = Discovery(info("a"), 3, ["c:1", "d:1"])
+    server.receive_view(member("c", BOOTSTRAPPING, first="abc"), "c:1")
+    server.receive_view(member("d", LEADERLESS, first="abc"), "d:1")
+    server.searched()
+    assert server.decision is None
+
+
+@pytest.mark.parametrize("moved", [{"name": "renamed"}, {"id": "b:2"}], ids=["same ID", "same name"])
+def test_a_server_that_moved_is_forgotten_once_its_old_address_is_silent(moved: dict[str, str]) -> None:
+    server = Discovery(info("a"), 3, [])
+    server.receive_view(DiscoveryView(info("b"), expect=3))
+    server.unreachable("b:1")
+    server.receive_view(DiscoveryView(replace(info("b"), address="b:2", **moved), expect=3))
+    assert server.view.met == ("a:1", "b:1", "b:2")  # the old address may still respond
+    server.unreachable("b:1")
+    assert server.view.met == ("a:1", "b:2")
+
+
+def test_a_server_on_the_join_list_is_never_forgotten() -> None:
+    server = Discovery(info("a"), 3, ["alias:1"])
+    server.receive_view(DiscoveryView(info("b"), expect=3), "alias:1")
+    server.receive_view(DiscoveryView(replace(info("c"), name="b.global"), expect=3))
+    server.unreachable("b:1")
+    assert server.view.met == ("a:1", "b:1", "c:1")
+
+
+def test_a_server_that_only_joins_ignores_other_clusters() -> None:
+    server = Discovery(info("a"), 0, [], configured_id="y", only_joins=True)
+    server.searched()
+    server.receive_view(member("b", LED))
+    assert (server.decision, server.view.stage) == (None, SEARCHING)
+    server.receive_view(replace(member("c", LED), cluster_id="y"))
+    assert server.decision == Decision("y", History("x"), None)

@@ -1,4 +1,4 @@
-"""Every bootstrap gets a unique cluster ID, and all of its servers agree on that ID."""
+"""Every bootstrap gets a unique history, and all of its servers agree on that history and on the cluster ID."""
 
 from __future__ import annotations
 
@@ -10,9 +10,11 @@ import pytest
 
 from raftsim.raft.config import Config, Server, initial
 from raftsim.server.cluster_id import cluster_conflict, legacy_cluster_id
-from raftsim.server.discovery import Decision, Discovery, DiscoveryView
+from raftsim.server.discovery import Decision, Discovery
+from raftsim.server.discovery_view import LED, DiscoveryView
+from raftsim.server.history import History
 from raftsim.server.planned_discovery import PlannedDiscovery
-from tests.server.test_discovery import Crowd, info
+from tests.server.test_discovery import Crowd, info, joins, member
 
 PROCESS_NUMBERS = count()
 FIRST = tuple((f"id-{name}", f"{name}:1") for name in "abc")
@@ -24,29 +26,43 @@ def plan_of(names: str) -> Config:
 
 
 class Bootstrap(Crowd):
-    """Servers a, b, and c. Those in `planned` know the initial servers, and the others only have `retry_join`."""
+    """Servers a, b, and c. Those in `planned` know the initial servers, and the others only have `retry_join`.
 
-    def __init__(self, planned: str) -> None:
+    Those in `configured` have a configured cluster ID.
+    """
+
+    def __init__(self, planned: str, configured: str = "") -> None:
         self.planned = planned
+        self.configured = configured
         super().__init__("abc", 3, {})
 
     def start(self, name: str) -> Discovery:
         process = f"process-{next(PROCESS_NUMBERS)}"
+        cluster_id = "configured" if name in self.configured else ""
         if name in self.planned:
-            return PlannedDiscovery(info(name), plan_of("abc"), process=process)
-        return Discovery(info(name), self.expect, self.lists[name], process=process)
+            return PlannedDiscovery(info(name), plan_of("abc"), process=process, configured_id=cluster_id)
+        return Discovery(info(name), self.expect, self.lists[name], process=process, configured_id=cluster_id)
 
     def finish(self) -> str:
-        """Run without faults, and return the ID that all servers agree on."""
+        """Run without faults, and return the history that all servers agree on."""
         for _ in range(4):
             self.round()
-        (cluster_id,) = self.begun()
-        return cluster_id
+        (history_id,) = {decision.history.id for decision in self.decided.values()}
+        assert len(self.decided) == 3
+        return history_id
 
 
 @pytest.mark.parametrize("planned", PLANNED_SERVERS)
 def test_two_bootstraps_of_the_same_servers_get_different_ids(planned: str) -> None:
     assert Bootstrap(planned).finish() != Bootstrap(planned).finish()
+
+
+@pytest.mark.parametrize("planned", PLANNED_SERVERS)
+@pytest.mark.parametrize("configured", ["abc", "c"])
+def test_a_configured_cluster_id_does_not_fix_the_history(planned: str, configured: str) -> None:
+    first, second = Bootstrap(planned, configured), Bootstrap(planned, configured)
+    assert first.finish() != second.finish()
+    assert {decision.cluster_id for decision in first.decided.values()} == {"configured"}
 
 
 @pytest.mark.slow
@@ -59,6 +75,7 @@ def test_restarts_of_any_server_and_wipes_of_one_never_block_a_bootstrap(planned
         for _ in range(rng.randrange(60)):
             name, other = rng.sample("abc", 2)
             bootstrap.ask(name, f"{other}:1", answered=rng.random() < 0.8)
+            bootstrap.finish_search(name)
             if rng.random() < 0.1 and (name == wiped or name not in bootstrap.decided):
                 bootstrap.decided.pop(name, None)
                 bootstrap.servers[name] = bootstrap.start(name)
@@ -67,10 +84,19 @@ def test_restarts_of_any_server_and_wipes_of_one_never_block_a_bootstrap(planned
 
 def test_the_coordinator_uses_the_legacy_id_if_an_earlier_release_takes_part() -> None:
     coordinator = Discovery(info("b"), 3, ["a:1", "c:1"], process="random")
+    coordinator.searched()
     ready = DiscoveryView(info("a"), "", 3, ("a:1", "b:1", "c:1"), complete=True)
     coordinator.receive_view(ready, "a:1")
     coordinator.receive_view(replace(ready, info=info("c"), coordinated=True), "c:1")
-    assert coordinator.decision == Decision(legacy_cluster_id(plan_of("abc").servers), plan_of("abc"))
+    cluster_id = legacy_cluster_id(plan_of("abc").servers)
+    assert coordinator.decision == Decision(cluster_id, History(cluster_id), plan_of("abc"))
+
+
+def test_the_history_has_the_configured_id_if_a_release_without_histories_takes_part() -> None:
+    coordinator = Discovery(info("a"), 2, ["b:1"], process="random", configured_id="x")
+    coordinator.searched()
+    coordinator.receive_view(DiscoveryView(info("b"), "", 2, ("a:1", "b:1"), complete=True, coordinated=True), "b:1")
+    assert coordinator.decision == Decision("x", History("x"), plan_of("ab"))
 
 
 @pytest.mark.parametrize("planned", ["", "a"])
@@ -82,18 +108,19 @@ def test_the_coordinator_uses_the_legacy_id_if_an_earlier_release_takes_part() -
         (DiscoveryView(info("d"), "x", first=FIRST), True),  # an added server of an earlier release
     ],
 )
-def test_an_initial_server_learns_whether_the_cluster_is_already_running(
+def test_an_initial_server_starts_with_an_empty_log_if_the_cluster_is_running(
     planned: str, view: DiscoveryView, running: bool
 ) -> None:
     server = Bootstrap(planned).servers["a"]
+    server.searched()
     server.receive_view(view)
-    assert server.decision == Decision("x", plan_of("abc"), running)
+    assert server.decision == Decision("x", History("x"), None if running else plan_of("abc"))
 
 
 def test_a_wiped_sole_initial_server_waits_to_be_added() -> None:
     server = Discovery(info("a"), 3, ["b:1"])
     server.receive_view(DiscoveryView(info("b"), "x", first=FIRST[:1], coordinated=True, has_term=True), "b:1")
-    assert server.decision == Decision("x", None, running=True)
+    assert server.decision == joins("x")
 
 
 @pytest.mark.parametrize("planned", ["", "b"])
@@ -127,40 +154,53 @@ def test_a_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
 
 
 def test_a_planned_server_reports_that_it_waits_for_the_coordinator() -> None:
-    server = PlannedDiscovery(info("b"), plan_of("ab"))
-    server.receive_view(PlannedDiscovery(info("a"), plan_of("ab")).view, "a:1")
+    server, coordinator = PlannedDiscovery(info("b"), plan_of("ab")), PlannedDiscovery(info("a"), plan_of("ab"))
+    server.receive_view(coordinator.view, "a:1")
+    assert "waiting for a:1 to rule out an existing cluster" in server.waits_for
+    coordinator.searched()
+    server.receive_view(coordinator.view, "a:1")
     assert "waiting for a:1 to generate the cluster ID" in server.waits_for
 
 
 @pytest.mark.parametrize("first", [FIRST, ()], ids=["new node ID", "compacted log"])
 @pytest.mark.parametrize("expect", [0, 3])
-def test_a_server_that_expects_a_bootstrap_notices_a_running_cluster(
-    first: tuple[tuple[str, str], ...], expect: int
-) -> None:
+def test_a_server_with_a_new_id_joins_a_running_cluster(first: tuple[tuple[str, str], ...], expect: int) -> None:
     server = Discovery(replace(info("a"), id="new"), expect, ["b:1"])
     server.receive_view(DiscoveryView(info("b"), "x", first=first, coordinated=True, has_term=True), "b:1")
-    assert server.decision == Decision("x", None, running=expect == 3)
+    assert server.decision == joins("x")
 
 
-def test_a_planned_server_drops_a_plan_that_a_running_cluster_cannot_confirm() -> None:
+def test_a_sole_initial_server_searches_before_it_bootstraps() -> None:
+    wiped, new = (PlannedDiscovery(info("a"), plan_of("a"), contacts=["b:1"]) for _ in range(2))
+    assert (wiped.to_try, wiped.decision) == (["b:1"], None)
+    wiped.receive_view(member("b", LED, first="a"), "b:1")
+    assert wiped.decision == joins("x")
+    new.searched()
+    assert new.decision is not None
+    assert new.decision.first == plan_of("a")
+
+
+@pytest.mark.parametrize("first", ["", "a", "abc"], ids=["compacted", "recovered", "grown"])
+def test_a_planned_server_joins_a_running_cluster_with_other_initial_servers(first: str) -> None:
     server = PlannedDiscovery(info("d"), plan_of("abcd"))
-    server.receive_view(DiscoveryView(info("a"), "x", coordinated=True, has_term=True), "a:1")
-    assert server.decision == Decision("x", None, running=True)
+    server.receive_view(member("a", LED, first=first), "a:1")
+    assert server.decision == joins("x")
 
 
 def test_an_earlier_release_without_a_log_cannot_make_an_initial_server_drop_its_plan() -> None:
     server = PlannedDiscovery(info("b"), plan_of("abc"))
+    server.searched()
     server.receive_view(DiscoveryView(info("d"), "x"))
     assert "d.global runs a release before 0.3.0" in server.waits_for
     server.receive_view(DiscoveryView(info("a"), "x", first=FIRST, coordinated=True), "a:1")
-    assert server.decision == Decision("x", plan_of("abc"))
+    assert server.decision == Decision("x", History("x"), plan_of("abc"))
 
 
 def test_a_legacy_cluster_id_confirms_the_plan() -> None:
     server = PlannedDiscovery(info("b"), plan_of("abc"))
     cluster_id = legacy_cluster_id(plan_of("abc").servers)
     server.receive_view(DiscoveryView(info("a"), cluster_id), "a:1")
-    assert server.decision == Decision(cluster_id, plan_of("abc"), running=True)
+    assert server.decision == joins(cluster_id)
 
 
 def test_a_peer_name_cannot_forge_log_lines() -> None:

@@ -184,17 +184,6 @@ def test_recovery_is_rejected_while_a_server_is_up() -> None:
         world.write_peers_json(survivor, {survivor: True})
 
 
-def test_a_server_that_returns_with_the_old_members_is_a_violation() -> None:
-    world = World(3, seed=1, strict=False)
-    assert world.run_until(lambda: world.leader() is not None, 5)
-    for name in world.names:
-        world.stop(name)
-    world.write_peers_json("n1", {"n1": True})
-    world.restart("n1")
-    world.restart("n2")
-    assert [violation.invariant for violation in world.violations][:1] == ["log matching"]
-
-
 def test_peers_json_recovery_requires_a_record_store() -> None:
     world = World(1, seed=1, disk=DiskModel(form=BYTES))
     world.stop("n1")

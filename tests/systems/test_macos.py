@@ -51,7 +51,7 @@ print({sys.platform for _ in range(10_000)})
 _SYNC = """
 import errno, os, tempfile, types
 from pathlib import Path
-from raftsim.agent.identity import write_durably
+from raftsim.agent.cluster_file import write_durably
 from raftsim.server.storage.files import OsDirectory, publish
 
 def control(fd, command):

@@ -66,7 +66,7 @@ def sources(config: tuple[str, ...], values: dict[str, Any]) -> tuple[list[Path]
 @option("retry-join", value="ADDR", multiple=True, help="The RPC address of a server to join. Can be repeated.")
 @option("retry-interval", value="TIME", help="How long to wait between join attempts. Default: 30s.")
 @option("retry-max", value="N", type=int, help="Maximum number of join attempts. Default: 0 (unlimited).")
-@option("join", help="Don't bootstrap. Wait to be added to the cluster specified by -cluster-id.", default=None)
+@option("join", help="Don't bootstrap. Wait to be added to an existing cluster.", default=None)
 @option("cluster-id", value="ID", help="The cluster ID. Default: generated at bootstrap.")
 @option("encrypt", value="KEY", help="The shared key that the cluster's servers use to authenticate each other.")
 @option(

@@ -163,8 +163,7 @@ def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
     """Add a server to the cluster as a non-voter.
 
     The leader replicates the log to the new server, but the server doesn't count toward the quorum until it's promoted.
-    Start the server first, with raftsim.join, the cluster ID, and an empty data directory. It will wait until you add
-    it.
+    Start the server first, with raftsim.join and an empty data directory. It will wait until you add it.
     """
     if not peer_address and not peer_id:
         raise Failure("Error adding peer: an address is required for the peer to add")

@@ -1,9 +1,9 @@
 """The Hello that two servers exchange when they connect, and the checks that decide whether they accept each other.
 
-A Hello is the first frame in each direction, and contains the server ID, cluster ID, and protocol version. The dialer
-sends first. The acceptor replies with its own Hello even if it rejects the dialer's, so that both sides can log the
-reason. Both sides have the same data and reach the same conclusion, except that only the dialer can check that it
-reached the server it intended to.
+A Hello is the first frame in each direction, and contains the server ID, cluster ID, history, and protocol version.
+The dialer sends first. The acceptor replies with its own Hello even if it rejects the dialer's, so that both sides can
+log the reason. Both sides have the same data and reach the same conclusion, except that only the dialer can check that
+it reached the server it intended to.
 
 Servers running different versions can connect as long as each understands the other, which allows rolling upgrades. A
 Hello therefore starts with the server's protocol version and the oldest version that it supports. These two fields must
@@ -16,12 +16,12 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.network.wire.frames import frame
-from raftsim.network.wire.message_codec import INFO
+from raftsim.network.wire.message_codec import HISTORY, INFO
 from raftsim.network.wire.packing import pack
 from raftsim.network.wire.records import DATA, TEXT, Family, Form
 from raftsim.network.wire.refusal import OtherCluster, unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.cluster_id import cluster_conflict
+from raftsim.server.history import History, peer_conflict
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
 from raftsim.server.regions import region_conflict
 
@@ -33,7 +33,7 @@ class Hello:
     """The first message on a link.
 
     `process` is a random string that's unique to each process, and `nonce` is used to prove the shared key. Earlier
-    releases don't send these fields or `region`.
+    releases don't send these fields, `region`, or `history`.
     """
 
     cluster_id: str
@@ -41,9 +41,12 @@ class Hello:
     region: str = ""
     process: str = ""
     nonce: bytes = b""
+    history: History | None = None
 
 
-HELLOS: Final = Family[Hello]("a hello", Form(1, Hello, TEXT, INFO, TEXT, TEXT, DATA, later=("", "", b"")))
+HELLOS: Final = Family[Hello](
+    "a hello", Form(1, Hello, TEXT, INFO, TEXT, TEXT, DATA, HISTORY, later=("", "", b"", None))
+)
 
 
 def encode_hello(hello: Hello) -> bytes:
@@ -81,7 +84,9 @@ def accept_hello(payload: bytes, own_hello: Hello, *, expected: str | None = Non
     Raises ProtocolViolation with the reason if this server must not connect to the peer.
     """
     hello = read_hello(payload, own_hello.info.peer_protocol)
-    if conflict := cluster_conflict(hello.info.name, hello.cluster_id, own_hello.cluster_id):
+    if conflict := peer_conflict(
+        hello.info.name, hello.cluster_id, hello.history, own_hello.cluster_id, own_hello.history
+    ):
         raise OtherCluster(conflict)
     if conflict := region_conflict(hello.info, hello.region, own_hello.region):
         raise ProtocolViolation(conflict)

@@ -26,6 +26,7 @@ from raftsim.network.wire.records import (
     Field,
     Form,
     one_of,
+    optional,
     rows_of,
 )
 from raftsim.raft import messages
@@ -34,6 +35,7 @@ from raftsim.raft.entry_serialization import entry_from_plain, entry_to_plain, m
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import Entry, SnapshotMeta
 from raftsim.server import requests
+from raftsim.server.history import History
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, Known, MemberInfo, PeerInfo, PeerMessage, Ping
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Outcome, Request
 from raftsim.server.roster import LEAVING, MAX_SEEN, PRUNED
@@ -55,6 +57,8 @@ INFOS: Final = Family[PeerInfo](
     Form(1, PeerInfo, ID, TEXT, ADDRESS, NUMBER, TEXT, TEXT, NUMBER, later=(OLDEST_PROTOCOL,)),
 )
 INFO: Final = Field(INFOS.from_plain, INFOS.to_plain)
+_HISTORIES: Final = Family[History]("a history", Form(1, History, ID, NUMBER))
+HISTORY: Final = optional(Field(_HISTORIES.from_plain, _HISTORIES.to_plain))
 _MARK: Final = one_of("a member status", "", LEAVING, PRUNED)
 _KNOWN: Final = Family[Known]("a member record", Form(1, Known, INFO, _MARK, NUMBER))
 KNOWN: Final = rows_of(Field(_KNOWN.from_plain, _KNOWN.to_plain), MAX_SEEN, f"more than {MAX_SEEN} servers")

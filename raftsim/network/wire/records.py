@@ -111,8 +111,13 @@ def _of_type(expected_type: type, description: str) -> Field:
     return Field(lambda value: value if type(value) is expected_type else refuse(description))
 
 
-def _optional(field: Field) -> Field:
-    return Field(lambda value: None if value is None else field.read(value))
+def optional(field: Field) -> Field:
+    """Return a field that also accepts None."""
+
+    def unless_none(convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
+        return lambda value: None if value is None else convert(value)
+
+    return Field(unless_none(field.read), field.write and unless_none(field.write))
 
 
 def one_of(description: str, *choices: str) -> Field:
@@ -140,12 +145,12 @@ def _id(value: Any) -> str:
 
 
 NUMBER: Final = Field(_number)
-OPTIONAL_NUMBER: Final = _optional(NUMBER)
+OPTIONAL_NUMBER: Final = optional(NUMBER)
 SECONDS: Final = Field(_seconds, float)
 FLAG: Final = _of_type(bool, "a boolean")
 ID: Final = Field(_id)
 TEXT: Final = _of_type(str, "a string")
-OPTIONAL_TEXT: Final = _optional(TEXT)
+OPTIONAL_TEXT: Final = optional(TEXT)
 DATA: Final = _of_type(bytes, "bytes")
 ROW: Final = _of_type(tuple, "a list of values")
 PLAIN: Final = Field(lambda value: value)  # accepts anything that `unpack` returns

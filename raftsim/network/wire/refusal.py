@@ -18,7 +18,7 @@ class IdentityTaken(ProtocolViolation):
 
 
 class OtherCluster(ProtocolViolation):
-    """The peer belongs to another cluster. Every retry fails the same way until an operator steps in."""
+    """The peer belongs to another cluster or history. Every retry fails the same way until an operator steps in."""
 
 
 def encode_refusal(reason: str, *, identity_taken: bool = False) -> bytes:

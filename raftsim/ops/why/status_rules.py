@@ -110,7 +110,8 @@ def _lost_data(case: Case) -> Iterator[Finding]:
     ids = set()
     for status in statuses(case):
         memory = status["why"]["memory"]
-        if memory and memory["lost_since_met_by"]:
+        is_empty_voter = status["why"].get("waits_for_leader") and case.find(status["id"]) in cluster.voters
+        if is_empty_voter or (memory and memory["lost_since_met_by"]):
             ids.add(status["id"])
         if status["role"] == "leader":
             ids.update(_returning(status))

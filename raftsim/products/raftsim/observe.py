@@ -76,7 +76,8 @@ def observation_of(address: str, status: Any, leader_status: Any = None) -> Obse
         id=text_of(status["id"]),
         name=text_of(status["name"]),
         raft_address=text_of(status["address"]),
-        cluster_id=text_of(status.get("cluster_id")) if members else "",
+        # Servers with different histories are separate clusters. An earlier release's history has the cluster's ID.
+        cluster_id=text_of(status.get("history_id") or status.get("cluster_id")) if members else "",
         initialized=bool(members),
         is_leader=is_leader,
         leader=text_of(status["leader"]),

@@ -252,8 +252,8 @@ class OperatorSteps(StepMethods):
     def peers_json(self, spec: dict[str, Any]) -> None:
         """Write `peers.json` on stopped servers, as in `{node: X, voters: [X], non_voters: []}`.
 
-        Use this to recover from quorum loss. The file sets the membership the next time each server starts. Don't
-        restart an unlisted server with its old data. That would create two clusters, which is reported as a violation.
+        Use this to recover from quorum loss. The file sets the membership the next time each server starts. The
+        recovered servers reject any other server that still has its old data, so wipe those servers before they rejoin.
         """
 
     @step(_save, schemas.NAME, *_RETRY)

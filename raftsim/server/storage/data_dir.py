@@ -1,7 +1,7 @@
 """A server's data directory. Its lock, identity, and log are opened in an order that keeps them consistent.
 
     <path>/raft/LOCK            held while a server is running
-    <path>/raft/identity.json   written once, after the log is created
+    <path>/raft/identity.json   written after the log is created, and replaced only by a forced recovery
     <path>/raft/wal/            the log
     <path>/raft/snapshots/      the two newest snapshots
 
@@ -19,6 +19,7 @@ from typing import Final
 
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import Write
+from raftsim.server.history import History
 from raftsim.server.storage import errors
 from raftsim.server.storage.directory_lock import Lock
 from raftsim.server.storage.errors import StorageError, as_storage_error
@@ -36,13 +37,15 @@ SNAPSHOTS: Final = "snapshots"
 class DataDir:
     """An open data directory.
 
-    `restored` is the state that was on disk at startup, and `notes` are messages for the operator.
+    `identity` is the data's owner, `restored` is the state that was on disk at startup, and `notes` are messages for
+    the operator.
 
     Only one thread may append at a time, and another thread may save a snapshot concurrently. Any thread may read
     snapshots and compact the log.
     """
 
-    def __init__(self, lock: Lock, wal: Wal) -> None:
+    def __init__(self, lock: Lock, wal: Wal, identity: Identity) -> None:
+        self.identity = identity
         self.restored = wal.restored
         wal.restored = Restored()  # so that the log doesn't keep the entries in memory
         self.notes = wal.notes
@@ -58,10 +61,11 @@ class DataDir:
         cluster_id: str,
         server_id: str,
         incarnation: int = 0,
+        history: History | None = None,
         settings: WalSettings | None = None,
         directory_at: Callable[[Path], Directory] = OsDirectory,
     ) -> DataDir:
-        """Open this server's data under `path`, or create it with `incarnation` (raft/disk_incarnation.py).
+        """Open this server's data under `path`, or create it with `history` and `incarnation` (see `Identity`).
 
         Raises StorageError if the data is in use, belongs to another server, or is corrupt, and on operating system
         errors.
@@ -71,12 +75,13 @@ class DataDir:
             directory = directory_at(raft)
             lock = Lock(raft / "LOCK")
             try:
-                identity = Identity(cluster_id, server_id, incarnation)
+                identity = Identity(cluster_id, server_id, incarnation, history)
+                stored = read_identity(directory)
                 wal = open_wal(directory, directory_at(raft / WAL), directory_at(raft / SNAPSHOTS), identity, settings)
             except BaseException:
                 lock.release()
                 raise
-        return cls(lock, wal)
+        return cls(lock, wal, stored or identity)
 
     def append(self, writes: Sequence[Write]) -> None:
         """Make `writes` durable in order, blocking until done. A write's chunk is stored after its record.

@@ -1,17 +1,21 @@
-"""The identity.json file, which records the server and cluster that own the data so no other server uses it (B44)."""
+"""The identity.json file, which records the server, cluster, and history that the data belongs to (B44)."""
 
 from __future__ import annotations
 
 import json
-from typing import Final
+from dataclasses import asdict
+from typing import Any, Final
 
 from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import INCARNATIONS
+from raftsim.server.history import History, Recovery
 from raftsim.server.storage import files
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.files import Directory, publish
 
-FORMAT: Final = 1
+# Format 2 adds the history. It's used only where format 1 would let an earlier release join the wrong history.
+_FORMAT_WITHOUT_HISTORY: Final = 1
+FORMAT: Final = 2
 FILE: Final = "identity.json"
 
 
@@ -20,11 +24,19 @@ class Identity:
     """The owner of a data directory.
 
     `incarnation` is the directory's random number (raft/disk_incarnation.py), or 0 if it doesn't have one.
+    `history` is None if the history has the cluster's ID. `recovery` is the forced recovery that started the history,
+    if this server took part in it.
     """
 
     cluster_id: str
     server_id: str
     incarnation: int = 0
+    history: History | None = None
+    recovery: Recovery | None = None
+
+    @property
+    def known_history(self) -> History:
+        return self.history or History(self.cluster_id)
 
 
 def read_identity(directory: Directory) -> Identity | None:
@@ -37,22 +49,50 @@ def read_identity(directory: Directory) -> Identity | None:
     except ValueError:
         raise StorageError(f"{path}: invalid JSON") from None
     match document:
-        case {"format": int(number)} if number != FORMAT:
-            raise StorageError(f"{path}: unsupported format {number}; this release reads only format {FORMAT}")
-        case {"format": int(), "cluster_id": str(cluster_id), "server_id": str(server_id)}:
+        case {"format": int(number)} if number not in (_FORMAT_WITHOUT_HISTORY, FORMAT):
+            raise StorageError(f"{path}: unsupported format {number}; this release reads formats up to {FORMAT}")
+        case {"format": int(number), "cluster_id": str(cluster_id), "server_id": str(server_id)}:
             incarnation = document.get("incarnation", 0)
             if type(incarnation) is int and 0 <= incarnation <= INCARNATIONS:
-                return Identity(cluster_id, server_id, incarnation)
+                if number == _FORMAT_WITHOUT_HISTORY:
+                    return Identity(cluster_id, server_id, incarnation)
+                history = _parse_history(document.get("history"), path)
+                recovery = _parse_recovery(document.get("recovery"), history, path)
+                return Identity(cluster_id, server_id, incarnation, history, recovery)
     raise StorageError(
         f"{path}: invalid identity file: expected format, cluster_id, server_id, and a numeric incarnation"
     )
 
 
+def _parse_history(document: Any, path: str) -> History:
+    match document:
+        case {"id": str(id), "recoveries": int(recoveries)} if id and recoveries >= 0:
+            return History(id, recoveries)
+    raise StorageError(f"{path}: invalid identity file: expected a history with an ID and a number of recoveries")
+
+
+def _parse_recovery(document: Any, history: History, path: str) -> Recovery | None:
+    match document:
+        case None:
+            return None
+        case {"previous": previous, "term": int(term)}:
+            return Recovery(_parse_history(previous, path), history, term)
+    raise StorageError(f"{path}: invalid identity file: expected a recovery with a previous history and a term")
+
+
 def write_identity(directory: Directory, identity: Identity) -> None:
     """Write `identity` durably and atomically. Raises OSError."""
-    plain: dict[str, str | int] = {"format": FORMAT, "cluster_id": identity.cluster_id, "server_id": identity.server_id}
+    plain: dict[str, Any] = {
+        "format": _FORMAT_WITHOUT_HISTORY,
+        "cluster_id": identity.cluster_id,
+        "server_id": identity.server_id,
+    }
     if identity.incarnation:
         plain["incarnation"] = identity.incarnation
+    if identity.known_history != History(identity.cluster_id):
+        plain |= {"format": FORMAT, "history": asdict(identity.known_history)}
+    if identity.recovery is not None:
+        plain["recovery"] = {"previous": asdict(identity.recovery.previous), "term": identity.recovery.term}
     publish(directory, FILE, (json.dumps(plain) + "\n").encode())
 
 

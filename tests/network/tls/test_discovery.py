@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import suppress
 
 import pytest
 
@@ -15,9 +14,11 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Decision, Discovery, DiscoveryView
+from raftsim.server.discovery import Decision, Discovery
+from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.history import History
 from raftsim.server.regions import RegionServer
-from tests.network.helpers import eventually, info_of, vote
+from tests.network.helpers import discovering, eventually, info_of, vote
 from tests.network.peers import Peers
 from tests.network.test_identity_claims import Process
 from tests.network.tls.pki import Pki
@@ -51,21 +52,14 @@ async def test_a_server_without_a_cluster_only_responds_to_other_servers(
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     assembly = Discovery(info_of("n1", ports[0]), 2, [])
     gathering = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings(), "global"))
-    deciding = asyncio.create_task(gathering.run(("127.0.0.1", ports[0]), 0))
+    deciding = await discovering(gathering, ports[0])
     address = f"127.0.0.1:{ports[0]}"
-    async with asyncio.timeout(20):
-        while True:  # wait until it listens
-            try:
-                said = await refused(address, knocking(pki, "client"))
-                break
-            except ConnectionRefusedError:
-                await asyncio.sleep(0.01)
-    assert "the certificate is valid for client.global.nomad" in said
+    assert "the certificate is valid for client.global.nomad" in await refused(address, knocking(pki, "client"))
     assert "TLS is required" in await refused(address, None)
     assert not deciding.done()
     answer = await ask_server(address, DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), knocking(pki))
     assert answer.view.cluster_id == ""
-    assert await asyncio.wait_for(deciding, 20) == Decision("c", None, running=True)
+    assert await asyncio.wait_for(deciding, 20) == Decision("c", History("c"), None)
 
 
 # Certificates of servers of different regions: each is good for its own region only.
@@ -79,15 +73,13 @@ def server(region: str) -> RegionServer:
 async def test_a_server_can_only_claim_the_region_in_its_certificate(pki: Pki, ports: list[int]) -> None:
     assembly = Discovery(info_of("n1", ports[0]), 0, [], (server("global"),))
     port = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings("server"), "global"))
-    waiting = asyncio.create_task(port.run(("127.0.0.1", ports[0]), 0))
+    waiting = await discovering(port, ports[0])
     abroad = TlsPorts(pki.settings("eu"), "eu")
 
     async def ask(region: str) -> str:
         view = DiscoveryView(info_of("n2", ports[1]), "c", regional=(server(region),))
-        while True:
-            with suppress(ConnectionRefusedError):  # it does not listen yet
-                answer = await ask_server(f"127.0.0.1:{ports[0]}", DiscoveryRequest(view), abroad)
-                return answer.view.region
+        answer = await ask_server(f"127.0.0.1:{ports[0]}", DiscoveryRequest(view), abroad)
+        return answer.view.region
 
     assert await ask("eu") == "global"
     with pytest.raises(

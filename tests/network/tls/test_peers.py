@@ -18,7 +18,7 @@ from raftsim.network.tls.connections import TlsLayer
 from raftsim.network.tls.contexts import client_context
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
-from raftsim.server.discovery import DiscoveryView
+from raftsim.server.discovery_view import DiscoveryView
 from tests.network.helpers import eventually, info_of, vote
 from tests.network.peers import Member, Peers, connected, received
 from tests.network.tls.pki import Pki

@@ -27,8 +27,9 @@ from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Discovery, DiscoveryView
-from tests.network.helpers import BOUND_S, eventually, info_of, vote
+from raftsim.server.discovery import Discovery
+from raftsim.server.discovery_view import DiscoveryView
+from tests.network.helpers import discovering, eventually, info_of, vote
 from tests.network.peers import Peers, connected, received
 
 KEY = ClusterKey(b"k" * 32)
@@ -87,11 +88,9 @@ async def test_servers_that_reject_each_other(
 
 async def test_a_server_without_a_cluster_only_accepts_servers_with_its_key(ports: list[int]) -> None:
     assembly = Discovery(info_of("n1", ports[0]), 0, [])
-    told = asyncio.Event()
-    port = DiscoveryPort(assembly, 60.0, lambda _: told.set(), key=KEY)
-    running = asyncio.create_task(port.run(("127.0.0.1", ports[0]), 0))
+    port = DiscoveryPort(assembly, 60.0, lambda _: None, key=KEY)
+    running = await discovering(port, ports[0])
     address = f"127.0.0.1:{ports[0]}"
-    await asyncio.wait_for(told.wait(), BOUND_S)  # it listens before its first try
     for key in (NO_KEY, OTHER):
         with pytest.raises(ProtocolViolation, match="rejected the connection"):
             await ask_server(address, question_of(ports[1]), None, key)

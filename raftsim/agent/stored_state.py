@@ -1,0 +1,87 @@
+"""Read and update the parts of a data directory that the startup decision depends on (startup.py)."""
+
+from __future__ import annotations
+
+import shutil
+from pathlib import Path
+
+from raftsim.agent.cluster_file import CLUSTER_FILE, read_cluster_file, write_cluster_file
+from raftsim.agent.peers_json import PEERS_JSON
+from raftsim.agent.startup import BootstrapSettings, StoredState
+from raftsim.raft.config import Config, Server
+from raftsim.raft.log import HardState
+from raftsim.server.discovery import Decision
+from raftsim.server.storage import files
+from raftsim.server.storage.data_dir import WAL
+from raftsim.server.storage.directory_lock import Lock
+from raftsim.server.storage.errors import StorageError, as_storage_error
+from raftsim.server.storage.files import OsDirectory
+from raftsim.server.storage.identity import FILE, Identity, read_identity
+from raftsim.server.storage.inspection import inspect
+from raftsim.server.storage.log_recovery import segment_numbers
+
+
+def read_stored_state(server_dir: Path) -> StoredState:
+    """Raises ConfigError, StorageError, or OSError."""
+    identity = stored_identity(server_dir)
+    plan = _unused_plan(server_dir, has_identity=identity is not None)
+    return StoredState(
+        cluster_id=identity.cluster_id if identity else "",
+        has_data=plan is None,
+        plan=plan or (),
+        has_peers_json=(server_dir / "raft" / PEERS_JSON).exists(),
+        cluster_file=read_cluster_file(server_dir),
+    )
+
+
+def stored_identity(server_dir: Path) -> Identity | None:
+    raft = server_dir / "raft"
+    return read_identity(OsDirectory(raft, make=False)) if raft.is_dir() else None
+
+
+def _unused_plan(server_dir: Path, *, has_identity: bool) -> tuple[Server, ...] | None:
+    """Return the initial servers in the log, or None unless the log shows that it has never held any data.
+
+    A log that is missing or unreadable may have held data. Opening it reports the error.
+    """
+    wal = server_dir / "raft" / WAL
+    try:
+        segments = segment_numbers(OsDirectory(wal, make=False)) if wal.is_dir() else []
+        if len(segments) != 1:
+            return None if segments or has_identity else ()
+        log = inspect(server_dir).restored
+    except (StorageError, OSError):
+        return None
+    if log.hard != HardState() or log.base_index or log.snapshot or len(log.entries) > 1:
+        return None
+    first = log.entries[0].data if log.entries else None
+    return first.servers if isinstance(first, Config) else ()
+
+
+def discard_unused_log(server_dir: Path) -> None:
+    """Remove the identity and a log without data. Raises StorageError, such as when a running server uses them."""
+    raft = server_dir / "raft"
+    if not (raft / WAL).is_dir():
+        return
+    with as_storage_error(str(raft)):
+        lock = Lock(raft / "LOCK")
+        try:
+            # A crash must leave neither an identity without a log nor half a log, since both look like lost data.
+            (raft / FILE).unlink(missing_ok=True)
+            OsDirectory(raft).sync()
+            discarded = raft / (WAL + files.TEMPORARY)
+            shutil.rmtree(discarded, ignore_errors=True)
+            (raft / WAL).rename(discarded)
+            OsDirectory(raft).sync()
+            shutil.rmtree(discarded)
+        finally:
+            lock.release()
+
+
+def record_decision(server_dir: Path, settings: BootstrapSettings, decision: Decision) -> None:
+    """Write the cluster file, or remove it if the settings already list the initial servers. Raises OSError."""
+    if decision.first is None or decision.first != settings.plan:
+        write_cluster_file(server_dir, decision, settings.recorded())
+    elif (server_dir / CLUSTER_FILE).exists():
+        (server_dir / CLUSTER_FILE).unlink()
+        OsDirectory(server_dir, make=False).sync()

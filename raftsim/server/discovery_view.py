@@ -1,0 +1,80 @@
+"""What a server tells other servers about itself during discovery (discovery.py)."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.base.lazy_dataclass import dataclass
+from raftsim.server.history import History
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.regions import RegionServer
+
+# The stages of a server without a cluster
+SEARCHING: Final = "searching"  # it can't rule out an existing cluster, so it takes no part in a bootstrap
+READY: Final = "ready"  # it found no cluster
+# The stages of a member
+BOOTSTRAPPING: Final = "bootstrapping"  # it's still waiting for the other initial servers
+LEADERLESS: Final = "leaderless"
+LED: Final = "led"
+
+
+@dataclass(frozen=True, slots=True)
+class DiscoveryView:
+    """What a server reports about itself in a discovery message.
+
+    - `met`: the sorted addresses of the servers that it has met, including its own.
+    - `complete`: whether it has met every server on its join list.
+    - `first`: the (ID, address) pairs of its cluster's initial servers, if they are still known. An undecided server
+      sends them if its configuration lists them.
+    - `regional`: the server itself, followed by some servers in other regions.
+    - `process`: a random string that is unique to the process.
+    - `coordinated`: whether the server lets a coordinator choose the cluster ID.
+    - `has_term`: whether its cluster has held an election.
+    - `history`: a member's history.
+    - `reported_stage`: see `stage`.
+    - `configured_id`: the cluster ID in an undecided server's configuration.
+
+    Releases before 0.3.0 don't send `coordinated` and the later fields. Releases before 0.4.0 don't send `history` and
+    the later fields.
+    """
+
+    info: PeerInfo
+    cluster_id: str = ""  # "" if undecided
+    expect: int = 0
+    met: tuple[str, ...] = ()
+    complete: bool = False
+    first: tuple[tuple[str, str], ...] = ()
+    regional: tuple[RegionServer, ...] = ()
+    process: str = ""
+    coordinated: bool = False
+    has_term: bool = False
+    history: History | None = None
+    reported_stage: str = ""
+    configured_id: str = ""
+
+    @property
+    def stage(self) -> str:
+        """The server's stage. An earlier release doesn't report its leader, so it's assumed to have one if it can."""
+        if self.reported_stage:
+            return self.reported_stage
+        if not self.cluster_id:
+            return READY
+        if self.has_term:
+            return LED
+        if self.has_initial_server(self.info.id):
+            return BOOTSTRAPPING
+        # The server was added later or has compacted its log. If it reports terms, it hasn't seen one yet.
+        return LEADERLESS if self.coordinated else LED
+
+    @property
+    def known_history(self) -> History:
+        """A member's history, including the one that an earlier release implies."""
+        return self.history or History(self.cluster_id)
+
+    @property
+    def region(self) -> str:
+        """The server's region, or "" if its release is too old to report it."""
+        return self.regional[0].region if self.regional else ""
+
+    def has_initial_server(self, id: str) -> bool:
+        return any(initial_id == id for initial_id, _ in self.first)

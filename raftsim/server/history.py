@@ -1,0 +1,96 @@
+"""The identity of a history, which is one line of descent of a cluster's log.
+
+Raft assumes that two entries with the same index and term are identical, and that committed entries are never lost.
+Both hold only within one history. Every bootstrap and every forced recovery (peers.json) starts a new history, and
+servers with different histories reject each other. Unlike the cluster ID, a history's ID can't be configured.
+
+A bootstrap gives its history the same ID that it generates for the cluster (cluster_id.py). Releases before 0.4.0 know
+only the cluster ID, so their servers and data belong to the history with that ID.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.base.lazy_dataclass import dataclass
+from raftsim.raft.config import Config
+from raftsim.raft.log import HardState
+from raftsim.server.cluster_id import cluster_conflict, printable, short_digest
+
+_MIN_TERM_GAP: Final = 1_000_000
+
+
+@dataclass(frozen=True, slots=True)
+class History:
+    """A history's ID, and the number of forced recoveries since the cluster was bootstrapped."""
+
+    id: str
+    recoveries: int = 0
+
+
+@dataclass(frozen=True, slots=True)
+class Recovery:
+    """One server's forced recovery, which left the history `previous` and continued in `term`."""
+
+    previous: History
+    history: History
+    term: int
+
+
+def recover_history(
+    current: History, last_recovery: Recovery | None, members: Config, *, term: int, last_log_term: int, nonce: int
+) -> Recovery:
+    """Return the history and term that a server continues with after a forced recovery. `nonce` is a random number.
+
+    Several survivors can't consult each other, so they derive the ID from what they share: the old history and the new
+    members. They also skip far ahead in terms. One survivor may have entries from terms that the others never saw, and
+    a new leader must not reuse those terms or lose an election to them. The gap is random, so that a recovery that's
+    undone and repeated doesn't reuse terms either.
+    """
+    # A recovery that no leader followed left no trace in the log. Starting from the history before it lets an operator
+    # correct or repeat peers.json on some of the survivors.
+    is_unused = last_recovery is not None and last_log_term < last_recovery.term
+    previous = last_recovery.previous if last_recovery is not None and is_unused else current
+    listing = sorted((server.id, server.address, members.is_voter(server.id)) for server in members.servers)
+    is_alone = len(listing) == 1
+    history_id = short_digest(repr((previous.id, listing, nonce if is_alone else 0)))
+    gap = 0 if is_alone else _MIN_TERM_GAP + nonce % _MIN_TERM_GAP
+    return Recovery(previous, History(history_id, previous.recoveries + 1), term + gap)
+
+
+def recovered_hard_state(hard: HardState, recovery: Recovery) -> HardState:
+    """Return a recovered server's term and vote. The operator has made it a founder, whatever its incarnation."""
+    return HardState(recovery.term, hard.vote if recovery.term == hard.term else None, founder=True)
+
+
+def peer_conflict(
+    peer_name: str, peer_cluster_id: str, peer_history: History | None, own_cluster_id: str, own_history: History | None
+) -> str:
+    """Return why this server must not connect to a peer, or "" if both have the same cluster and history.
+
+    A history is None if the server runs a release before 0.4.0.
+    """
+    if conflict := cluster_conflict(peer_name, peer_cluster_id, own_cluster_id):
+        return conflict
+    theirs = peer_history or History(peer_cluster_id)
+    ours = own_history or History(own_cluster_id)
+    if theirs.id == ours.id:
+        return ""
+    name = printable(peer_name)
+    mismatch = f"{name} has history {theirs.id!r}, but this server has {ours.id!r}"
+    if peer_history is None:
+        return (
+            f"{name} runs a release before 0.4.0, which can't join history {ours.id!r}. Stop it, upgrade it, move its "
+            "data directory aside, and restart it"
+        )
+    if theirs.recoveries != ours.recoveries:
+        stale = name if theirs.recoveries < ours.recoveries else "this server"
+        return (
+            f"{mismatch}. The data on {stale} is from before a peers.json recovery. Stop {stale}. If that peers.json "
+            "lists it, give it the same file. Otherwise, move its data directory aside. Then restart it"
+        )
+    cause = "They were recovered separately" if ours.recoveries else "One of them has data from an earlier cluster"
+    return (
+        f"{mismatch}. {cause}. Stop the server whose history_id differs from the leader's, move its data directory "
+        "aside, and restart it"
+    )
