@@ -111,6 +111,15 @@ def test_agent_configured_to_leave_exits_with_0(tmp_path: Path, number: signal.S
     assert "failed to leave the cluster: last voter" in agent.output
 
 
+def test_a_slow_disk_is_logged(tmp_path: Path) -> None:
+    path = config_file(tmp_path)
+    server_dir = tmp_path / "data" / "server"
+    server_dir.mkdir(parents=True)
+    (server_dir / "faults.json").write_text(json.dumps({"disk": {"sync": {"uniform": [0.6, 0.6]}}}))
+    with running("agent", "-faults", f"-config={path}") as agent:
+        agent.wait_for("slow disk: a sync took")
+
+
 def test_state_survives_a_kill(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     for term in (1, 2):

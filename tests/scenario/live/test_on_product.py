@@ -86,6 +86,7 @@ def test_the_simulation_uses_the_products_timeouts(programs):
     settings = as_simulated(scenario).cluster.settings
     assert (settings.election_timeout_min_s, settings.election_timeout_max_s, settings.pre_vote) == (1, 2, False)
     assert (settings.own_timeout, settings.leader_lease, settings.fast_failover) == (True, True, False)
+    assert not settings.confirm_changes
 
 
 @pytest.mark.parametrize(
