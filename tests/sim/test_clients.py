@@ -54,7 +54,7 @@ def stormed(seed: int, name: str) -> tuple[World, Clients]:
     clients = Clients(chaos.world, load, seed)
     chaos.storm(6)
     clients.stop()
-    settle(chaos.world, retire=not chaos.weather.protected)
+    settle(chaos.world, retire=not chaos.weather.protected, corrupt=chaos.losses.corrupt)
     assert chaos.world.run_until(lambda: clients.idle, load.patience_s + 5)
     return chaos.world, clients
 
