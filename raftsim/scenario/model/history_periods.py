@@ -51,7 +51,7 @@ def _after_restore(history: list[Operation], restore: Restore, restored: set[tup
         is_failed_cas = operation.function == "cas" and operation.output is False
         if is_failed_cas and (operation.key, operation.argument[0]) in restored:
             continue
-        saw_restored_value = (operation.key, operation.output) in restored
+        saw_restored_value = operation.function == "get" and (operation.key, operation.output) in restored
         later.append(replace(operation, index=0) if saw_restored_value else operation)
     return later
 

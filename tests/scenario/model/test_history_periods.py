@@ -38,3 +38,8 @@ def test_a_restore_brings_back_what_was_saved(saved: float, last: Operation, ver
     before, after = periods([WRITE, later, last], [Restore(saved, saved, 6.0, 7.0)])
     assert before == [WRITE, later]
     assert linearizable(after, Map()).verdict == verdict
+
+
+def test_a_custom_state_machines_results_need_not_be_hashable() -> None:
+    command = Operation("c1", "command", "", "acquire a", {"held": True}, 5.0, 6.0)
+    assert list(periods([command], [Restore(1.0, 2.0, 3.0, 4.0)]))[-1] == [command]
