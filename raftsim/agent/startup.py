@@ -92,7 +92,7 @@ def decide_startup(settings: BootstrapSettings, stored: StoredState) -> Startup:
     if settings.plan is None or len(settings.plan.servers) > 1:
         return Startup(Action.SEARCH, contacts)
     # A sole initial server needs no one's consent, so nothing else keeps it from bootstrapping next to its own cluster.
-    has_joined_before = earlier is not None and not earlier.first
+    has_joined_before = stored.cluster_file is not None and not stored.cluster_file.first
     if has_joined_before:
         return Startup(Action.JOIN, contacts)
     return Startup(Action.SEARCH if contacts else Action.BOOTSTRAP, contacts)

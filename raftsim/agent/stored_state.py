@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from pathlib import Path
 
 from raftsim.agent.cluster_file import CLUSTER_FILE, read_cluster_file, write_cluster_file
@@ -64,16 +63,17 @@ def discard_unused_log(server_dir: Path) -> None:
     if not (raft / WAL).is_dir():
         return
     with as_storage_error(str(raft)):
+        wal = OsDirectory(raft / WAL)  # This may be a mount point or a link, so only its files are removed.
+        if not segment_numbers(wal):
+            return
         lock = Lock(raft / "LOCK")
         try:
-            # A crash must leave neither an identity without a log nor half a log, since both look like lost data.
+            # The segment goes last. Without it, the identity or the end marker would look like a lost log.
             (raft / FILE).unlink(missing_ok=True)
             OsDirectory(raft).sync()
-            discarded = raft / (WAL + files.TEMPORARY)
-            shutil.rmtree(discarded, ignore_errors=True)
-            (raft / WAL).rename(discarded)
-            OsDirectory(raft).sync()
-            shutil.rmtree(discarded)
+            for name in sorted(wal.names(), key=lambda name: not name.endswith(files.TEMPORARY)):
+                wal.remove(name)
+                wal.sync()
         finally:
             lock.release()
 

@@ -84,6 +84,7 @@ class WaitingServer(Contacts):
         super().__init__()
         self.met: list[str] = []
         self._config = config
+        self._contacts = startup.contacts
         self._clock = LoopClock()
         null_ports = _NullPorts()
         self._node = Node(
@@ -144,6 +145,12 @@ class WaitingServer(Contacts):
         if config.cluster_id not in ("", decision.cluster_id):
             raise ConfigError(
                 f"the servers in retry_join belong to cluster {decision.cluster_id!r}, not {config.cluster_id!r}"
+            )
+        if decision.first is not None and len(decision.first.servers) == 1:
+            _logger.warning(
+                "found no cluster at %s, so this server is bootstrapping a new one. If it has lost the data of an "
+                "existing cluster, stop it, move its data directory aside, and restart it once that cluster is up",
+                ", ".join(self._contacts),
             )
         if decision.first is None and (self._has_plan or config.bootstrap_expect):
             _logger.warning(

@@ -425,6 +425,13 @@ class LocalCluster:
                 raise ClusterError(f"can't start a server: {error}") from None
             raise
 
+    def last_holders_of_data(self) -> list[str]:
+        """Return the added servers that keep the initial servers from bootstrapping, if all of those are wiped."""
+        holders = [node.plan for node in self.nodes.values() if node.has_data()]
+        if self.plan.spec.program or any(holder in self.plan.initial_nodes for holder in holders):
+            return []
+        return [holder.name for holder in holders]
+
     def _prepare_empty_initial_nodes(self, nodes: Sequence[ClusterNode]) -> None:
         """Keep wiped initial servers from bootstrapping a new cluster while a server that was added later has data.
 

@@ -39,7 +39,7 @@ from raftsim.server.regions import Regions
 
 ROUND_S: Final = 1.0  # interval between queries to known servers (updates are sent immediately)
 MAX_QUESTIONS: Final = 64  # maximum concurrent incoming requests, beyond which connections are dropped
-_REQUEST_TIMEOUT_S: Final = 5.0  # time allowed from accepting a connection to finishing the response
+_REQUEST_TIMEOUT_S: Final = 5.0  # time allowed for a whole request and its response
 _logger: Final = logging.getLogger("raftsim.rpc")
 
 
@@ -180,7 +180,8 @@ class DiscoveryPort:
     async def _ask(self, address: str) -> str:
         """Query a server. Return an error message if either server rejects the other, and "" otherwise."""
         try:
-            await self.meet(address)
+            async with asyncio.timeout(_REQUEST_TIMEOUT_S):  # a paused server must not hold up the decision
+                await self.meet(address)
         except (ProtocolViolation, TlsError) as error:  # the operator needs to fix the address or a configuration
             self._warnings.warn(address, str(error))
             self._assembly.rejections[address] = str(error)

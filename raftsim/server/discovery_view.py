@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Mapping
 from typing import Final
 
 from raftsim.base.lazy_dataclass import dataclass
+from raftsim.server.cluster_id import printable
 from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
@@ -13,7 +15,7 @@ from raftsim.server.regions import RegionServer
 SEARCHING: Final = "searching"  # it can't rule out an existing cluster, so it takes no part in a bootstrap
 READY: Final = "ready"  # it found no cluster
 # The stages of a member
-BOOTSTRAPPING: Final = "bootstrapping"  # it's still waiting for the other initial servers
+BOOTSTRAPPING: Final = "bootstrapping"  # it's an initial server, and hasn't seen an election
 LEADERLESS: Final = "leaderless"
 LED: Final = "led"
 
@@ -33,6 +35,7 @@ class DiscoveryView:
     - `history`: a member's history.
     - `reported_stage`: see `stage`.
     - `configured_id`: the cluster ID in an undecided server's configuration.
+    - `started`: while a member is bootstrapping, the IDs of the other initial servers that it has had a link to.
 
     Releases before 0.3.0 don't send `coordinated` and the later fields. Releases before 0.4.0 don't send `history` and
     the later fields.
@@ -51,6 +54,7 @@ class DiscoveryView:
     history: History | None = None
     reported_stage: str = ""
     configured_id: str = ""
+    started: tuple[str, ...] = ()
 
     @property
     def stage(self) -> str:
@@ -78,3 +82,31 @@ class DiscoveryView:
 
     def has_initial_server(self, id: str) -> bool:
         return any(initial_id == id for initial_id, _ in self.first)
+
+    def supersedes(self, other: DiscoveryView) -> bool:
+        """Return whether this member's history is from a later recovery of the other member's cluster."""
+        return self.cluster_id == other.cluster_id and self.known_history.recoveries > other.known_history.recoveries
+
+
+def describe_members(members: Mapping[str, DiscoveryView], silent: Collection[str]) -> str:
+    """Explain why an empty server can't join these members, which are keyed by address.
+
+    `silent` has the addresses of the members that have stopped responding.
+    """
+    names: dict[str, list[str]] = {}  # by history ID
+    for address, view in sorted(members.items()):
+        suffix = " (no longer responding)" if address in silent else ""
+        names.setdefault(view.known_history.id, []).append(printable(view.info.name) + suffix)
+    if any(view.stage == LED for view in members.values()):
+        histories = " and ".join(f"history {id!r} on {', '.join(holders)}" for id, holders in names.items())
+        return (
+            f"found {histories}. Stop the servers whose history is abandoned, move their data directories aside, and "
+            "restart this server"
+        )
+    cluster_id = min(view.cluster_id for view in members.values())
+    holders = ", ".join(name for group in names.values() for name in group)
+    return (
+        f"found cluster {cluster_id!r} on {holders}, but it has no leader, and this server has no data to vote with. "
+        "Restart that cluster's other servers, or recover it with peers.json if a majority have lost their data. To "
+        "bootstrap a new cluster instead, stop all servers, move every data directory aside, and start them again"
+    )

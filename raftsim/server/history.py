@@ -10,6 +10,8 @@ only the cluster ID, so their servers and data belong to the history with that I
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from itertools import count
 from typing import Final
 
 from raftsim.base.lazy_dataclass import dataclass
@@ -17,7 +19,9 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import HardState
 from raftsim.server.cluster_id import cluster_conflict, printable, short_digest
 
-_MIN_TERM_GAP: Final = 1_000_000
+_TERM_GAP: Final = 1_000_000
+_MAX_ENTERED: Final = 1000
+_RECOVER_ALONE: Final = "If no server has a leader, recover from the server with the most up-to-date log alone"
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,24 +42,37 @@ class Recovery:
 
 
 def recover_history(
-    current: History, last_recovery: Recovery | None, members: Config, *, term: int, last_log_term: int, nonce: int
-) -> Recovery:
-    """Return the history and term that a server continues with after a forced recovery. `nonce` is a random number.
+    current: History,
+    last_recovery: Recovery | None,
+    members: Config,
+    *,
+    entered: Sequence[str],
+    term: int,
+    last_log_term: int,
+    nonce: int,
+) -> tuple[Recovery, list[str]]:
+    """Return the history and term that a server continues with after a forced recovery, and the new `entered`.
+
+    `entered` has the IDs of the histories that this server's earlier recoveries started, including those that were
+    undone. `nonce` is a random number.
 
     Several survivors can't consult each other, so they derive the ID from what they share: the old history and the new
     members. They also skip far ahead in terms. One survivor may have entries from terms that the others never saw, and
-    a new leader must not reuse those terms or lose an election to them. The gap is random, so that a recovery that's
-    undone and repeated doesn't reuse terms either.
+    a new leader must not reuse those terms or lose an election to them.
     """
-    # A recovery that no leader followed left no trace in the log. Starting from the history before it lets an operator
-    # correct or repeat peers.json on some of the survivors.
-    is_unused = last_recovery is not None and last_log_term < last_recovery.term
-    previous = last_recovery.previous if last_recovery is not None and is_unused else current
+    previous = current
+    if last_recovery is not None and last_log_term < last_recovery.term:
+        # No leader has reached this server since its last recovery, so that recovery left no trace in the log. Starting
+        # from the history before it lets an operator correct or repeat peers.json on only some of the survivors.
+        previous = last_recovery.previous
+        entered = [id for id in entered if id != current.id]
     listing = sorted((server.id, server.address, members.is_voter(server.id)) for server in members.servers)
     is_alone = len(listing) == 1
-    history_id = short_digest(repr((previous.id, listing, nonce if is_alone else 0)))
-    gap = 0 if is_alone else _MIN_TERM_GAP + nonce % _MIN_TERM_GAP
-    return Recovery(previous, History(history_id, previous.recoveries + 1), term + gap)
+    # A server that undid a recovery has lost its votes and entries from that history, so it must not enter it again.
+    ids = (short_digest(repr((previous.id, listing, attempt))) for attempt in count(nonce if is_alone else 0))
+    history = History(next(id for id in ids if id not in entered), previous.recoveries + 1)
+    recovery = Recovery(previous, history, term if is_alone else term + _TERM_GAP)
+    return recovery, [*entered, history.id][-_MAX_ENTERED:]
 
 
 def recovered_hard_state(hard: HardState, recovery: Recovery) -> HardState:
@@ -86,11 +103,12 @@ def peer_conflict(
     if theirs.recoveries != ours.recoveries:
         stale = name if theirs.recoveries < ours.recoveries else "this server"
         return (
-            f"{mismatch}. The data on {stale} is from before a peers.json recovery. Stop {stale}. If that peers.json "
-            "lists it, give it the same file. Otherwise, move its data directory aside. Then restart it"
+            f"{mismatch}. The data on {stale} is from before a peers.json recovery. Stop {stale} and every other "
+            "server with its history. If that peers.json lists one of them, give it the same file. Otherwise, move its "
+            f"data directory aside. Then restart them. {_RECOVER_ALONE}"
         )
     cause = "They were recovered separately" if ours.recoveries else "One of them has data from an earlier cluster"
     return (
-        f"{mismatch}. {cause}. Stop the server whose history_id differs from the leader's, move its data directory "
-        "aside, and restart it"
+        f"{mismatch}. {cause}. Stop every server whose history_id differs from the leader's, move their data "
+        f"directories aside, and restart them. {_RECOVER_ALONE}"
     )

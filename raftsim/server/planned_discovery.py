@@ -49,7 +49,9 @@ class PlannedDiscovery(Discovery):
     @property
     def others(self) -> list[str]:
         """The addresses to query in every round. This includes missing servers, because all of them are required."""
-        return sorted({*self._views, *self._members, *self._listed} - {self._own_info.address})
+        return sorted(
+            {*self._views, *self._listed, *self._member_addresses(), *self.rejections} - {self._own_info.address}
+        )
 
     @property
     def grace_s(self) -> float:
@@ -72,7 +74,7 @@ class PlannedDiscovery(Discovery):
         met_ids = {view.info.id for view in self._planned_views()} | {self._own_info.id}
         missing = [server.address for server in self._plan.servers if server.id not in met_ids]
         awaited = [address for address in missing if address not in self.unresolved]
-        rejections = [f"{address}: {self.rejections[address]}" for address in missing if address in self.rejections]
+        rejections = [f"{address}: {self.rejections[address]}" for address in sorted(self.rejections)]
         parts = [describe_found_servers(len(met_ids), len(self._planned), awaited), *rejections]
         if unanswered := sorted(self._unanswered_members.difference(missing)):
             parts.append(
@@ -113,6 +115,8 @@ class PlannedDiscovery(Discovery):
         have_all_met = len({view.info.id for view in views}) == len(self._planned) - 1
         if not have_all_met or self._coordinator() != self._own_info.address:
             return None
+        if not views and self.rejections:
+            return None  # the server that rejected the query may belong to this server's cluster
         return self._new_cluster(self._plan, views)
 
     def _coordinator(self) -> str:

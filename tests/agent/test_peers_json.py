@@ -225,6 +225,21 @@ def test_recovering_again_after_a_leader_renews_the_history(tmp_path: Path) -> N
     assert history_of(tmp_path).recoveries == 2
 
 
+def test_an_undone_recovery_is_never_entered_again(tmp_path: Path) -> None:
+    histories = []
+    for name, id in (("a", A), ("b", B)):
+        path = fill(tmp_path / name, id=id)
+        for _ in range(2):
+            order(path, [A, B])
+            recover_as(path, id)
+            histories.append(history_of(path))
+            shutil.rmtree(path / "raft")
+            (aside(path) / "raft").rename(path / "raft")
+            aside(path).rmdir()
+    assert histories[0] != histories[1]
+    assert histories[:2] == histories[2:]
+
+
 def test_recoveries_in_the_same_second_keep_every_backup(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(peers_json.time, "strftime", lambda *_: "before-recovery-now")
     fill(tmp_path)

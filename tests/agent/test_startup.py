@@ -10,7 +10,7 @@ import pytest
 from raftsim.agent import ConfigError
 from raftsim.agent.cluster_file import ClusterFile
 from raftsim.agent.startup import Action, BootstrapSettings, Startup, StoredState, decide_startup
-from raftsim.agent.stored_state import discard_unused_log, read_stored_state, record_decision
+from raftsim.agent.stored_state import discard_unused_log, read_stored_state, record_decision, stored_identity
 from raftsim.raft.config import of
 from raftsim.raft.log import NOOP, Entry, HardState, bootstrapped
 from raftsim.raft.output import Write
@@ -19,7 +19,7 @@ from raftsim.server.history import History
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
 from tests.agent.machines import Machines
-from tests.agent.processes import running
+from tests.agent.processes import running, wait_until
 
 A, B, C, D = (f"127.0.0.1:{4647 + 10 * number}" for number in range(4))
 THREE = of(A, B, C)
@@ -40,7 +40,7 @@ CASES = {
     "alone, listing others": (replace(ALONE, retry_join=(A, B)), EMPTY, Startup(Action.SEARCH, (B,))),
     "alone, after joining": (
         ALONE,
-        StoredState(cluster_file=ClusterFile("c", (), ALONE.recorded())),
+        StoredState(cluster_file=ClusterFile("c", (), SEEDED.recorded())),
         Startup(Action.JOIN),
     ),
     "listed": (LISTED, EMPTY, Startup(Action.SEARCH)),
@@ -118,6 +118,16 @@ def test_unused_log_is_discarded_unless_a_server_has_it_open(tmp_path) -> None:
     assert read_stored_state(tmp_path) == EMPTY
 
 
+def test_discarding_a_log_keeps_a_link_to_its_directory(tmp_path) -> None:
+    (tmp_path / "elsewhere").mkdir()
+    (tmp_path / "raft").mkdir()
+    (tmp_path / "raft" / "wal").symlink_to(tmp_path / "elsewhere")
+    write_log(tmp_path)
+    discard_unused_log(tmp_path)
+    assert (tmp_path / "raft" / "wal").is_symlink()
+    assert read_stored_state(tmp_path) == EMPTY
+
+
 def test_cluster_file_records_what_the_settings_do_not(tmp_path) -> None:
     record_decision(tmp_path, SEEDED, Decision("c", History("c"), THREE))
     assert read_stored_state(tmp_path).cluster_file == DISCOVERED
@@ -153,3 +163,13 @@ def test_single_server_keeps_its_history_until_it_is_wiped(tmp_path, cluster_id)
     assert start_and_stop() == first
     shutil.rmtree(tmp_path / "n1" / "server" / "raft")
     assert start_and_stop() != first
+
+
+@pytest.mark.live
+@pytest.mark.slow
+def test_initial_servers_record_each_other_before_the_first_election(tmp_path) -> None:
+    machines = Machines(tmp_path, 2)
+    with running(*machines.agent(1, 2, expect=2)), running(*machines.agent(2, 1, expect=2)):
+        wait_until(lambda: len(machines.peers(1)) == 2)
+    first, second = (stored_identity(tmp_path / name / "server") for name in ("n1", "n2"))
+    assert (first.started, second.started) == ((second.server_id,), (first.server_id,))

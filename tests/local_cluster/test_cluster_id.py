@@ -117,6 +117,7 @@ def test_wiped_initial_servers_only_bootstrap_again_once_no_added_server_has_dat
             cluster.wipe(name)
         cluster.start_together(initial_names)
         assert all(status.raft["why"]["waits_for_join"] for status in cluster.status()[:nodes])
+        assert cluster.last_holders_of_data() == [added.name]
 
         for name in cluster.nodes:
             cluster.wipe(name)

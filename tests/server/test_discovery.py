@@ -42,6 +42,11 @@ def member(name: str, stage: str, history: str = "x", first: str = "") -> Discov
     )
 
 
+def searched(discovery: Discovery) -> Discovery:
+    discovery.searched()
+    return discovery
+
+
 class Crowd:
     """A group of servers that contact each other. A restarted server keeps its decision but loses its views."""
 
@@ -50,6 +55,7 @@ class Crowd:
         self.expect = expect
         self.named = [f"{name}:1" for name in names]  # the addresses of the name "*"
         self.decided: dict[str, Decision] = {}
+        self.linked: dict[str, set[str]] = {}  # the servers that each member has had a link to
         self.servers = {name: self.start(name) for name in names}
 
     def start(self, name: str) -> Discovery:
@@ -69,6 +75,7 @@ class Crowd:
             has_term=has_leader,
             history=decision.history,
             reported_stage=LED if has_leader else BOOTSTRAPPING,
+            started=tuple(info(other).id for other in self.linked.get(name, ())),
         )
 
     def ask(self, name: str, address: str, *, answered: bool = True) -> None:
@@ -98,6 +105,9 @@ class Crowd:
         decision = self.servers[name].decision
         if decision is not None:
             self.decided.setdefault(name, decision)
+            peers = {other for other, theirs in self.decided.items() if theirs == decision}
+            for peer in peers:
+                self.linked.setdefault(peer, set()).update(peers - {peer})
 
     def round(self) -> None:
         for name, server in self.servers.items():
@@ -152,11 +162,10 @@ def test_too_few_servers_wait_and_report_who_is_missing() -> None:
 @pytest.mark.parametrize("expect", [0, 3])
 def test_a_server_that_finds_a_cluster_joins_it(expect: int) -> None:
     first = tuple((f"id-{name}", f"{name}:1") for name in "bcd")
-    newcomer = Discovery(info("a"), expect, ["b:1"])
+    newcomer = searched(Discovery(info("a"), expect, ["b:1"]))
     newcomer.receive_view(DiscoveryView(info("b"), "x", first=first), "b:1")
     assert newcomer.decision == joins("x")
-    late = Discovery(info("d"), 3, ["b:1"])
-    late.searched()
+    late = searched(Discovery(info("d"), 3, ["b:1"]))
     late.receive_view(DiscoveryView(info("b"), "x", first=first), "b:1")
     assert late.decision is not None
     assert late.decision.first is not None
@@ -214,8 +223,7 @@ def test_one_of_a_hosts_two_addresses_is_enough() -> None:
 
 
 def test_own_address_and_aliases_do_not_count_as_extra_servers() -> None:
-    server = Discovery(info("a"), 2, ["a:1", "localhost:1", "other-name-of-b:1"])
-    server.searched()
+    server = searched(Discovery(info("a"), 2, ["a:1", "localhost:1", "other-name-of-b:1"]))
     server.receive_view(server.view, "localhost:1")
     assert server.missing == ["other-name-of-b:1"]
     server.receive_view(DiscoveryView(info("b"), "", 2, ("a:1", "b:1"), complete=True), "other-name-of-b:1")
@@ -261,8 +269,7 @@ def test_the_runs_above_could_have_two_clusters_and_often_have_one() -> None:
 
 
 def test_a_server_dialed_by_a_cluster_does_not_bootstrap_without_it() -> None:
-    server = Discovery(info("c"), 2, [])
-    server.searched()
+    server = searched(Discovery(info("c"), 2, []))
     server.dialed_by_member("a:1")
     server.receive_view(DiscoveryView(info("d"), "", 2, ("c:1", "d:1"), complete=True), "")
     assert server.decision is None
@@ -302,7 +309,7 @@ def test_a_duplicate_address_is_reported_until_it_is_corrected() -> None:
 
 def test_a_server_of_an_earlier_release_in_another_region_is_not_joined() -> None:
     here = RegionServer("here", "a:1", "http://a:1")
-    server = Discovery(replace(info("a"), name="a.here"), 0, ["b:1"], (here,))
+    server = searched(Discovery(replace(info("a"), name="a.here"), 0, ["b:1"], (here,)))
     server.receive_view(DiscoveryView(replace(info("b"), name="b.there"), "x"), "b:1")
     assert server.decision is None
     assert server.waits_for.endswith("; b is in region there, but this server is in here")
@@ -312,7 +319,7 @@ def test_a_server_of_an_earlier_release_in_another_region_is_not_joined() -> Non
 
 def test_the_cluster_of_another_region_is_not_joined() -> None:
     here, there = RegionServer("a", "a:1", "http://a"), RegionServer("b", "b:1", "http://b")
-    server = Discovery(info("a"), 0, ["b:1", "c:1"], (here,))
+    server = searched(Discovery(info("a"), 0, ["b:1", "c:1"], (here,)))
     server.receive_view(DiscoveryView(info("b"), "x", regional=(there,)), "b:1")
     assert (server.decision, server.missing, server.others) == (None, ["c:1"], [])
     server.receive_view(DiscoveryView(replace(info("c"), name="c.a"), "y"), "c:1")
@@ -321,8 +328,7 @@ def test_the_cluster_of_another_region_is_not_joined() -> None:
 
 @pytest.mark.parametrize("first", ["", "ab", "bc"])
 def test_an_empty_server_waits_until_the_cluster_has_a_leader(first: str) -> None:
-    server = Discovery(info("a"), 2, ["b:1"])
-    server.searched()
+    server = searched(Discovery(info("a"), 2, ["b:1"]))
     server.receive_view(member("b", LEADERLESS, first=first), "b:1")
     assert server.decision is None
     assert (server.waits_for_leader, server.view.stage, server.others) == (True, SEARCHING, ["b:1"])
@@ -371,9 +377,39 @@ def test_a_server_on_the_join_list_is_never_forgotten() -> None:
 
 
 def test_a_server_that_only_joins_ignores_other_clusters() -> None:
-    server = Discovery(info("a"), 0, [], configured_id="y", only_joins=True)
-    server.searched()
+    server = searched(Discovery(info("a"), 0, [], configured_id="y", only_joins=True))
     server.receive_view(member("b", LED))
     assert (server.decision, server.view.stage) == (None, SEARCHING)
     server.receive_view(replace(member("c", LED), cluster_id="y"))
     assert server.decision == Decision("y", History("x"), None)
+
+
+def test_wiped_servers_cannot_restart_a_history_with_a_member_that_missed_its_election() -> None:
+    """Server c confirmed a and b, which may then have elected a leader and added further servers without it."""
+    server = searched(Discovery(info("a"), 3, ["c:1"]))
+    server.receive_view(replace(member("c", BOOTSTRAPPING, first="abc"), started=("id-a", "id-b")), "c:1")
+    assert server.decision is None
+    assert "b:1" in server.others
+    server.receive_view(member("b", BOOTSTRAPPING, first="abc"), "b:1")  # b wasn't wiped, so there was no majority
+    assert server.decision is not None
+    assert server.decision.first is not None
+
+
+@pytest.mark.parametrize("recovered_stage", [LED, LEADERLESS])
+def test_an_empty_server_never_joins_a_history_that_a_recovery_abandoned(recovered_stage: str) -> None:
+    recovered = History("recovered", recoveries=1)
+    server = Discovery(info("a"), 3, ["b:1", "c:1"])
+    server.receive_view(member("b", LED), "b:1")
+    server.receive_view(replace(member("c", recovered_stage), history=recovered), "c:1")
+    server.searched()
+    assert server.decision == (Decision("x", recovered, None) if recovered_stage == LED else None)
+
+
+def test_an_empty_server_does_not_choose_between_two_histories_with_leaders() -> None:
+    server = Discovery(info("a"), 3, ["b:1", "c:1"])
+    server.receive_view(member("b", LED, "one"), "b:1")
+    server.receive_view(member("c", LED, "two"), "c:1")
+    server.searched()
+    server.unreachable("c:1")
+    assert server.decision is None
+    assert "history 'one' on b.global and history 'two' on c.global (no longer responding)" in server.waits_for

@@ -14,7 +14,7 @@ from raftsim.server.discovery import Decision, Discovery
 from raftsim.server.discovery_view import LED, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.planned_discovery import PlannedDiscovery
-from tests.server.test_discovery import Crowd, info, joins, member
+from tests.server.test_discovery import Crowd, info, joins, member, searched
 
 PROCESS_NUMBERS = count()
 FIRST = tuple((f"id-{name}", f"{name}:1") for name in "abc")
@@ -78,6 +78,7 @@ def test_restarts_of_any_server_and_wipes_of_one_never_block_a_bootstrap(planned
             bootstrap.finish_search(name)
             if rng.random() < 0.1 and (name == wiped or name not in bootstrap.decided):
                 bootstrap.decided.pop(name, None)
+                bootstrap.linked.pop(name, None)
                 bootstrap.servers[name] = bootstrap.start(name)
         assert bootstrap.finish(), seed
 
@@ -118,14 +119,14 @@ def test_an_initial_server_starts_with_an_empty_log_if_the_cluster_is_running(
 
 
 def test_a_wiped_sole_initial_server_waits_to_be_added() -> None:
-    server = Discovery(info("a"), 3, ["b:1"])
+    server = searched(Discovery(info("a"), 3, ["b:1"]))
     server.receive_view(DiscoveryView(info("b"), "x", first=FIRST[:1], coordinated=True, has_term=True), "b:1")
     assert server.decision == joins("x")
 
 
 @pytest.mark.parametrize("planned", ["", "b"])
 def test_an_initial_server_ignores_a_joining_server_that_has_no_log_yet(planned: str) -> None:
-    server = Bootstrap(planned).servers["b"]
+    server = searched(Bootstrap(planned).servers["b"])
     server.receive_view(DiscoveryView(info("d"), "x", coordinated=True))
     assert server.decision is None
 
@@ -165,7 +166,7 @@ def test_a_planned_server_reports_that_it_waits_for_the_coordinator() -> None:
 @pytest.mark.parametrize("first", [FIRST, ()], ids=["new node ID", "compacted log"])
 @pytest.mark.parametrize("expect", [0, 3])
 def test_a_server_with_a_new_id_joins_a_running_cluster(first: tuple[tuple[str, str], ...], expect: int) -> None:
-    server = Discovery(replace(info("a"), id="new"), expect, ["b:1"])
+    server = searched(Discovery(replace(info("a"), id="new"), expect, ["b:1"]))
     server.receive_view(DiscoveryView(info("b"), "x", first=first, coordinated=True, has_term=True), "b:1")
     assert server.decision == joins("x")
 
@@ -174,7 +175,10 @@ def test_a_sole_initial_server_searches_before_it_bootstraps() -> None:
     wiped, new = (PlannedDiscovery(info("a"), plan_of("a"), contacts=["b:1"]) for _ in range(2))
     assert (wiped.to_try, wiped.decision) == (["b:1"], None)
     wiped.receive_view(member("b", LED, first="a"), "b:1")
-    assert wiped.decision == joins("x")
+    assert searched(wiped).decision == joins("x")
+    new.rejections["b:1"] = "different keys"
+    assert searched(new).decision is None
+    new.rejections.clear()
     new.searched()
     assert new.decision is not None
     assert new.decision.first == plan_of("a")
@@ -182,7 +186,7 @@ def test_a_sole_initial_server_searches_before_it_bootstraps() -> None:
 
 @pytest.mark.parametrize("first", ["", "a", "abc"], ids=["compacted", "recovered", "grown"])
 def test_a_planned_server_joins_a_running_cluster_with_other_initial_servers(first: str) -> None:
-    server = PlannedDiscovery(info("d"), plan_of("abcd"))
+    server = searched(PlannedDiscovery(info("d"), plan_of("abcd")))
     server.receive_view(member("a", LED, first=first), "a:1")
     assert server.decision == joins("x")
 
@@ -197,7 +201,7 @@ def test_an_earlier_release_without_a_log_cannot_make_an_initial_server_drop_its
 
 
 def test_a_legacy_cluster_id_confirms_the_plan() -> None:
-    server = PlannedDiscovery(info("b"), plan_of("abc"))
+    server = searched(PlannedDiscovery(info("b"), plan_of("abc")))
     cluster_id = legacy_cluster_id(plan_of("abc").servers)
     server.receive_view(DiscoveryView(info("a"), cluster_id), "a:1")
     assert server.decision == joins(cluster_id)

@@ -1,11 +1,22 @@
-"""Servers from different histories never mix, whether a recovery or a wipe separated them."""
+"""Servers from different histories never mix, whether a recovery or a wipe separated them.
+
+The simulator has its own model of startup. tests/agent and tests/server/test_discovery.py cover the agent's.
+"""
 
 from __future__ import annotations
+
+from random import Random
 
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.raft.change_ops import LEARNER, VOTER
+from raftsim.raft.config import of
+from raftsim.raft.errors import Diverged
+from raftsim.raft.log import NOOP, Entry, HardState, Restored, SnapshotMeta
+from raftsim.raft.messages import Append
+from raftsim.raft.raft import Raft
+from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Join
 from raftsim.sim.world import World
@@ -129,6 +140,15 @@ def test_late_survivor_stops_if_its_snapshot_has_abandoned_entries(seed) -> None
     assert read(world, "n3") is None
     assert "recovered with peers.json from a server with an older log" in world.hosts["n3"].halted
     assert "recovered" in read(world, "n1")
+
+
+@pytest.mark.parametrize("leader_terms", [(1, 1), (1, 3)], ids=["earlier term", "later term"])
+def test_follower_stops_at_any_entry_that_contradicts_its_snapshot(leader_terms) -> None:
+    snapshot = SnapshotMeta(index=3, term=2, config=of("a", "b"), config_index=1)
+    follower = Raft("b", Restored(HardState(2), [], 3, 2, snapshot), Settings(), Random(0), 0.0)
+    entries = [Entry(term, NOOP) for term in leader_terms]
+    with pytest.raises(Diverged):
+        follower.receive(Append(3, "a", "b", prev_index=1, prev_term=0, entries=entries), 0.0)
 
 
 def test_wiped_server_cannot_be_recovered() -> None:

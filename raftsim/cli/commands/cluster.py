@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import sys
 from collections.abc import Callable
@@ -20,7 +21,7 @@ from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.results import command_line, suggestion
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style, role_style, show, styled
-from raftsim.local_cluster.cluster import LocalCluster, entry_point
+from raftsim.local_cluster.cluster import LocalCluster, entry_point, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.select_cluster import drill_at_address, running_drills, select_cluster
@@ -125,6 +126,7 @@ def start(*, name: str | None, **settings: Any) -> None:
         print(f"    {node.name:<3} http {node.http_address}  rpc {node.rpc_address}")
     leader = local.await_leader(_LEADER_WAIT_S)
     if leader is None:
+        _explain_blocked_bootstrap(local)
         raise Failure(
             f"No leader was elected within {_LEADER_WAIT_S:g} s",
             "check a server's log:\n    raftsim cluster logs NODE",
@@ -187,7 +189,9 @@ def env(*, name: str | None) -> None:
     They contain the address of a running server and the paths of any TLS files.
     """
     local = _open(name)
-    print(export_line(local.environment(entry_point(local.status()).http_address)))
+    line = export_line(local.environment(entry_point(local.status()).http_address))
+    # The shell passes the paths on unchanged, so they need the file system's encoding.
+    sys.stdout.buffer.write(os.fsencode(f"{line}\n"))
 
 
 @cluster.command("logs", ("Show the leader's log", "raftsim cluster logs leader"))
@@ -250,7 +254,19 @@ def restart(*, name: str | None, node: str) -> None:
 
     If the server is running, it's stopped first.
     """
-    print(f"Restarted {_open(name).restart(node)}")
+    local = _open(name)
+    print(f"Restarted {local.restart(node)}")
+    _explain_blocked_bootstrap(local)
+
+
+def _explain_blocked_bootstrap(local: LocalCluster) -> None:
+    holders = ", ".join(local.last_holders_of_data())
+    if holders and leader_of(local.status()) is None:
+        show(
+            f"The initial servers are wiped, but won't bootstrap a new cluster while there's data on {holders}. "
+            f"Recover from that data with peers.json, or wipe {holders} and restart every server.",
+            stream=sys.stderr,
+        )
 
 
 @node_group.command("add", ("Start a fourth server", "raftsim cluster node add"))

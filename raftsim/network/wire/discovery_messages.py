@@ -67,6 +67,7 @@ def _read_url(value: Any) -> str:
 
 _TOO_MANY: Final = "too many initial servers"
 _MET: Final = records.rows_of(ADDRESS, MAX_INITIAL_SERVERS + 1, _TOO_MANY)
+_IDS: Final = records.rows_of(ID, MAX_INITIAL_SERVERS, _TOO_MANY)
 _SERVERS: Final = records.rows_of(Field(_read_server), MAX_INITIAL_SERVERS + 1, _TOO_MANY)
 _REGION_SERVERS: Final = Family[RegionServer](
     "a server in a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
@@ -92,7 +93,8 @@ _VIEWS: Final = Family[DiscoveryView](
         HISTORY,
         TEXT,
         TEXT,
-        later=((), "", False, False, None, "", ""),
+        _IDS,
+        later=((), "", False, False, None, "", "", ()),
     ),
 )
 _VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)

@@ -1,7 +1,7 @@
 """A server's data directory. Its lock, identity, and log are opened in an order that keeps them consistent.
 
     <path>/raft/LOCK            held while a server is running
-    <path>/raft/identity.json   written after the log is created, and replaced only by a forced recovery
+    <path>/raft/identity.json   written after the log is created, and updated by a bootstrap or a forced recovery
     <path>/raft/wal/            the log
     <path>/raft/snapshots/      the two newest snapshots
 
@@ -44,12 +44,13 @@ class DataDir:
     snapshots and compact the log.
     """
 
-    def __init__(self, lock: Lock, wal: Wal, identity: Identity) -> None:
+    def __init__(self, lock: Lock, directory: Directory, wal: Wal, identity: Identity) -> None:
         self.identity = identity
         self.restored = wal.restored
         wal.restored = Restored()  # so that the log doesn't keep the entries in memory
         self.notes = wal.notes
         self._lock = lock
+        self._directory = directory
         self._wal = wal
         self._snapshots = wal.snapshots
 
@@ -81,7 +82,7 @@ class DataDir:
             except BaseException:
                 lock.release()
                 raise
-        return cls(lock, wal, stored or identity)
+        return cls(lock, directory, wal, stored or identity)
 
     def append(self, writes: Sequence[Write]) -> None:
         """Make `writes` durable in order, blocking until done. A write's chunk is stored after its record.
@@ -97,6 +98,14 @@ class DataDir:
         if self.restored == Restored(incarnation=incarnation):
             self.append([Write(0, restored.hard, 1, restored.entries)])
             self.restored = replace(restored, incarnation=incarnation)
+
+    def record_started(self, server_id: str) -> None:
+        """Durably add an initial server to `Identity.started`. Raises StorageError."""
+        if server_id not in self.identity.started:
+            identity = replace(self.identity, started=(*self.identity.started, server_id))
+            with as_storage_error(self._directory.path):
+                write_identity(self._directory, identity)
+            self.identity = identity
 
     def save_snapshot(self, meta: SnapshotMeta, state: Iterable[bytes]) -> None:
         """Save a local snapshot, blocking until it's durable. The newest previous snapshot is also kept.

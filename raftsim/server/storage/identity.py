@@ -25,7 +25,8 @@ class Identity:
 
     `incarnation` is the directory's random number (raft/disk_incarnation.py), or 0 if it doesn't have one.
     `history` is None if the history has the cluster's ID. `recovery` is the forced recovery that started the history,
-    if this server took part in it.
+    if this server took part in it. `started` has the IDs of the initial servers that this server had a link to before
+    the first election. If one of them is found without data, it was wiped (server/discovery.py).
     """
 
     cluster_id: str
@@ -33,6 +34,7 @@ class Identity:
     incarnation: int = 0
     history: History | None = None
     recovery: Recovery | None = None
+    started: tuple[str, ...] = ()
 
     @property
     def known_history(self) -> History:
@@ -54,14 +56,21 @@ def read_identity(directory: Directory) -> Identity | None:
         case {"format": int(number), "cluster_id": str(cluster_id), "server_id": str(server_id)}:
             incarnation = document.get("incarnation", 0)
             if type(incarnation) is int and 0 <= incarnation <= INCARNATIONS:
+                started = _parse_started(document.get("started", []), path)
                 if number == _FORMAT_WITHOUT_HISTORY:
-                    return Identity(cluster_id, server_id, incarnation)
+                    return Identity(cluster_id, server_id, incarnation, started=started)
                 history = _parse_history(document.get("history"), path)
                 recovery = _parse_recovery(document.get("recovery"), history, path)
-                return Identity(cluster_id, server_id, incarnation, history, recovery)
+                return Identity(cluster_id, server_id, incarnation, history, recovery, started)
     raise StorageError(
         f"{path}: invalid identity file: expected format, cluster_id, server_id, and a numeric incarnation"
     )
+
+
+def _parse_started(document: Any, path: str) -> tuple[str, ...]:
+    if isinstance(document, list) and all(isinstance(id, str) and id for id in document):
+        return tuple(document)
+    raise StorageError(f"{path}: invalid identity file: expected a list of server IDs in started")
 
 
 def _parse_history(document: Any, path: str) -> History:
@@ -89,6 +98,8 @@ def write_identity(directory: Directory, identity: Identity) -> None:
     }
     if identity.incarnation:
         plain["incarnation"] = identity.incarnation
+    if identity.started:
+        plain["started"] = identity.started
     if identity.known_history != History(identity.cluster_id):
         plain |= {"format": FORMAT, "history": asdict(identity.known_history)}
     if identity.recovery is not None:

@@ -59,6 +59,8 @@ from raftsim.server.storage.wal import Wal
 _READY: Final = "recovering"
 _DRAFT: Final = _READY + files.TEMPORARY
 _ASIDE: Final = "aside"  # a file that holds the name of the backup directory for the old state
+# The IDs of the histories that recoveries have started. The file is next to raft/, so that it outlasts an undo.
+_ENTERED: Final = "recovered-histories"
 _PROBE: Final = "rename-probe" + files.TEMPORARY
 _BATCH: Final = 1024  # entries per write
 
@@ -91,16 +93,20 @@ def replace_members(path: Path, members: Config, *, whose: Identity, order: str,
         stored, content = _read(raft, whose)
         old = content.restored
         last = Position.after(old)
-        recovery = recover_history(
+        recovery, entered = recover_history(
             stored.known_history,
             stored.recovery,
             members,
+            entered=_read_entered(path),
             term=old.hard.term,
             last_log_term=last.term,
             nonce=secrets.randbits(64),
         )
         identity = replace(stored, history=recovery.history, recovery=recovery)
-        _write_new_state(raft, identity, replace(old, hard=recovered_hard_state(old.hard, recovery)), members, aside)
+        draft = OsDirectory(raft / _DRAFT)
+        write_identity(draft, identity)
+        publish(draft, _ENTERED, "".join(f"{id}\n" for id in entered).encode())
+        _write_new_state(raft, replace(old, hard=recovered_hard_state(old.hard, recovery)), members, aside)
         backup_dir = _swap_state(path, order)
         return Replaced(recovery.history, last.index, last.term, backup_dir, content.notes)
 
@@ -146,7 +152,12 @@ def _read(raft: Path, identity: Identity) -> tuple[Identity, DiskContent]:
     return stored, content
 
 
-def _write_new_state(raft: Path, identity: Identity, restored: Restored, members: Config, aside: str) -> None:
+def _read_entered(path: Path) -> list[str]:
+    file = path / _ENTERED
+    return file.read_text("ascii", "replace").split() if file.exists() else []
+
+
+def _write_new_state(raft: Path, restored: Restored, members: Config, aside: str) -> None:
     draft = raft / _DRAFT
     snapshot = restored.snapshot
     base = restored.base_index
@@ -160,7 +171,6 @@ def _write_new_state(raft: Path, identity: Identity, restored: Restored, members
         wal.append([Write(0, restored.hard)])
         for start in range(0, len(entries), _BATCH):
             wal.append([Write(0, None, base + 1 + start, entries[start : start + _BATCH])])
-    write_identity(OsDirectory(draft), identity)
     publish(OsDirectory(draft), _ASIDE, aside.encode())
     os.rename(draft, raft / _READY)
     OsDirectory(raft).sync()
@@ -187,6 +197,8 @@ def _swap_state(path: Path, peers_file: str) -> Path:
             _move(ready / name, raft / name)
     if not (old / FILE).exists():
         publish(OsDirectory(old), FILE, (raft / FILE).read_bytes())
+    if (ready / _ENTERED).exists():
+        publish(OsDirectory(path), _ENTERED, (ready / _ENTERED).read_bytes())
     if (ready / FILE).exists():
         _move(ready / FILE, raft / FILE)
     if (raft / peers_file).exists():

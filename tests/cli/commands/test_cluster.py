@@ -216,7 +216,7 @@ def test_wiped_server_is_detected_and_rejoins(home: Path) -> None:
     ok("node", "restart", name)
     back = f"{victim['rpc_address']} rejoined without its data and can't vote until it catches up"
     wait_until(lambda: any(back in ok("logs", other["name"]) for other in others))
-    wait_until(lambda: "this server has lost its data" in ok("logs", name))
+    wait_until(lambda: "this server has no data" in ok("logs", name))
     wait_until(lambda: members(http).get(f"{name}.global") and status(http)["why"]["memory"] is None)
 
     ok("node", "kill", others[0]["name"])  # now there is a majority only with its vote
@@ -240,11 +240,11 @@ def test_why_explains_the_outage_after_losing_two_of_three_disks(home: Path) -> 
 
 
 @pytest.mark.slow
-def test_invalid_wipes_are_rejected(home: Path) -> None:
+def test_wipe_accepts_an_empty_server_but_not_an_unknown_one(home: Path) -> None:
     del home
     start(2)
     ok("node", "wipe", "n3")
-    assert "No such file" in refused("node", "wipe", "n3")
+    assert ok("node", "wipe", "n3") == "Wiped n3\n"
     assert refused("node", "wipe", "n9").startswith("unknown server 'n9'")
 
 
