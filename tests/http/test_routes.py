@@ -152,7 +152,7 @@ def test_agent_self_on_a_follower(role: str, contact_s: float | None, state: str
 
 def test_raftsim_status_returns_the_node_status() -> None:
     agent = FakeAgent()
-    status = {"cluster_id": agent.cluster_id, **agent.node.status()}
+    status = {"cluster_id": agent.cluster_id, "history_id": agent.history_id, **agent.node.status()}
     compact = answer(agent, "GET", "/v1/raftsim/status").body.decode()
     assert compact == json.dumps(status, sort_keys=True, separators=(",", ":"))
     assert answer(agent, "GET", "/v1/raftsim/status?pretty").body.decode() == (

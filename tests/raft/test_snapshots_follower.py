@@ -267,7 +267,7 @@ def test_a_snapshot_never_takes_a_server_back(index: int) -> None:
     """If a late snapshot replaced a newer state, it would undo applied entries."""
     host = follower(1, 1, 2, 2, commit=4)
     before = terms_of(host.raft), list(host.state)
-    host.receive(whole(SnapshotMeta(index, 1, FOUR, 1)))
+    host.receive(whole(SnapshotMeta(index, host.raft.log.term_at(index), FOUR, 1)))
     assert answers(host) == [(0, True)]  # the follower holds all entries that it covers
     assert (terms_of(host.raft), host.state) == before
     assert (host.raft.commit, host.restored, host.raft.config, host.raft.snapshot) == (4, [], THREE, None)

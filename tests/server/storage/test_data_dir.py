@@ -133,9 +133,11 @@ def test_another_identity_is_refused(tmp_path: Path, ids: dict[str, str], messag
         ("[]", "identity.json: invalid identity file"),
         ('{"format": 1, "cluster_id": "c1"}', "identity.json: invalid identity file"),
         (
-            '{"format": 2, "cluster_id": "c1", "server_id": "n1"}',
-            "identity.json: unsupported format 2; this release reads only format 1",
+            '{"format": 3, "cluster_id": "c1", "server_id": "n1"}',
+            "identity.json: unsupported format 3; this release reads formats up to 2",
         ),
+        ('{"format": 2, "cluster_id": "c1", "server_id": "n1"}', "invalid identity file: expected a history"),
+        ('{"format": 1, "cluster_id": "c1", "server_id": "n1", "started": 7}', "expected a list of server IDs"),
     ],
 )
 def test_a_corrupt_identity_is_rejected(tmp_path: Path, content: str, message: str) -> None:
