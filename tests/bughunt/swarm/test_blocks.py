@@ -8,6 +8,7 @@ import pytest
 from raftsim.bughunt.swarm import swarm_run
 from raftsim.bughunt.swarm.blocks import Block, find_block
 from raftsim.bughunt.swarm.change_faults import start_change
+from raftsim.bughunt.swarm.change_history import expected_state
 from raftsim.bughunt.swarm.cluster_queries import converged
 from raftsim.bughunt.swarm.final_repair import elected, repair
 from raftsim.bughunt.swarm.losses import Losses
@@ -144,3 +145,19 @@ def test_a_sweep_in_which_every_seed_is_blocked_does_not_say_pass(monkeypatch, c
     main(["sweep", "swarm", "-seeds=7..7", "-j=1", f"-dir={tmp_path / 'sweep'}", f"-report={page}"])
     assert "BLOCKED  swarm: 0 of 1 seed passed" in capsys.readouterr().out
     assert "BLOCKED swarm" in page.read_text()
+
+
+def test_a_wiped_voters_demotion_counts_only_replies_from_after_its_return():
+    world = World(5, seed=1)
+    losses = Losses(world, Random(1), 1.0)
+    assert world.run_until(lambda: converged(world), 10)
+    leader = elected(world)
+    wiped, silent, *_ = followers(world)
+    world.wipe(wiped)
+    world.crash(silent)
+    world.run(0.2)
+    world.restart(wiped)
+    assert world.run_until(lambda: world.hosts[leader].node.raft.config.returning, 10)
+    log = expected_state(world).node(leader).log
+    confirmed_by = losses.history.start_at(log, log.last).confirmed_by
+    assert confirmed_by == {world.ids[name] for name in world.names if name not in (wiped, silent)}
