@@ -93,7 +93,8 @@ def recover(server_dir: Path, raft_protocol: int, owner: Identity, address: str)
     summary = (
         f"{path}{log_markers.PEERS_JSON_APPLIED} Members: {', '.join(names)}. The log ends at index "
         f"{result.last_index} in term {result.last_term}. The new history is {result.history.id!r}, so servers "
-        f"without this file must rejoin with empty data directories. The old state is saved in {result.aside}"
+        "without this file must rejoin with empty data directories. Any later entries are lost, so their indexes and "
+        f"fencing tokens will be reused (see 'raftsim guide lost-quorum'). The old state is saved in {result.aside}"
     )
     return [summary, *result.notes]
 
