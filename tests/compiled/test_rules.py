@@ -15,6 +15,7 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState
 from raftsim.raft.progress import Progress
 from raftsim.server.autopilot import PlannedChange
+from raftsim.server.pending_requests import Job
 from raftsim.sim.host import Host
 
 # Objects that are compared by identity. Compiled code makes a tuple anew whenever it is passed on.
@@ -24,6 +25,7 @@ IDENTITY = {
     "self._in_progress is change": PlannedChange,
     "trips.progress is not progress": Progress,
     "config is self._last_config": Config,
+    "job is self.unconfirmed": Job,
     "dst is not src": Host,
     "checked is not history": History,
     "other is not summary": ServerSummary,
