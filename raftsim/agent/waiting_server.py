@@ -97,6 +97,7 @@ class WaitingServer(Contacts):
             rng=Random(),
             settings=config.settings,
             node_settings=config.node_settings,
+            cluster_id="",
             history_id="",  # it has no history yet, and never registers a session
         )
         self._assembly = _discovery_for(info, settings, startup, regions)

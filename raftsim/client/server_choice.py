@@ -8,13 +8,15 @@ from random import Random
 from typing import Final
 
 from raftsim.client.server_connection import Link, LinkLost, is_blocking
+from raftsim.client.session import ClientSession
 from raftsim.client.settings import ClientSettings
+from raftsim.machine import sessions
 from raftsim.network.addresses import endpoint, is_address
 from raftsim.network.tls.connections import ClientTls
 from raftsim.network.wire.client_protocol import ClientRequest
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server import requests
-from raftsim.server.requests import REFUSED, UNKNOWN, Command, Outcome, Query
+from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query
 
 # These reasons mean that the server can't serve requests right now, although another server might.
 _SERVER_FAILURES: Final = frozenset(
@@ -24,6 +26,9 @@ _SERVER_FAILURES: Final = frozenset(
 # The probe is a cheap linearizable read. A state machine without sessions rejects it as invalid, but a rejection also
 # shows that the server is healthy, because a server runs a query only after it has caught up with the leader.
 PROBE: Final = Query(("session", 0))
+
+# Another history may have issued the same session ID to another client, so the client refuses on the server's behalf.
+_FOREIGN_SESSION: Final = Outcome(OK, {"outcome": sessions.REFUSED, "reason": sessions.UNKNOWN_SESSION})
 
 
 class NoServer(Exception):
@@ -60,17 +65,22 @@ class Connections:
         """The current link, or None if it's down."""
         return self._link if self._link is not None and self._link.up else None
 
-    async def send(self, request: ClientRequest) -> Outcome:
-        """Send a request once, connecting first if necessary, and return its outcome."""
+    async def send(self, request: ClientRequest, session: ClientSession | None) -> tuple[Outcome, str]:
+        """Send a request once, connecting first if necessary, and return its outcome and the server's history ID.
+
+        A request that belongs to a `session` is never sent to a server of another history.
+        """
         try:
             link = self.current or await self._connect()
         except NoServer as error:
-            return Outcome(REFUSED, reason=requests.UNREACHABLE, detail=str(error))
+            return Outcome(REFUSED, reason=requests.UNREACHABLE, detail=str(error)), ""
         if not link.up:
-            return Outcome(REFUSED, reason=requests.UNREACHABLE, detail=link.address)
+            return Outcome(REFUSED, reason=requests.UNREACHABLE, detail=link.address), link.history_id
+        if session is not None and session.history_id != link.history_id:
+            return _FOREIGN_SESSION, link.history_id
         if is_blocking(request) and not _is_running(self._probing):
             self._probing = asyncio.create_task(self._probe_while_blocked())
-        return await self._call(link, request)
+        return await self._call(link, request), link.history_id
 
     async def close(self) -> None:
         """Stop all background tasks and close all connections."""

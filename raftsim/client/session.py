@@ -14,13 +14,14 @@ WINDOW: Final = Limits().results
 
 
 class ClientSession:
-    """Hands out sequence numbers in request order. `id` is assigned by the cluster.
+    """Hands out sequence numbers in request order. `id` is assigned by the cluster, and is valid only in `history_id`.
 
     A number stays in use until it's passed to `done`. Callers only have to wait when the window is full.
     """
 
-    def __init__(self, id: int) -> None:
+    def __init__(self, id: int, history_id: str) -> None:
         self.id = id
+        self.history_id = history_id
         self._last = 0
         self._in_use: dict[int, None] = {}  # in ascending order
         self._waiting: deque[asyncio.Future[int]] = deque()

@@ -37,7 +37,7 @@ class ClientLink:
     def idle(self) -> bool:
         return not self._waiting and not self._answers
 
-    def greet(self, payload: bytes, cluster_id: str, server_id: str) -> None:
+    def greet(self, payload: bytes, cluster_id: str, server_id: str, history_id: str) -> None:
         """Respond to the client's hello.
 
         If the client expects a different cluster, send it the reason and raise ProtocolViolation.
@@ -54,7 +54,7 @@ class ClientLink:
             self._transport.write(client_protocol.encode_hello(Dismissal(str(violation))))
             raise
         self._transport.write(
-            client_protocol.encode_hello(Welcome(cluster_id, server_id, self._service.leader_address()))
+            client_protocol.encode_hello(Welcome(cluster_id, server_id, self._service.leader_address(), history_id))
         )
 
     def take(self, payload: bytes) -> None:

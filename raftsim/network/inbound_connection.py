@@ -240,7 +240,8 @@ class Inbound(Connection):
             self.transport.write(client_protocol.encode_hello(Dismissal(str(error))))
             raise
         client = ClientLink(self.transport, self._port)
-        client.greet(payload, self.own_hello.cluster_id, self.own_hello.info.id)
+        own = self.own_hello
+        client.greet(payload, own.cluster_id, own.info.id, own.history.id if own.history else "")
         self.client = client
         self._take = client.take
         self._listener.greeted_client(self)

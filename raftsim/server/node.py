@@ -75,6 +75,7 @@ class Node:
         rng: Random,
         settings: Settings,
         node_settings: NodeSettings,
+        cluster_id: str,
         history_id: str,
         observer: Observer | None = None,
         listener: Listener | None = None,
@@ -138,7 +139,7 @@ class Node:
             gate=gate,
             detector=self.failure_detector,
             catch_up=self.catch_up,
-            session_binding=SessionBinding(self.raft, self.continuity, known, history_id),
+            session_binding=SessionBinding(self.raft, self.continuity, known, history_id, cluster_id),
         )
         self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.take)
         self.autopilot = Autopilot(

@@ -3,6 +3,9 @@
 Clients outlive a rebuild or a forced recovery, after which the log reuses indexes. If an index were the session ID, an
 old client and a new client could share a session, and one would get the other's cached results. The leader therefore
 adds the history to each registration before it proposes it. This works for clients of every release.
+
+A registration stays unbound while a member may run an earlier release. The client covers that case, because it never
+uses a session in another history (client/server_choice.py).
 """
 
 from __future__ import annotations
@@ -19,11 +22,14 @@ from raftsim.server.peer_messages import Known
 class SessionBinding:
     """Rewrites registrations on the leader. `known` maps server IDs to roster records."""
 
-    def __init__(self, raft: Raft, machine: WithContinuity, known: Mapping[str, Known], history_id: str) -> None:
+    def __init__(
+        self, raft: Raft, machine: WithContinuity, known: Mapping[str, Known], history_id: str, cluster_id: str
+    ) -> None:
         self._raft = raft
         self._machine = machine
         self._known = known
         self._history_id = history_id
+        self._admits_earlier_releases = history_id == cluster_id  # see history.py
 
     def to_propose(self, registration: bytes, applied: int) -> bytes | None:
         """Return the command to propose for a registration, or None if the leader can't decide yet.
@@ -43,4 +49,6 @@ class SessionBinding:
         return None if applied < self._raft.term_start_index else registration
 
     def _is_upgraded(self, id: str) -> bool:
-        return id in self._known and self._known[id].info.peer_protocol >= CONTINUITY_SINCE
+        if id not in self._known:
+            return not self._admits_earlier_releases
+        return self._known[id].info.peer_protocol >= CONTINUITY_SINCE

@@ -261,7 +261,7 @@ async def test_a_canceled_call_releases_its_sequence_number() -> None:
 
 
 async def test_sequence_numbers_stay_within_the_window() -> None:
-    session = ClientSession(1)
+    session = ClientSession(1, "history")
     numbers = [await session.number() for _ in range(WINDOW)]
     late = asyncio.ensure_future(session.number())
     session.done(numbers[1])

@@ -103,6 +103,16 @@ async def test_a_rejected_client_is_told_why(one: Cluster, hello: bytes, why: st
     await raw.close()
 
 
+async def test_the_welcome_has_the_servers_history(one: Cluster) -> None:
+    raw = await Raw.connect(address(one, "n1"))
+    payload = await raw.payload()
+    assert payload is not None
+    welcome = decode_hello(payload)
+    assert isinstance(welcome, Welcome)
+    assert welcome.history_id == one.servers["n1"]._history.id
+    await raw.close()
+
+
 async def test_a_client_over_the_limit_replaces_an_idle_one(one: Cluster) -> None:
     limits(one, max_clients=2)
     idle, busy = [await Raw.connect(address(one, "n1")) for _ in range(2)]

@@ -64,6 +64,19 @@ def test_a_member_that_was_never_seen_may_be_old() -> None:
     assert register(World(3, seed=2, down=["n3"])) < FIRST_BOUND_ID
 
 
+def test_a_member_that_was_never_seen_is_not_old_after_a_recovery() -> None:
+    world = World(3, seed=2, down=["n3"])
+    register(world)
+    world.run(1.0)
+    for name in ("n1", "n2"):
+        world.crash(name)
+    for name in ("n1", "n2"):
+        world.write_peers_json(name, dict.fromkeys(world.names, True))
+    world.restart("n1")
+    world.restart("n2")
+    assert register(world) >= FIRST_BOUND_ID
+
+
 def test_sessions_stay_bound_after_a_restart_without_one_member() -> None:
     for threshold in (3, 1000):
         world = World(3, seed=4, node_settings=NodeSettings(snapshot_threshold_entries=threshold))

@@ -42,11 +42,15 @@ class ClientHello:
 
 @dataclass(frozen=True, slots=True)
 class Welcome:
-    """Sent when the server accepts a client. `leader_address` is the leader's RPC address, or "" if it's unknown."""
+    """Sent when the server accepts a client. `leader_address` is the leader's RPC address, or "" if it's unknown.
+
+    `history_id` is "" if the server runs a release before 0.4.0, whose history has the cluster's ID.
+    """
 
     cluster_id: str
     server_id: str
     leader_address: str
+    history_id: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +73,10 @@ class Answer:
 
 
 _HELLOS: Final = Family[ClientHello | Welcome | Dismissal](
-    "a hello", Form(1, ClientHello, TEXT), Form(2, Welcome, TEXT, ID, TEXT), Form(3, Dismissal, TEXT)
+    "a hello",
+    Form(1, ClientHello, TEXT),
+    Form(2, Welcome, TEXT, ID, TEXT, TEXT, later=("",)),
+    Form(3, Dismissal, TEXT),
 )
 
 
