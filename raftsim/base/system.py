@@ -20,6 +20,8 @@ from typing import Any, Final, NamedTuple, NoReturn
 
 IS_LINUX: Final = sys.platform == "linux"
 IS_WINDOWS: Final = sys.platform == "win32"
+# The command for a child interpreter, which must encode filenames as this process does (cli/text_encoding.py).
+PYTHON: Final = (sys.executable, "-X", "utf8") if sys._xoptions.get("utf8") is True else (sys.executable,)
 NEEDS_UNIX: Final = "this feature requires Linux or macOS; on Windows, run raftsim in WSL 2"
 NO_SERVERS: Final = "live servers require Linux or macOS; on Windows, run raftsim in WSL 2"
 

@@ -15,12 +15,13 @@ _ESCAPE = "raftsim.escape"
 def restart_if_undecodable(args: Sequence[str]) -> None:
     """Restart the command in Python's UTF-8 mode if the locale is ASCII and an argument isn't.
 
-    An argument may be text or a filename. Outside that mode, no single decoding works for both.
+    An argument may be text or a filename. Outside that mode, no single decoding works for both. The mode is set with
+    a flag, because an environment variable would also affect the user's programs, such as a `var lock` job.
     """
     if sys.getfilesystemencoding() == "ascii" and not all(arg.isascii() for arg in args):
         from raftsim.base.system import exec_program
 
-        exec_program([sys.executable, "-P", "-m", "raftsim", *args], {**os.environ, "PYTHONUTF8": "1"})
+        exec_program([sys.executable, "-X", "utf8", "-P", "-m", "raftsim", *args], os.environ)
 
 
 def configure_stdout() -> None:

@@ -14,7 +14,6 @@ import json
 import os
 import socket
 import subprocess
-import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
@@ -28,7 +27,7 @@ _IMPORT_TIMEOUT_S: Final = 30.0
 _MAX_REPLY_BYTES: Final = 32
 _adopting: Final = threading.Lock()
 # -P avoids importing a queue.py or random.py from the working directory.
-RUN_MODULE: Final = (sys.executable, "-P", "-m")
+RUN_MODULE: Final = (*system.PYTHON, "-P", "-m")
 CAN_FORK: Final = system.IS_LINUX  # other kernels can't reparent the servers to this process
 
 

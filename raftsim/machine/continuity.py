@@ -25,7 +25,8 @@ MAX_INDEX: Final = 1 << 60  # the highest index for a restore; session IDs start
 
 _NEW_COMMANDS: Final = (PREFIX, BOUND_REGISTER_PREFIX)
 _NUMBER_BYTES: Final = 8
-_HEADER_BYTES: Final = len(PREFIX) + 2 * _NUMBER_BYTES
+_COMMAND_BYTES: Final = len(PREFIX) + _NUMBER_BYTES + 1
+_HEADER_BYTES: Final = len(PREFIX) + 2 * _NUMBER_BYTES + 1
 
 
 class WithContinuity:
@@ -40,19 +41,22 @@ class WithContinuity:
         self._machine = machine
         self._keeper = keeper
         self._min_index = 0  # the lowest index for the announced restore, or 0 if there's none
+        self._other_history = False  # whether the announced restore's archive may be from another history
 
     def check_command(self, data: bytes) -> int | None:
         if not data.startswith(PREFIX):
             return self._machine.check_command(data)
-        min_index_of(data)
+        decode_prepare_restore(data)
         return CONTINUITY_SINCE
 
     def apply(self, index: int, data: bytes) -> Any:
         if data.startswith(_NEW_COMMANDS):
             self.upgraded = True
             if data.startswith(PREFIX):
-                # A late command from an abandoned restore must not lower the current restore's index.
-                self._min_index = max(self._min_index, min_index_of(data))
+                # A late command from an abandoned restore must not make the current restore less cautious.
+                min_index, same_history = decode_prepare_restore(data)
+                self._min_index = max(self._min_index, min_index)
+                self._other_history = self._other_history or not same_history
                 return None
         return self._machine.apply(index + self.offset, data)
 
@@ -60,8 +64,8 @@ class WithContinuity:
         return self._machine.query(query)
 
     def snapshot(self) -> Iterator[bytes]:
-        header = [PREFIX + _encode(self.offset) + _encode(self._min_index)] if self.upgraded else []
-        return chain(header, self._machine.snapshot())
+        header = PREFIX + _encode(self.offset) + _encode(self._min_index) + bytes([self._other_history])
+        return chain([header] if self.upgraded else [], self._machine.snapshot())
 
     def archived_state(self) -> Iterator[bytes]:
         """Return the state for an operator's archive, which is what `replace` accepts."""
@@ -81,29 +85,36 @@ class WithContinuity:
         yield from self._machine.restore(chain(pieces, rest))
         self.upgraded = upgraded
         self.offset = int.from_bytes(numbers[:_NUMBER_BYTES], "big")
-        self._min_index = int.from_bytes(numbers[_NUMBER_BYTES:], "big")
+        self._min_index = int.from_bytes(numbers[_NUMBER_BYTES : 2 * _NUMBER_BYTES], "big")
+        self._other_history = any(numbers[2 * _NUMBER_BYTES :])
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
         """Restore an operator's archive. The announcement is used up even if the state is invalid."""
         min_index, self._min_index = self._min_index, 0
+        other_history, self._other_history = self._other_history, False
         offset = max(self.offset, min_index - index)
         if self._keeper is not None:
-            self._keeper.keep_leases(keep=min_index > 0)
+            self._keeper.keep_leases(keep=min_index > 0, same_history=not other_history)
         yield from self._machine.replace(index + offset, state)
         self.offset = offset
 
 
-def prepare_restore_command(min_index: int) -> bytes:
-    """Build the command that makes the next restore keep leases and take effect at `min_index` or later."""
-    return PREFIX + _encode(min_index)
+def prepare_restore_command(min_index: int, *, same_history: bool) -> bytes:
+    """Build the command that makes the next restore keep leases and take effect at `min_index` or later.
+
+    `same_history` is whether the archive is known to have been saved in this cluster's history (lease_merge.py).
+    """
+    return PREFIX + _encode(min_index) + bytes([same_history])
 
 
-def min_index_of(data: bytes) -> int:
-    """Decode the result of `prepare_restore_command`. Raises InvalidRequest."""
-    min_index = int.from_bytes(data[len(PREFIX) :], "big")
-    if len(data) != len(PREFIX) + _NUMBER_BYTES or not 0 < min_index <= MAX_INDEX:
+def decode_prepare_restore(data: bytes) -> tuple[int, bool]:
+    """Return the arguments of `prepare_restore_command`. Raises InvalidRequest."""
+    if len(data) != _COMMAND_BYTES or data[-1] > 1:
+        raise InvalidRequest("invalid restore command: expected an index and a flag")
+    min_index = int.from_bytes(data[len(PREFIX) : -1], "big")
+    if not 0 < min_index <= MAX_INDEX:
         raise InvalidRequest(f"the index for a restore must be between 1 and {MAX_INDEX}")
-    return min_index
+    return min_index, data[-1] == 1
 
 
 def _encode(number: int) -> bytes:

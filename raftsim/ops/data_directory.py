@@ -82,7 +82,8 @@ def entry_contents(entry: Entry) -> dict[str, Any]:
     if entry.data.startswith(_SCHEDULER):
         return {"CommandType": "scheduler", "Body": _config_command(SCHEDULER, entry.data)}
     if entry.data.startswith(continuity.PREFIX):
-        return {"CommandType": "restore", "Body": {"MinIndex": continuity.min_index_of(entry.data)}}
+        min_index, same_history = continuity.decode_prepare_restore(entry.data)
+        return {"CommandType": "restore", "Body": {"MinIndex": min_index, "SameHistory": same_history}}
     if entry.data.startswith(_SESSION):
         return {"CommandType": "session", "Body": _plain(_unpacked(entry.data.removeprefix(_SESSION)))}
     match _unpacked(entry.data):

@@ -1,7 +1,9 @@
 """Tracks whether a server has caught up since it started.
 
 The commit index isn't stored, so a restarted server has only its snapshot's state until a leader tells it which entries
-are committed. A wiped server has even less. Neither may pass that state off as its data.
+are committed. A wiped server has even less. Neither may save that state as a backup, or serve it while it knows of
+later writes. However, an empty server that hasn't heard from a leader looks the same as a new cluster's server, so it
+serves stale reads from its empty state.
 
 Invariant: a server that has caught up has applied every entry that it applied before it started. An entry that an
 earlier leader committed precedes every entry of the current leader's term. An entry that the current leader committed
@@ -25,6 +27,7 @@ class CatchUp:
         self._raft = raft
         self._stored_end = (raft.log.last_term, raft.log.last_index)
         self._last_stored_write = _last_write(raft)
+        self._started_empty = raft.log.last_term == 0
 
     def leader_found(self, commit: int) -> None:
         """Record the commit index of the current term's leader, which may be this server."""
@@ -37,9 +40,14 @@ class CatchUp:
         term = self._raft.log.term_at(applied)
         return self.target is not None and term is not None and (term, applied) >= self.target
 
-    def has_unapplied_writes(self, applied: int) -> bool:
-        """Return whether the state at `applied` may lack writes that were on this server's disk when it started."""
-        return applied < self._last_stored_write and not self.is_complete(applied)
+    def lacks_writes(self, applied: int) -> bool:
+        """Return whether the state at `applied` may lack writes that this server had before a restart or a wipe."""
+        if not self._started_empty or self.target is None:
+            return applied < self._last_stored_write and not self.is_complete(applied)
+        if self._raft.log.term_at(applied) is None:
+            # A leader's snapshot has replaced the log. The old state is still served while that snapshot is restored.
+            return applied <= self.target[1]
+        return not self.is_complete(applied)
 
 
 def _last_write(raft: Raft) -> int:

@@ -140,12 +140,18 @@ class RestoreBuffer:
 
 
 def restore_steps(
-    state: Iterable[bytes], *, saved_index: int, min_index: int = 0, peer_protocol: int = CONTINUITY_SINCE
+    state: Iterable[bytes],
+    *,
+    saved_index: int,
+    min_index: int = 0,
+    same_history: bool = False,
+    peer_protocol: int = CONTINUITY_SINCE,
 ) -> Generator[Step, Outcome, Outcome]:
     """Yield the requests that restore `state`, which can be split into pieces of any size.
 
     Afterward, the indexes that clients see exceed `saved_index`, the index at which the state was saved, and are at
     least `min_index`. If the receiving server emulates an older `peer_protocol`, it restores as that release did.
+    Set `same_history` only if the state was saved in this cluster's history (machine/lease_merge.py).
 
     Send each request's outcome back into the generator. Each request may go to a different server. The generator
     returns the overall outcome:
@@ -168,7 +174,8 @@ def restore_steps(
             return _refused_outcome(part_outcome)
         count += 1
     if peer_protocol >= CONTINUITY_SINCE or min_index:
-        prepare_outcome = yield from _retry_until_known(Command(prepare_restore_command(lowest_index)))
+        prepare = prepare_restore_command(lowest_index, same_history=same_history)
+        prepare_outcome = yield from _retry_until_known(Command(prepare))
         if prepare_outcome.kind != OK:
             return _refused_outcome(prepare_outcome)
     # Don't retry, because a retry couldn't tell whether the first attempt took effect.

@@ -21,15 +21,16 @@ EQUAL_ANSWERS: Final = "equal answers"  # the name that violations report for th
 
 @dataclass(frozen=True, slots=True)
 class Replacement:
-    """A state that an operator restored, and whether the restore kept the current leases."""
+    """A state that an operator restored, and the restore's arguments for `LeaseKeeping`."""
 
     chunks: list[bytes]
     keeps_leases: bool
+    same_history: bool
 
     def apply_to(self, machine: Machine, index: int) -> Slices[None]:
         keeper = lease_keeping(machine)
         if keeper is not None:
-            keeper.keep_leases(keep=self.keeps_leases)
+            keeper.keep_leases(keep=self.keeps_leases, same_history=self.same_history)
         return machine.replace(index, iter(self.chunks))
 
 
@@ -141,6 +142,7 @@ class ComparedMachine:
         self._restored = False
         self._needs_query = False  # whether the restored state has yet to be queried
         self._keeps_leases = False
+        self._restores_same_history = False
 
     def listen(self, listener: Listener) -> None:
         """See `EventSource`."""
@@ -150,9 +152,10 @@ class ComparedMachine:
         """See `Leasing`."""
         return {} if self._leasing is None else self._leasing.leases()
 
-    def keep_leases(self, *, keep: bool) -> None:
+    def keep_leases(self, *, keep: bool, same_history: bool) -> None:
         """See `LeaseKeeping`."""
         self._keeps_leases = keep
+        self._restores_same_history = same_history
 
     def check_command(self, data: bytes) -> int | None:
         return self._machine.check_command(data)
@@ -184,7 +187,7 @@ class ComparedMachine:
         self._needs_query = True
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
-        replacement = Replacement(list(state), self._keeps_leases)
+        replacement = Replacement(list(state), self._keeps_leases, self._restores_same_history)
         yield from replacement.apply_to(self._machine, index)
         self._reference.replaced(index, replacement)
         self._index = index

@@ -74,7 +74,8 @@ def test_one_server(new_cluster: Callable[..., LocalCluster]) -> None:
     assert list(files) == [META, STATE, SUMS]
     assert files[SUMS] == sums((META, files[META]), (STATE, files[STATE]))
     document = json.loads(files[META])
-    assert list(document) == ["Version", "ID", "Index", "Term", "Peers", "Configuration", "ConfigurationIndex", "Size"]
+    nomad_keys = ["Version", "ID", "Index", "Term", "Peers", "Configuration", "ConfigurationIndex", "Size"]
+    assert list(document) == [*nomad_keys, "HistoryID"]
     assert document["Size"] == len(files[STATE])
 
     for method, text in (("DELETE", b"Invalid method"), ("PATCH", b"Invalid method"), ("HEAD", b"")):

@@ -6,10 +6,12 @@ import json
 import os
 import pty
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
 
+from tests.cli.commands.test_var_lock import ACQUIRE, HELD, RELEASE, RENEW
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment
 
@@ -52,6 +54,23 @@ def test_arguments_are_utf_8_in_an_ascii_locale(stub: Stub) -> None:
     stub.on("PUT", "/v1/var/a", VARIABLE)
     raftsim("var", "put", "-force", "a", f"word={WORD}", NOMAD_ADDR=stub.address, **ASCII)
     assert json.loads(stub.requests[-1].body)["Items"] == {"word": WORD}
+
+
+def test_a_locked_job_gets_its_arguments_and_the_original_environment(stub: Stub) -> None:
+    for target in (ACQUIRE, RENEW, RELEASE):
+        stub.on("PUT", target, HELD)
+    job = f"echo {WORD} $PYTHONUTF8"
+    shown = raftsim("var", "lock", "jobs/worker", job, NOMAD_ADDR=stub.address, SHELL="/bin/sh", **ASCII)
+    assert shown.decode() == f"{WORD} 0\n"
+
+
+def test_child_interpreters_inherit_utf_8_mode() -> None:
+    script = (
+        "import subprocess; from raftsim.base.system import PYTHON; "
+        "subprocess.run([*PYTHON, '-c', 'import sys; print(sys.getfilesystemencoding())'])"
+    )
+    command = [sys.executable, "-X", "utf8", "-c", script]
+    assert subprocess.check_output(command, env=environment(**ASCII), timeout=TIMEOUT_S) == b"utf-8\n"
 
 
 @each_encoding

@@ -119,14 +119,14 @@ def test_entries_that_were_applied_but_not_synced_count() -> None:
 def test_a_wiped_server_refuses_until_it_reaches_the_leaders_commit_index() -> None:
     station = Station("a", of("a", "b", "c"))
     station.receive(Append(1, "b", "a", 1, 0, WRITES[:2], LAST, 0))
-    assert outcome_of(station, SAVE) == BEHIND
+    assert outcome_of(station, SAVE) == outcome_of(station, READ) == BEHIND
     meta = SnapshotMeta(5, 1, of("a", "b", "c"), 1)
     station.receive(Install(1, "b", "a", meta, 0, b"0|1|2|3", last=True, round=0))
     station.sync()
     assert station.node.applied_index == 5
-    assert outcome_of(station, SAVE) == BEHIND
+    assert outcome_of(station, SAVE) == outcome_of(station, READ) == BEHIND
     station.receive(Append(1, "b", "a", 5, 1, WRITES[4:], LAST, 0))
-    assert saved(station) == WHOLE
+    assert saved(station) == b"|".join(outcome_of(station, READ).value) == WHOLE
 
 
 @pytest.mark.parametrize("ready", [False, True])

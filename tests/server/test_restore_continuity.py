@@ -10,8 +10,8 @@ from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.acl_commands import delete_policies_command
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
-from raftsim.machine.continuity import MAX_INDEX
-from raftsim.machine.variable_commands import acquire_command, release_command
+from raftsim.machine.continuity import MAX_INDEX, prepare_restore_command
+from raftsim.machine.variable_commands import acquire_command, delete_command, release_command
 from raftsim.server.lock_expiry import LEASE_TTLS
 from raftsim.server.node import Node
 from raftsim.server.node_settings import NodeSettings
@@ -20,7 +20,7 @@ from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.server.requests import INVALID, OK, REFUSED, TOO_OLD, Command, Outcome, Query, ReadState, RenewLock
 from raftsim.sim.world import World
 
-Backup = tuple[int, list[bytes]]  # an archive's index and state
+Backup = tuple[int, list[bytes], str]  # an archive's index, state, and history ID
 HIGH = 5_000_000
 TTL_S = 10
 
@@ -31,14 +31,19 @@ def ask(world: World, request: Any) -> Any:
     return outcome.value
 
 
+def history_of(world: World) -> str:
+    return world.hosts[elected(world)].history.id
+
+
 def save(world: World) -> Backup:
     state = ask(world, ReadState())
-    return state.meta.index, list(state.parts)
+    return state.meta.index, list(state.parts), history_of(world)
 
 
 def try_restore(world: World, backup: Backup, **options: int) -> Outcome:
-    saved_index, state = backup
-    restoring = world.submit_all(elected(world), restore_steps(state, saved_index=saved_index, **options))
+    saved_index, state, history_id = backup
+    steps = restore_steps(state, saved_index=saved_index, same_history=history_id == history_of(world), **options)
+    restoring = world.submit_all(elected(world), steps)
     assert world.run_until(lambda: restoring.outcome is not None, 30)
     assert restoring.outcome is not None
     return restoring.outcome
@@ -116,7 +121,7 @@ def test_an_older_backup_does_not_lower_the_clusters_indexes() -> None:
 def test_a_refused_restore_does_not_raise_the_index() -> None:
     world = World(1)
     backup = save(world)
-    assert try_restore(world, (HIGH, [b"junk"])).reason == INVALID
+    assert try_restore(world, (HIGH, [b"junk"], "")).reason == INVALID
     assert write(world) < 100
     restore(world, backup)
     assert write(world) < 100
@@ -178,14 +183,51 @@ def test_a_lock_that_the_backup_lacks_stays_with_its_holder() -> None:
     assert acquire(world, "other") == "ok"
 
 
-def test_a_lock_that_changed_hands_since_the_backup_stays_with_its_holder() -> None:
+@pytest.mark.parametrize("recreated", [False, True])
+def test_a_lock_that_changed_hands_since_the_backup_stays_with_its_holder(recreated: bool) -> None:
     world = World(1)
     acquire(world, "first", ttl_s=3600)
     backup = save(world)
     release(world, "first")
+    if recreated:
+        ask(world, Command(delete_command("default", "job", None)))
     acquire(world, "second")
-    restore(world, backup)
+    for _ in range(2):
+        restore(world, backup)
     assert (renew(world, "first"), renew(world, "second"), release(world, "second")) == ("locked", "ok", "ok")
+
+
+def test_a_lease_that_a_recovery_lost_is_not_cut_short() -> None:
+    world = World(3, seed=2)
+    ask(world, put("job", "x"))
+    world.run(1)
+    survivor = next(name for name in world.names if name != elected(world))
+    world.crash(survivor)
+    acquire(world, "lost", ttl_s=3600)
+    backup = save(world)
+    for name in list(world.alive):
+        world.crash(name)
+    world.write_peers_json(survivor, {survivor: True})
+    world.restart(survivor)
+    write(world)  # so that the new lease has the higher index
+    assert acquire(world, "new") == "ok"
+    restore(world, backup)
+    assert (release(world, "new"), acquire(world, "third")) == ("locked", "locked")
+
+
+def test_an_announcement_from_another_history_survives_a_snapshot_and_a_late_command() -> None:
+    old, world = World(1), World(1, seed=1, node_settings=NodeSettings(snapshot_threshold_entries=2))
+    acquire(old, "old")
+    acquire(world, "new")
+    ask(world, Command(prepare_restore_command(1, same_history=False)))
+    for _ in range(5):
+        write(world)
+    world.run(1)
+    world.crash("n1")
+    world.restart("n1")
+    index, state, _ = save(old)
+    restore(world, (index, state, history_of(world)))
+    assert release(world, "new") == "locked"
 
 
 @pytest.mark.slow
@@ -227,10 +269,10 @@ def test_a_holder_that_both_histories_know_keeps_the_longer_lease() -> None:
 def test_an_earlier_releases_restore_is_applied_as_that_release_did() -> None:
     world = World(1, peer_protocol=8)
     write(world)
-    _, state = save(world)
+    _, state, _ = save(world)
     acquire(world, "holder")
-    outcome = try_restore(world, (HIGH, state), peer_protocol=8)
-    assert try_restore(world, (HIGH, state), peer_protocol=8, min_index=HIGH).reason == TOO_OLD
+    outcome = try_restore(world, (HIGH, state, ""), peer_protocol=8)
+    assert try_restore(world, (HIGH, state, ""), peer_protocol=8, min_index=HIGH).reason == TOO_OLD
     world.stop("n1")
     world.set_peer_protocol("n1", PEER_PROTOCOL)
     world.restart("n1")

@@ -18,6 +18,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Final
 
+from raftsim.base import system
+
 BATCH: Final = 32  # seeds per job, which is enough to make up for starting a process
 
 
@@ -37,7 +39,7 @@ def _run_in_process(job: bytes, directory: str, hash_seed: str) -> Any:
         file = Path(temporary, "job")  # not a pipe, because the implementation can print anything
         file.write_bytes(job)
         process = subprocess.run(
-            [sys.executable, "-P", "-m", __name__, str(file)],
+            [*system.PYTHON, "-P", "-m", __name__, str(file)],
             cwd=directory if os.path.isdir(directory) else None,
             env={**os.environ, "PYTHONHASHSEED": hash_seed},
             stdin=subprocess.DEVNULL,

@@ -46,7 +46,7 @@ def _save(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
         headers_sent = False
         try:
             with work.file() as file:
-                head = await _write_archive(work, file, ReadState(params.stale), info.wall_ns)
+                head = await _write_archive(work, file, ReadState(params.stale), info)
                 yield head
                 if isinstance(head, ResponseHead):
                     headers_sent = True
@@ -62,14 +62,15 @@ def _save(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
 
 
 async def _write_archive(
-    work: BackgroundWork, file: BinaryIO, request: ReadState, wall_ns: Callable[[], int]
+    work: BackgroundWork, file: BinaryIO, request: ReadState, info: ServerInfo
 ) -> HttpResponse | ResponseHead:
     """Write the archive to `file`, and return the response headers or an error response."""
     outcome = await work.ask(request)
     if outcome.kind != OK:
         return failure_response(outcome)
     state: StateSnapshot = outcome.value
-    digest = await work.in_slices(snapshot_archive.write_archive(file, state.meta, state.parts, wall_ns()))
+    writing = snapshot_archive.write_archive(file, state.meta, state.parts, info.wall_ns(), info.history_id)
+    digest = await work.in_slices(writing)
     await work.off_loop(file.seek, 0)
     return ResponseHead({"Content-Type": _SNIFFED, "Digest": f"sha-256={base64.b64encode(digest).decode()}"})
 
@@ -100,7 +101,10 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
         meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
         meta.check(size)
         state = archived_state(file)
-        steps = restore_steps(state, saved_index=meta.index, min_index=min_index, peer_protocol=peer_protocol)
+        same_history = bool(meta.history_id) and meta.history_id == info.history_id
+        steps = restore_steps(
+            state, saved_index=meta.index, min_index=min_index, same_history=same_history, peer_protocol=peer_protocol
+        )
         outcome = await _propose_state(work, steps)
     except ArchiveError as error:
         leader = await work.ask(ReadMembership())  # Nomad reports a missing leader before a bad archive

@@ -18,10 +18,24 @@ _VARIABLES: Final = "/v1/var/"
 
 @dataclass(frozen=True, slots=True)
 class DirectWrite:
-    """A write to a variable in the default namespace. `value` is None if the write deletes the variable."""
+    """A write to a variable in the default namespace. `value` is None if the write deletes the variable.
+
+    `only_creates` is true for a lock acquisition without items, which leaves an existing variable's items unchanged.
+    """
 
     path: str
     value: str | None
+    only_creates: bool = False
+
+
+def is_new(variable: Mapping[str, Any]) -> bool:
+    """Return whether the write that returned `variable` created it."""
+    return bool(variable["CreateIndex"] == variable["ModifyIndex"])
+
+
+def written_value(variable: Mapping[str, Any] | None) -> str | None:
+    """Return the item that `put` steps write, or None if there's no such variable or item."""
+    return None if variable is None else variable.get("Items", {}).get(ITEM)
 
 
 def value_of(items: Mapping[str, str]) -> str:
@@ -40,7 +54,9 @@ def write_in_command(data: bytes) -> DirectWrite | None:
         return None
     if kind == "delete":
         return DirectWrite(path, None)
-    return DirectWrite(path, value_of(items)) if kind in ("put", PUT_LOCKED, ACQUIRE) and items else None
+    if kind not in ("put", PUT_LOCKED, ACQUIRE):
+        return None
+    return DirectWrite(path, value_of(items or {}), only_creates=items is None)
 
 
 def write_in_call(call: Call) -> DirectWrite | None:
@@ -57,6 +73,8 @@ def write_in_call(call: Call) -> DirectWrite | None:
     items = body.get("items")
     if call.method == "GET" or (body.get("namespace") or namespace) != NAMESPACE:
         return None
+    if "lock-acquire" in query and not items:
+        return DirectWrite(path, value_of({}), only_creates=items is None)
     if not items or not isinstance(items, dict):
         return None
     return DirectWrite(path, value_of({key: value or "" for key, value in items.items()}))

@@ -279,4 +279,4 @@ async def _submit_with_retries(context: RunContext, request: WriteVariable | Rea
 async def _read(context: RunContext, path: str) -> str | None:
     """Return a variable's value from a linearizable read, or None if it doesn't exist."""
     variable = (await _submit_with_retries(context, ReadVariable(path))).value["variable"]
-    return None if variable is None else value_of(variable["Items"])
+    return None if variable is None else value_of(variable.get("Items", {}))

@@ -12,7 +12,7 @@ from urllib.parse import quote
 from raftsim.base.lazy_dataclass import dataclass
 from raftsim.products.facts import Membership
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
-from raftsim.scenario.model.direct_writes import write_in_call
+from raftsim.scenario.model.direct_writes import is_new, write_in_call
 from raftsim.scenario.model.history_periods import Restore
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Call, Reply, change_members, remove_peer, transfer_leadership
@@ -367,7 +367,10 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
     await context.wait(lambda _: ticket.reply is not None, step.within_s)
     reply = ticket.reply
     if write := write_in_call(call):
-        context.record_write(write, reply.outcome if reply else UNKNOWN)
+        if reply is None:
+            context.record_write(write, UNKNOWN)
+        elif not write.only_creates or reply.outcome != OK or is_new(json.loads(reply.body)):
+            context.record_write(write, reply.outcome)
     if reply is None:
         raise context.timed_out(
             f"operator {step.text}: no response within {context.limit(step.within_s)}", step.within_s

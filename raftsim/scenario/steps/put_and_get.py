@@ -14,9 +14,9 @@ from collections.abc import Callable, Iterable, Sequence
 from math import inf
 
 from raftsim.base.lazy_dataclass import dataclass
-from raftsim.scenario.model.direct_writes import DirectWrite
+from raftsim.scenario.model.direct_writes import DirectWrite, written_value
 from raftsim.scenario.model.target import Ticket
-from raftsim.scenario.model.variable_requests import ITEM, ReadVariable, WriteVariable
+from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
 from raftsim.scenario.steps.timed_actions import ROUNDING_S
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Outcome
 
@@ -207,11 +207,11 @@ class Reads:
 
     @property
     def values(self) -> list[str | None]:
-        """The values that were read, with None for a variable that didn't exist."""
+        """The values that were read, with None for a variable that didn't exist or had no value."""
         variables = [
             ticket.outcome.value["variable"] for ticket in self._tickets if ticket.outcome and ticket.outcome.kind == OK
         ]
-        return [None if variable is None else str(variable["Items"][ITEM]) for variable in variables]
+        return [written_value(variable) for variable in variables]
 
     @property
     def acked(self) -> int:

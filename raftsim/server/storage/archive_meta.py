@@ -23,6 +23,7 @@ _VERSIONS: Final = (0, 1, VERSION)  # versions that can be restored
 _VOTER: Final = 0
 _NONVOTER: Final = 1
 _NUMBERS: Final = ("Version", "Index", "Term", "ConfigurationIndex", "Size")
+_STRINGS: Final = ("ID", "HistoryID")
 
 
 class ArchiveError(Exception):
@@ -39,6 +40,7 @@ class Meta:
     index: int
     term: int
     size: int
+    history_id: str  # "" in the archives of releases before 0.4.0
 
     def check(self, size: int) -> None:
         """Raise ArchiveError unless a state of `size` bytes can be restored with this metadata."""
@@ -54,7 +56,7 @@ class Meta:
         return _encoded({**self.document, "Version": VERSION, "Size": size})
 
 
-def describe(snapshot: SnapshotMeta, size: int, wall_ns: int) -> bytes:
+def describe(snapshot: SnapshotMeta, size: int, wall_ns: int, history_id: str) -> bytes:
     """Return the `meta.json` for a state of `size` bytes, taken at the Unix time `wall_ns`."""
     config = snapshot.config
     document = {
@@ -75,6 +77,7 @@ def describe(snapshot: SnapshotMeta, size: int, wall_ns: int) -> bytes:
         },
         "ConfigurationIndex": snapshot.config_index,
         "Size": size,
+        "HistoryID": history_id,
     }
     return _encoded(document)
 
@@ -102,16 +105,18 @@ def parse_meta(text: bytes) -> Meta:
     for name, value in numbers.items():
         if type(value) is not int or not 0 <= value <= MAX_UINT64:
             raise _decode_error(f"{name} is not an unsigned integer")
-    id = document.get("ID", "")
-    if not isinstance(id, str):
-        raise _decode_error("ID is not a string")
+    strings = {name: document.get(name, "") for name in _STRINGS}
+    for name, value in strings.items():
+        if not isinstance(value, str):
+            raise _decode_error(f"{name} is not a string")
     return Meta(
         document=document,
         version=numbers["Version"],
-        id=id,
+        id=strings["ID"],
         index=numbers["Index"],
         term=numbers["Term"],
         size=numbers["Size"],
+        history_id=strings["HistoryID"],
     )
 
 

@@ -180,10 +180,10 @@ def _check_trailing_data(stream: Gunzip) -> Iterator[None]:
 
 
 def write_archive(
-    file: BinaryIO, snapshot: SnapshotMeta, state: Iterator[bytes], wall_ns: int
+    file: BinaryIO, snapshot: SnapshotMeta, state: Iterator[bytes], wall_ns: int, history_id: str
 ) -> Generator[None, None, bytes]:
     """Write an archive of `state`, which belongs to `snapshot`. See `write_described`."""
-    return write_described(file, lambda size: describe(snapshot, size, wall_ns), state, wall_ns)
+    return write_described(file, lambda size: describe(snapshot, size, wall_ns, history_id), state, wall_ns)
 
 
 def write_described(

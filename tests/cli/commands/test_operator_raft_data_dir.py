@@ -225,7 +225,7 @@ def test_an_operators_restore_is_in_the_state(tmp_path: Path, shown: Any) -> Non
     _, out, _ = shown("logs", path)
     logged = [json.loads(line) for line in out.splitlines()[len(LOG) + 1 :]]
     assert [entry["LogType"] for entry in logged] == ["LogRestoreStep"] * 3 + ["LogCommand", "LogRestoreStep"]
-    assert (logged[3]["CommandType"], logged[3]["Body"]) == ("restore", {"MinIndex": 901})
+    assert (logged[3]["CommandType"], logged[3]["Body"]) == ("restore", {"MinIndex": 901, "SameHistory": False})
     _, out, _ = shown("state", path)
     assert [(each["Path"], each["ModifyIndex"]) for each in json.loads(out)["Variables"]] == [("back", 901)]
     _, out, _ = shown("state", f"-last-index={len(entries)}", path)

@@ -1,6 +1,8 @@
-"""A restarted server doesn't blame a token that's in the part of its log that it hasn't applied."""
+"""A restarted server accounts for the token changes in the part of its log that it hasn't applied."""
 
 from __future__ import annotations
+
+import pytest
 
 from tests.http.acl.simulated import SimulatedAclCluster
 
@@ -22,3 +24,27 @@ def test_stale_requests_report_that_the_server_is_behind() -> None:
     cluster.pass_time(4)
     assert [reply.status for reply in waiting] == [200]
     assert cluster.ask("GET", "/v1/var/app?stale", token="").status == 403
+
+
+@pytest.mark.parametrize("path", ["/v1/var/app?stale", "/v1/acl/tokens?stale", "/v1/namespace/default?stale&index=1"])
+def test_a_deleted_token_in_the_snapshot_does_not_read_newer_data(path: str) -> None:
+    cluster = SimulatedAclCluster()
+    world = cluster.target._world
+    cluster.policy("any", 'namespace "default" { policy = "read" }')
+    token = cluster.ask("PUT", "/v1/acl/token", {"Type": "management"}).json
+    node = world.hosts[cluster.leader].node
+    assert node is not None
+    node.compaction.begin(node.applied_index)
+    cluster.pass_time(2)
+    cluster.delete(token)
+    assert cluster.ask("PUT", "/v1/var/app", {"Items": {"a": "b"}}).status == 200
+    cluster.pass_time(1)
+    for name in world.names:
+        world.crash(name)
+    world.restart(cluster.leader)
+    cluster.pass_time(0.2)
+
+    waiting = cluster.begin("GET", path, token=token["SecretID"])
+    world.restart(cluster.follower)
+    cluster.pass_time(4)
+    assert [reply.status for reply in waiting] == [403]

@@ -23,7 +23,7 @@ def check_archive(raw: bytes, told: str) -> bool:
     files = unpack(raw)
     expect(list(files) == [META, STATE, SUMS], "the archive", list(files), [META, STATE, SUMS])
     meta = json.loads(files[META])
-    expect(meta.keys() == _KEYS, META, meta, _KEYS)
+    expect(meta.keys() - {"HistoryID"} == _KEYS, META, meta, _KEYS)  # Nomad has no HistoryID
     expect(meta["Size"] == len(files[STATE]), "Size", meta["Size"], len(files[STATE]))
     expect(sorted(files[SUMS].splitlines()) == sorted(sums(files).splitlines()), SUMS, files[SUMS], sums(files))
     return True

@@ -11,6 +11,7 @@ import threading
 from collections.abc import AsyncIterator, Callable, Iterator
 from hashlib import sha256
 from pathlib import Path
+from uuid import UUID
 
 import pytest
 
@@ -18,10 +19,12 @@ from raftsim.http import background_work
 from raftsim.http.background_work import MAX_TRANSFERS
 from raftsim.http.endpoints import snapshot
 from raftsim.http.http_server import HttpServer
+from raftsim.machine.acl_records import MANAGEMENT
 from raftsim.machine.continuity import prepare_restore_command
 from raftsim.network.limits import HttpLimits
 from raftsim.raft.config import of
 from raftsim.raft.log import SnapshotMeta
+from raftsim.scenario.simulated.sim_api import SimAcl
 from raftsim.server.requests import (
     INVALID,
     LEADERSHIP_LOST,
@@ -31,6 +34,7 @@ from raftsim.server.requests import (
     Outcome,
     ReadMembership,
     ReadState,
+    Request,
     RestoreStep,
     StateSnapshot,
 )
@@ -161,7 +165,42 @@ async def test_a_restore_continues_above_the_archives_index(
     agent.outcome = taken()
     client = await begun(server, sized(archive()).replace(b" HTTP/1.1", query + b" HTTP/1.1", 1))
     assert (await client.reply()).status == "HTTP/1.1 200 OK"
-    assert agent.asked[-2] == Command(prepare_restore_command(min_index))
+    assert agent.asked[-2] == Command(prepare_restore_command(min_index, same_history=False))
+    await client.close()
+
+
+@pytest.mark.parametrize("same_history", [False, True])
+async def test_a_restore_recognizes_an_archive_from_its_own_history(
+    server: HttpServer, agent: FakeAgent, same_history: bool
+) -> None:
+    agent.outcome = state(b"state")
+    client = await begun(server, GET)
+    await client.reply()
+    saved = await rest(client)
+    if not same_history:
+        agent.history_id = "recovered"
+    agent.outcome = taken()
+    client.send(sized(saved))
+    assert (await client.reply()).status == "HTTP/1.1 200 OK"
+    assert agent.asked[-2] == Command(prepare_restore_command(META.index + 1, same_history=same_history))
+    await client.close()
+
+
+async def test_a_stale_save_checks_the_token_again_after_it_has_the_state(server: HttpServer, agent: FakeAgent) -> None:
+    token = {"type": MANAGEMENT, "accessor": "a", "policies": [], "expires_ns": 0}
+    lookup: dict[str, object] = {"token": token, "policies": {}, "missing": [], "changed": 1}
+
+    def respond(request: Request, done: Callable[[Outcome], None]) -> None:
+        if request == STALE:
+            lookup["token"] = None  # The server catches up, and applies the token's deletion.
+        done(state(b"secrets") if request == STALE else ok(dict(lookup)))
+
+    agent.acl = SimAcl(0)
+    agent.client_request = respond  # type: ignore[method-assign]
+    head = f"GET {PATH}?stale HTTP/1.1\r\nHost: x\r\nX-Nomad-Token: {UUID(int=1)}\r\n\r\n"
+    client = await begun(server, head.encode())
+    assert (await client.reply()).status == "HTTP/1.1 403 Forbidden"
+    assert lookup["token"] is None
     await client.close()
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 import pytest
 
-from raftsim.machine.variable_commands import put_command
+from raftsim.machine.variable_commands import acquire_command, put_command
 from raftsim.scenario import Cluster, Ended
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID
 
@@ -77,9 +77,28 @@ def test_a_write_replaces_a_restored_value(c: Cluster) -> None:
     assert_lost(c, WRITES["write"])
 
 
+@pytest.mark.parametrize(
+    "acquire",
+    [
+        lambda c, path: c.operator({"put": f"/v1/var/{path}?lock-acquire", "send": {}}),
+        lambda c, path: c.command(acquire_command("default", path, None, 0, "holder", 60 * 10**9, 0)),
+    ],
+    ids=["operator", "command"],
+)
+def test_a_lock_without_items_only_creates_a_variable(c: Cluster, acquire: Callable[[Cluster, str], object]) -> None:
+    for path in ("kept", "x"):
+        c.write(path, "1")
+    WRITES["delete"](c)
+    for path in ("kept", "x"):
+        acquire(c, path)
+        assert c.write(path, "2").value["result"] == "locked"
+    c.check(PRESENT)
+    c.get("x")
+    assert (c.value("kept"), c.value("x")) == ("1", None)
+    assert_lost(c, lambda c: acquire(c, "new"))
+
+
 def test_requests_that_change_nothing_are_not_expected(c: Cluster) -> None:
-    c.operator({"put": "/v1/var/x?lock-acquire", "send": {}})
-    assert c.write("x", "2").value["result"] == "locked"
     assert c.command(b"not a command").kind == "refused"
     c.operator({"put": "/v1/var/y?cas=9", "send": {"Items": {"value": "2"}}}, status=409)
     with pytest.raises(Ended, match="nothing to verify") as ended:

@@ -30,7 +30,7 @@ INTEGRITY = "failed to read snapshot file: failed checking integrity of snapshot
 
 def written(*parts: bytes) -> tuple[bytes, bytes]:
     file = io.BytesIO()
-    digest = at_once(write_archive(file, TAKEN, iter(parts), NOW_NS))
+    digest = at_once(write_archive(file, TAKEN, iter(parts), NOW_NS, "h"))
     return file.getvalue(), digest
 
 
@@ -73,6 +73,7 @@ def test_three_files_that_vouch_for_each_other() -> None:
         ),
         ("ConfigurationIndex", 7),
         ("Size", len(found[STATE])),
+        ("HistoryID", "h"),
     ]
 
 
