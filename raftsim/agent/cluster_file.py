@@ -17,7 +17,7 @@ from raftsim.agent.formats.config_files import MAX_FILE_BYTES
 from raftsim.agent.server_files import read_file
 from raftsim.base import system
 from raftsim.raft.config import Server
-from raftsim.server.discovery import Decision
+from raftsim.server.discovery_view import Decision
 from raftsim.server.storage.files import OsDirectory
 
 CLUSTER_FILE: Final = "cluster.json"

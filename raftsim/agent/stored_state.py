@@ -9,7 +9,7 @@ from raftsim.agent.peers_json import PEERS_JSON
 from raftsim.agent.startup import BootstrapSettings, StoredState
 from raftsim.raft.config import Config, Server
 from raftsim.raft.log import HardState
-from raftsim.server.discovery import Decision
+from raftsim.server.discovery_view import Decision
 from raftsim.server.storage import files
 from raftsim.server.storage.data_dir import WAL
 from raftsim.server.storage.directory_lock import Lock

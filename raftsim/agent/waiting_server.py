@@ -19,7 +19,8 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import ChunkRequest, Write
-from raftsim.server.discovery import Decision, Discovery
+from raftsim.server.discovery import Discovery
+from raftsim.server.discovery_view import Decision
 from raftsim.server.node import Node
 from raftsim.server.node_view import NodeView
 from raftsim.server.peer_messages import PeerInfo, PeerMessage

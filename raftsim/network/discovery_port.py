@@ -33,8 +33,8 @@ from raftsim.network.wire.foreign_protocols import ForeignProtocol
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
 from raftsim.network.wire.handshake import read_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Decision, Discovery
-from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.discovery import Discovery
+from raftsim.server.discovery_view import Decision, DiscoveryView
 from raftsim.server.regions import Regions
 
 ROUND_S: Final = 1.0  # interval between queries to known servers (updates are sent immediately)

@@ -14,7 +14,7 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, decode_answer, encode_discovery
 from raftsim.network.wire.frames import MAX_FIRST_BYTES
-from raftsim.server.discovery import MAX_INITIAL_SERVERS
+from raftsim.server.discovery_view import MAX_INITIAL_SERVERS
 
 CONNECT_S: Final = 5.0
 ANSWER_S: Final = 25.0  # Long enough for a membership change to wait for a leader and for earlier changes.

@@ -1,15 +1,16 @@
-"""What a server tells other servers about itself during discovery (discovery.py)."""
+"""The data of discovery (discovery.py): what a server tells other servers about itself, and what it decides."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
 from typing import Final
 
 from raftsim.base.lazy_dataclass import dataclass
-from raftsim.server.cluster_id import printable
+from raftsim.raft.config import Config
 from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
+
+MAX_INITIAL_SERVERS: Final = 25
 
 # The stages of a server without a cluster
 SEARCHING: Final = "searching"  # it can't rule out an existing cluster, so it takes no part in a bootstrap
@@ -83,30 +84,11 @@ class DiscoveryView:
     def has_initial_server(self, id: str) -> bool:
         return any(initial_id == id for initial_id, _ in self.first)
 
-    def supersedes(self, other: DiscoveryView) -> bool:
-        """Return whether this member's history is from a later recovery of the other member's cluster."""
-        return self.cluster_id == other.cluster_id and self.known_history.recoveries > other.known_history.recoveries
 
+@dataclass(frozen=True, slots=True)
+class Decision:
+    """The result of discovery. `first` is the initial configuration, or None to join with an empty log."""
 
-def describe_members(members: Mapping[str, DiscoveryView], silent: Collection[str]) -> str:
-    """Explain why an empty server can't join these members, which are keyed by address.
-
-    `silent` has the addresses of the members that have stopped responding.
-    """
-    names: dict[str, list[str]] = {}  # by history ID
-    for address, view in sorted(members.items()):
-        suffix = " (no longer responding)" if address in silent else ""
-        names.setdefault(view.known_history.id, []).append(printable(view.info.name) + suffix)
-    if any(view.stage == LED for view in members.values()):
-        histories = " and ".join(f"history {id!r} on {', '.join(holders)}" for id, holders in names.items())
-        return (
-            f"found {histories}. Stop the servers whose history is abandoned, move their data directories aside, and "
-            "restart this server"
-        )
-    cluster_id = min(view.cluster_id for view in members.values())
-    holders = ", ".join(name for group in names.values() for name in group)
-    return (
-        f"found cluster {cluster_id!r} on {holders}, but it has no leader, and this server has no data to vote with. "
-        "Restart that cluster's other servers, or recover it with peers.json if a majority have lost their data. To "
-        "bootstrap a new cluster instead, stop all servers, move every data directory aside, and start them again"
-    )
+    cluster_id: str
+    history: History
+    first: Config | None

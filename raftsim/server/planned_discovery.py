@@ -8,8 +8,8 @@ from math import inf
 
 from raftsim.raft.config import Config
 from raftsim.server.cluster_id import legacy_cluster_id
-from raftsim.server.discovery import Decision, Discovery, describe_found_servers
-from raftsim.server.discovery_view import LEADERLESS, LED, SEARCHING, DiscoveryView
+from raftsim.server.discovery import Discovery, describe_found_servers
+from raftsim.server.discovery_view import LEADERLESS, LED, SEARCHING, Decision, DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
 
@@ -49,9 +49,7 @@ class PlannedDiscovery(Discovery):
     @property
     def others(self) -> list[str]:
         """The addresses to query in every round. This includes missing servers, because all of them are required."""
-        return sorted(
-            {*self._views, *self._listed, *self._member_addresses(), *self.rejections} - {self._own_info.address}
-        )
+        return sorted({*self._views, *self._listed, *self._members.addresses(), *self.rejections})
 
     @property
     def grace_s(self) -> float:

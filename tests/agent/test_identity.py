@@ -22,7 +22,7 @@ from raftsim.agent.stored_state import read_stored_state
 from raftsim.raft.config import Config
 from raftsim.raft.log import HardState
 from raftsim.raft.output import Write
-from raftsim.server.discovery import Decision
+from raftsim.server.discovery_view import Decision
 from raftsim.server.history import History
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError

@@ -14,7 +14,7 @@ from raftsim.agent.stored_state import discard_unused_log, read_stored_state, re
 from raftsim.raft.config import of
 from raftsim.raft.log import NOOP, Entry, HardState, bootstrapped
 from raftsim.raft.output import Write
-from raftsim.server.discovery import Decision
+from raftsim.server.discovery_view import Decision
 from raftsim.server.history import History
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError

@@ -13,7 +13,7 @@ from raftsim.network.remote_log import LogRequest, LogTap
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.messages import Vote
-from raftsim.server.discovery import Decision
+from raftsim.server.discovery_view import Decision
 from raftsim.server.peer_messages import PeerInfo, PeerMessage
 from raftsim.server.requests import OK, Outcome, Request
 

@@ -21,8 +21,8 @@ from raftsim.network.wire.discovery_messages import (
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Decision, Discovery
-from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.discovery import Discovery
+from raftsim.server.discovery_view import Decision, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.regions import MAX_SERVERS, RegionServer
 from tests.network.helpers import discovering, info_of, vote

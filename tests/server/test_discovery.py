@@ -12,8 +12,8 @@ import pytest
 
 from raftsim.raft.config import initial
 from raftsim.server.cluster_id import legacy_cluster_id
-from raftsim.server.discovery import Decision, Discovery, name_is_met
-from raftsim.server.discovery_view import BOOTSTRAPPING, LEADERLESS, LED, SEARCHING, DiscoveryView
+from raftsim.server.discovery import Discovery, name_is_met
+from raftsim.server.discovery_view import BOOTSTRAPPING, LEADERLESS, LED, SEARCHING, Decision, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer

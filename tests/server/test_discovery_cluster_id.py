@@ -10,8 +10,8 @@ import pytest
 
 from raftsim.raft.config import Config, Server, initial
 from raftsim.server.cluster_id import cluster_conflict, legacy_cluster_id
-from raftsim.server.discovery import Decision, Discovery
-from raftsim.server.discovery_view import LED, DiscoveryView
+from raftsim.server.discovery import Discovery
+from raftsim.server.discovery_view import LED, Decision, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.planned_discovery import PlannedDiscovery
 from tests.server.test_discovery import Crowd, info, joins, member, searched

@@ -16,8 +16,7 @@ from raftsim.network.wire.message_codec import ADDRESS, HISTORY, INFO
 from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, TEXT, Family, Field, Form
 from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import MAX_INITIAL_SERVERS
-from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.discovery_view import MAX_INITIAL_SERVERS, DiscoveryView
 from raftsim.server.regions import MAX_SERVERS, RegionServer
 
 DISCOVERY_MAGIC: Final = "raftsim-knock"

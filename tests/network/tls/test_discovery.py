@@ -14,8 +14,8 @@ from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import Decision, Discovery
-from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.discovery import Discovery
+from raftsim.server.discovery_view import Decision, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.regions import RegionServer
 from tests.network.helpers import discovering, eventually, info_of, vote

@@ -19,8 +19,7 @@ from raftsim.network.wire.discovery_messages import (
 )
 from raftsim.network.wire.frames import FrameDecoder
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.discovery import MAX_INITIAL_SERVERS
-from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.discovery_view import MAX_INITIAL_SERVERS, DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
 
 INFO = PeerInfo("n1", "n1.global", "127.0.0.1:4647", 3)
