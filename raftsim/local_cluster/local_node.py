@@ -26,7 +26,6 @@ from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.server_starters import Child, Start, execute
-from raftsim.server.storage.data_dir import WAL
 
 KILL_WAIT_S = 10.0
 _MAX_LOG_BYTES = 10 << 20  # size above which the log is rotated to agent.log.1 on the next start
@@ -91,7 +90,7 @@ class ClusterNode:
         self.write_config(config)
 
     def has_data(self) -> bool:
-        return (self.raft_dir / WAL).is_dir()
+        return self.raft_dir.is_dir()
 
     def move_to(self, plan: NodePlan) -> None:
         """Make the next process use the RPC address in `plan`. The configured list of initial servers is unchanged."""
