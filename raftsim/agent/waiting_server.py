@@ -104,10 +104,16 @@ class WaitingServer(Contacts):
         self._assembly = _discovery_for(info, settings, startup, regions)
         self.node = _WaitingView(self._node, self._assembly)
         self._has_plan = settings.plan is not None
+        self._waits_to_be_added = self._has_plan or startup.action is Action.JOIN
         self._max_tries = _max_discovery_tries(config, info, settings.plan)
         # With a plan, `log_progress` reports every change, so the periodic reports would only repeat it.
         self._on_progress: Callable[[str], None] = _logger.debug if self._has_plan else _logger.info
         self._port = DiscoveryPort(self._assembly, config.retry_interval_s, self._report, tls, regions, config.key)
+
+    @property
+    def members_to_join(self) -> list[str]:
+        """The cluster members that discovery found, unless this server may join only through `retry_join`."""
+        return [] if self._waits_to_be_added else self._assembly.found_members
 
     async def start(self) -> None:
         """Raises OSError with a user-facing message if the port can't be opened."""

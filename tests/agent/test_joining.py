@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import signal
 import socket
 import uuid
@@ -87,6 +88,23 @@ def test_operator_joins_two_servers(tmp_path: Path, stack: ExitStack) -> None:
     assert nobody.stderr.startswith(
         f"Error joining: failed joining: 1 error occurred:\n\t* failed to join 127.0.0.1:{closed}:"
     )
+
+
+def test_wiped_server_without_retry_join_rejoins_with_its_new_id(tmp_path: Path, stack: ExitStack) -> None:
+    machines = Machines(tmp_path, 3)
+    agents = [stack.enter_context(running(*machines.agent(number, expect=3))) for number in (1, 2, 3)]
+    for agent in agents:
+        agent.wait_for(STARTED)
+    # Join from n1, so that the other servers have no address to announce themselves to.
+    raftsim("server", "join", *machines.rpc[1:], env={"NOMAD_ADDR": f"http://{machines.http[0]}"})
+    wait_until(lambda: all(machines.asked(number, "/v1/vars") is not None for number in (1, 2, 3)))
+    agents[0].end(signal.SIGKILL)
+    shutil.rmtree(tmp_path / "n1")
+
+    stack.enter_context(running(*machines.agent(1, expect=3)))
+    wait_until(lambda: len(machines.peers(1)) == 3)
+    new_id = machines.asked(1, "/v1/raftsim/status")["id"]
+    assert new_id in [server["id"] for server in machines.asked(2, "/v1/raftsim/members")["servers"]]
 
 
 def test_pending_join_request_completes_after_the_server_becomes_a_member(tmp_path: Path, stack: ExitStack) -> None:
