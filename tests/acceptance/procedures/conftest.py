@@ -1,0 +1,7 @@
+from __future__ import annotations
+
+import pytest
+
+pytest.register_assert_rewrite(
+    *(f"{__package__}.{module}" for module in ("deployment", "membership", "recovery", "restore", "writers"))
+)
