@@ -333,7 +333,8 @@ class Inbound(Connection):
 
     def answer(self, answer: Answer) -> None:
         """Send the response to a discovery request and close the connection."""
-        if not self._closing:
+        # The sender may have disconnected while its join was committing, and uvloop raises on a write after that.
+        if not (self._closing or self.transport.is_closing()):
             self._closing = True
             self._listener.leaving(self)
             self.transport.write(self.with_proof(encode_discovery(answer)))
