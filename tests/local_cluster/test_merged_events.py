@@ -16,6 +16,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.merged_events import WINDOW_S, MergedEvents
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.trace.events import CRASH, DELIVER, ROLE, START
+from tests.agent.processes import wait_until
 
 
 def follow(events: MergedEvents) -> Iterator[list[str]]:
@@ -79,5 +80,26 @@ def test_a_page_gets_heartbeats_without_a_second_start_of_the_servers(tmp_path: 
                 if heartbeats > 20:
                     break
             assert starts == 3
+    finally:
+        cluster.destroy()
+
+
+@pytest.mark.live
+@pytest.mark.slow
+def test_a_server_that_waited_for_its_cluster_starts_only_once(tmp_path: Path) -> None:
+    cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
+
+    def records_of_n1(kind: str) -> list[Any]:
+        records = [json.loads(line) for lines in events.recorded() for line in lines]
+        return [record["fields"] for record in records if (record.get("node"), record.get("kind")) == ("n1", kind)]
+
+    try:
+        cluster.start_together(["n1"])
+        with MergedEvents(cluster) as events:
+            wait_until(lambda: records_of_n1(START))
+            cluster.start_together(["n2"])
+            wait_until(lambda: any(write["first_index"] == 2 for write in records_of_n1("write")))
+            assert len(records_of_n1(START)) == 1
+            assert records_of_n1("write")[0]["first_index"] == 1
     finally:
         cluster.destroy()
