@@ -46,6 +46,7 @@ def status(raft: RaftState, now: float) -> RaftStatus:
                 "match_index": progress.match,
                 "next_index": progress.next,
                 "state": progress.state,
+                "lost_data": progress.lost_disk,
                 "last_contact_s": now - progress.contact,
             }
             for id, progress in raft.progress.items()
@@ -136,7 +137,13 @@ def _memory(raft: RaftState) -> MemoryStatus | None:
     Return None if this server doesn't need confirmation.
     """
     founding = raft.founding
-    if founding.founder or not founding.asks or raft.config.has_vote(raft.id, founding.incarnation):
+    config = raft.config
+    if founding.founder or config.has_vote(raft.id, founding.incarnation):
         return None
+    if not founding.asks:
+        # This server joined with an empty log. If the configuration holds a vote for it, that was an earlier disk's.
+        had_vote = config.is_voter(raft.id) or raft.id in config.returning
+        witnesses = [id for id in config.voters if id != raft.id]
+        return {"not_met": [], "lost_since_met_by": witnesses} if had_vote and raft.term else None
     missing = [id for id in founding.asks if id not in founding.confirmed_by | founding.refused]
     return {"not_met": missing, "lost_since_met_by": sorted(founding.refused)}

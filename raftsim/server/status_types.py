@@ -34,6 +34,7 @@ class FollowerStatus(TypedDict):
     match_index: int
     next_index: int
     state: str  # "probe", "replicate", or "snapshot"
+    lost_data: NotRequired[bool]  # it's still listed as a voter, but it was wiped, so it doesn't count toward a quorum
     last_contact_s: float
 
 

@@ -115,6 +115,7 @@ def _lost_data(case: Case) -> Iterator[Finding]:
             ids.add(status["id"])
         if status["role"] == "leader":
             ids.update(_returning(status))
+            ids.update(follower["id"] for follower in status["followers"] if follower.get("lost_data"))
         elif not cluster.has_quorum:
             ids.update(_rejecting(status, LOST_DISK))
     servers = _servers(case, sorted(ids))

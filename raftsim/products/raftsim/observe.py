@@ -108,7 +108,8 @@ def _report(status: Any) -> LeaderReport:
             id=text_of(follower["id"]),
             # A new leader starts this clock when it's elected, before the follower has acknowledged anything.
             contact_s=float(follower["last_contact_s"]) if follower["match_index"] else None,
-            index=int(follower["match_index"]),
+            # A wiped voter's acknowledgments don't count until the leader has given it a new vote.
+            index=0 if follower.get("lost_data") else int(follower["match_index"]),
             connected=alive.get(follower["id"]),
         )
         for follower in status["followers"][:MAX_MEMBERS]

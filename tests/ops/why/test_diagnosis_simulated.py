@@ -20,10 +20,11 @@ from raftsim.products.observation import Round, Survey
 from raftsim.products.raftsim.observe import observation_of
 from raftsim.products.survey_json import dump_survey, load_survey
 from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.log import Restored
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, ContactServers, RemovePeer
 from raftsim.sim.world import World
-from tests.ops.why.simulated import diagnosed, observe, survey_of
+from tests.ops.why.simulated import Access, diagnosed, observe, survey_of
 from tests.ops.why.situations import SITUATIONS, situation
 from tests.sim.scenes import change
 
@@ -197,6 +198,21 @@ def test_a_follower_learns_from_rejected_votes_that_only_it_lost_the_leader() ->
     world = served(3)
     cut_from_the_leader(world)
     assert "n2 isn't in contact with the leader, unlike n3." in format_diagnosis(diagnosed(world, "n2", "given"))
+
+
+@pytest.mark.parametrize("access", ["given", "network"])
+def test_a_wiped_voter_adds_no_tolerance_before_the_leader_demotes_it(access: Access) -> None:
+    world = served(3)
+    leader = world.leader()
+    wiped = next(name for name in world.names if name != leader)
+    world.crash(wiped)
+    world.hosts[wiped].wipe(Restored(incarnation=7))  # an agent joins with an empty log
+    world.restart(wiped)
+    world.run(0.3)
+    assert world.status(wiped)["why"]["memory"]["lost_since_met_by"]
+    diagnosis = diagnosed(world, leader, access, rounds=2)
+    assert not diagnosis.tolerance
+    assert f"{wiped} came back without data" in format_diagnosis(diagnosis)
 
 
 def test_a_new_cluster_waits_for_its_initial_servers() -> None:
