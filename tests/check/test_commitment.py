@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftsim.raft.config import of
-from raftsim.raft.log import NOOP, Entry
+from raftsim.raft.log import NOOP, Entry, SnapshotMeta
 from raftsim.raft.messages import AppendReply, Vote, VoteReply
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.server.requests import Command, Outcome
@@ -160,6 +160,20 @@ def candidate_claims_entries_that_are_not_durable(story: Story) -> None:
     story.stand("n1", 1)
     story.write("n1", None, 2, command(1))
     story.send(Vote(1, "n1", "n2", 2, 1))
+
+
+@keeps
+def snapshot_replaces_the_entry_in_a_waiting_vote_request(story: Story) -> None:
+    story.write("n3", (1, None), 2, Entry(1, NOOP))
+    story.sync("n3")
+    story.elect("n1", 2, "n2")
+    story.replicate("n1", "n2", 2, 2)
+    story.commit("n1", 2, LEADER, 2)
+    story.receive("n3", SnapshotMeta(2, 2, story.logs["n1"][0].data, 1))
+    story.role("n3", CANDIDATE, 3)
+    story.write("n3", (3, "n3"))
+    story.sync("n3")
+    story.send(Vote(3, "n3", "n2", 2, 1))
 
 
 @keeps
