@@ -135,7 +135,7 @@ def _start(nodes: Sequence[ClusterNode]) -> None:
 def _has_snapshot(node: ClusterNode) -> bool:
     """Return whether the server has a complete snapshot on disk. Partial snapshots have different filenames."""
     directory = raft_dir(node.plan.data_dir) / "snapshots"
-    return any(parse_name(path.name) for path in directory.iterdir())
+    return any(parse_name(path.name) for path in directory.glob("*"))
 
 
 def _has_caught_up(leader: ClusterNode, node: ClusterNode) -> bool:

@@ -142,15 +142,25 @@ class LocalCluster:
         self._require_unowned()
         with self._locked():
             dead = [node for node in self.nodes.values() if node.state() == DEAD]
+            is_new = not any(node.has_data() for node in self.nodes.values())
             try:
                 self._start(dead)
                 if dead and isinstance(dead[0], ProductNode):
                     dead[0].await_formed()
+                elif is_new:  # A fault that comes right after the start must not interrupt discovery.
+                    poll_until(self._has_finished_discovery, READY_TIMEOUT_S, _POLL_S)
             except ClusterError as error:
                 raise ClusterError(explain_start_failure(self.directory, self.plan, str(error))) from None
         names = [node.plan.name for node in dead]
         self._log_action(action_log.START, *names)
         return names
+
+    def _has_finished_discovery(self) -> bool:
+        """Return whether every initial server has its initial configuration, or one of them has stopped running."""
+        statuses = self.status()[: self.plan.spec.nodes]
+        if any(status.process != RUNNING for status in statuses):
+            return True
+        return all(status.raft and status.raft["configuration"]["servers"] for status in statuses)
 
     def stop(self) -> None:
         """Stop all nodes with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.agent.stored_state import stored_identity
 from raftsim.local_cluster import cluster_spec as plan_module
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, load_plan
@@ -123,5 +124,18 @@ def test_wiped_initial_servers_only_bootstrap_again_once_no_added_server_has_dat
             cluster.wipe(name)
         cluster.start()
         assert cluster.await_leader(PATIENCE_S).raft["history_id"] != leader.raft["history_id"]
+    finally:
+        cluster.kill_all()
+
+
+@pytest.mark.slow
+@pytest.mark.live
+def test_a_new_cluster_has_agreed_on_its_history_once_it_has_started(tmp_path: Path) -> None:
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(http_port=0, rpc_port=0), tied=True)
+    try:
+        cluster.start()
+        identities = [stored_identity(node.raft_dir.parent) for node in cluster.nodes.values()]
+        (history,) = {identity.known_history for identity in identities}
+        assert history.id != cluster.plan.cluster_id
     finally:
         cluster.kill_all()

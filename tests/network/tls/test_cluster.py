@@ -18,7 +18,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.pem_files import import_certificates
 from raftsim.network.wire.refusal import encode_refusal
-from tests.agent.processes import PATIENCE_S, free_base_ports, raftsim, running
+from tests.agent.processes import PATIENCE_S, free_base_ports, raftsim, running, wait_until
 from tests.network.tls.test_https import PLAIN
 
 pytestmark = pytest.mark.live
@@ -64,6 +64,7 @@ async def test_a_cluster_elects_replicates_and_survives(cluster: LocalCluster) -
     added = cluster.add()
     add = ("operator", "raft", "add-peer", f"-peer-address={added.rpc_address}")
     assert raftsim(*add, env=cluster.environment(second.http_address)).returncode == 0
+    wait_until(lambda: cluster.status()[-1].term)  # The new server reopens its RPC port when it joins.
 
     for node in cluster.plan.nodes:
         assert in_the_clear(node.http_port, b"GET /v1/vars HTTP/1.1\r\n\r\n") == PLAIN
