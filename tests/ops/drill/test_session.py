@@ -134,7 +134,8 @@ def test_an_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch
 @pytest.mark.live
 def test_an_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
     env = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
-    command = [sys.executable, "-m", "raftsim", "drill", "-seed=0", "-http-port=0", "-rpc-port=0"]
+    # Under `python -m`, CPython exits by SIGINT if the interrupt arrives inside `exec`, even though it's handled.
+    command = [Path(sys.executable).with_name("raftsim"), "drill", "-seed=0", "-http-port=0", "-rpc-port=0"]
     with subprocess.Popen(command, env=env, stderr=subprocess.PIPE, text=True) as process:
         try:
             assert process.stderr is not None
