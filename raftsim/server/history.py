@@ -11,7 +11,6 @@ only the cluster ID, so their servers and data belong to the history with that I
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import count
 from typing import Final
 
 from raftsim.base.lazy_dataclass import dataclass
@@ -69,8 +68,12 @@ def recover_history(
     listing = sorted((server.id, server.address, members.is_voter(server.id)) for server in members.servers)
     is_alone = len(listing) == 1
     # A server that undid a recovery has lost its votes and entries from that history, so it must not enter it again.
-    ids = (short_digest(repr((previous.id, listing, attempt))) for attempt in count(nonce if is_alone else 0))
-    history = History(next(id for id in ids if id not in entered), previous.recoveries + 1)
+    attempt = nonce if is_alone else 0
+    history_id = short_digest(repr((previous.id, listing, attempt)))
+    while history_id in entered:
+        attempt += 1
+        history_id = short_digest(repr((previous.id, listing, attempt)))
+    history = History(history_id, previous.recoveries + 1)
     recovery = Recovery(previous, history, term if is_alone else term + _TERM_GAP)
     return recovery, [*entered, history.id][-_MAX_ENTERED:]
 

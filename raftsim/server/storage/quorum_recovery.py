@@ -36,7 +36,6 @@ import shutil
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import replace
-from itertools import count
 from pathlib import Path
 from typing import Final
 
@@ -216,8 +215,12 @@ def _choose_backup_dir(path: Path) -> str:
     """
     requested = Path((path / "raft" / _READY / _ASIDE).read_text()).name
     parent = Path() if _can_rename(path / "raft" / _READY, path) else Path("raft")
-    candidates = (parent / (requested if number == 1 else f"{requested}-{number}") for number in count(1))
-    return str(next(name for name in candidates if not any((path / name).glob("raft/*"))))
+    backup_dir = parent / requested
+    number = 1
+    while any((path / backup_dir).glob("raft/*")):
+        number += 1
+        backup_dir = parent / f"{requested}-{number}"
+    return str(backup_dir)
 
 
 def _can_rename(source_dir: Path, target_dir: Path) -> bool:
