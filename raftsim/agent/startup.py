@@ -91,7 +91,7 @@ def decide_startup(settings: BootstrapSettings, stored: StoredState) -> Startup:
     contacts = tuple(sorted({*settings.retry_join, *earlier_addresses} - {settings.address}))
     if settings.plan is None or len(settings.plan.servers) > 1:
         return Startup(Action.SEARCH, contacts)
-    # A sole initial server needs no one's consent, so nothing else keeps it from bootstrapping next to its own cluster.
+    # A sole initial server doesn't wait for any other server, so only the cluster file shows that it has a cluster.
     has_joined_before = stored.cluster_file is not None and not stored.cluster_file.first
     if has_joined_before:
         return Startup(Action.JOIN, contacts)

@@ -33,7 +33,7 @@ class FoundMembers:
             self._silent.add(address)
 
     def addresses(self) -> set[str]:
-        """Return the members' addresses, and those of the initial servers of an unfinished bootstrap."""
+        """Return the members' addresses, and the initial servers' addresses from an unfinished bootstrap."""
         awaiting = filter(self._awaits_this_server, self._views.values())
         initial_addresses = {address for view in awaiting for _, address in view.first}
         return {*self._views, *initial_addresses} - {self._own_info.address}
@@ -58,8 +58,8 @@ class FoundMembers:
             members = [other for other in self._views.values() if other.known_history == view.known_history]
             if any(other.has_term for other in members):
                 continue
-            # If this server has been a member, it was wiped since. It may then only start over if so many initial
-            # servers are still waiting that the rest can't have been a majority.
+            # If this server has been a member, it was wiped since. It may then only start over if at least half of the
+            # initial servers are still waiting, because the rest can't have elected a leader.
             was_wiped = any(self._own_info.id in other.started for other in members)
             waiting = sum(other.stage == BOOTSTRAPPING for other in members)
             if not was_wiped or 2 * waiting >= len(view.first):

@@ -24,7 +24,7 @@ class Identity:
     """The owner of a data directory.
 
     `incarnation` is the directory's random number (raft/disk_incarnation.py), or 0 if it doesn't have one.
-    `history` is None if the history has the cluster's ID. `recovery` is the forced recovery that started the history,
+    `history` may be None if it has the cluster's ID. `recovery` is the forced recovery that started the history,
     if this server took part in it. `started` has the IDs of the initial servers that this server had a link to before
     the first election. If one of them is found without data, it was wiped (server/found_members.py).
     """
