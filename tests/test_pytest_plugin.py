@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 pytest_plugins = ["pytester"]
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 OWN = ("-p", "no:cacheprovider", "-p", "no:asyncio", "-p", "no:schemathesis")  # the other project's options
 

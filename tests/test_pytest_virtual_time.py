@@ -42,9 +42,10 @@ def test_without_async(virtual_cluster): ...
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
-    "plugin", ["no:asyncio", pytest.param("asyncio", marks=pytest.mark.slow)], ids=["alone", "with pytest-asyncio"]
+    "plugin",
+    ["no:asyncio", pytest.param("asyncio", marks=pytest.mark.integration)],
+    ids=["alone", "with pytest-asyncio"],
 )
 def test_a_project_tests_its_program(pytester: pytest.Pytester, plugin: str) -> None:
     pytester.makepyfile(STORY)
@@ -79,7 +80,6 @@ async def test_that_keeps_a_list(virtual_cluster):
 """
 
 
-@pytest.mark.slow
 def test_a_failure_reports_what_happened_to_the_servers(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILURES)
     result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
@@ -153,7 +153,6 @@ def test_they_were_closed_after_each_run():
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("plugin", ["no:asyncio", "asyncio"])
 def test_user_fixtures(pytester: pytest.Pytester, plugin: str) -> None:
     pytester.makepyfile(FIXTURES)
@@ -187,7 +186,6 @@ async def test_a_task_from_real_time(virtual_cluster, task):
 """
 
 
-@pytest.mark.slow
 def test_a_fixture_that_ran_in_real_time_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(WIDE)
     result = pytester.runpytest_inprocess("-p", "asyncio", *OWN)
@@ -287,7 +285,6 @@ def test_parameter(virtual_cluster):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "plugins", [["raftsim"], ["foreign", "raftsim"], ["raftsim", "foreign"]], ids=["conftest", "earlier", "later"]
 )
@@ -382,7 +379,6 @@ def test_the_real_clock_is_back():
 """
 
 
-@pytest.mark.slow
 def test_a_mock_that_is_removed_during_teardown_leaves_the_real_clock(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(LATE_CLEANUP)
     run_with_plugins(pytester, "raftsim").assert_outcomes(passed=2)
@@ -400,7 +396,6 @@ async def test_it(virtual_cluster, delays):
 """
 
 
-@pytest.mark.slow
 def test_a_fault_that_no_seed_reaches_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(LATE_FAULTS)
     result = run_with_plugins(pytester, "raftsim")
@@ -461,7 +456,6 @@ async def test_a_later_test_is_unaffected(virtual_cluster):
 """
 
 
-@pytest.mark.slow
 def test_pytest_timeout_always_ends_a_test(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(HANGS)
     options = ("--disable-plugin-autoload", "-p", "raftsim", "-p", "timeout", "--timeout=100", "--tb=short")
@@ -470,7 +464,6 @@ def test_pytest_timeout_always_ends_a_test(pytester: pytest.Pytester) -> None:
     result.stdout.fnmatch_lines([*["E * Timeout *"] * 3, "*a second run with this seed timed out."])
 
 
-@pytest.mark.slow
 def test_a_debugged_test_is_not_replayed(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("async def test_it(virtual_cluster):\n    breakpoint()\n    assert not virtual_cluster")
     command = (sys.executable, "-m", "pytest", "--disable-plugin-autoload", "-p", "raftsim", "-s")
@@ -532,7 +525,6 @@ async def test_action_that_wakes_the_test(virtual_cluster):
 """
 
 
-@pytest.mark.slow
 def test_an_action_that_started_but_did_nothing_during_the_test_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAULTS_WITHOUT_EFFECT)
     result = run_with_plugins(pytester, "raftsim")
@@ -553,7 +545,6 @@ async def test_it(virtual_cluster, second, tmp_path):
 """
 
 
-@pytest.mark.slow
 def test_a_skip_only_ends_its_own_seed(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SKIPS)
     result = run_with_plugins(pytester, "raftsim")
@@ -579,7 +570,6 @@ async def test_plain(virtual_cluster): ...
 """
 
 
-@pytest.mark.slow
 def test_a_decorator_that_cannot_be_applied_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(DECORATORS)
     result = run_with_plugins(pytester, "raftsim", "pytest_asyncio.plugin")
@@ -611,7 +601,6 @@ def test_both_patches_are_undone():
 """
 
 
-@pytest.mark.slow
 def test_patches_made_through_a_shared_fixture_do_not_leak_between_seeds(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(STORED_MONKEYPATCH)
     run_with_plugins(pytester, "raftsim").assert_outcomes(passed=3)
@@ -628,7 +617,6 @@ async def test_it(virtual_cluster):
 """
 
 
-@pytest.mark.slow
 def test_a_timeout_in_a_later_seed_points_to_earlier_seeds(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SLOWER_EACH_SEED)
     result = run_with_plugins(pytester, "raftsim")
@@ -683,7 +671,6 @@ async def test_unfinished_repair(virtual_cluster):
 """
 
 
-@pytest.mark.slow
 def test_each_fault_that_never_ran_is_reported_but_repairs_are_not(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SEVERAL_ACTIONS)
     result = run_with_plugins(pytester, "raftsim")
@@ -719,7 +706,6 @@ def test_both_patches_are_undone():
 """
 
 
-@pytest.mark.slow
 def test_a_fixture_requested_during_a_run_keeps_its_patches(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FIXTURE_REQUESTED_DURING_A_RUN)
     run_with_plugins(pytester, "raftsim").assert_outcomes(passed=3)
@@ -737,7 +723,6 @@ async def test_it(virtual_cluster):
 """
 
 
-@pytest.mark.slow
 def test_a_failure_in_a_task_group_shows_its_seed_and_events(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILURE_IN_A_TASK_GROUP)
     result = run_with_plugins(pytester, "raftsim")

@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 PATIENCE_S = 60
 
 

@@ -10,7 +10,7 @@ from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_status import NodeStatus
 from tests.acceptance.load import until_acked, writers
 
-pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.live, pytest.mark.timeout(300)]
 
 NEW_LEADER_BOUND_S = 15.0  # generous: this machine may be busy; benchmarks.failover measures the usual time
 

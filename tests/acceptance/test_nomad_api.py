@@ -21,7 +21,7 @@ from tests.acceptance.shim_server import ShimServer, shim_server
 from tests.agent.processes import wait_until
 from tests.network.helpers import reserved_ports
 
-pytestmark = [pytest.mark.live, pytest.mark.slow]
+pytestmark = pytest.mark.live
 
 
 @pytest.fixture(scope="module")

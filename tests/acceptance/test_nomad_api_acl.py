@@ -12,7 +12,7 @@ from nomadpy.error_unexpected_response import UnexpectedResponseError
 
 from tests.acceptance.shim_server import ShimServer, shim_server
 
-pytestmark = [pytest.mark.live, pytest.mark.slow]
+pytestmark = pytest.mark.live
 
 RULES = 'namespace "default" { policy = "read" }'
 SECRET = "2b778dd9-f5f1-6f29-b4b4-9a5fa948757a"

@@ -15,9 +15,8 @@ from raftsim.local_cluster.cluster import LocalCluster
 from tests.docs.pages import REPOSITORY
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.live,
-    pytest.mark.nomad,
+    pytest.mark.products,
     pytest.mark.skipif(shutil.which("nomad") is None, reason="there is no nomad on the PATH"),
 ]
 README = re.findall(r"^nomad .*", (REPOSITORY / "README.md").read_text(), re.MULTILINE)

@@ -18,8 +18,6 @@ from raftsim.http.endpoints import openapi
 from raftsim.http.endpoints.nomad_stubs import absent_routes
 from raftsim.local_cluster.cluster import LocalCluster
 
-pytestmark = pytest.mark.slow
-
 Document = dict[str, Any]
 CHECKS = "status_code_conformance,content_type_conformance,response_headers_conformance,response_schema_conformance"
 LAST = ("removePeer", "changeMembers", "cutLinks")  # run last: a removed or isolated server answers no other request

@@ -18,7 +18,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from tests.agent.processes import wait_until
 from tests.cli.terminal import run
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 
 def client(cluster: LocalCluster, name: str) -> nomad.Nomad:

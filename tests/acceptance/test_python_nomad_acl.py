@@ -20,7 +20,7 @@ from raftsim.client import Client, Refused
 from raftsim.local_cluster.cluster import LocalCluster
 from tests.cli.terminal import run
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 RULES = """
 namespace "default" { variables { path "app/*" { capabilities = ["read", "write"] } } }

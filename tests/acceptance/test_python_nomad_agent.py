@@ -12,7 +12,7 @@ from nomad.api.exceptions import BaseNomadException
 from raftsim.local_cluster.cluster import LocalCluster
 from tests.acceptance.test_python_nomad import client
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 BOUND_S = 30.0  # generous: this machine may be busy
 

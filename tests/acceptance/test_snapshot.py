@@ -15,7 +15,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.server.storage.snapshot_archive import META, STATE, SUMS
 from tests.server.storage.craft import members, meta, packed, sums
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 PATH = "/v1/operator/snapshot"
 FAILED = "failed to restore from snapshot: "

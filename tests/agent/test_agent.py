@@ -11,8 +11,6 @@ import pytest
 
 from tests.agent.processes import PATIENCE_S, get, running
 
-pytestmark = pytest.mark.slow
-
 CONFIG = """
 name: n1
 ports: {http: 0, rpc: 0}

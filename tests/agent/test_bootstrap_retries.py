@@ -23,7 +23,6 @@ def wait_for_leader(machines: Machines) -> None:
     wait_until(lambda: all(machines.asked(number, "/v1/status/leader") for number in numbers))
 
 
-@pytest.mark.slow
 def test_a_server_with_a_complete_list_waits_for_a_late_server(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     patient, impatient = server(3, retry_join=machines.rpc), server(3, start_join=machines.rpc)
@@ -41,7 +40,6 @@ def test_a_server_that_reaches_no_other_server_gives_up(tmp_path: Path) -> None:
     assert "gave up after 1 attempt:" in agent.output
 
 
-@pytest.mark.slow
 def test_one_attempt_is_enough_if_the_other_server_is_the_coordinator(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
     machines.rpc.sort()
@@ -51,7 +49,6 @@ def test_one_attempt_is_enough_if_the_other_server_is_the_coordinator(tmp_path: 
             wait_for_leader(machines)
 
 
-@pytest.mark.slow
 def test_a_listed_server_whose_start_join_is_its_own_address_waits(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
     settings: dict[str, Any] = {

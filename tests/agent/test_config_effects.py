@@ -27,7 +27,6 @@ def nested(key: str, value: object) -> dict[str, Any]:
     return {name: nested(rest, value) if rest else value}
 
 
-@pytest.mark.slow
 def test_null_is_the_same_as_omitting_any_key_or_block(tmp_path: Path) -> None:
     defaults = loaded(tmp_path, {}).values
     for key in [*KEYS, *BLOCKS, "server.retry_join", "vault", "telemetry.statsd_address"]:
@@ -63,7 +62,6 @@ def test_the_scheduler_block_replaces_the_defaults_and_earlier_blocks(tmp_path: 
         loaded(tmp_path, nested(block, {"scheduler_algorithm": "best"}))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("key", "value", "reason"),
     [
@@ -81,7 +79,6 @@ def test_a_setting_without_an_effect_says_why(tmp_path: Path, key: str, value: o
     assert reason in warning
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_the_first_responses_of_a_new_server_reflect_its_settings(tmp_path: Path) -> None:
     config = {

@@ -104,7 +104,6 @@ def test_every_nomad_key_is_known(tmp_path: Path) -> None:
     assert all(" is not used by raftsim" in warning for warning in warnings)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("file", EXAMPLES, ids=lambda file: file.name)
 def test_files_modeled_on_nomad_docs(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Each file uses the blocks and keys from the examples in Nomad's documentation for certain versions."""

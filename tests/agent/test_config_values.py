@@ -146,7 +146,6 @@ def test_tilde_expands_to_the_home_directory(tmp_path: Path, monkeypatch: pytest
     assert config.log_file.path == tmp_path / "logs" / "raftsim.log"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "seconds"),
     [
@@ -166,7 +165,6 @@ def test_durations(text: str, seconds: float) -> None:
     assert parse_duration(format_duration(seconds)) == pytest.approx(seconds)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", ["", "5", "s", "-1s", "1 s", "1d", "1s\n", "1" * 80 + "s"])
 def test_invalid_durations(text: str) -> None:
     with pytest.raises(ValueError, match="not a valid duration"):

@@ -88,7 +88,6 @@ def read(tmp_path: Path, ending: str, text: str | bytes) -> Any:
     return read_document(file)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", FORMS)
 def test_all_formats_are_equivalent(tmp_path: Path, ending: str) -> None:
     document = read(tmp_path, ending, FORMS[ending])
@@ -246,7 +245,6 @@ def test_directory_files_are_read_in_order(tmp_path: Path) -> None:
     assert [file.name for file in files_of(tmp_path)] == ["1.json", "2.hcl", "3.yaml"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["hcl", "json", "toml", "yaml"])
 @given(text=st.lists(st.sampled_from([*'{}[]:=",\n# .-', "a", "b = 1\n", "c: 2\n", '"x"', "<<E\n", "${", "é", "1"])))
 def test_arbitrary_input_is_parsed_or_rejected(

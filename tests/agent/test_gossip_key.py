@@ -19,7 +19,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.agent.machines import Machines
 from tests.agent.processes import raftsim, running, wait_until
 
-pytestmark = [pytest.mark.live, pytest.mark.slow]
+pytestmark = pytest.mark.live
 WARNING = "anyone who can reach the RPC port can join as a server"
 
 

@@ -236,7 +236,6 @@ def test_id_mismatch_reports_the_responsible_setting(
 
 
 @pytest.mark.live
-@pytest.mark.slow
 def test_cloned_server_stops_but_a_restarted_or_moved_one_does_not(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     with ExitStack() as stack:

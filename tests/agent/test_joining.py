@@ -24,7 +24,7 @@ from tests.agent.machines import Machines
 from tests.agent.processes import PATIENCE_S, Running, raftsim, running, wait_until
 from tests.network.helpers import reserved_ports
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 STARTED = "==> raftsim agent started!"
 

@@ -109,7 +109,6 @@ def test_unread_lines_are_counted_and_dropped(logs: Logs) -> None:
     assert ends(tap.take().decode()) == ["[INFO]  raftsim.x: again"]
 
 
-@pytest.mark.slow
 def test_lines_from_other_threads_arrive_intact(logs: Logs, written: io.StringIO) -> None:
     def write() -> None:
         for _ in range(300):

@@ -18,7 +18,7 @@ import pytest
 from raftsim.agent.free_ports import free_ports
 from tests.agent.processes import PATIENCE_S, Running, alive, get, raftsim, running, wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 STARTED = "==> raftsim agent started! Log data will stream in below:"
 ANY_PORTS = ("-http-port=0", "-rpc-port=0")

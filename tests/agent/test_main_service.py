@@ -75,7 +75,6 @@ def test_missing_service_manager_is_not_fatal(
     assert len(caplog.records) == 1
 
 
-@pytest.mark.slow
 def test_sighup_applies_live_keys_and_reports_the_rest(tmp_path: Path) -> None:
     path = config_file(tmp_path, "log_level: ERROR\n")
     with running("agent", "-dev", f"-config={path}") as agent:
@@ -97,7 +96,6 @@ def test_sighup_applies_live_keys_and_reports_the_rest(tmp_path: Path) -> None:
         assert (found["HTTPAPIResponseHeaders"], found["Region"]) == ({"X-A": "b"}, "global")
 
 
-@pytest.mark.slow
 def test_sigusr1_dumps_the_state(tmp_path: Path) -> None:
     with running("agent", "-dev", f"-config={config_file(tmp_path)}") as agent:
         agent.wait_for("entering leader state")
@@ -105,7 +103,6 @@ def test_sigusr1_dumps_the_state(tmp_path: Path) -> None:
         assert json.loads(agent.wait_for('"cluster_id"'))["role"] == "leader"
 
 
-@pytest.mark.slow
 def test_log_is_also_written_to_a_file(tmp_path: Path) -> None:
     path = config_file(tmp_path, f"log_file: {tmp_path}/logs/\nlog_rotate_bytes: 400\nlog_rotate_max_files: 2\n")
     with running("agent", "-dev", f"-config={path}", "-log-level=DEBUG") as agent:
@@ -127,7 +124,6 @@ def test_unwritable_log_file_is_a_one_line_error(tmp_path: Path) -> None:
     assert result.stderr == "==> Error starting agent: /proc/nowhere: No such file or directory\n"
 
 
-@pytest.mark.slow
 def test_clients_cannot_exhaust_the_file_descriptors_that_the_log_needs(tmp_path: Path) -> None:
     """With a limit of 64 open files, 32 of 60 clients are accepted, and writes still succeed."""
 
@@ -146,7 +142,6 @@ def test_clients_cannot_exhaust_the_file_descriptors_that_the_log_needs(tmp_path
         wait_until(lambda: get(f"{host}:{port}", "/v1/status/leader")[0] == 200)
 
 
-@pytest.mark.slow
 def test_agent_keeps_running_when_its_output_is_closed(tmp_path: Path) -> None:
     ready, told = os.pipe()
     command = [sys.executable, "-m", "raftsim", "agent", "-dev", f"-config={config_file(tmp_path)}"]

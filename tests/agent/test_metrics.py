@@ -152,7 +152,6 @@ def test_an_idle_server_has_counters_and_samples_in_every_interval() -> None:
     assert view["counters"]["raft.apply"] == dict.fromkeys(("Count", "Max", "Mean", "Min", "Rate", "Stddev", "Sum"), 0)
 
 
-@pytest.mark.slow
 def test_gauges_are_read_on_request() -> None:
     gauges = Told().view(last_log_index=21, snapshot_index=4)["gauges"]
     assert (gauges["raft.lastIndex"], gauges["raft.appliedIndex"], gauges["state.snapshotIndex"]) == (21.0, 16.0, 4.0)

@@ -89,7 +89,6 @@ def aside(path: Path) -> Path:
 # changes of the data
 
 
-@pytest.mark.slow
 def test_every_configuration_is_replaced_and_no_other_entry_changes(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A, D])
@@ -109,7 +108,6 @@ def test_cluster_history_includes_the_recovery(tmp_path: Path) -> None:
     assert (found.what, found.node, found.detail) == (RECOVERY, "n1", str(file))
 
 
-@pytest.mark.slow
 def test_snapshot_gets_the_new_members_and_the_log_continues_after_it(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=6)
     order(tmp_path, [A])
@@ -123,7 +121,6 @@ def test_snapshot_gets_the_new_members_and_the_log_continues_after_it(tmp_path: 
     assert opened(tmp_path).entries == [*LOG[6:], Entry(5, NOOP)]
 
 
-@pytest.mark.slow
 def test_snapshot_that_covers_the_whole_log(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=9)
     order(tmp_path, [A])
@@ -132,7 +129,6 @@ def test_snapshot_that_covers_the_whole_log(tmp_path: Path) -> None:
     assert opened(tmp_path) == Restored(RECOVERED, [], 9, 3, SnapshotMeta(9, 3, of(A), 1))
 
 
-@pytest.mark.slow
 def test_survivors_keep_matching_entries(tmp_path: Path) -> None:
     """Entries with the same (index, term) are identical before the recovery and must still be identical after it."""
     longer, shorter = fill(tmp_path / "longer"), tmp_path / "shorter"
@@ -148,7 +144,6 @@ def test_survivors_keep_matching_entries(tmp_path: Path) -> None:
     assert [entry.term for entry in long] == [entry.term for entry in LOG]
 
 
-@pytest.mark.slow
 def test_old_state_is_preserved_and_can_be_restored(tmp_path: Path) -> None:
     fill(tmp_path, snapshot=6)
     before = inspect(tmp_path)
@@ -163,7 +158,6 @@ def test_old_state_is_preserved_and_can_be_restored(tmp_path: Path) -> None:
     assert opened(tmp_path) == before.restored
 
 
-@pytest.mark.slow
 def test_peers_json_is_applied_only_once(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A])
@@ -178,7 +172,6 @@ def test_peers_json_is_applied_only_once(tmp_path: Path) -> None:
     ]
 
 
-@pytest.mark.slow
 def test_non_voters_and_an_unlisted_server(tmp_path: Path) -> None:
     fill(tmp_path, id=ID_A)
     file = order(tmp_path, [{"id": ID_A, "address": A}, {"id": ID_B.upper(), "address": B, "non_voter": True}])
@@ -274,7 +267,6 @@ class Crash(Exception):
     pass
 
 
-@pytest.mark.slow
 def test_recovery_interrupted_at_any_step_completes_on_the_next_start(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -340,7 +332,6 @@ def test_nothing_to_recover(tmp_path: Path, *, begun: bool) -> None:
     assert file.exists()
 
 
-@pytest.mark.slow
 def test_running_server_and_foreign_data_are_left_alone(tmp_path: Path) -> None:
     fill(tmp_path)
     file = order(tmp_path, [A, B])
@@ -391,7 +382,6 @@ WRONG_IN_3 = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("raft_protocol", "text", "message"),
     [(2, *wrong) for wrong in WRONG_IN_2.items()] + [(3, *wrong) for wrong in WRONG_IN_3.items()],

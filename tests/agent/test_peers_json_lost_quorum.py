@@ -15,7 +15,7 @@ from raftsim.agent.peers_json import PEERS_INFO, PEERS_JSON
 from raftsim.server.storage.data_dir import DataDir
 from tests.agent.processes import PATIENCE_S, Running, get, raftsim, running, wait_until
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 
 class ThreeAgents:

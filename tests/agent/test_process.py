@@ -56,7 +56,6 @@ ctypes.CDLL(None).syscall(ctypes.c_long(60 if os.uname().machine == "x86_64" els
 """
 
 
-@pytest.mark.slow
 @pytest.mark.linux
 def test_a_process_lives_until_its_last_thread_is_gone() -> None:
     """The first thread of a killed process can be a zombie while others still hold its ports and its lock."""
@@ -103,7 +102,6 @@ print(second.pid == first.pid, second.wait())
 """
 
 
-@pytest.mark.slow
 @pytest.mark.linux
 def test_a_process_that_gets_the_pid_between_the_check_and_the_signal_is_never_hit() -> None:
     own_pids = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc"]

@@ -12,7 +12,7 @@ import pytest
 from tests.agent.processes import raftsim, wait_until
 from tests.agent.rebuilds import INITIAL, WAYS, Site, rebuild_with_stale_n3
 
-pytestmark = [pytest.mark.live, pytest.mark.slow]
+pytestmark = pytest.mark.live
 
 CAUSE = "data from an earlier cluster"
 

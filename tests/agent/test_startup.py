@@ -166,7 +166,6 @@ def test_single_server_keeps_its_history_until_it_is_wiped(tmp_path, cluster_id)
 
 
 @pytest.mark.live
-@pytest.mark.slow
 def test_initial_servers_record_each_other_before_the_first_election(tmp_path) -> None:
     machines = Machines(tmp_path, 2)
     with running(*machines.agent(1, 2, expect=2)), running(*machines.agent(2, 1, expect=2)):

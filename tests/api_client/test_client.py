@@ -27,7 +27,6 @@ def dead_address() -> Iterator[str]:
         yield f"http://127.0.0.1:{closed}"
 
 
-@pytest.mark.slow
 def test_a_server_that_is_down(dead_address: str) -> None:
     args = ("operator", "raft", "list-peers")
     error = f"Failed to retrieve raft configuration: can't reach {dead_address}: Connection refused\n"
@@ -37,7 +36,6 @@ def test_a_server_that_is_down(dead_address: str) -> None:
     assert shown.startswith(error + "Hint: ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("address", "error"),
     [
@@ -50,7 +48,6 @@ def test_a_bad_address(address: str, error: str) -> None:
     assert run("var", "list", NOMAD_ADDR=address) == (1, "", f"Error initializing client: {error}\n")
 
 
-@pytest.mark.slow
 def test_a_server_that_does_not_speak_http() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = f"http://127.0.0.1:{server.getsockname()[1]}"
@@ -76,7 +73,6 @@ def test_a_server_that_hangs(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys
     assert capsys.readouterr() == ("", error)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("token", ["a\nb", "\udcff"])
 def test_a_token_that_cannot_be_sent(stub: Stub, token: str) -> None:
     code, out, err = run("var", "list", f"-token={token}", NOMAD_ADDR=stub.address)
@@ -111,7 +107,6 @@ def dripping(begin: bytes, drip: bytes) -> Iterator[str]:
 LONG = OK + b"Content-Length: 2000\r\n\r\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("begin", "drip"),
     [

@@ -4,11 +4,7 @@ from __future__ import annotations
 
 import mmap
 
-import pytest
-
 from raftsim.base import system
-
-pytestmark = pytest.mark.slow
 
 
 def test_memory_usage_falls_when_memory_is_released() -> None:

@@ -50,7 +50,6 @@ def test_outcomes() -> None:
     assert made.feed(success(7)) == ([(1, True)], b"")
 
 
-@pytest.mark.slow
 @given(st.lists(st.integers(0, 300), max_size=8))
 def test_responses_are_parsed_however_the_bytes_are_split(places: list[int]) -> None:
     stream = frame(SETTINGS, 0, 0) + b"".join(map(success, (1, 3, 5))) + frame(PING, 0, 0, b"12345678")

@@ -25,7 +25,6 @@ from benchmarks.systems import HTTP, VALUE_BYTES, BenchmarkError, Server, http_r
 BODIES = st.lists(st.binary(max_size=30), max_size=5)
 
 
-@pytest.mark.slow
 @given(BODIES, st.lists(st.integers(0, 500), max_size=8))
 def test_messages_are_parsed_however_the_bytes_are_split(bodies: list[bytes], places: list[int]) -> None:
     stream = b"".join(http_request("PUT", f"/{number}", 80, body) for number, body in enumerate(bodies))
@@ -80,7 +79,6 @@ def answering(status: bytes) -> Iterator[int]:
         thread.join()
 
 
-@pytest.mark.slow
 def test_the_load_is_measured() -> None:
     with answering(b"200 OK") as port:
         result = generate(port, [http_request("PUT", "/", port, b"x")] * 3, seconds=0.2)
@@ -89,7 +87,6 @@ def test_the_load_is_measured() -> None:
     assert result.errors == 0
 
 
-@pytest.mark.slow
 def test_failures_do_not_count_as_writes() -> None:
     with (
         answering(b"503 Service Unavailable") as port,
@@ -98,7 +95,6 @@ def test_failures_do_not_count_as_writes() -> None:
         generate(port, [http_request("PUT", "/", port, b"x")], seconds=0.2)
 
 
-@pytest.mark.slow
 def test_an_unresponsive_server(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(load, "FIRST_ANSWER_S", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -107,7 +103,6 @@ def test_an_unresponsive_server(monkeypatch: pytest.MonkeyPatch) -> None:
             asyncio.run(load._Run(spec).go())
 
 
-@pytest.mark.slow
 def test_an_unreachable_server() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
@@ -149,7 +144,6 @@ def test_a_table_is_markdown() -> None:
     assert table([["a", "bb"], ["ccc", "d"]]) == "| a   | bb |\n| --- | -- |\n| ccc | d  |"
 
 
-@pytest.mark.slow
 def test_a_failed_load_is_recorded_and_the_others_continue(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

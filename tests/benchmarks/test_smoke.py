@@ -36,7 +36,7 @@ from raftsim.agent.config import load
 from raftsim.bughunt.sweep.process_pool import Inline
 from raftsim.local_cluster.cluster import LocalCluster
 
-pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.linux]
+pytestmark = [pytest.mark.live, pytest.mark.linux]
 
 HAS_ETCD = pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd is not installed")
 HAS_CHROMIUM = pytest.mark.skipif(shutil.which("chromium") is None, reason="chromium is not installed")

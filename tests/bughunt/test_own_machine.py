@@ -89,7 +89,6 @@ def test_machines_that_cannot_be_tested(
     assert not (folder / "home" / "clusters").exists()
 
 
-@pytest.mark.slow
 def test_shrinking_ends_with_a_scenario_that_names_the_machine(folder: Path) -> None:
     command = "shrink swarm -seed=7 -storm=2s -machine=tickets.py:Forgetful -o scenarios/small.yaml"
     assert main(command.split()) == 0

@@ -8,8 +8,6 @@ from contextlib import suppress
 from random import Random
 from unittest.mock import patch as temporarily
 
-import pytest
-
 from raftsim.raft.config import of
 from raftsim.raft.errors import Rejected
 from raftsim.raft.log import HardState
@@ -23,7 +21,6 @@ from tests.server.storage.helpers import CrashDisk, open_wal, reopened, vote
 from tests.sim.scenes import disk_of_the_leader_stalls
 
 
-@pytest.mark.slow
 def test_b02_power_cut_within_the_record_of_a_vote() -> None:
     for surviving in range(3):
         disk = CrashDisk()

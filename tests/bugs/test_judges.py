@@ -46,8 +46,6 @@ from tests.check.test_logs import commit_index_falls, term_falls
 from tests.check.test_queues import leader_takes_more_when_some_is_committed
 from tests.grader.planted_bugs import MY_RAFT
 
-pytestmark = pytest.mark.slow
-
 ROOM, REQUESTS = 10, 2  # the limits in the traces of tests/check
 USER_RAFT = str(MY_RAFT)  # shows all that a rule may need
 QUIET = "name: quiet\nsteps:\n  - until: {leader: one}\n    within: 5s\n  - put: 1\n"
@@ -153,7 +151,9 @@ SLOW = {"shrink", "swarm", "test"}  # half a second each
 
 
 def rows(pairs):
-    return [pytest.param(*pair, id="-".join(pair), marks=[pytest.mark.slow] * (pair[0] in SLOW)) for pair in pairs]
+    return [
+        pytest.param(*pair, id="-".join(pair), marks=[pytest.mark.integration] * (pair[0] in SLOW)) for pair in pairs
+    ]
 
 
 TABLE = rows((name, rule) for name, (rules, *_) in COMMANDS.items() for rule in rules)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from raftsim.raft.messages import TimeoutNow
 from raftsim.raft.roles import LEADER
 from tests.raft.harness import Cluster
@@ -27,7 +25,6 @@ def test_b22_a_leader_reads_after_it_has_handed_over() -> None:
     assert old.reads == []
 
 
-@pytest.mark.slow
 def test_b68_the_clock_of_a_leader_is_as_slow_as_it_may_be() -> None:
     world, answered = cut_off(apart=1 + DRIFT)
     assert world.violations == []

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -13,14 +12,12 @@ from raftsim.check.ddmin import ddmin
 ITEMS = st.lists(st.integers(0, 99), max_size=40, unique=True)
 
 
-@pytest.mark.slow
 @given(ITEMS, st.data())
 def test_a_needed_set_of_items_is_the_result(items: list[int], data: st.DataObject) -> None:
     needed = data.draw(st.sets(st.sampled_from(items)) if items else st.just(set()))
     assert ddmin(items, lambda part: needed <= set(part)) == [item for item in items if item in needed]
 
 
-@pytest.mark.slow
 @given(ITEMS, st.lists(st.sets(st.integers(0, 99), max_size=5), min_size=1, max_size=6), st.integers(2, 7))
 def test_the_result_fails_and_every_item_is_needed(items: list[int], causes: list[set[int]], odd: int) -> None:
     """Even if leaving out more items could make it fail again."""

@@ -10,7 +10,6 @@ from tests.cli.golden import helps
 from tests.cli.terminal import run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("args", [["operator"], ["operator", "raft"], ["var"]])
 def test_a_group_alone_shows_its_help_as_an_error(args: list[str]) -> None:
     code, out, err = run(*args)
@@ -19,7 +18,6 @@ def test_a_group_alone_shows_its_help_as_an_error(args: list[str]) -> None:
     assert err.startswith(" ".join(["Usage: raftsim", *args]))
 
 
-@pytest.mark.slow
 def test_the_help_fits_one_screen_and_points_to_the_full_list() -> None:
     code, out, err = run()
     assert (code, out) == (1, "")
@@ -29,7 +27,6 @@ def test_the_help_fits_one_screen_and_points_to_the_full_list() -> None:
     assert "raftsim help -all\n" in err
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("args", [["help", "-all"], ["-help", "--all"]])
 def test_the_full_help_lists_every_command(args: list[str]) -> None:
     code, out, _ = run(*args)
@@ -38,20 +35,17 @@ def test_the_full_help_lists_every_command(args: list[str]) -> None:
     assert max(map(len, out.splitlines())) <= 80
 
 
-@pytest.mark.slow
 def test_help_works_inside_a_group() -> None:
     assert run("cluster", "help") == run("cluster", "-help")
     assert run("cluster", "help", "start") == run("cluster", "start", "-help")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", [[], ["sweep"], ["operator", "raft"]])
 def test_help_with_a_command(path: list[str]) -> None:
     assert run("help", *path) == run(*path, "-help")
     assert run("help", *path).code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("flag", ["-h", "-help", "--help"])
 def test_help_is_a_success(flag: str) -> None:
     code, out, err = run("operator", "raft", "list-peers", flag)
@@ -59,7 +53,6 @@ def test_help_is_a_success(flag: str) -> None:
     assert out.startswith("Usage: raftsim operator raft list-peers [options]\n")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "code", "first", "path"),
     [
@@ -75,7 +68,6 @@ def test_wrong_usage_points_to_the_help(args: list[str], code: int, first: str, 
     assert run(*args) == (code, "", f"{first}\nFor additional help try '{path} -help'\n")
 
 
-@pytest.mark.slow
 def test_wrong_usage_has_the_code_of_its_command(monkeypatch: pytest.MonkeyPatch) -> None:
     probe = command_tree.raftsim.get_command(None, "version")  # type: ignore[arg-type]
     monkeypatch.setattr(probe, "usage_code", 2)
@@ -85,7 +77,6 @@ def test_wrong_usage_has_the_code_of_its_command(monkeypatch: pytest.MonkeyPatch
 HELPS = helps()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", HELPS)
 def test_every_command_prints_its_help(path: str, capsys: pytest.CaptureFixture[str]) -> None:
     """tests/docs/test_commands.py has the approved texts: those of the page."""
@@ -93,7 +84,6 @@ def test_every_command_prints_its_help(path: str, capsys: pytest.CaptureFixture[
     assert capsys.readouterr().out == HELPS[path]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", HELPS)
 def test_layout(path: str) -> None:
     text = HELPS[path]
@@ -102,7 +92,6 @@ def test_layout(path: str) -> None:
     assert "\n\n\n" not in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "path", [path for path in HELPS if path != "raftsim" and not path.startswith("raftsim cluster")]
 )

@@ -10,8 +10,6 @@ import pytest
 from raftsim import __version__
 from tests.cli.terminal import run
 
-pytestmark = pytest.mark.slow
-
 IMPORTS = """
 import importlib, pkgutil, raftsim.cli
 from raftsim.compiled import import_hook

@@ -16,7 +16,6 @@ from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("command", "path"), [("var list", "/v1/vars"), ("monitor", "/v1/agent/monitor")])
 def test_ctrl_c_prints_nothing(stub: Stub, command: str, path: str) -> None:
     stub.hold = path
@@ -33,7 +32,6 @@ def test_ctrl_c_prints_nothing(stub: Stub, command: str, path: str) -> None:
     assert process.returncode == 130
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("size", [1, 3_000_000])
 @pytest.mark.parametrize("command", [("var", "list"), ("operator", "api", "/v1/vars")], ids=" ".join)
 def test_closed_pipe_is_not_an_error(stub: Stub, command: tuple[str, ...], size: int) -> None:
@@ -55,7 +53,6 @@ def test_closed_pipe_is_not_an_error(stub: Stub, command: tuple[str, ...], size:
         assert process.wait(TIMEOUT_S) == 141
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("unbuffered", ["", "1"])
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="needs /dev/full")
 def test_full_disk_gives_a_one_line_error(unbuffered: str) -> None:
@@ -71,7 +68,6 @@ def test_full_disk_gives_a_one_line_error(unbuffered: str) -> None:
     assert (done.returncode, done.stderr) == (1, "raftsim: [Errno 28] No space left on device\n")
 
 
-@pytest.mark.slow
 def test_closed_streams_are_not_an_error() -> None:
     shell = ["sh", "-c", '"$@" >&- 2>&-', "sh", *COMMAND, "version"]
     assert subprocess.run(shell, env=environment(), timeout=TIMEOUT_S, check=False).returncode == 0

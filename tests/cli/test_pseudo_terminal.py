@@ -10,8 +10,6 @@ import pytest
 
 from tests.cli.pseudo_terminal import CTRL_C, PseudoTerminal
 
-pytestmark = pytest.mark.slow
-
 RAW_MODE = shlex.join([sys.executable, "-c", "import tty; tty.setcbreak(0)"])
 PRINT_SIZE = """
 import signal, termios

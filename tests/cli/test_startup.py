@@ -13,8 +13,6 @@ from tests.cli.stub import Stub
 from tests.cli.terminal import TIMEOUT_S, environment
 from tests.ops.why.test_status_reasons import status
 
-pytestmark = pytest.mark.slow
-
 SERVERS_ONLY = ("aiohttp", "asyncio", "msgpack", "ruamel", "hypothesis", "uvloop", "logging")
 
 

@@ -81,13 +81,11 @@ def assert_fits(output: str) -> None:
     assert [line for line in lines if re.search(r"\S: raftsim [a-z]+ ", line)] == [], "a command shares its line"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", COMMANDS)
 def test_output_fits_80_columns(command: str, files: Path) -> None:
     assert_fits(shown(command, files))
 
 
-@pytest.mark.slow
 def test_output_about_a_live_cluster_fits_80_columns(tmp_path: Path) -> None:
     home = str(tmp_path / "state")
     try:
@@ -104,7 +102,6 @@ def test_output_about_a_live_cluster_fits_80_columns(tmp_path: Path) -> None:
         run("cluster", "destroy", RAFTSIM_HOME=home)
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize("options", ["-plain -rpc-port=0", "-time=virtual"])
 def test_the_plain_demo_fits_80_columns(options: str, tmp_path: Path) -> None:
@@ -115,13 +112,11 @@ def test_the_plain_demo_fits_80_columns(options: str, tmp_path: Path) -> None:
         assert_fits(terminal.output.decode())
 
 
-@pytest.mark.slow
 def test_a_scenario_cannot_control_the_terminal(tmp_path: Path) -> None:
     (tmp_path / "mine.yaml").write_text('name: mine\nabout: "A \\e]0;title\\a"\nsteps:\n  - wait: 1s\n')
     assert r"A \x1b]0;title\x07" in shown("run mine.yaml", tmp_path)
 
 
-@pytest.mark.slow
 def test_results_and_roles_are_colored(tmp_path: Path) -> None:
     output = shown("run leader-crash -seed=1", tmp_path)
     assert "\x1b[32mPASS\x1b[0m" in output
@@ -129,7 +124,6 @@ def test_results_and_roles_are_colored(tmp_path: Path) -> None:
     assert "\x1b" not in run("run", "leader-crash", "-seed=1").out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "variables", "is_colored"),
     [
@@ -148,7 +142,6 @@ def test_color_settings(command: str, variables: dict[str, str], is_colored: boo
     assert ("\x1b[" in shown(command, tmp_path, **variables)) == is_colored
 
 
-@pytest.mark.slow
 def test_output_that_matches_nomad_is_the_same_on_a_terminal(stub: Stub, tmp_path: Path) -> None:
     peer = {
         "ID": "x" * 60,
@@ -164,7 +157,6 @@ def test_output_that_matches_nomad_is_the_same_on_a_terminal(stub: Stub, tmp_pat
     assert shown("operator raft list-peers -force-color", tmp_path, NOMAD_ADDR=stub.address) == piped
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("less"), reason="less isn't installed")
 def test_a_long_page_opens_in_less(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("PAGER", raising=False)
@@ -183,7 +175,6 @@ def test_a_pager_can_quit_without_reading(tmp_path: Path) -> None:
     assert shown("guide commands", tmp_path, PAGER=pager) == "paged\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("pager", ["no-such-pager", "false", "unbalanced '"])
 def test_the_page_is_printed_if_the_pager_fails(pager: str, tmp_path: Path) -> None:
     assert shown("guide limits", tmp_path, PAGER=pager, NO_COLOR="1").startswith("Limits\n======\n")

@@ -18,7 +18,6 @@ from tests.network.cluster import Cluster
 from tests.network.helpers import eventually
 
 
-@pytest.mark.slow
 async def test_variables_are_put_read_listed_and_deleted(cluster: Cluster) -> None:
     async with Client(addresses(cluster), cluster_id="c", settings=QUICK) as client:
         made = await client.put("app/one", {"key": "1"})
@@ -45,7 +44,6 @@ async def test_a_conflict_has_the_current_index(cluster: Cluster) -> None:
         assert await client.get("lock") is None
 
 
-@pytest.mark.slow
 async def test_a_conflict_says_that_a_variable_is_locked(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client:
         await client.command(acquire_command("default", "job", None, 0, "id", MIN_TTL_NS, 0))
@@ -55,7 +53,6 @@ async def test_a_conflict_says_that_a_variable_is_locked(cluster: Cluster) -> No
             await client.delete("job")
 
 
-@pytest.mark.slow
 async def test_an_oversized_request_is_refused_before_it_is_sent(cluster: Cluster) -> None:
     """Otherwise, the server would close the connection, leaving all other requests on it with an unknown outcome."""
     settings = replace(QUICK, max_frame_bytes=1000)
@@ -65,7 +62,6 @@ async def test_an_oversized_request_is_refused_before_it_is_sent(cluster: Cluste
             await client.put("app", {"key": "x" * 1000})
 
 
-@pytest.mark.slow
 async def test_invalid_commands_are_refused_without_a_retry(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client:
         with pytest.raises(Refused, match='invalid path "no such path"') as refused:
@@ -77,7 +73,6 @@ async def test_invalid_commands_are_refused_without_a_retry(cluster: Cluster) ->
             await client.query(("session", 1), after=1)
 
 
-@pytest.mark.slow
 async def test_many_calls_run_concurrently(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client:
         made = await asyncio.gather(*(client.put(f"many/{number:03}", {"n": str(number)}) for number in range(300)))
@@ -85,7 +80,6 @@ async def test_many_calls_run_concurrently(cluster: Cluster) -> None:
         assert len(await client.list("many/")) == 300
 
 
-@pytest.mark.slow
 async def test_the_client_moves_to_the_leader(cluster: Cluster) -> None:
     leader = await cluster.leader()
     follower = next(id for id in cluster.ports if id != leader)
@@ -100,7 +94,6 @@ async def test_the_client_moves_to_the_leader(cluster: Cluster) -> None:
         await client.put("key", {})
 
 
-@pytest.mark.slow
 async def test_increments_are_applied_once_while_leaders_crash(cluster: Cluster) -> None:
     """Each number is written by exactly one writer: no command was applied twice, and none was lost."""
     taken: list[int] = []
@@ -132,7 +125,6 @@ async def test_increments_are_applied_once_while_leaders_crash(cluster: Cluster)
         await client.close()
 
 
-@pytest.mark.slow
 async def test_a_watch_yields_existing_variables_and_then_changes(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client, Client(addresses(cluster)) as writer:
         await writer.put("app/old", {"n": "0"})
@@ -151,7 +143,6 @@ async def test_a_watch_yields_existing_variables_and_then_changes(cluster: Clust
         await changes.aclose()  # type: ignore[attr-defined]
 
 
-@pytest.mark.slow
 async def test_a_watch_never_goes_back_when_servers_crash(cluster: Cluster) -> None:
     last, seen = 60, []
 
@@ -175,7 +166,6 @@ async def test_a_watch_never_goes_back_when_servers_crash(cluster: Cluster) -> N
     assert seen == sorted(set(seen))
 
 
-@pytest.mark.slow
 async def test_a_cluster_without_a_leader_refuses_in_time(cluster: Cluster) -> None:
     leader = await cluster.leader()
     async with Client([address(cluster, leader)], settings=IMPATIENT, session=False) as client:
@@ -187,7 +177,6 @@ async def test_a_cluster_without_a_leader_refuses_in_time(cluster: Cluster) -> N
             await client.get("key")
 
 
-@pytest.mark.slow
 async def test_the_error_names_all_servers_that_are_down(cluster: Cluster) -> None:
     await cluster.stop()
     async with Client(addresses(cluster), settings=IMPATIENT) as client:
@@ -196,7 +185,6 @@ async def test_the_error_names_all_servers_that_are_down(cluster: Cluster) -> No
     assert refused.value.reason == "unreachable"
 
 
-@pytest.mark.slow
 async def test_another_cluster_is_refused(cluster: Cluster) -> None:
     async with Client(addresses(cluster), cluster_id="another", settings=IMPATIENT) as client:
         with pytest.raises(

@@ -69,7 +69,6 @@ async def write(cluster: VirtualCluster, value: str, via: list[str] | None = Non
         await writer.put("key", {"value": value})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("role", ["leader", "follower"])
 @pytest.mark.parametrize("fault", FAULTS)
 def test_an_idle_watch_moves_away_from_a_failed_server(fault: str, role: str) -> None:
@@ -98,7 +97,6 @@ def test_a_watch_with_one_address_learns_the_leader() -> None:
     simulate(main)
 
 
-@pytest.mark.slow
 def test_a_watch_outlasts_a_long_quorum_loss() -> None:
     async def main(cluster: VirtualCluster) -> None:
         await write(cluster, "old")
@@ -169,7 +167,6 @@ def test_canceled_blocking_queries_do_not_clog_the_connection() -> None:
     simulate(main)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("queue", ["connection", "session", "sequence number"])
 def test_queued_calls_time_out_together_during_an_outage(queue: str) -> None:
     async def main(cluster: VirtualCluster) -> None:
@@ -186,7 +183,6 @@ def test_queued_calls_time_out_together_during_an_outage(queue: str) -> None:
     simulate(main)
 
 
-@pytest.mark.slow
 def test_waiting_behind_successful_writes_does_not_use_up_the_retry_time() -> None:
     async def main(cluster: VirtualCluster) -> None:
         for name in cluster.names:
@@ -199,7 +195,6 @@ def test_waiting_behind_successful_writes_does_not_use_up_the_retry_time() -> No
     simulate(main)
 
 
-@pytest.mark.slow
 def test_the_error_explains_a_silent_server() -> None:
     async def main(cluster: VirtualCluster) -> None:
         async with Client(addresses(cluster, [cluster.pause("n1")]), timeout_s=2) as client:

@@ -15,8 +15,6 @@ from raftsim.client import Client, Put, Refused, Unknown
 from raftsim.testing import simulate
 from raftsim.testing.virtual.virtual_cluster import VirtualCluster
 
-pytestmark = pytest.mark.slow
-
 ROUNDS = 4
 CATCH_UP_S = 25  # for a watch to see a committed write: it may try two bad servers before a good one
 CALL_S = 90  # for any call to end; generous, since a queued write's time starts over with each success
@@ -152,7 +150,7 @@ def run_seed(seed: int) -> Counter[str]:
     return simulate(main, seed, servers=rng.choice([3, 3, 5]))
 
 
-@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 20))])
+@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.integration) for seed in range(2, 20))])
 def test_the_watch_keeps_up_and_outcomes_are_honest(seed: int) -> None:
     run_seed(seed)
 

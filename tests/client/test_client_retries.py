@@ -43,7 +43,6 @@ def script(*outcomes: Outcome | None) -> Callable[[ClientRequest], Outcome | Non
     return lambda _: rest.pop(0) if len(rest) > 1 else rest[0]
 
 
-@pytest.mark.slow
 async def test_in_a_session_an_unknown_command_is_retried() -> None:
     async with scripted(script(OPENED, IN_DOUBT, None, BUSY_NOW, DONE)) as server:
         async with Client([server.address], settings=QUICK) as client:
@@ -94,7 +93,6 @@ async def test_a_lost_session_leaves_a_retried_command_unknown() -> None:
         await client.delete("key")  # in a session of its own
 
 
-@pytest.mark.slow
 async def test_after_the_timeout_a_request_is_refused_or_unknown() -> None:
     async with scripted(script(OPENED, BUSY_NOW)) as server, Client([server.address], settings=IMPATIENT) as client:
         with pytest.raises(Refused, match="busy: a limit"):
@@ -107,7 +105,6 @@ async def test_after_the_timeout_a_request_is_refused_or_unknown() -> None:
             await client.delete("key")
 
 
-@pytest.mark.slow
 async def test_the_connection_to_a_paused_server_is_closed() -> None:
     """The server accepts requests but never responds, so the link's watchdog closes the connection."""
     frozen = asyncio.Event()
@@ -126,7 +123,6 @@ async def test_the_connection_to_a_paused_server_is_closed() -> None:
         assert frozen.is_set()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("hello", "why"),
     [

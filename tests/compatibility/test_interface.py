@@ -23,7 +23,6 @@ def missing(was: Interface, now: Interface) -> list[str]:
     return gone + [f"{name} {word}" for name in was.keys() & now.keys() for word in was[name] if word not in now[name]]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
 def test_commands_and_routes_are_kept(release: Path) -> None:
     assert not missing(read(release / "commands.json"), commands())

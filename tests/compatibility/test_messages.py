@@ -14,8 +14,6 @@ from raftsim.server.autopilot import PlannedChange
 from raftsim.trace.event_json import plain, recorded_name
 from tests.compatibility.stored import COMMITS, RELEASES
 
-pytestmark = pytest.mark.slow
-
 STORED = [
     pytest.param(found["message"], bytes.fromhex(found["frame"])[HEADER_BYTES:], id=f"{release.name}-{number}")
     for release in (*RELEASES, *COMMITS)

@@ -72,7 +72,6 @@ def records_of(trace: Path) -> list[Record]:
 # Data directories, cluster directories and snapshot archives
 
 
-@pytest.mark.slow
 @for_commits(COMMITS)
 def test_each_server_has_the_same_state_and_log(cluster_dir: Path, tmp_path: Path) -> None:
     stored = read(tmp_path / "servers.json")
@@ -83,7 +82,6 @@ def test_each_server_has_the_same_state_and_log(cluster_dir: Path, tmp_path: Pat
         assert has_all_of(log_of(data_dir), stored[name]["log"])
 
 
-@pytest.mark.slow
 @for_commits(SINCE_F72E7D9F)
 def test_the_durable_end_is_read(cluster_dir: Path) -> None:
     """An unreadable file counts as absent, so opening the log wouldn't show a change of its format."""
@@ -92,7 +90,6 @@ def test_the_durable_end_is_read(cluster_dir: Path) -> None:
     assert 0 < end.offset <= end.size
 
 
-@pytest.mark.slow
 @for_commits(SINCE_71616699)
 def test_the_log_has_a_rolled_back_configuration(cluster_dir: Path) -> None:
     configurations = [
@@ -136,9 +133,7 @@ def running_cluster(commit: Path, cluster_dir: Path, monkeypatch: pytest.MonkeyP
     assert processes.raftsim("cluster", "destroy", "-name=stored").returncode == 0
 
 
-@pytest.mark.slow
 @pytest.mark.live
-@pytest.mark.xdist_group("stored-commits")
 @for_commits(COMMITS)
 def test_a_stored_cluster_starts_and_restores_its_backup(commit: Path, running_cluster: Path, tmp_path: Path) -> None:
     def api(path: str) -> Any:
@@ -187,7 +182,6 @@ def test_a_trace_is_checked_and_replayed(commit: Path) -> None:
     assert main(["replay", str(trace)]) in (SAME, DIFFERENT)
 
 
-@pytest.mark.slow
 @for_commits(COMMITS)
 def test_the_parts_of_a_trace_cover_all_its_events(commit: Path) -> None:
     trace = commit / "failover.jsonl.gz"
@@ -227,7 +221,6 @@ def entry_kinds(plain: Any) -> Iterator[int]:
             yield from entry_kinds(item)
 
 
-@pytest.mark.slow
 @for_commits(COMMITS)
 def test_a_plan_result_keeps_its_keys(commit: Path) -> None:
     """raftsim never reads a `raftsim.plan/1` document, but other programs do."""

@@ -34,7 +34,6 @@ def home(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path
 # traces, scenarios and their results
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["everything.jsonl.gz", "retried.jsonl.gz"])
 def test_a_trace_can_be_replayed(release: Path, name: str, capsys: pytest.CaptureFixture[str]) -> None:
     """In a later version servers may send other messages. Then the command shows the first difference."""
@@ -42,7 +41,6 @@ def test_a_trace_can_be_replayed(release: Path, name: str, capsys: pytest.Captur
     assert capsys.readouterr().out.startswith(("SAME ", "DIFFERS "))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["everything.jsonl.gz", "retried.jsonl.gz", "rare.jsonl", "live.jsonl.gz"])
 def test_a_trace_can_be_explained_and_exported(release: Path, name: str) -> None:
     assert "is the leader in term 1" in raftsim("explain", release / name)
@@ -51,7 +49,6 @@ def test_a_trace_can_be_explained_and_exported(release: Path, name: str) -> None
     raftsim("diff", release / name, release / name)
 
 
-@pytest.mark.slow
 def test_the_history_of_a_trace_is_checked(release: Path) -> None:
     found = json.loads(raftsim("judge", "-json", release / "retried.jsonl.gz", code=1))
     assert (found["verdict"], len(found["operations"])) == ("violated", 4)
@@ -82,7 +79,6 @@ def test_a_scenario_has_the_same_result(
     assert [fault["fault"] for fault in found["faults"]] == [fault["fault"] for fault in was["faults"]]
 
 
-@pytest.mark.slow
 def test_a_report_has_the_same_keys(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(release)
     raftsim("run", "falling.py", "-seed=3", f"-report={tmp_path}/report.html")
@@ -92,7 +88,6 @@ def test_a_report_has_the_same_keys(release: Path, tmp_path: Path, monkeypatch: 
     assert found["facts"]["verdict"] == was["facts"]["verdict"]
 
 
-@pytest.mark.slow
 def test_an_interrupted_sweep_goes_on(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """`-resume` refuses the state of another version, whose runs may differ. So the test replaces the version."""
     copy(release, tmp_path, "everything.yaml")
@@ -109,7 +104,6 @@ def test_an_interrupted_sweep_goes_on(release: Path, tmp_path: Path, monkeypatch
 # configurations
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", ["hcl", "json", "toml", "yaml"])
 def test_a_configuration_means_the_same(release: Path, form: str) -> None:
     """A later version may have more settings. Each one speaks its own peer protocol by default."""
@@ -121,7 +115,6 @@ def test_a_configuration_means_the_same(release: Path, form: str) -> None:
 # the data of servers
 
 
-@pytest.mark.slow
 def test_the_state_in_a_data_directory_is_the_same(release: Path, home: Path) -> None:
     for name in ("n1", "n2", "n3"):
         found = json.loads(raftsim("operator", "raft", "state", home / "clusters" / "released" / name / "data"))
@@ -148,7 +141,6 @@ def cluster(release: Path, home: Path, monkeypatch: pytest.MonkeyPatch) -> Itera
     assert processes.raftsim("cluster", "destroy", "-name=released").returncode == 0
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.usefixtures("cluster")
 def test_a_stored_cluster_starts_with_its_state(release: Path, tmp_path: Path) -> None:
@@ -168,7 +160,6 @@ def _peers_json(release: Path, home: Path) -> None:
         copy(release, home / "clusters" / "released" / name / "data" / "server" / "raft", "peers.json")
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.usefixtures("_peers_json", "cluster")
 def test_a_stored_peers_json_is_applied(release: Path) -> None:

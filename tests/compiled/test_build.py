@@ -31,7 +31,6 @@ def test_a_process_with_the_sources_keeps_them(tmp_path: Path) -> None:
     assert not import_hook.use_compiled(tmp_path)
 
 
-@pytest.mark.slow
 def test_a_build_belongs_to_its_sources(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert import_hook.existing_build(tmp_path / "none") is None
     assert import_hook.existing_build(tmp_path) is None
@@ -49,7 +48,6 @@ def test_a_build_belongs_to_its_sources(tmp_path: Path, monkeypatch: pytest.Monk
     assert len(found) == 4
 
 
-@pytest.mark.slow
 def test_a_damaged_build_is_reported_and_not_used(tmp_path: Path) -> None:
     folder = tmp_path / "compiled" / modules.fingerprint()
     folder.mkdir(parents=True)
@@ -120,7 +118,6 @@ def test_the_suggested_commands_use_this_environment(monkeypatch) -> None:
     assert shlex.split(command) == [sys.executable, "-m", "raftsim", "compile"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("missing", "hint"), [("mypyc", "mypy[mypyc]>="), ("compiler", "'nocc' not found")])
 def test_missing_tools_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, missing: str, hint: str) -> None:
     if missing == "mypyc":
@@ -132,7 +129,6 @@ def test_missing_tools_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     assert not (tmp_path / "builds").exists()
 
 
-@pytest.mark.slow
 def test_without_mypyc_the_command_says_how_to_install_it(tmp_path: Path) -> None:
     program = "import sys; sys.modules['mypyc'] = None; from raftsim.cli.main import main; sys.exit(main(['compile']))"
     environment = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}

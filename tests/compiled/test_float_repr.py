@@ -5,13 +5,10 @@ from __future__ import annotations
 from math import inf, nextafter
 from random import Random
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.compiled import float_repr
-
-pytestmark = pytest.mark.slow
 
 
 @given(st.floats() | st.floats(1, 1e6))

@@ -77,7 +77,6 @@ def runtime_protocols() -> Iterator[str]:
 RUNTIME_PROTOCOLS = tuple(runtime_protocols())
 
 
-@pytest.mark.slow
 def test_compiled_modules_keep_the_rules() -> None:
     found = {path: [*faults((SOURCES / path).read_text(encoding="utf-8"))] for path in compiled_files()}
     assert {path: some for path, some in found.items() if some} == {}

@@ -17,7 +17,7 @@ from benchmarks.compiled_form import CompiledForm
 from raftsim.cli.compiled_form import builds_folder
 from tests.cli.terminal import environment
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.timeout(1800)]
 
 SEEDS = range(200)
 FREED = """

@@ -84,7 +84,6 @@ def test_the_unit() -> None:
     assert f"/var/lib/{unit['Service']['StateDirectory']}" in (DEPLOY / "server.hcl").read_text()
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="there is no systemd-analyze")
 def test_the_unit_is_one_for_systemd(tmp_path: Path) -> None:
     unit = tmp_path / "raftsim.service"
@@ -116,7 +115,6 @@ def test_the_page_shows_that_configuration() -> None:
     assert shown == kept
 
 
-@pytest.mark.slow
 def test_compose(tmp_path: Path) -> None:
     (compose,) = documents("compose.yaml")
     names = list(compose["services"])
@@ -132,7 +130,6 @@ def test_compose(tmp_path: Path) -> None:
     check(tmp_path, text, names, [f"{name}:4647" for name in names])
 
 
-@pytest.mark.slow
 def test_kubernetes(tmp_path: Path) -> None:
     stateful, service, config = of_kind("StatefulSet"), of_kind("Service"), of_kind("ConfigMap")
     name, spec = stateful["metadata"]["name"], stateful["spec"]

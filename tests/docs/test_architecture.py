@@ -4,8 +4,6 @@ import re
 import tomllib
 from pathlib import Path
 
-import pytest
-
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 
 ROOT = Path(__file__).parents[2]
@@ -28,7 +26,6 @@ def test_the_table_of_packages_has_the_layers_of_the_import_contract():
     assert [re.findall(r"`(\w+)/`", row.split("|")[1]) for row in table.splitlines()] == expected
 
 
-@pytest.mark.slow
 def test_every_cited_bug_number_can_be_looked_up():
     cited = {number for file in PACKAGE.rglob("*.py") for number in re.findall(r"\bB\d\d\b", file.read_text("utf-8"))}
     explained = {mutant.number for mutant in CATALOGUE.values()} | set(re.findall(r"(?m)^- (B\d\d):", TEXT))

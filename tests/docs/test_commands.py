@@ -14,7 +14,6 @@ from tests.docs.commands import PAGE, text
 from tests.docs.tables import table
 
 
-@pytest.mark.slow
 def test_the_page_is_made_from_the_help() -> None:
     assert PAGE.read_text() == text(), "run python -m tests.docs.commands to regenerate the page"
 
@@ -28,7 +27,6 @@ def test_the_exit_codes_are_those_of_the_command_line(capsys: pytest.CaptureFixt
     capsys.readouterr()
 
 
-@pytest.mark.slow
 def test_the_environment_is_what_the_commands_read(monkeypatch: pytest.MonkeyPatch) -> None:
     sources = Path(raftsim.__path__[0]).rglob("*.py")
     read = {

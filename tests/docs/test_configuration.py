@@ -52,7 +52,6 @@ def test_every_key_is_there() -> None:
     assert list(KEYS.column("Description")) == list(config_schema.KEYS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("key", "text"), KEYS.column("Default").items())
 def test_default(key: str, text: str) -> None:
     default = config_schema.KEYS[key].default
@@ -96,7 +95,6 @@ def test_what_is_called_unused_changes_nothing() -> None:
     assert replace(config, values=defaults().values, warnings=()) == defaults()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("key", "text"), KEYS.column("Value").items())
 def test_range(key: str, text: str) -> None:
     limits = re.match(r"(\d+) to (\d+)(.*)", text)

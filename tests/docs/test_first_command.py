@@ -24,7 +24,7 @@ FIRST = re.findall(r"^```sh\n(.*)\n```$", README, re.MULTILINE)[0]
 UV = re.findall(r"`(uvx [^`]+)`", README)[0]
 INSTALL_S = 300.0  # pip alone needs a minute on a loaded machine
 
-pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.live, pytest.mark.timeout(600)]
 
 
 @pytest.fixture(scope="module")

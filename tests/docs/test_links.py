@@ -28,7 +28,6 @@ def anchors(page: Path) -> set[str]:
     return {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("page", [*PAGES, *sorted(REPOSITORY.glob("*.md"))], ids=lambda page: page.name)
 def test_links(page: Path) -> None:
     for target in re.findall(r"\]\(([^)]+)\)", "\n".join(prose(page))):
@@ -49,7 +48,6 @@ def test_the_index_has_every_page() -> None:
         assert name_of(page) == "README.md" or f"({name_of(page)})" in index
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_lines_of_prose_fit(page: Path) -> None:
     assert [line for line in prose(page) if len(line) > MAX_COLUMNS and not line.startswith("|")] == []

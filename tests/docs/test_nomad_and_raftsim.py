@@ -4,13 +4,9 @@ from __future__ import annotations
 
 import re
 
-import pytest
-
 from tests.cli.golden import helps
 from tests.docs.pages import DOCS
 from tests.docs.tables import marked, table
-
-pytestmark = pytest.mark.slow
 
 PAGE = DOCS / "explanation" / "nomad-and-raftsim.md"
 SUPPORTED = " ".join(PAGE.read_text().partition("## What follows Nomad")[2].partition("\n##")[0].split())

@@ -30,20 +30,17 @@ def play(page: Path, directory: Path) -> None:
     assert not found, "\n\n".join(map(str, found))
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize("page", LIVE, ids=name_of)
 def test_page_with_servers(page: Path, tmp_path: Path) -> None:
     play(page, tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("page", QUIET, ids=name_of)
 def test_page(page: Path, tmp_path: Path) -> None:
     play(page, tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_readme_quick_start(tmp_path: Path) -> None:
     play(REPOSITORY / "README.md", tmp_path)

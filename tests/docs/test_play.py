@@ -19,7 +19,6 @@ def play(tmp_path: Path, text: str) -> list[Difference]:
     return differences(page, directory)
 
 
-@pytest.mark.slow
 def test_a_page_is_one_story(tmp_path: Path) -> None:
     page = """
 ```text file=note
@@ -62,7 +61,6 @@ def test_what_differs_is_found_with_its_line(tmp_path: Path) -> None:
     assert (found.command.text, found.command.line, found.actual) == ("echo b", 5, ["b"])
 
 
-@pytest.mark.slow
 def test_a_terminal_goes_on_until_it_is_interrupted(tmp_path: Path) -> None:
     # A signal that arrives just before time.sleep() does not interrupt it, so the program sleeps in short pieces.
     page = """
@@ -83,7 +81,6 @@ KeyboardInterrupt
 IN_THE_BACKGROUND = "sleep 60 & until grep -q sleep /proc/$!/comm; do :; done"
 
 
-@pytest.mark.slow
 @pytest.mark.linux
 @pytest.mark.parametrize(
     "block", ["```console terminal=1\n$ sleep 60\n```\n", f"```console\n$ {IN_THE_BACKGROUND}\n```\n"]

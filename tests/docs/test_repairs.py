@@ -11,19 +11,16 @@ from tests.trials.repairs.cases import CASES
 from tests.trials.repairs.results import load_results
 
 
-@pytest.mark.slow
 def test_page_is_current() -> None:
     assert PAGE.read_text() == text(load_results()), "run: python -m tests.docs.repairs"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", REAL_PRODUCTS)
 def test_page_lists_every_repair(product: str) -> None:
     page = PAGE.read_text()
     assert [cause for cause in printable_repairs(product) if f"`{cause}`" not in page] == []
 
 
-@pytest.mark.slow
 def test_repair_with_changed_commands_is_no_longer_tested() -> None:
     outdated = {name: result | {"fingerprint": "other"} for name, result in load_results().items()}
     assert text(outdated) == text({}) != text(load_results())

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from tests.docs.scenarios import FOLDER, PAGE, SECTIONS, text
 
 
@@ -14,6 +12,5 @@ def test_every_scenario_is_in_one_section() -> None:
     )
 
 
-@pytest.mark.slow
 def test_the_page_matches_the_scenario_files() -> None:
     assert PAGE.read_text() == text(), "run python -m tests.docs.scenarios to regenerate the page"

@@ -10,8 +10,6 @@ import pytest
 
 from tests import forked
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize(
     "args",

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from raftsim.grader.faults import Fault, Plan
 from raftsim.grader.feature_declaration import MEMBERSHIP
 from raftsim.grader.implementation import implementation
@@ -68,7 +66,6 @@ class SlowRemoval(full_raft.Raft):
             super().finish_change()
 
 
-@pytest.mark.slow
 def test_server_that_is_being_removed_for_good_is_not_added_again() -> None:
     settings = {"batch": [64], "heartbeat": [0.08], "always_joint": [True]}
     seen: list = []

@@ -45,21 +45,24 @@ COMMIT = 'self.commit(min(message["leaderCommit"], index))'
 COUNT_VOTE = "self.votes.add(sender)"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "invariant", "function", "code"),
     [
-        pytest.param(COMMIT, "pass", "catch-up", "on_AppendEntries", "success=True", marks=pytest.mark.slow),
-        pytest.param(COUNT_VOTE, "pass", "service", "count_votes", "if self.is_majority(", marks=pytest.mark.slow),
+        pytest.param(COMMIT, "pass", "catch-up", "on_AppendEntries", "success=True", marks=pytest.mark.integration),
+        pytest.param(
+            COUNT_VOTE, "pass", "service", "count_votes", "if self.is_majority(", marks=pytest.mark.integration
+        ),
         pytest.param(
             "self.log.append((self.c",
             "return False  #",
             "service",
             "request",
             "return False  #",
-            marks=pytest.mark.slow,
+            marks=pytest.mark.integration,
         ),
-        pytest.param("set_timer(HEARTBEAT)", "set_timer(0)", "service", "replicate", "self.", marks=pytest.mark.slow),
+        pytest.param(
+            "set_timer(HEARTBEAT)", "set_timer(0)", "service", "replicate", "self.", marks=pytest.mark.integration
+        ),
         (COUNT_VOTE, "self.votes.remove(0)", "no exception", "on_RequestVoteReply", "self.votes.remove(0)"),
         (COUNT_VOTE, r"raise ValueError('\udc80')", "no exception", "on_RequestVoteReply", "raise ValueError"),
     ],
@@ -80,7 +83,6 @@ def test_failure_points_to_a_line(tmp_path, capsys, old, new, invariant, functio
         assert trace.ending.reason.endswith(f"In your code: {clue['place']}: {clue['code']}")
 
 
-@pytest.mark.slow
 def test_lone_surrogates_in_messages_and_output_are_escaped(tmp_path, capsys) -> None:
     file = write_raft(tmp_path, COUNT_VOTE, r"print('\udc80'); self.node.send(sender, '\udc80')")
     assert main(["test", file, "-seeds=1"]) == 1
@@ -100,7 +102,6 @@ def test_code_without_persistence_is_pointed_to_an_earlier_part(tmp_path, capsys
     assert f"persistence yet, run:\n    raftsim test {file} -only=replication\n" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_program_without_locations_gets_the_call(capsys) -> None:
     Path("boss.py").write_text(
         "import json, sys\n"
@@ -113,7 +114,6 @@ def test_program_without_locations_gets_the_call(capsys) -> None:
     assert clue == {"text": "n2 was handling its timer", "place": "", "code": ""}
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("node") is None, reason="node is not installed")
 @pytest.mark.parametrize(("line", "code"), [("this.node.apply(7, null);", "apply(7"), ("null.crash();", "null.crash")])
 def test_javascript_template_reports_locations(tmp_path, capsys, line, code) -> None:
@@ -153,7 +153,6 @@ def test_a_pass_states_what_it_did_not_check(capsys) -> None:
     assert "cluster sizes other than 3 (some bugs only show up with -servers=4 or -servers=5)" in not_checked
 
 
-@pytest.mark.slow
 def test_a_closed_pipe_is_not_blamed_on_the_implementation(tmp_path):
     class ClosedPipe(StringIO):
         def write(self, _text):

@@ -43,7 +43,9 @@ def test_correct_implementation_exercises_the_new_invariants() -> None:
     assert ending.judged >= NEW_INVARIANTS
 
 
-@pytest.mark.parametrize("seeds", [pytest.param(3, marks=pytest.mark.slow), pytest.param(500, marks=pytest.mark.soak)])
+@pytest.mark.parametrize(
+    "seeds", [pytest.param(3, marks=pytest.mark.integration), pytest.param(500, marks=pytest.mark.soak)]
+)
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_correct_implementation_passes(seeds, variant, tmp_path) -> None:
     file = tmp_path / "raft.py"
@@ -65,7 +67,6 @@ def test_every_bug_applies_to_the_sample() -> None:
     assert all(planted(bug) for bug in BUGS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", ["a failed transfer blocks commands forever", "a transfer does nothing"])
 def test_transfer_bug_is_found_without_faults(bug) -> None:
     module: dict = {}
@@ -75,7 +76,6 @@ def test_transfer_bug_is_found_without_faults(bug) -> None:
     assert violation.invariant == BUGS[bug][0]
 
 
-@pytest.mark.slow
 def test_unanswered_read_is_not_blamed_on_a_command() -> None:
     class Raft(my_raft.Raft):
         raftsim_features = {"reads": True}  # noqa: RUF012
@@ -88,7 +88,6 @@ def test_unanswered_read_is_not_blamed_on_a_command() -> None:
     assert "is the leader but didn't answer a read" in violation.sentence
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("in_tmp_path")
 def test_failure_is_shrunk_reported_and_replayed(capsys) -> None:
     Path("no_joint.py").write_text(planted("several voters change without joint consensus"))
@@ -113,7 +112,6 @@ def test_failure_is_shrunk_reported_and_replayed(capsys) -> None:
     assert failure["text"] in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("in_tmp_path")
 @pytest.mark.parametrize(("source", "seed"), [(my_raft.__file__, 5), (str(FULL_RAFT), 2)], ids=["basic", "full"])
 def test_trace_of_a_pass_is_judged_the_same(source, seed) -> None:
@@ -123,7 +121,6 @@ def test_trace_of_a_pass_is_judged_the_same(source, seed) -> None:
     assert main(["judge", "run.jsonl"]) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("in_tmp_path")
 @pytest.mark.parametrize(
     ("arguments", "expected"),
@@ -138,7 +135,6 @@ def test_pass_lists_the_untested_features(arguments, expected, capsys) -> None:
     assert expected in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="programs need Unix")
 def test_program_declares_features(capsys) -> None:
     command = shlex.join([sys.executable, str(FULL_RAFT.with_name("full_raft_program.py"))])
@@ -152,7 +148,6 @@ def events_of(raft_class, only="", plan=None):
     return events
 
 
-@pytest.mark.slow
 def test_features_that_are_off_change_nothing() -> None:
     class Raft(my_raft.Raft):
         raftsim_features = {"reads": False, "settings": {"unused": [1, 2]}}  # noqa: RUF012
@@ -169,7 +164,6 @@ def test_catch_all_attribute_is_not_a_declaration() -> None:
     assert not implementation(Raft).declaration.features
 
 
-@pytest.mark.slow
 def test_disconnected_is_only_called_if_it_is_a_method() -> None:
     class Raft(my_raft.Raft):
         raftsim_features = {"connections": True}  # noqa: RUF012
@@ -184,7 +178,6 @@ def test_only_leaves_out_the_operations() -> None:
     assert not {"change", "transfer", "reads"} & {event.subject[0] for event in events if event.kind == "fault"}
 
 
-@pytest.mark.slow
 def test_frozen_machine_is_paused_and_isolated() -> None:
     freeze = Fault("freezes", 5.0, 3.0, "n2", "n1", at_leader=False, fraction=0.5)
     events = events_of(declaring(my_raft.Raft, freezes=True), plan=Plan((freeze,)))
@@ -248,7 +241,6 @@ def test_invalid_declaration_is_explained(features, message) -> None:
         implementation(declaring(my_raft.Raft, **features))
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("in_tmp_path")
 def test_membership_needs_the_log(capsys) -> None:
     Path("no_log.py").write_text(FULL_RAFT.read_text().replace("self.log", "self.journal"))

@@ -69,7 +69,6 @@ def test_a_goroutine_can_be_listed_on_one_line() -> None:
     assert [frame.function for frame in stack.frames] == ["transfer", "run"]
 
 
-@pytest.mark.slow
 def test_each_bug_is_a_finding_however_the_seeds_are_spread(tmp_path, capsys) -> None:
     file = tmp_path / "buggy.py"
     file.write_text(FULL_RAFT.read_text() + TWO_BUGS)
@@ -128,7 +127,6 @@ def test_ctrl_c_leaves_no_canceled_job_for_the_pool_to_trip_over(monkeypatch) ->
     assert [future.cancelled() for future in futures] == [False]
 
 
-@pytest.mark.slow
 def test_a_dask_cluster_reports_the_same_findings(tmp_path, capsys) -> None:
     distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed")
     file = tmp_path / "buggy.py"

@@ -12,7 +12,6 @@ from tests.grader import boss
 SOURCE = Path(boss.__file__).read_text()
 
 
-@pytest.mark.slow
 def test_code_that_uses_unseeded_randomness_is_rejected(tmp_path) -> None:
     file = tmp_path / "dice.py"
     file.write_text(SOURCE.replace("set_timer(0.1)", "set_timer(Random().random())"))

@@ -39,7 +39,7 @@ ALL_FACTS = {"term", "role", "vote", "commit", "log", "messages", "snapshot"}
 def needs_go(test):
     """Run the Go tests in one process, so that they don't all compile Go's standard library at the same time."""
     installed = pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
-    return pytest.mark.slow(pytest.mark.xdist_group("lab")(installed(test)))
+    return pytest.mark.go(installed(test))
 
 
 def subject_in(folder):

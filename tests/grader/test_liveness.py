@@ -38,7 +38,6 @@ class HiddenState:
         return self.handlers[2](command)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("raft_class", [OnlyLeadersApply, HiddenState])
 def test_followers_must_apply(raft_class) -> None:
     violation = violation_of(raft_class)
@@ -64,14 +63,12 @@ class RepairsOnlyOnRequest(Raft):
         self.send(peer, "AppendEntries", leaderId=self.node.id, **fields)
 
 
-@pytest.mark.slow
 def test_a_new_command_does_not_hide_a_stuck_follower() -> None:
     crashes = [Fault("crash", 10, 100, name, name, at_leader=False, fraction=0) for name in ("n1", "n2")]
     violations = [violation_of(RepairsOnlyOnRequest, crash) for crash in crashes]  # at least one hits a follower
     assert "catch-up" in [violation and violation.invariant for violation in violations]
 
 
-@pytest.mark.slow
 def test_a_restarted_cluster_gets_a_command_before_it_must_apply() -> None:
     crashes = [Fault("crash", 10, 100, name, name, at_leader=False, fraction=0) for name in ("n1", "n2", "n3")]
     assert violation_of(Raft, *crashes) is None
@@ -82,13 +79,11 @@ class AcceptsOnlyInTheFirstTerm(Raft):
         return self.currentTerm == 1 and super().request(command)
 
 
-@pytest.mark.slow
 def test_every_leader_must_accept_commands() -> None:
     violation = violation_of(AcceptsOnlyInTheFirstTerm, Fault("crash", 10, 5, "n1", "n2", at_leader=True, fraction=0))
     assert violation.sentence.startswith(f"{violation.node} is the leader but didn't accept a command")
 
 
-@pytest.mark.slow
 def test_endless_messages_without_progress_end_the_run_early(monkeypatch) -> None:
     monkeypatch.setattr("raftsim.grader.message_storms.MAX_IDLE_MESSAGES", 500)
     assert "exchanged more than 500 messages" in violation_of(OnlyLeadersApply).sentence
@@ -109,7 +104,6 @@ def test_endless_rejections_are_reported_as_a_storm(monkeypatch) -> None:
     assert "in a message storm, rejecting" in violation.sentence
 
 
-@pytest.mark.slow
 def test_a_storm_needs_many_rejections_and_a_long_time_without_progress() -> None:
     def is_storm(rejected_indexes, interval_s):
         storms = MessageStorms({"n1": 0, "n2": 0}, patience_s=60.0)
@@ -133,12 +127,10 @@ def call_repeatedly(log_lengths):
             cluster.count_call("n2", length)
 
 
-@pytest.mark.slow
 def test_a_burst_of_messages_is_no_livelock_while_a_server_catches_up() -> None:
     call_repeatedly(range(10))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("log_lengths", [[3] * 10, [3, 4] * 5, range(10, 20)], ids=["stuck", "truncating", "appending"])
 def test_a_burst_of_messages_is_a_livelock_if_no_server_catches_up(log_lengths) -> None:
     with pytest.raises(Livelock):

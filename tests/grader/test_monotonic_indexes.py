@@ -33,7 +33,6 @@ class ForgetsMatches(my_raft.Raft):
         return super().request(command)
 
 
-@pytest.mark.slow
 def test_indexes_may_start_over_after_a_crash() -> None:
     crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
     ending = Run(declaring(my_raft.Raft, monotonic=True), 0, plan=Plan((crash,))).play()
@@ -41,7 +40,6 @@ def test_indexes_may_start_over_after_a_crash() -> None:
     assert ending.judged >= {COMMIT_RISES, MATCH_RISES}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("raft", "invariant"), [(ForgetsCommit, COMMIT_RISES), (ForgetsMatches, MATCH_RISES)])
 def test_falling_index_is_only_reported_on_request(raft, invariant) -> None:
     crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
@@ -51,7 +49,6 @@ def test_falling_index_is_only_reported_on_request(raft, invariant) -> None:
     assert invariant not in Run(declaring(raft, freezes=True), 0, plan=Plan((crash,))).play().judged
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("raft", "code"), [(ForgetsCommit, "self.commitIndex = 0"), (ForgetsMatches, "")])
 def test_clue_is_the_line_that_lowered_the_index_or_no_line(raft, code, tmp_path) -> None:
     crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
@@ -74,7 +71,6 @@ def test_no_line_of_a_library_is_blamed_for_state_that_its_adapter_copied(raft, 
     assert clue.place == ""
 
 
-@pytest.mark.slow
 def test_indexes_may_start_over_after_a_stop() -> None:
     run = Run(declaring(my_raft.Raft, monotonic=True), 0, plan=Plan(()))
     assert run.play().violation is None

@@ -2,8 +2,6 @@
 
 from pathlib import Path
 
-import pytest
-
 from raftsim.grader.libraries.pinned import PinnedLibrary
 from raftsim.grader.out_of_scope import out_of_scope
 from raftsim.grader.run import Options
@@ -14,7 +12,6 @@ FULL_RAFT = Path(__file__).with_name("full_raft.py")
 REMOVALS = "whether requests to remove or demote a server take effect"
 
 
-@pytest.mark.slow
 def test_a_pass_with_membership_changes_does_not_vouch_for_removals():
     assert REMOVALS in out_of_scope(UserRaft(str(FULL_RAFT), Options()), [0])
     assert REMOVALS not in out_of_scope(UserRaft(str(MY_RAFT), Options()), [0])

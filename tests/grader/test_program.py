@@ -34,7 +34,6 @@ def javascript(tmp_path):
     return javascript_program(tmp_path)
 
 
-@pytest.mark.slow
 def test_correct_program_passes_with_all_invariants_checked(javascript) -> None:
     user = load_program(javascript)
     endings = [Run(user, seed).play() for seed in range(3)]
@@ -75,7 +74,6 @@ def test_unresponsive_program_is_killed() -> None:
     assert process.ended
 
 
-@pytest.mark.slow
 def test_endless_stderr_output_still_times_out() -> None:
     code = "import sys\nprint('{}', flush=True)\nwhile True: print('x' * 999, file=sys.stderr)"
     process = Process([sys.executable, "-c", code], call_s=0.5)

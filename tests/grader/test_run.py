@@ -24,7 +24,6 @@ def violations(kind, seeds):
     return {ending.violation and ending.violation.invariant for ending in endings}
 
 
-@pytest.mark.slow
 def test_applied_entries_are_checked_without_any_exposed_state() -> None:
     assert violations(Boss, range(5)) & {"state machine safety", "apply order"}
 
@@ -38,7 +37,6 @@ class ForThreeServers(MyRaft):
         return servers >= 2
 
 
-@pytest.mark.slow
 def test_the_default_cluster_has_three_servers() -> None:
     assert {Options().names(seed) for seed in range(12)} == {("n1", "n2", "n3")}
     assert violations(ForThreeServers, range(2)) == {None}
@@ -63,7 +61,6 @@ class Endless(Boss):
             pass
 
 
-@pytest.mark.slow
 def test_infinite_loop_is_interrupted_and_reported() -> None:
     ending = Run(implementation(Endless), 0).play()
     assert ending.violation is not None
@@ -71,7 +68,6 @@ def test_infinite_loop_is_interrupted_and_reported() -> None:
     assert ending.plan.faults == ()  # no faults had started
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not hasattr(sys, "monitoring"), reason="needs Python 3.12")
 def test_infinite_loop_is_interrupted_without_setitimer(monkeypatch) -> None:
     monkeypatch.delattr("signal.setitimer")  # as in a browser
@@ -134,7 +130,6 @@ class Polling(MyRaft):
             super().timeout()
 
 
-@pytest.mark.slow
 def test_a_timer_can_be_much_shorter_than_the_election_timeout() -> None:
     assert violations(Polling, range(3)) == {None}
 

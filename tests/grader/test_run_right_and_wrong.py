@@ -20,13 +20,11 @@ def first_failure(source, seeds, servers=3):
     return None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("source", [MY_RAFT, OTHER_FORMS], ids=lambda source: source.stem)
 def test_a_right_implementation_passes(source) -> None:
     assert first_failure(source, 10) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("change", OPTIMISATIONS)
 def test_an_optimised_implementation_passes(tmp_path, change) -> None:
     source = tmp_path / "my_raft.py"
@@ -41,7 +39,6 @@ def test_no_false_alarm_in_many_seeds(servers) -> None:
     assert first_failure(MY_RAFT, 10_000, servers) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", CLASSIC_BUGS)
 def test_a_bug_is_found(tmp_path, bug) -> None:
     source = tmp_path / "my_raft.py"
@@ -144,7 +141,6 @@ def translated(tmp_path, form):
     return source
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("form", "unread"), [*((form, "") for form in FORMS.values()), *PARTLY_READ.values()], ids=[*FORMS, *PARTLY_READ]
 )
@@ -162,7 +158,6 @@ def test_a_bug_is_found_with_either_numbering(tmp_path, form) -> None:
     assert first_failure(translated(tmp_path, f"{form}\n{mistake}"), 20) is not None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("right", "wrong", "told"),
     [

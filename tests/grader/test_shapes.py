@@ -8,8 +8,6 @@ from tests.grader.held_out import HELD_OUT, held_out
 from tests.grader.planted_bugs import BUGS
 from tests.grader.shapes import COMMITS_WHOLE_LOG, SEEDS, SHAPES, first_failing_seed, harmless_because, shaped
 
-pytestmark = pytest.mark.slow
-
 HARMFUL = [(shape, bug) for shape in SHAPES for bug in BUGS if not harmless_because(shape, bug)]
 HELD_OUT_BUGS = [(file, bug) for file, bugs in HELD_OUT.items() for bug in bugs]
 # The bugs that need more than the default of three servers.

@@ -52,7 +52,6 @@ def shrink(monkeypatch, fails, runs=10):
     return drawn.faults, plan.faults, shrinker.is_exhausted
 
 
-@pytest.mark.slow
 def test_a_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
     drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
     needed = {*sorted(drawn.faults, key=lambda fault: fault.at)[:3]}
@@ -61,7 +60,6 @@ def test_a_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
     assert is_exhausted
 
 
-@pytest.mark.slow
 def test_a_race_is_minimized_with_about_one_run_per_fault(monkeypatch) -> None:
     drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
     needed = {*sorted(drawn.faults, key=lambda fault: fault.at)[::-5]}
@@ -90,7 +88,6 @@ def test_simultaneous_link_changes_are_one_step() -> None:
     ]
 
 
-@pytest.mark.slow
 def test_a_stuck_run_is_recorded_briefly_but_reported_with_the_real_deadline(tmp_path, capsys) -> None:
     file = tmp_path / "stuck.py"
     file.write_text(NEVER_APPLIES)

@@ -37,7 +37,6 @@ class Ticker:
         return False
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("feature", ["thread_stalls", "slow_writes"])
 def test_feature_adds_its_faults_and_leaves_the_others_unchanged(feature) -> None:
     plain, threaded = implementation(my_raft.Raft), implementation(declaring(my_raft.Raft, **{feature: True}))
@@ -49,7 +48,6 @@ def test_feature_adds_its_faults_and_leaves_the_others_unchanged(feature) -> Non
     assert added
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("feature", "attribute", "step"),
     [
@@ -86,7 +84,6 @@ def test_checkpoint_reveals_a_state_that_ends_within_the_call() -> None:
     assert Run(implementation(Raft), 0, plan=Plan(())).play().violation.invariant == "election safety"
 
 
-@pytest.mark.slow
 def test_crash_discards_the_steps_after_a_checkpoint() -> None:
     class Raft(Ticker):
         def timeout(self):

@@ -16,8 +16,6 @@ from raftsim.grader.sweep_subject import UserRaft
 from raftsim.trace.file import TraceReader
 from tests.grader.planted_bugs import MY_RAFT
 
-pytestmark = pytest.mark.slow
-
 TEST = ["test", str(MY_RAFT), "-j=1"]
 
 

@@ -18,7 +18,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.hostile.attacks import DROP, HALF, RESET, Attack, frame_attack, http_attack
 
-pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.linux]
+pytestmark = [pytest.mark.live, pytest.mark.linux]
 
 AT_ONCE = 40
 CROWD = 150  # simultaneous connections; above the limit for one address

@@ -20,7 +20,6 @@ async def asked(server: HttpServer, agent: FakeAgent, target: str) -> Query:
     return query
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("target", ["/v1/vars?", "/v1/var/a?"])
 @pytest.mark.parametrize(
     ("wait", "least_s"),

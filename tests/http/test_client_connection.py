@@ -58,7 +58,6 @@ async def test_incomplete_headers_time_out(server: HttpServer, sent: bytes) -> N
     assert await client.closed() == b""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sent", [b"Content-Length: 3\r\n\r\nab", b"Transfer-Encoding: chunked\r\n\r\n3\r\nab"])
 async def test_incomplete_body_times_out(agent: FakeAgent, sent: bytes) -> None:
     server = await started(agent, HttpLimits(body_s=0.1))
@@ -81,7 +80,6 @@ async def test_trickling_bytes_does_not_prevent_a_timeout(server: HttpServer) ->
     await client.close()
 
 
-@pytest.mark.slow
 async def test_an_idle_connection_is_closed_silently(agent: FakeAgent) -> None:
     server = await started(agent, HttpLimits(idle_s=0.1))
     fresh, used = await Client.connect(server.port), await Client.connect(server.port)
@@ -128,7 +126,6 @@ async def test_slow_response_does_not_time_out(server: HttpServer, agent: FakeAg
     await client.close()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("last", [b"", b"Connection: close\r\n"])
 async def test_a_client_that_does_not_read_is_disconnected(server: HttpServer, agent: FakeAgent, last: bytes) -> None:
     large(agent)
@@ -142,7 +139,6 @@ async def test_a_client_that_does_not_read_is_disconnected(server: HttpServer, a
     await client.close()
 
 
-@pytest.mark.slow
 async def test_a_slow_reader_gets_everything(server: HttpServer, agent: FakeAgent) -> None:
     large(agent)
     with socket.socket() as sock:
@@ -162,7 +158,6 @@ async def test_a_slow_reader_gets_everything(server: HttpServer, agent: FakeAgen
     await client.close()
 
 
-@pytest.mark.slow
 async def test_client_that_is_still_sending_receives_the_rejection(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     client.send(PUT + b"Content-Length: %d\r\n\r\n" % (8 * LIMITS.max_body_bytes) + b" " * (8 * LIMITS.max_body_bytes))
@@ -171,7 +166,6 @@ async def test_client_that_is_still_sending_receives_the_rejection(server: HttpS
     await client.close()
 
 
-@pytest.mark.slow
 async def test_rejected_request_is_not_read_indefinitely(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     client.send(PUT + b"Content-Length: 2000000\r\n\r\n")
@@ -179,7 +173,6 @@ async def test_rejected_request_is_not_read_indefinitely(server: HttpServer) -> 
     assert await client.closed() == b""
 
 
-@pytest.mark.slow
 async def test_pipelined_requests_over_the_limit_are_queued(server: HttpServer, agent: FakeAgent) -> None:
     """Pipelined requests over the limit have to wait, but they all get a response."""
     agent.outcome, agent.held = ok(membership()), True
@@ -204,7 +197,6 @@ async def _flood(client: Client, count: int) -> None:
         await client.writer.drain()
 
 
-@pytest.mark.slow
 async def test_many_connections(agent: FakeAgent) -> None:
     files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
     count = min(MANY, (files - 200) // 2)
@@ -224,7 +216,6 @@ async def test_many_connections(agent: FakeAgent) -> None:
     await server.stop()
 
 
-@pytest.mark.slow
 async def test_garbage_input_is_never_logged(
     server: HttpServer, agent: FakeAgent, caplog: pytest.LogCaptureFixture
 ) -> None:

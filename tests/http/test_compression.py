@@ -22,7 +22,6 @@ async def coded(server: HttpServer, request: str, accept: str, *more: str) -> Re
     return await exchange(server.port, request, headers=[f"Accept-Encoding: {accept}", *more])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("accept", ["gzip", "gzip, deflate", "br ,gzip", "deflate;q=1, gzip", "x,,gzip , deflate"])
 async def test_the_first_name_that_is_known_decides(server: HttpServer, agent: FakeAgent, accept: str) -> None:
     agent.outcome = ok(membership())
@@ -39,7 +38,6 @@ async def test_deflate_has_no_frame(server: HttpServer, agent: FakeAgent) -> Non
     assert zlib.decompress(reply.body, -15) == LEADER
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("accept", ["gzip;q=1.0", "GZIP", "*", "identity", "", "gzip;q=0, deflate;q=1"])
 async def test_names_that_are_none(server: HttpServer, agent: FakeAgent, accept: str) -> None:
     agent.outcome = ok(membership())
@@ -85,7 +83,6 @@ async def test_a_type_that_is_guessed_by_the_body_is_lost(server: HttpServer, ag
     assert gzip.decompress(reply.body) == plain.body
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("over", [0, 1])
 async def test_a_very_long_body_is_not_compressed(server: HttpServer, agent: FakeAgent, over: int) -> None:
     agent.outcome = ok({"leader": "", "servers": [{"address": "x" * (MAX_CODED_BYTES - 4 + over)}]})

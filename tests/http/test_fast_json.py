@@ -47,7 +47,6 @@ def test_encoding(items: dict[str, str], index: int, lock: dict[str, Any] | None
     assert_same_without_orjson(lambda: variable_response(make_request("GET", "/"), variable, {}))
 
 
-@pytest.mark.slow
 @given(ITEMS, st.booleans())
 @example(items={AWKWARD: AWKWARD}, ensure_ascii=False)
 @example(items={AWKWARD: AWKWARD}, ensure_ascii=True)

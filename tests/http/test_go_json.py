@@ -47,14 +47,12 @@ VALUES = st.recursive(
 )
 
 
-@pytest.mark.slow
 @given(VALUES)
 def test_encoded_values_can_be_decoded(value: Any) -> None:
     assert decode(encode(value).decode()) == value
     assert decode(encode(value, pretty=True).decode() + "trailing") == value
 
 
-@pytest.mark.slow
 @given(VALUES.filter(lambda value: isinstance(value, list | dict | str)), st.data())
 def test_truncated_json_is_an_unexpected_eof(value: Any, data: st.DataObject) -> None:
     text = json.dumps(value, ensure_ascii=data.draw(st.booleans()))

@@ -15,7 +15,6 @@ def test_parse_bool() -> None:
     assert [parse_bool(text) for text in ("", "yes", "2", "tRUE", " true")] == [None] * 5
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "result"),
     [
@@ -37,7 +36,6 @@ def test_parse_uint(text: str, result: int | str) -> None:
     assert parse_uint(text) == result
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "result"),
     [
@@ -54,7 +52,6 @@ def test_parse_int32(text: str, result: int | None) -> None:
     assert (None if isinstance(number, str) else number) == result
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "ns"),
     [
@@ -81,7 +78,6 @@ def test_parse_duration(text: str, ns: int | None) -> None:
     assert parse_duration(text) == ns
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ns", "text"),
     [

@@ -152,7 +152,6 @@ async def test_stop_closes_idle_connections_and_lets_active_ones_finish(server: 
         await Client.connect(port)
 
 
-@pytest.mark.slow
 async def test_stop_does_not_wait_indefinitely(server: HttpServer, agent: FakeAgent) -> None:
     agent.held = True
     busy = await Client.connect(server.port)
@@ -198,7 +197,6 @@ async def test_a_bug_is_logged(caplog: pytest.LogCaptureFixture) -> None:
     await server.stop()
 
 
-@pytest.mark.slow
 async def test_exception_while_rendering_stays_in_the_http_layer(
     server: HttpServer, agent: FakeAgent, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -241,7 +239,6 @@ def visit(port: int, times: int) -> None:
         connection.close()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop])
 def test_clients_that_hang_up_immediately_leak_no_connections(
     new_loop: Callable[[], asyncio.AbstractEventLoop],

@@ -19,7 +19,6 @@ ITEMS = b'{"Items":{"k":"v"}}'
 STORED = {"result": "ok", "variable": {"Path": "a"}, "index": 5}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "sent",
     [

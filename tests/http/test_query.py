@@ -11,7 +11,6 @@ from raftsim.http.query import parse_query, unescape
 from raftsim.http.request_response import make_request
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "pairs"),
     [

@@ -136,7 +136,6 @@ async def test_a_finite_stream_may_finish_when_the_server_stops(server: HttpServ
     assert await client.closed() == b""
 
 
-@pytest.mark.slow
 async def test_long_stream_is_truncated_when_the_server_stops(server: HttpServer, source: Source) -> None:
     source.chunks = [LARGE] * 1000
     client = await begun(server)
@@ -183,7 +182,6 @@ async def test_stalled_reader_times_out_without_delaying_others(server: HttpServ
     await client.close()
 
 
-@pytest.mark.slow
 async def test_client_that_resumes_reading_gets_the_rest(server: HttpServer, source: Source) -> None:
     source.chunks = [LARGE] * 200
     client = await begun(server)

@@ -23,7 +23,6 @@ def answer(agent: FakeAgent, method: str, target: str, body: bytes = b"", remote
     return response
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "clean"),
     [

@@ -97,7 +97,6 @@ async def assert_same_responses(requests: list[str]) -> None:
             assert await actual(request) == await expected(request), request
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("method", ["GET", "HEAD"])
 @pytest.mark.parametrize("protocol", ["HTTP/1.1", "HTTP/1.0\r\nConnection: keep-alive"])
 async def test_framing(method: str, protocol: str) -> None:

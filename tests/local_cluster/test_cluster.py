@@ -44,7 +44,6 @@ def test_only_the_owner_can_read_the_token(tmp_path: Path) -> None:
     assert not [path for path in others if secret.read_text() in path.read_text()]
 
 
-@pytest.mark.slow
 def test_cross_origin_requests_are_rejected_unless_configured(tmp_path: Path) -> None:
     evil, board = "http://evil.example", "http://board.example"
     config = {"http_api_response_headers": {"Access-Control-Allow-Origin": board}}
@@ -71,7 +70,6 @@ def states(cluster: LocalCluster) -> list[str]:
     return [status.process for status in cluster.status()]
 
 
-@pytest.mark.slow
 def test_inject_faults_and_recover(cluster: LocalCluster) -> None:
     assert states(cluster) == [DEAD] * 3
     assert cluster.start() == ["n1", "n2", "n3"]
@@ -116,7 +114,6 @@ def test_inject_faults_and_recover(cluster: LocalCluster) -> None:
         cluster.kill("n9")
 
 
-@pytest.mark.slow
 def test_another_process_can_inspect_and_break_the_cluster(cluster: LocalCluster) -> None:
     cluster.start()
     other = LocalCluster.open(cluster.directory)
@@ -126,7 +123,6 @@ def test_another_process_can_inspect_and_break_the_cluster(cluster: LocalCluster
     assert cluster.nodes["n2"].describe_exit() == "killed by SIGKILL"
 
 
-@pytest.mark.slow
 def test_failed_node_start_stops_the_other_nodes(cluster: LocalCluster) -> None:
     port = cluster.plan.nodes[1].http_port
     with (
@@ -141,7 +137,6 @@ def test_failed_node_start_stops_the_other_nodes(cluster: LocalCluster) -> None:
     assert cluster.start() == ["n1", "n2", "n3"]
 
 
-@pytest.mark.slow
 def test_port_conflict_with_another_cluster_is_explained(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     demo = LocalCluster.create(cluster_dir("demo"), ClusterSpec(1, http_port=0, rpc_port=0), tied=True)
@@ -174,7 +169,6 @@ def test_restart_reports_that_the_cluster_has_shut_down(tmp_path: Path) -> None:
     ending.join()
 
 
-@pytest.mark.slow
 def test_node_with_another_servers_data_reports_it(cluster: LocalCluster) -> None:
     cluster.start()
     wait_until(lambda: all(status.term for status in cluster.status()))
@@ -186,7 +180,6 @@ def test_node_with_another_servers_data_reports_it(cluster: LocalCluster) -> Non
         cluster.restart("n1")
 
 
-@pytest.mark.slow
 def test_stopped_cluster_resumes_with_its_state(tmp_path: Path) -> None:
     spec = ClusterSpec(nodes=1, http_port=0, rpc_port=0, raft_protocol=3, data_dir=str(tmp_path / "data"))
     cluster = LocalCluster.create(tmp_path / "c", spec, tied=True)
@@ -203,7 +196,6 @@ def test_stopped_cluster_resumes_with_its_state(tmp_path: Path) -> None:
     assert (tmp_path / "data" / "n1" / "server" / "node-id").read_text() == cluster.plan.nodes[0].id
 
 
-@pytest.mark.slow
 def test_a_node_that_does_not_stop_in_time_is_killed(cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("raftsim.local_cluster.cluster.STOP_TIMEOUT_S", 0.0)
     cluster.start()
@@ -212,7 +204,6 @@ def test_a_node_that_does_not_stop_in_time_is_killed(cluster: LocalCluster, monk
     assert states(cluster) == [DEAD] * 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("who", ["leader", "follower"])
 def test_server_configured_to_leave_is_removed_from_the_configuration(cluster: LocalCluster, who: str) -> None:
     for node in cluster.nodes.values():

@@ -24,7 +24,6 @@ def test_clusters_on_the_same_ports_get_different_ids(tmp_path: Path) -> None:
     assert load_plan(first.directory).cluster_id == first.plan.cluster_id
 
 
-@pytest.mark.slow
 def test_existing_data_directories_keep_the_majority_id(tmp_path: Path) -> None:
     for name, cluster_id in {"n1": "stale", "n2": "kept", "n3": "kept"}.items():
         DataDir.open(tmp_path / "data" / name / "server", cluster_id=cluster_id, server_id=name).close()
@@ -47,7 +46,6 @@ def test_a_minority_of_leftover_directories_is_rejected(tmp_path: Path, nodes: i
     assert str(tmp_path / "n2") in str(error.value)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("before", "after", "cluster_id"), [(3, 5, "earlier"), (5, 3, "earlier"), (1, 3, ""), (2, 4, ""), (3, 7, "")]
 )
@@ -71,7 +69,6 @@ def test_a_sole_server_generates_its_own_id(tmp_path: Path) -> None:
     assert "cluster_id" not in plan.agent_config(plan.nodes[0])["raftsim"]
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_a_server_with_stale_data_does_not_start_and_keeps_the_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -97,7 +94,6 @@ def test_a_server_with_stale_data_does_not_start_and_keeps_the_data(
     current.destroy()  # only this object can reap the processes that it started
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize(("nodes", "raft_protocol"), [(1, 2), (2, 3)])
 def test_wiped_initial_servers_only_bootstrap_again_once_no_added_server_has_data(
@@ -128,7 +124,6 @@ def test_wiped_initial_servers_only_bootstrap_again_once_no_added_server_has_dat
         cluster.kill_all()
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_a_new_cluster_has_agreed_on_its_history_once_it_has_started(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(http_port=0, rpc_port=0), tied=True)

@@ -37,7 +37,6 @@ def roles_and_crashes(events: MergedEvents) -> Iterator[tuple[str, str, int]]:
                 yield record["node"], CRASH, 0
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_a_killed_leader_crashes_before_the_others_elect_a_new_one(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(3, http_port=0, rpc_port=0), tied=True)
@@ -85,7 +84,6 @@ def test_a_page_gets_heartbeats_without_a_second_start_of_the_servers(tmp_path: 
 
 
 @pytest.mark.live
-@pytest.mark.slow
 def test_a_server_that_waited_for_its_cluster_starts_only_once(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
 

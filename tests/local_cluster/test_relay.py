@@ -75,7 +75,6 @@ def has_nothing(connection):
     return True
 
 
-@pytest.mark.slow
 def test_a_cut_holds_one_direction_back_until_it_ends(link):
     near, far = link.dial(), link.accept()
     link.set(cuts=[["n1", "n2"]])
@@ -88,7 +87,6 @@ def test_a_cut_holds_one_direction_back_until_it_ends(link):
     assert far.recv(9) == b"there"
 
 
-@pytest.mark.slow
 def test_a_cut_that_another_command_wrote_stops_new_connections(link):
     (link.sender.directory / BLOCKED).write_text('["n2"]')
     wait_until(lambda: link.relay._cuts)
@@ -143,7 +141,6 @@ def test_bytes_behind_held_bytes_are_counted(link):
     assert link.relay.effects.total() == 2
 
 
-@pytest.mark.slow
 def test_a_clog_that_extends_another_is_counted_without_new_bytes(link):
     near, far = link.dial(), link.accept()
     link.set(clogs=[["n1", "n2", time.monotonic() + 1000]])

@@ -30,7 +30,6 @@ for module, names in {_LACKING}.items():
 """
 
 
-@pytest.mark.slow
 @pytest.mark.linux
 def test_forks_start_when_the_block_exits_as_children_of_this_process(tmp_path: Path) -> None:
     logs = [tmp_path / "1", tmp_path / "2"]
@@ -47,7 +46,6 @@ def test_forks_start_when_the_block_exits_as_children_of_this_process(tmp_path: 
     ] * 2
 
 
-@pytest.mark.slow
 @pytest.mark.linux
 def test_exception_inside_the_block_kills_the_forks(tmp_path: Path) -> None:
     children = []
@@ -74,7 +72,6 @@ with ForkingProcess() as forking:
 """
 
 
-@pytest.mark.slow
 @pytest.mark.linux
 def test_forks_exit_if_the_requesting_process_is_gone() -> None:
     run = subprocess.run([sys.executable, "-c", _DIE_INSIDE], capture_output=True, text=True, timeout=60, check=False)
@@ -125,7 +122,6 @@ def test_servers_start_despite_python_build_and_user_files(tmp_path: Path, monke
         cluster.destroy()
 
 
-@pytest.mark.slow
 @pytest.mark.linux
 def test_forked_servers_are_as_independent_as_separate_processes(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)

@@ -180,7 +180,6 @@ def test_an_election_between_two_queries_is_reported_in_order(tmp_path: Path, mo
     ]
 
 
-@pytest.mark.slow
 def test_a_fault_that_is_still_spreading_is_reported_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     watcher = watch(tmp_path, monkeypatch, [status("n1"), status("n2"), status("n3")])
     observations = iter([cuts("12"), cuts("12", "13"), cuts("12", "13")])

@@ -160,7 +160,6 @@ def test_snapshot_can_be_split_anywhere(size: int) -> None:
     assert other.query(("get", "default", "a"))["variable"]["Items"] == {"b": "c"}
 
 
-@pytest.mark.slow
 def test_a_large_snapshot_has_several_frames_and_no_later_changes() -> None:
     made, other = filled(), machine()
     for number in range(3, 3000):

@@ -160,7 +160,6 @@ WORDS = st.sampled_from(
 )
 
 
-@pytest.mark.slow
 @given(st.lists(WORDS, max_size=20).map(" ".join) | st.text(max_size=40))
 def test_any_text_parses_or_raises_invalid_rules(text: str) -> None:
     with suppress(InvalidRules):
@@ -227,7 +226,6 @@ def test_operator_write_implies_snapshot_save() -> None:
     assert not may('capabilities = ["snapshot-save"]', 'policy = "deny"')
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rules", "path", "may"),
     [

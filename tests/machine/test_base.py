@@ -106,7 +106,6 @@ def played(name: str, commands: Iterable[bytes], machine: Machine | None = None,
     return machine, results
 
 
-@pytest.mark.slow
 @each
 @given(data=st.data())
 def test_the_same_commands_give_the_same_results_and_the_same_bytes(name: str, data: st.DataObject) -> None:
@@ -117,7 +116,6 @@ def test_the_same_commands_give_the_same_results_and_the_same_bytes(name: str, d
     assert msgpack.unpackb(msgpack.packb(first)) == first  # plain data, which a client can be sent
 
 
-@pytest.mark.slow
 @each
 @given(data=st.data())
 def test_a_restored_machine_continues_like_the_original(name: str, data: st.DataObject) -> None:
@@ -131,7 +129,6 @@ def test_a_restored_machine_continues_like_the_original(name: str, data: st.Data
     assert state(other) == state(machine)
 
 
-@pytest.mark.slow
 @each
 @given(data=st.data())
 def test_a_restore_changes_nothing_before_its_last_slice(name: str, data: st.DataObject) -> None:
@@ -154,7 +151,6 @@ def test_a_restore_changes_nothing_before_its_last_slice(name: str, data: st.Dat
     assert state(other) == before
 
 
-@pytest.mark.slow
 @each
 @given(data=st.data())
 def test_a_snapshot_has_no_later_commands(name: str, data: st.DataObject) -> None:
@@ -165,7 +161,6 @@ def test_a_snapshot_has_no_later_commands(name: str, data: st.DataObject) -> Non
     assert b"".join(parts) == then
 
 
-@pytest.mark.slow
 @each
 @given(data=st.data())
 def test_an_invalid_state_changes_nothing(name: str, data: st.DataObject) -> None:
@@ -180,7 +175,6 @@ def test_an_invalid_state_changes_nothing(name: str, data: st.DataObject) -> Non
     assert state(machine) == before
 
 
-@pytest.mark.slow
 @each
 @given(data=st.data())
 def test_an_operators_restore_does_not_depend_on_the_replaced_state(name: str, data: st.DataObject) -> None:

@@ -151,13 +151,11 @@ def play(make: Make, steps: Iterable[Step]) -> None:
     assert b"".join(servers[0].snapshot()) == b"".join(servers[1].snapshot())
 
 
-@pytest.mark.slow
 @given(STEPS)
 def test_commands_are_applied_once_with_the_same_answer(steps: list[Step]) -> None:
     play(recorded, steps)
 
 
-@pytest.mark.slow
 def test_commands_are_applied_once_in_long_runs() -> None:
     for seed in range(100):
         play(recorded, random_steps(Random(seed)))
@@ -234,7 +232,6 @@ class ForgetsWithoutATrace(Sessions):
         return answer
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "make",
     [
@@ -348,7 +345,6 @@ def busy() -> Sessions:
     return machine
 
 
-@pytest.mark.slow
 @given(st.lists(st.integers(0, 400), max_size=8))
 def test_a_snapshot_can_be_cut_anywhere(places: list[int]) -> None:
     state = b"".join(busy().snapshot())

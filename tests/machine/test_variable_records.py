@@ -54,7 +54,6 @@ def packed(*objects: object) -> bytes:
     return b"".join(msgpack.packb(plain) for plain in objects)
 
 
-@pytest.mark.slow
 @given(COMMANDS, COMMANDS, COMMANDS, st.lists(st.integers(0, 600), max_size=8))
 def test_a_restored_machine_has_the_same_state(
     commands: list[bytes], before: list[bytes], after: list[bytes], places: list[int]
@@ -73,7 +72,6 @@ def test_a_restored_machine_has_the_same_state(
     assert bytes_of(other) == bytes_of(machine)
 
 
-@pytest.mark.slow
 @given(COMMANDS, COMMANDS)
 def test_equal_states_give_equal_bytes(commands: list[bytes], detour: list[bytes]) -> None:
     """Also after another history: here, one machine was restored from its own snapshot."""
@@ -152,7 +150,6 @@ def test_format_1_without_locks_can_be_read() -> None:
     assert b"".join(restored([old]).snapshot()) == new
 
 
-@pytest.mark.slow
 @given(COMMANDS, st.data())
 def test_a_truncated_state_is_refused(commands: list[bytes], data: st.DataObject) -> None:
     state = b"".join(machine_after(commands).snapshot())
@@ -167,7 +164,6 @@ def test_random_bytes_are_refused(garbage: bytes) -> None:
     refuses([packed(HEADER, FIRST, SECOND), b"\x00", garbage])
 
 
-@pytest.mark.slow
 @given(COMMANDS, st.data())
 def test_a_damaged_state_raises_only_value_error(commands: list[bytes], data: st.DataObject) -> None:
     state = bytearray(b"".join(machine_after(commands).snapshot()))

@@ -30,7 +30,6 @@ def names(listed: Any) -> list[Key]:
     return [(metadata["Namespace"], metadata["Path"]) for metadata in listed]
 
 
-@pytest.mark.slow
 @given(
     st.lists(st.tuples(st.booleans(), KEYS), max_size=60), st.sampled_from(["*", "a", "b", "c"]), PATHS | st.just("")
 )
@@ -51,7 +50,6 @@ def test_lists_match_a_sorted_dict(steps: list[tuple[bool, Key]], space: str, pr
         assert [metadata["ModifyIndex"] for metadata in listed] == indexes
 
 
-@pytest.mark.slow
 @given(st.sets(KEYS, max_size=30), st.sampled_from(["*", "a", "b"]), PATHS | st.just(""), KEYS)
 def test_parts_can_start_anywhere(keys: set[Key], space: str, prefix: str, start: Key) -> None:
     table = VariableTable()

@@ -256,7 +256,6 @@ PUTS = st.tuples(st.just("put"), NAMES, st.dictionaries(st.text(max_size=2), st.
 DELETES = st.tuples(st.just("delete"), NAMES, st.none(), CAS)
 
 
-@pytest.mark.slow
 @given(st.lists(PUTS | DELETES, max_size=12), st.sampled_from(["*", "default", "a"]), st.sampled_from(["", "a", "a/"]))
 def test_the_machine_behaves_like_a_dict(
     steps: list[tuple[str, tuple[str, str], Any, int | None]], space: str, prefix: str

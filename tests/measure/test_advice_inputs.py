@@ -29,7 +29,6 @@ def test_latency_formats() -> None:
     assert parse_pause("1m") == 60
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", ["1ms..4ms", "p50=2ms,p99=9ms"])
 def test_mean_latency_matches_the_sample_mean(text: str) -> None:
     latency, rng = parse_latency(text), Random(1)

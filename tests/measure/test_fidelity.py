@@ -56,7 +56,6 @@ def test_medians_and_their_ratio() -> None:
     assert [found.ratio(figure) for figure in ("outage_s", "elections", "messages")] == [1.5, 1.0, 2.0]
 
 
-@pytest.mark.slow
 def test_the_command_prints_medians_and_fails_if_they_differ_too_much(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -88,7 +87,6 @@ def test_the_command_prints_medians_and_fails_if_they_differ_too_much(
     assert "leader-crash: " in capsys.readouterr().err
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_a_real_run_is_measured() -> None:
     try:

@@ -33,8 +33,7 @@ def quiet(timeout_s: float) -> None:
     assert timeout_s in STEPS_S
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("servers", "failed"), [(3, 1), pytest.param(5, 2, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(("servers", "failed"), [(3, 1), pytest.param(5, 2, marks=pytest.mark.integration)])
 def test_the_closed_form_agrees_with_simulation_for_a_constant_latency(
     servers: int, failed: int, executor: Executor
 ) -> None:
@@ -44,7 +43,6 @@ def test_the_closed_form_agrees_with_simulation_for_a_constant_latency(
     assert result.agrees
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "of",
     [
@@ -64,7 +62,6 @@ def test_disagreement_with_the_closed_form_is_reported(executor: Executor) -> No
     assert not replace(result, failover_s=2 * result.failover_s).agrees
 
 
-@pytest.mark.slow
 def test_shortest_acceptable_row_is_recommended(executor: Executor) -> None:
     of = wanted("10ms", 3, 1)
     advice = advise(of, 50, 0, executor, quiet)
@@ -77,7 +74,6 @@ def test_shortest_acceptable_row_is_recommended(executor: Executor) -> None:
     assert max(advice.best.split, advice.best.simulated_split) <= MAX_SPLIT_RATE
 
 
-@pytest.mark.slow
 def test_required_pause_lengthens_timeouts_and_appears_in_the_reason(executor: Executor) -> None:
     short, long = (advise(wanted("1ms", 3, pause_ms=pause), 50, 0, executor, quiet) for pause in (0, 100))
     assert short.best.timeout_s < 0.1 < long.best.timeout_s
@@ -91,7 +87,6 @@ def test_tolerated_pause_allows_for_the_heartbeat_interval_and_jitter() -> None:
     assert pause_s(wanted("10ms..900ms"), 0.5) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("share", "stays"), [(0.98, True), (2.5, False)])
 @pytest.mark.parametrize("seed", range(3))
 def test_a_leader_survives_exactly_the_tolerated_pause(seed: int, share: float, stays: bool) -> None:
@@ -113,7 +108,6 @@ def test_a_leader_survives_exactly_the_tolerated_pause(seed: int, share: float, 
     assert (node.raft.term == term and world.leader() == leader) == stays
 
 
-@pytest.mark.slow
 def test_longer_timeouts_split_less_and_take_longer(executor: Executor) -> None:
     advice = advise(wanted("10ms"), 50, 0, executor, quiet)
     assert [result.split for result in advice.rows] == sorted((result.split for result in advice.rows), reverse=True)
@@ -122,7 +116,6 @@ def test_longer_timeouts_split_less_and_take_longer(executor: Executor) -> None:
     assert all(result.heartbeat_s == result.timeout_s / 5 for result in advice.rows)
 
 
-@pytest.mark.slow
 def test_the_same_seed_gives_the_same_advice(executor: Executor) -> None:
     of = wanted("5ms..15ms", 3)
     first, again = (row(of, 0.1, 60, 3, executor) for _ in range(2))

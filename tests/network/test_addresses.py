@@ -29,7 +29,6 @@ def test_valid_addresses(address: str, expected: tuple[str, int]) -> None:
     assert endpoint(address) == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "address",
     [
@@ -47,7 +46,6 @@ def test_valid_hosts(text: str) -> None:
     assert host_of(text) == text.strip("[]")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", ["", "n1:80", "[::1]:80", "http://n1", "n1,n2", "n1 ", "10.0.0", "[n1]", "a\0", ":::"])
 def test_invalid_hosts(text: str) -> None:
     with pytest.raises(ValueError, match="invalid host"):

@@ -47,7 +47,6 @@ def limits(cluster: Cluster, **changed: int) -> None:
     network._limits = network._listener.port.limits = RpcLimits(**changed)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "payload",
     [
@@ -70,7 +69,6 @@ async def test_an_invalid_request_closes_the_connection(one: Cluster, payload: b
         await client.put("key", {})
 
 
-@pytest.mark.slow
 async def test_a_duplicate_request_number_closes_the_connection(one: Cluster) -> None:
     raw = await Raw.connect(address(one, "n1"))
     assert await raw.payload()
@@ -134,7 +132,6 @@ async def test_a_client_over_the_limit_replaces_an_idle_one(one: Cluster) -> Non
         await raw.close()
 
 
-@pytest.mark.slow
 async def test_the_server_stops_reading_from_a_client_that_does_not_read(one: Cluster) -> None:
     """Unread responses wait in the client's buffers, not in the server."""
     async with Client([address(one, "n1")]) as client:
@@ -160,7 +157,6 @@ async def test_the_server_stops_reading_from_a_client_that_does_not_read(one: Cl
         await raw.close()
 
 
-@pytest.mark.slow
 async def test_requests_from_a_disconnected_client_still_run(one: Cluster) -> None:
     raw = await Raw.connect(address(one, "n1"))
     assert await raw.payload()

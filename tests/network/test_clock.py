@@ -33,7 +33,6 @@ def test_it_wakes_at_the_deadline_and_not_before(factory: Factory) -> None:
         runner.run(main())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("factory", LOOPS)
 def test_a_deadline_that_moved_on_replaces_the_earlier_one(factory: Factory) -> None:
     async def main() -> None:

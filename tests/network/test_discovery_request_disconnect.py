@@ -14,8 +14,6 @@ from raftsim.server.discovery_view import DiscoveryView
 from tests.network.helpers import info_of
 from tests.network.peers import Peers
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
 def test_late_response_is_dropped(

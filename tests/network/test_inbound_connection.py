@@ -109,7 +109,6 @@ ATTACKS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ATTACKS)
 async def test_bad_input_closes_its_connection_with_one_warning(
     name: str, pair: Pair, caplog: pytest.LogCaptureFixture
@@ -197,7 +196,6 @@ async def test_a_peer_that_sends_on_a_one_way_link(ports: list[int], caplog: pyt
     await server.wait_closed()
 
 
-@pytest.mark.slow
 async def test_a_missing_hello_times_out(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     pair = Pair(ports, RpcLimits(linger_s=0.1, handshake_timeout_s=0.3))
     await pair.start()
@@ -228,7 +226,6 @@ async def test_a_silent_listener_gets_no_messages_until_it_responds(ports: list[
     await real.stop()
 
 
-@pytest.mark.slow
 async def test_a_thousand_hostile_connections(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     pair = Pair(ports, RpcLimits(linger_s=0.1, max_inbound=64))
     await pair.start()

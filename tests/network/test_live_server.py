@@ -39,7 +39,6 @@ from tests.network.helpers import BOUND_S, eventually, info_of, reserved_ports
 LOOPS = [pytest.param(asyncio.new_event_loop, id="asyncio"), pytest.param(loop_factory(), id="installed")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("factory", LOOPS)
 def test_cluster_lifecycle(factory: Callable[[], asyncio.AbstractEventLoop], tmp_path: Path, ports: list[int]) -> None:
     async def main() -> None:
@@ -87,7 +86,6 @@ def test_cluster_lifecycle(factory: Callable[[], asyncio.AbstractEventLoop], tmp
         runner.run(main())
 
 
-@pytest.mark.slow
 async def test_an_isolated_leader_is_replaced_and_rejoins_as_a_follower(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
     await cluster.start()
@@ -108,7 +106,6 @@ async def test_an_isolated_leader_is_replaced_and_rejoins_as_a_follower(tmp_path
     await cluster.stop()
 
 
-@pytest.mark.slow
 async def test_pending_requests_are_unknown_when_a_server_stops(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
     await cluster.start("n1", "n2")
@@ -129,7 +126,6 @@ async def test_pending_requests_are_unknown_when_a_server_stops(tmp_path: Path, 
     assert cluster.failures == []
 
 
-@pytest.mark.slow
 async def test_a_failing_disk_stops_the_server_and_nothing_is_acknowledged(
     tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -151,7 +147,6 @@ async def test_a_failing_disk_stops_the_server_and_nothing_is_acknowledged(
     await cluster.stop()
 
 
-@pytest.mark.slow
 async def test_a_leader_whose_disk_hangs_is_replaced(
     tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -196,7 +191,6 @@ async def test_an_internal_error_stops_the_server(
     await cluster.stop()
 
 
-@pytest.mark.slow
 async def test_a_server_on_an_older_copy_of_its_data_stops(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
     # A leader that is elected meanwhile, on a busy machine, knows nothing of earlier acknowledgements.
@@ -233,7 +227,6 @@ async def test_a_server_on_an_older_copy_of_its_data_stops(tmp_path: Path, ports
     await cluster.stop()
 
 
-@pytest.mark.slow
 async def test_a_port_that_is_in_use(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
     await cluster.start("n1")
@@ -285,7 +278,6 @@ async def broken(cluster: Cluster) -> None:
     assert cluster.failures == [("n1", "wal/1: input/output error")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("factory", LOOPS)
 @pytest.mark.parametrize("end", [stopped, broken])
 def test_the_next_leader_does_not_wait_for_a_timeout(
@@ -327,7 +319,6 @@ def archive() -> list[bytes]:
     return list(machine.snapshot())
 
 
-@pytest.mark.slow
 async def test_a_large_restore_reaches_all_servers_and_survives_a_restart(cluster: Cluster) -> None:
     await cluster.start()
     leader = await cluster.leader()
@@ -349,7 +340,6 @@ async def test_a_large_restore_reaches_all_servers_and_survives_a_restart(cluste
     assert cluster.failures == []
 
 
-@pytest.mark.slow
 async def test_a_leader_with_a_lease_reads_without_a_round(cluster: Cluster) -> None:
     cluster.settings = replace(SETTINGS, lease_reads=True, fast_failover=False)
     await cluster.start()

@@ -17,8 +17,6 @@ from raftsim.server.storage.data_dir import DataDir
 from tests.network.cluster import Cluster, read
 from tests.network.helpers import BOUND_S, eventually
 
-pytestmark = pytest.mark.slow
-
 SMALL = NodeSettings(leader_wait_s=10.0, snapshot_threshold_entries=50, trailing_entries=10, snapshot_chunk_bytes=1000)
 
 

@@ -30,7 +30,6 @@ async def test_a_peer_whose_process_is_gone_is_known_at_once_and_told_once(
     assert a.node.refused == a.node.lost == ["n2"]
 
 
-@pytest.mark.slow
 async def test_a_peer_that_was_never_up_is_not_gone(peers: Peers, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level("DEBUG", "raftsim.rpc")
     a = await peers.start("n1", knows="n2")
@@ -64,7 +63,6 @@ class Fickle:
                 await reader.read()
 
 
-@pytest.mark.slow
 async def test_a_peer_that_hangs_up_at_once_keeps_nobody_busy(peers: Peers) -> None:
     fickle = Fickle(peers.ports[1], polite=1000)
     await fickle.start()
@@ -87,7 +85,6 @@ async def test_a_peer_that_was_still_dying_is_known_later(peers: Peers) -> None:
     await eventually(lambda: a.node.refused == ["n2"])
 
 
-@pytest.mark.slow
 async def test_a_peer_that_is_only_silent_is_not_gone(peers: Peers) -> None:
     fickle = Fickle(peers.ports[1], polite=1, silent=True)
     await fickle.start()

@@ -71,7 +71,6 @@ async def test_servers_that_do_not_stream_their_log(peers: Peers, ports: list[in
         await anext(follow_log(f"127.0.0.1:{ports[2]}", WANTED, None))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "first",
     [

@@ -23,7 +23,6 @@ def busy(ms: float, name: str = "", ended: list[str] | None = None) -> Slices[st
     return name
 
 
-@pytest.mark.slow
 async def test_other_tasks_go_on() -> None:
     turns = 0
 
@@ -40,7 +39,6 @@ async def test_other_tasks_go_on() -> None:
     assert turns >= 50  # 200 ms of work in slices of 2 ms, and twice as much in one iteration at most
 
 
-@pytest.mark.slow
 async def test_short_work_ends_before_long_work() -> None:
     ended: list[str] = []
     slices = TimeSlices()

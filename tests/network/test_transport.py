@@ -19,7 +19,6 @@ from tests.network.helpers import BOUND_S, FakeNode, eventually, info_of, vote
 from tests.network.peers import Peers, connected, received
 
 
-@pytest.mark.slow
 async def test_three_servers_exchange_messages(peers: Peers) -> None:
     a, b, c = [await peers.start(id, knows="n1 n2 n3".replace(id, "")) for id in ("n1", "n2", "n3")]
     await connected(a, b, c, links=2)
@@ -46,7 +45,6 @@ async def test_flush_sends_queued_messages_immediately_and_once(peers: Peers) ->
     await received(b, first, second)
 
 
-@pytest.mark.slow
 async def test_sending_fails_while_a_peer_is_down_and_resumes_when_it_is_back(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     assert not a.network.send(vote("n1", "n2"))
@@ -71,7 +69,6 @@ async def test_a_peer_that_dials_in_is_dialed_back_immediately(peers: Peers) -> 
     await connected(a, b)
 
 
-@pytest.mark.slow
 async def test_a_peer_that_starts_late_and_does_not_dial_is_still_found(
     peers: Peers, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -104,7 +101,6 @@ async def test_a_server_without_peers_can_reply_to_a_guest(peers: Peers) -> None
     await received(leader, vote("n2", "n1"))
 
 
-@pytest.mark.slow
 async def test_an_idle_guest_link_is_closed_and_redialed_on_send(peers: Peers) -> None:
     limits = RpcLimits(guest_idle_s=0.2, linger_s=5)
     host = await peers.start("n1", limits=limits)
@@ -140,7 +136,6 @@ async def test_a_dropped_peer_still_gets_the_last_messages(peers: Peers) -> None
     assert a.node.lost == []
 
 
-@pytest.mark.slow
 async def test_a_peer_that_moved_is_dialed_at_its_new_address(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     b = await peers.start("n2")
@@ -154,7 +149,6 @@ async def test_a_peer_that_moved_is_dialed_at_its_new_address(peers: Peers) -> N
     await eventually(lambda: b.node.received)
 
 
-@pytest.mark.slow
 async def test_what_was_sent_before_stop_still_arrives(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     b = await peers.start("n2")

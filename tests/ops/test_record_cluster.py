@@ -101,7 +101,6 @@ def test_the_action_log_has_a_limit_and_may_be_torn(tmp_path: Path, monkeypatch:
     assert action_log.read(tmp_path) == [action_log.Action(1, action_log.KILL, "n1")]
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_record_a_live_cluster(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]

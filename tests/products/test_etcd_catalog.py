@@ -11,8 +11,6 @@ from raftsim.ops.logs.catalog import Message, Role, StepTemplate
 from raftsim.ops.logs.load_catalog import catalog_for
 from raftsim.ops.logs.read_logs import read_logs
 
-pytestmark = pytest.mark.slow
-
 CATALOG = catalog_for("etcd")
 RECORDED = Path(__file__).parents[1] / "ops" / "logs" / "recorded"
 DISTRIBUTIONS = ("", "k3s", "rke2", "kubeadm")

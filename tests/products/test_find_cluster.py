@@ -161,7 +161,6 @@ def test_a_raftsim_server_at_the_default_address_comes_first(
     assert not vault.requests
 
 
-@pytest.mark.slow
 def test_the_token_follows_a_redirect_to_the_leader_of_vault_only(servers: Callable[[], Stub], capsys: Capture) -> None:
     standby, active, other = _play(servers(), VAULT), _play(servers(), VAULT), servers()
     standby.on("GET", "/v1/sys/leader", {"ha_enabled": True, "is_self": False, "leader_address": f"{active.address}/"})
@@ -189,7 +188,6 @@ def test_a_sealed_vault_says_so(servers: Callable[[], Stub], capsys: Capture) ->
         assert _why(capsys, vault, code=1).startswith("Unknown")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("product", "path", "right"),
     [
@@ -287,7 +285,6 @@ def test_why_reads_nomad(servers: Callable[[], Stub], monkeypatch: pytest.Monkey
     assert {request.method for request in server.requests} == {"GET"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", [NOMAD, CONSUL])
 def test_why_reports_the_servers_that_failed_in_gossip(
     product: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
@@ -307,7 +304,6 @@ def test_why_reports_the_servers_that_failed_in_gossip(
     assert _why(capsys, server).startswith("No leader: quorum lost (1/3 servers up, 2 required)\n")
 
 
-@pytest.mark.slow
 def test_why_does_not_trust_a_report_that_never_changes(servers: Callable[[], Stub], capsys: Capture) -> None:
     server = _play(servers(), VAULT)
     expected = (
@@ -318,7 +314,6 @@ def test_why_does_not_trust_a_report_that_never_changes(servers: Callable[[], St
     assert _why(capsys, server).startswith(expected)
 
 
-@pytest.mark.slow
 def test_why_quotes_and_escapes_what_servers_report(
     servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
@@ -334,7 +329,6 @@ def test_why_quotes_and_escapes_what_servers_report(
     assert "    vault operator raft remove-peer 'c; echo \\x1b[2J'\n" in shown
 
 
-@pytest.mark.slow
 def test_why_compares_the_leaders_that_servers_report(
     servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
@@ -347,7 +341,6 @@ def test_why_compares_the_leaders_that_servers_report(
     assert _why(capsys, first, second) == f"Healthy: leader n1, {HEALTHY}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("port", "problem"),
     [(Reach.REFUSED, "is down"), (Reach.SILENT, "is paused or hung"), (Reach.UNREACHABLE, "isn't responding")],
@@ -362,7 +355,6 @@ def test_a_port_overrules_a_report_that_lags(
     assert (f"nomad operator raft remove-peer -peer-id={samples.IDS[2]}\n" in shown) == (port is not Reach.SILENT)
 
 
-@pytest.mark.slow
 def test_a_twin_only_assumes_that_an_unreachable_server_is_down(
     servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
@@ -371,7 +363,6 @@ def test_a_twin_only_assumes_that_an_unreachable_server_is_down(
     assert re.search(r"Assumed:\s+n3 is down", capsys.readouterr().err)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("others", [Reach.UNREACHABLE, Reach.REFUSED])
 def test_a_firewall_in_front_of_the_raft_ports_blames_no_server(
     others: Reach,
@@ -384,7 +375,6 @@ def test_a_firewall_in_front_of_the_raft_ports_blames_no_server(
     assert _why(capsys, _changing(servers(), monkeypatch)) == f"Healthy: leader n1, {HEALTHY}"
 
 
-@pytest.mark.slow
 def test_a_last_contact_that_stays_the_same_is_no_contact(
     servers: Callable[[], Stub], ports: dict[str, Reach], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
@@ -395,7 +385,6 @@ def test_a_last_contact_that_stays_the_same_is_no_contact(
     assert _why(capsys, server).startswith(f"{degraded}n3 is running but isn't in contact with the leader.")
 
 
-@pytest.mark.slow
 def test_a_dead_leader_that_is_still_reported_is_not_the_leader(
     servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
@@ -408,7 +397,6 @@ def test_a_dead_leader_that_is_still_reported_is_not_the_leader(
     assert _why(capsys, server).startswith("No leader: quorum lost (1/3 servers up, 2 required)")
 
 
-@pytest.mark.slow
 def test_open_ports_do_not_prove_health(servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture) -> None:
     server = _nomad(servers())
     server.on("GET", HEALTH, {"Healthy": False, "Servers": None}, status=429)  # a new leader has no report
@@ -432,7 +420,6 @@ def test_nomad_works_without_a_management_token(
     assert "\n10.1.0.1:4647 is down.\n" in _why(capsys, server)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cluster_id", ["ours", "theirs"])
 def test_the_token_only_goes_to_a_vault_of_the_same_cluster(
     cluster_id: str, servers: Callable[[], Stub], capsys: Capture
@@ -446,7 +433,6 @@ def test_the_token_only_goes_to_a_vault_of_the_same_cluster(
     assert bool(_sent(listed)) == (cluster_id == "ours")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("leader", ["10.1.0.1:4647", "10.1.0.1:8300", "ok"])
 def test_the_token_only_goes_to_a_guessed_server_that_follows_a_member(
     leader: str, servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
@@ -459,7 +445,6 @@ def test_the_token_only_goes_to_a_guessed_server_that_follows_a_member(
     assert bool(_sent(guessed)) == (leader == "10.1.0.1:4647")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("peers", [["10.1.0.1:4647"], ["10.9.0.1:4647"], []])
 def test_the_token_only_goes_to_a_leaderless_server_that_lists_a_member(
     peers: list[str], servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
@@ -472,7 +457,6 @@ def test_the_token_only_goes_to_a_leaderless_server_that_lists_a_member(
     assert bool(_sent(guessed)) == (peers == ["10.1.0.1:4647"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("product", "other"), [(NOMAD, CONSUL), (CONSUL, NOMAD), (NOMAD, VAULT), (CONSUL, ETCD)])
 def test_the_token_does_not_go_to_another_product_in_the_list(
     product: str, other: str, servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch
@@ -516,7 +500,6 @@ def test_a_firewall_that_rejects_the_probes_does_not_prove_quorum_loss(
     assert "is down" not in shown
 
 
-@pytest.mark.slow
 def test_a_server_without_peers_has_no_cluster(servers: Callable[[], Stub], capsys: Capture) -> None:
     given, wiped = _nomad(servers()), servers()
     wiped.on("GET", "/v1/status/leader", json.dumps(""))
@@ -535,7 +518,6 @@ def test_sealed_vaults_have_probably_lost_quorum(servers: Callable[[], Stub], ca
     assert "If these 3 servers are all the voters, quorum is lost" in shown
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("counts", "joined", "verdict"),
     [
@@ -644,7 +626,6 @@ def test_a_standby_needs_its_raft_port(
     assert _why(capsys, active).startswith(verdict)
 
 
-@pytest.mark.slow
 def test_a_rejected_token_fails_even_if_the_peers_are_listed(servers: Callable[[], Stub], capsys: Capture) -> None:
     server = _nomad(servers())
     for target in (CONFIGURATION, f"{CONFIGURATION}?stale=true", HEALTH, "/v1/agent/members"):

@@ -14,8 +14,6 @@ from raftsim.ops.why.findings import Confidence
 from tests.ops.logs.logs import causes as diagnosed_causes
 from tests.ops.logs.logs import recorded, written
 
-pytestmark = pytest.mark.slow
-
 _ROWS = Path(__file__).with_name("hashicorp_catalog_lines.txt").read_text().splitlines()
 CASES = [tuple(row.split(" ", 2)) for row in _ROWS if row and not row.startswith("#")]
 

@@ -24,7 +24,6 @@ SEALED = {"sealed": True, "initialized": True, "storage_type": "raft"}
 SESSION = f"$ bao operator raft list-peers\n{samples.VAULT_TABLE}$ cat state.json\n{samples.VAULT_STATE}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fields", "is_openbao"),
     [
@@ -50,13 +49,11 @@ def test_why_prints_bao_commands_and_never_sends_the_vault_token(
     assert not any("only-for-vault" in request.headers.values() for request in stub.requests)
 
 
-@pytest.mark.slow
 def test_command_line_identifies_saved_output() -> None:
     assert model_of(SESSION).product.key == "openbao"
     assert model_of(SESSION.replace("$ bao", "$ vault")).product.key == "vault"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "outcome"), [("add d; promote d", "unknown"), ("stop safe_1; stop safe_2", "outage")]
 )

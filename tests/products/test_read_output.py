@@ -44,7 +44,6 @@ def test_format_is_detected_from_the_content(text: str, product: str, leader_nam
     assert all(server.address.startswith("10.") for server in observed.servers)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("text", "product", "leader_name"), OUTPUTS.values(), ids=OUTPUTS)
 def test_prompts_line_endings_and_encodings_are_accepted(text: str, product: str, leader_name: str) -> None:
     pasted = f"ann@ops-1:~$ tool operator raft list-peers\n{text}ann@ops-1:~$ \n"
@@ -192,7 +191,6 @@ def test_consul_clients_are_ignored() -> None:
     assert [(server.up, server.version) for server in merged.servers] == [(n != 2, "1.20.1") for n in (1, 2, 3)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [
@@ -304,7 +302,6 @@ def documents(draw: st.DrawFn) -> Any:
     return document
 
 
-@pytest.mark.slow
 @given(documents())
 def test_changed_json(document: Any) -> None:
     try:
@@ -314,7 +311,6 @@ def test_changed_json(document: Any) -> None:
     parse(text, "mine.yaml")
 
 
-@pytest.mark.slow
 @given(st.text(), st.sampled_from([samples.NOMAD_TABLE, samples.VAULT_TABLE, ""]), st.integers(0, 400))
 def test_changed_text(added: str, table: str, at: int) -> None:
     try:
@@ -324,14 +320,12 @@ def test_changed_text(added: str, table: str, at: int) -> None:
     parse(text, "mine.yaml")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("word", ["true", "yes", "null", "on"])
 def test_server_name_can_be_a_yaml_keyword(word: str) -> None:
     document = {"Servers": [{"ID": samples.IDS[0], "Node": word, "Leader": True, "Voter": True}]}
     assert parse(scenario_of(read_document(document), word, "saved.json"), "mine.yaml").name == word
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("document", DOCUMENTS)
 def test_the_documents_themselves_are_valid(document: Any) -> None:
     parse(scenario_of(read_document(document), "mine", "saved.json"), "mine.yaml")
@@ -351,7 +345,6 @@ def test_status_without_a_member_list_keeps_the_failed_endpoint() -> None:
     assert summary_of(samples.ETCD_STATUS_SIMPLE).endswith("\n    etcdctl member list")
 
 
-@pytest.mark.slow
 def test_server_that_left_is_a_member_only_if_raft_lists_it() -> None:
     members = samples.NOMAD_MEMBERS.replace("failed", "left  ")
     alone = model_of(members)
@@ -411,7 +404,6 @@ def test_conflicting_outputs_leave_the_membership_unknown(texts: tuple[str, str]
     assert "the outputs disagree" in summary_of(*texts)
 
 
-@pytest.mark.slow
 def test_leaderless_cluster_with_a_quorum_is_not_modeled_as_working() -> None:
     members = samples.NOMAD_MEMBERS.replace("true ", "false").replace("failed", "alive ")
     assert not model_of(samples.NOMAD_TABLE.replace("leader  ", "follower"), members).membership_known

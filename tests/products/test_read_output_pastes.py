@@ -80,7 +80,6 @@ def assert_hides_no_failure(cluster: ScenarioCluster, members: Members) -> None:
         assert member.up or name in cluster.down or name in cluster.assumed_up
 
 
-@pytest.mark.slow
 @formats(MEMBER_LISTS)
 @given(data=st.data())
 def test_member_list_is_read_exactly(product: str, render: Render, data: st.DataObject) -> None:
@@ -92,7 +91,6 @@ def test_member_list_is_read_exactly(product: str, render: Render, data: st.Data
     assert not cluster.assumed_voters
 
 
-@pytest.mark.slow
 @formats(STATE_REPORTS)
 @given(data=st.data())
 def test_state_report_completes_a_member_list(product: str, render: Render, data: st.DataObject) -> None:
@@ -107,7 +105,6 @@ def test_state_report_completes_a_member_list(product: str, render: Render, data
             assert (render.__name__, member.up) == ("vault_members", False)
 
 
-@pytest.mark.slow
 @formats(STATE_REPORTS)
 @given(data=st.data())
 def test_state_report_alone_leaves_the_membership_unknown(product: str, render: Render, data: st.DataObject) -> None:
@@ -128,7 +125,6 @@ def test_damaged_member_list_is_exact_or_rejected(product: str, render: Render, 
         assert_hides_no_failure(cluster, members)
 
 
-@pytest.mark.slow
 @formats(STATE_REPORTS)
 @given(data=st.data())
 def test_damaged_state_report_hides_no_failure(product: str, render: Render, data: st.DataObject) -> None:
@@ -143,7 +139,6 @@ def test_damaged_state_report_hides_no_failure(product: str, render: Render, dat
         assert_hides_no_failure(cluster, members)
 
 
-@pytest.mark.slow
 @formats({product: MEMBER_LISTS[product] + STATE_REPORTS[product] for product in MEMBER_LISTS})
 @given(data=st.data())
 def test_any_edit_yields_a_valid_model_or_an_error(product: str, render: Render, data: st.DataObject) -> None:

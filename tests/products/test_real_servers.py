@@ -17,7 +17,7 @@ from tests.agent.processes import wait_until
 from tests.cli.terminal import COMMAND, environment
 from tests.http.acl.nomad import APART, obstacle
 
-pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.linux, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.live, pytest.mark.linux, pytest.mark.timeout(600)]
 
 SCENARIO = """
 name: cut-and-kill

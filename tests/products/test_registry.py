@@ -23,7 +23,6 @@ def test_a_product_has_all_its_parts(key: str) -> None:
     assert log_tables()[key]["detection"]["signature"]
 
 
-@pytest.mark.slow
 def test_the_entry_points_load_only_facts() -> None:
     code = "import sys; from raftsim.products import find_cluster, programs, survey; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60, check=True)

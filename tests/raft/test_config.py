@@ -45,7 +45,6 @@ GOOD = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("config", "changes", "voters", "learners"), GOOD)
 def test_simple_changes(config: Config, changes: list[Change], voters: str, learners: str) -> None:
     after = simple(config, changes)
@@ -172,7 +171,6 @@ def assert_well_formed(config: Config) -> None:
         assert list(group) == sorted(set(group))
 
 
-@pytest.mark.slow
 @given(st.lists(steps, max_size=12))
 def test_any_sequence_of_changes_preserves_the_invariants_and_consecutive_quorums_overlap(
     sequence: list[tuple[str, list[Change]]],

@@ -62,7 +62,6 @@ def test_fresh_cluster_waits_for_all_initial_servers() -> None:
     elected(world)
 
 
-@pytest.mark.slow
 def test_fresh_cluster_bootstraps_on_an_unreliable_network() -> None:
     for seed in range(20):
         world = World(3, seed=seed, founded=False, network=NetworkModel(loss=0.3, duplicate=0.3))
@@ -109,7 +108,6 @@ def test_late_reply_does_not_depose_the_leader() -> None:
     assert (server.term, server.leader) == (1, "a")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("threshold", [2, 1000])
 @pytest.mark.parametrize("victim", ["leader", "follower"])
 def test_a_wiped_server_gets_its_vote_back(victim: str, threshold: int) -> None:
@@ -131,7 +129,6 @@ def test_a_wiped_server_gets_its_vote_back(victim: str, threshold: int) -> None:
     settle(world)
 
 
-@pytest.mark.slow
 def test_servers_can_be_wiped_one_at_a_time() -> None:
     world = World(3, seed=8)
     elected(world)
@@ -202,7 +199,6 @@ def test_leader_without_check_quorum_survives_the_loss_of_a_majority() -> None:
     assert leading(world).config.voters == tuple(sorted(world.ids.values()))
 
 
-@pytest.mark.slow
 def test_change_is_rolled_back_only_once_if_the_old_voters_also_need_a_lost_disk() -> None:
     """A leader that stays in office without a quorum must not append a configuration on every heartbeat."""
     world = World(3, seed=10, settings=Settings(check_quorum=False))

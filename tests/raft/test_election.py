@@ -354,7 +354,6 @@ UP_TO_DATE = [  # the voter's log after the configuration at 1, the candidate's 
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("terms", "last", "granted"), UP_TO_DATE)
 @pytest.mark.parametrize("pre", [False, True])
 def test_a_vote_goes_only_to_a_log_that_is_up_to_date(

@@ -24,7 +24,6 @@ def test_a_candidate_waits_a_full_timeout_after_sending_its_requests() -> None:
     assert host.raft.deadline - host.time.now == pytest.approx(timeout_s)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [3, 5])
 @pytest.mark.parametrize(("sync_s", "multiplier"), [(0.5, 1), (0.95, 2)])
 def test_a_cluster_works_with_syncs_of_up_to_half_an_election_timeout(

@@ -141,7 +141,6 @@ def test_a_pre_candidate_does_not_yield_after_an_ordinary_timeout() -> None:
     assert host.raft.role == PRE_CANDIDATE
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("servers", [3, 5])
 @pytest.mark.parametrize("delay_s", [0.001, 0.04, 0.075, 0.15])
 def test_fast_failover_is_not_slower_than_the_timeout_at_any_delay(servers: int, delay_s: float) -> None:

@@ -69,7 +69,6 @@ QUORUMS = [  # (servers, servers that reply) -> a lease
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("ids", "answering", "lease"), QUORUMS)
 def test_quorum_of_replies_grants_a_lease(ids: str, answering: str, lease: bool) -> None:
     if ids == "a":
@@ -107,7 +106,6 @@ def test_snapshot_chunk_reply_counts_as_a_reply() -> None:
 AGES = [(0.0, True), (0.2, True), (0.399, True), (0.4, False), (0.6, False), (2.0, False)]  # age of round -> lease
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("age_s", "lease"), AGES)
 @pytest.mark.parametrize("answered_after_s", [0.0, 0.15])
 def test_lease_starts_at_the_start_of_the_round(age_s: float, answered_after_s: float, lease: bool) -> None:

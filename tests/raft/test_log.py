@@ -41,7 +41,6 @@ CONFLICTS = [  # log 1 1 2 2; (first index, terms) -> the first index that diffe
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("first", "new", "conflict"), CONFLICTS)
 def test_first_conflict(first: int, new: list[int], conflict: int | None) -> None:
     assert Log(entries(1, 1, 2, 2)).first_conflict(first, entries(*new)) == conflict
@@ -108,7 +107,6 @@ operations = st.lists(
 )
 
 
-@pytest.mark.slow
 @given(operations)
 def test_the_log_behaves_as_a_list(sequence: list[tuple[str, int, int]]) -> None:
     log, model, term = Log([]), list[int](), 1
@@ -130,7 +128,6 @@ def test_the_log_behaves_as_a_list(sequence: list[tuple[str, int, int]]) -> None
 odd, even = (st.lists(st.sampled_from(range(start, 20, 2)), max_size=30).map(sorted) for start in (5, 6))
 
 
-@pytest.mark.slow
 @given(st.lists(st.integers(1, 4), max_size=5).map(sorted), odd, even)
 def test_hints_from_both_sides_find_the_last_agreement_in_few_rounds(
     common: list[int], ours: list[int], theirs: list[int]

@@ -10,7 +10,7 @@ import pytest
 
 from tests.trace.tlc import JAVA, environment, lay_out, needs_tlc
 
-pytestmark = [pytest.mark.slow, needs_tlc]
+pytestmark = [needs_tlc]
 SPECIFICATION = Path(__file__).with_name("membership.tla")
 
 

@@ -35,7 +35,6 @@ def test_all_files_are_checked() -> None:
     assert {"raft.py", "election.py", "replication.py", "membership.py", "reads.py", "log.py"} <= TREES.keys()
 
 
-@pytest.mark.slow
 @each_file
 def test_the_package_imports_itself_and_a_few_pure_modules(name: str) -> None:
     strangers = {
@@ -46,7 +45,6 @@ def test_the_package_imports_itself_and_a_few_pure_modules(name: str) -> None:
     assert not strangers
 
 
-@pytest.mark.slow
 @each_file
 def test_randomness_is_handed_in(name: str) -> None:
     """The package only imports the type Random. Its own generator would not depend on the seed of the simulation."""
@@ -56,14 +54,12 @@ def test_randomness_is_handed_in(name: str) -> None:
     assert "Random" not in {call.id for call in calls if isinstance(call, ast.Name)}
 
 
-@pytest.mark.slow
 @each_file
 def test_nothing_reaches_out_of_the_package(name: str) -> None:
     called = {node.id for node in ast.walk(TREES[name]) if isinstance(node, ast.Name)}
     assert not called & {"open", "print", "input", "exec", "eval", "__import__", "id_", "hash", "globals"}
 
 
-@pytest.mark.slow
 @each_file
 def test_only_the_table_of_handlers_tells_messages_apart(name: str) -> None:
     asked = []

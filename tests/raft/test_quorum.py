@@ -39,7 +39,6 @@ COMMITTED = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("voters", "outgoing", "acks", "index"), COMMITTED)
 def test_committed_index(voters: str, outgoing: str | None, acks: dict[str, int], index: int | None) -> None:
     assert committed_index(voters, outgoing, acks) == index
@@ -74,7 +73,6 @@ VOTES = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("voters", "outgoing", "granted", "refused", "result"), VOTES)
 def test_vote_result(voters: str, outgoing: str | None, granted: str, refused: str, result: str) -> None:
     votes = dict.fromkeys(granted, True) | dict.fromkeys(refused, False)
@@ -88,7 +86,6 @@ def majorities(half: list[str]) -> list[tuple[str, ...]]:
     return list(combinations(half, len(half) // 2 + 1))
 
 
-@pytest.mark.slow
 @given(servers.filter(bool), servers, st.dictionaries(st.sampled_from("abcdefgx"), st.integers(0, 9)))
 def test_committed_index_is_the_highest_that_some_majority_of_each_half_holds(
     voters: list[str], outgoing: list[str], acks: dict[str, int]
@@ -114,7 +111,6 @@ def test_no_commit_is_missed_by_counting_the_followers(
     assert index <= commit or can_be_majority(voters, ahead)
 
 
-@pytest.mark.slow
 @given(servers.filter(bool), servers, st.dictionaries(st.sampled_from("abcdefgx"), st.booleans()))
 def test_a_vote_is_won_when_nothing_can_lose_it_and_lost_when_nothing_can_win_it(
     voters: list[str], outgoing: list[str], votes: dict[str, bool]

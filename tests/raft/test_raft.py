@@ -17,8 +17,6 @@ from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import PLAIN, Cluster
 
-pytestmark = pytest.mark.slow
-
 SMALL = Settings(max_append_entries=2, max_inflight_appends=2)
 
 

@@ -115,7 +115,6 @@ def test_delayed_append_never_truncates_newer_entries() -> None:
 appends = st.tuples(st.integers(1, 8), st.integers(0, 4), st.integers(0, 9))
 
 
-@pytest.mark.slow
 @given(st.lists(appends, max_size=20), st.sampled_from([[], [1], [1, 1, 2], [1, 2, 2, 2, 2, 2, 2, 2, 2]]))
 def test_follower_converges_regardless_of_append_order(order: list[tuple[int, int, int]], start: list[int]) -> None:
     """A leader's Appends can be reordered or duplicated. Acknowledged entries are never lost or changed."""

@@ -152,7 +152,6 @@ def test_an_old_answer_sends_an_old_chunk_and_the_follower_says_where_it_is() ->
     all_agree(cluster, leader)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(40))
 def test_losses_repetitions_overtaking_crashes_and_compactions(seed: int) -> None:
     """The follower always receives a state that the leader had."""
@@ -400,7 +399,6 @@ def test_a_hostile_answer_is_a_violation_or_harmless(answer: tuple[int, int, boo
 numbers = st.integers(0, 9) | st.integers(0, 1 << 63)
 
 
-@pytest.mark.slow
 @given(st.lists(st.tuples(st.sampled_from("bcd"), numbers, numbers, st.booleans(), numbers), max_size=8))
 def test_no_answer_at_all_breaks_a_leader(answers: list[tuple[str, int, int, bool, int]]) -> None:
     leader = in_transfer()

@@ -9,7 +9,6 @@ from raftsim.report.report_page import page
 from tests.report.runs import from_text, played, trace
 
 
-@pytest.mark.slow
 def test_an_isolated_leader() -> None:
     found = trace(played("leader-isolated", 7))
     first, second = found.elections
@@ -27,7 +26,6 @@ def test_an_isolated_leader() -> None:
     assert found.traffic.lost["cut"] > 0
 
 
-@pytest.mark.slow
 def test_client_waits_and_outcomes() -> None:
     clients = played("leader-isolated", 7).clients
     assert clients is not None
@@ -40,7 +38,6 @@ def test_client_waits_and_outcomes() -> None:
         assert 0 < found.p50_s <= found.p99_s <= found.max_s
 
 
-@pytest.mark.slow
 def test_a_violation_with_its_causes() -> None:
     found = trace(played("figure-8", 17, "commit-prior-term"))
     (broken,) = [each for each in found.invariants if each.violation is not None]
@@ -52,7 +49,6 @@ def test_a_violation_with_its_causes() -> None:
     assert [cause.event for cause in causes] == sorted((cause.event for cause in causes), reverse=True)
 
 
-@pytest.mark.slow
 def test_invariants_that_held() -> None:
     found = {each.name: each for each in trace(played("leader-isolated", 7)).invariants}
     assert all(each.violation is None for each in found.values())
@@ -60,7 +56,6 @@ def test_invariants_that_held() -> None:
     assert found["leadership transfer"].looks == 0  # there was no transfer
 
 
-@pytest.mark.slow
 def test_configurations() -> None:
     first, *_, last = trace(played("remove-leader", 7)).configurations
     assert len(last.voters) == len(first.voters) - 1
@@ -99,7 +94,6 @@ def test_scenes_show_the_interesting_events() -> None:
     assert sum(scene.left_out for scene in found.scenes) > 0  # heartbeats
 
 
-@pytest.mark.slow
 def test_a_long_run_is_bounded() -> None:
     """Many leaders fail in succession. Each failure is a scene, and the middle ones are omitted."""
     again = "  - crash: leader\n    as: old\n  - run: 2s\n  - restart: old\n  - run: 1s\n"

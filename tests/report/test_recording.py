@@ -15,7 +15,6 @@ from raftsim.trace.excerpt import excerpt
 from tests.trace import runs
 
 
-@pytest.mark.slow
 def test_a_small_trace_is_complete(trace: Path) -> None:
     found = recording(str(trace))
     assert found is not None
@@ -23,7 +22,6 @@ def test_a_small_trace_is_complete(trace: Path) -> None:
     assert gzip.decompress(found.packed) == gzip.decompress(trace.read_bytes())
 
 
-@pytest.mark.slow
 def test_a_large_trace_becomes_an_excerpt(trace: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(recordings, "MAX_BYTES", trace.stat().st_size * 3 // 4)
     found = recording(str(trace))

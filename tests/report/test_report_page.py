@@ -49,7 +49,6 @@ def run() -> Run:
     return broken()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("hostile", HOSTILE)
 def test_all_text_is_escaped(run: Run, hostile: str) -> None:
     """The page has the same elements and attributes regardless of its text."""
@@ -65,7 +64,6 @@ def test_control_characters_are_replaced() -> None:
     assert tag("p", "<", title='"') == '<p title="&quot;">&lt;</p>'
 
 
-@pytest.mark.slow
 def test_the_page_is_self_contained(run: Run) -> None:
     document = page([run])
     assert re.findall(r'(?:src|href|action)="(?!#|data:)', document) == []
@@ -73,7 +71,6 @@ def test_the_page_is_self_contained(run: Run) -> None:
     assert "default-src 'none'" in unescape(document)
 
 
-@pytest.mark.slow
 def test_the_player_is_self_contained() -> None:
     """A report is readable without JavaScript. Elements that require it stay hidden until the script runs."""
     document = page([played("leader-isolated", 7)])
@@ -84,7 +81,6 @@ def test_the_player_is_self_contained() -> None:
     assert len(document) < 1_000_000
 
 
-@pytest.mark.slow
 def test_the_order_of_sections(run: Run) -> None:
     """The event summary comes first, and the statistics come last."""
     document = page([run])
@@ -111,7 +107,6 @@ def test_the_same_run_gives_the_same_page(run: Run) -> None:
     assert page([run]) == page([run])
 
 
-@pytest.mark.slow
 def test_several_runs_have_an_index(run: Run) -> None:
     passed = played("leader-isolated", 7)
     document = page([passed, run])
@@ -137,7 +132,6 @@ def test_a_live_run_has_client_results() -> None:
     assert titles == ["Scenario", "What clients saw", "Events", "Statistics"]
 
 
-@pytest.mark.slow
 def test_a_page_is_bounded() -> None:
     """A long list is truncated, and its caption says so."""
     run = broken()

@@ -5,8 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from raftsim.machine.sessions import session_command
 from raftsim.machine.variable_commands import decode_command, delete_command, put_command
 from raftsim.report.report_model import Clients
@@ -95,7 +93,6 @@ def test_a_complete_trace_has_the_entry_of_each_version() -> None:
     assert story.clients(complete=True).verdict == "ok"
 
 
-@pytest.mark.slow
 def test_no_part_of_a_good_run_looks_wrong(tmp_path: Path) -> None:
     """The trace begins at any event, and some requests are missing, as for a busy server."""
     recording = played("leader-isolated", 7).recording

@@ -49,7 +49,6 @@ LIVE = [pytest.param(file, marks=[pytest.mark.soak] * (file.stem not in OFTEN_LI
 everyone = pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 
 
-@pytest.mark.slow
 @everyone
 def test_a_bundled_file_has_a_description_a_source_and_final_conditions(file: Path) -> None:
     scenario = load(str(file))
@@ -72,7 +71,6 @@ def processes() -> Iterator[list[Popen[str]]]:
         yield found
 
 
-@pytest.mark.slow
 @everyone
 def test_a_run_passes_and_is_the_same_in_any_process(file: Path, processes: list[Popen[str]]) -> None:
     one, two = (_report_on(file, process) for process in processes)
@@ -88,7 +86,6 @@ def _report_on(file: Path, process: Popen[str]) -> dict[str, Any]:
     return report
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["stale-candidate", "split-vote", "two-operators"])
 def test_the_replay_line_repeats_a_run(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     file = str(SCENARIOS / f"{name}.yaml")
@@ -108,7 +105,6 @@ def test_a_scenario_passes_in_virtual_time_with_any_seed(file: Path) -> None:
         assert report.verdict == PASS, f"seed {seed}: {report.reason}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("file", LIVE)
 @pytest.mark.live
 def test_a_scenario_passes_on_real_servers(file: Path) -> None:
@@ -125,7 +121,6 @@ def test_a_scenario_passes_on_real_servers(file: Path) -> None:
 LECTURES = groups()["lectures"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", LECTURES)
 def test_every_lecture_passes(name: str) -> None:
     assert find(name) == (LECTURES[name], name)
@@ -153,7 +148,6 @@ def lost_s(command: str, capsys: pytest.CaptureFixture[str]) -> tuple[float, flo
     return times.get("no leader", 0.0), times.get("stalled", 0.0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", OUTAGES)
 def test_the_command_in_the_file_changes_the_outcome(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     hint = HINT.search(load(str(FOLDER / f"{name}.yaml")).text)
@@ -167,7 +161,6 @@ def test_the_command_in_the_file_changes_the_outcome(name: str, capsys: pytest.C
 def nothing(*_: Any, **__: Any) -> None: ...
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "fault", "reason"),
     [

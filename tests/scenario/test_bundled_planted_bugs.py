@@ -17,7 +17,6 @@ SEEDS = 8
 TOLD = re.compile(r"^# With the bug: raftsim run (\S+) -mutant=(\S+)$", re.MULTILINE)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "mutant", "judge"), TRAPS, ids=lambda value: str(value).replace(" ", "-"))
 def test_a_scenario_finds_its_planted_bug(name: str, mutant: str, judge: str) -> None:
     scenario = load(str(SCENARIOS / f"{name}.yaml"))

@@ -60,7 +60,6 @@ def test_steps_on_a_simulated_cluster() -> None:
     assert f"pick leader = {victim} (as old)" in output
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_steps_on_a_live_cluster() -> None:
     with Cluster.live(7, slack=6.0) as c:
@@ -94,7 +93,6 @@ def test_failures_raise_exceptions() -> None:
         other.finish()
 
 
-@pytest.mark.slow
 def test_a_program_is_a_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "falling_leaders.py"
     file.write_text(PROGRAM)
@@ -108,7 +106,6 @@ def test_a_program_is_a_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[s
     assert first.digest == second.digest
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "verdict", "line", "reason"),
     [
@@ -208,7 +205,6 @@ class Faults(RuleBasedStateMachine):
             self.cluster.expect({"fresh_write": "ok"})
 
 
-@pytest.mark.slow
 def test_hypothesis_drives_a_cluster() -> None:
     run_state_machine_as_test(
         Faults, settings=settings(max_examples=8, stateful_step_count=8, deadline=None, derandomize=True, database=None)

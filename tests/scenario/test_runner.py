@@ -94,7 +94,6 @@ def test_a_cut_that_dropped_a_message_has_an_effect() -> None:
     assert ends("  - isolate: leader\n  - run: 1s\n  - heal: all\n").verdict == PASS
 
 
-@pytest.mark.slow
 def test_background_writes_are_read_back_with_any_outcome() -> None:
     report = ends(
         "  - put: {count: 40, clients: 4, keys: 8}\n    wait: false\n  - until: {committed: '>= 10'}\n"

@@ -16,8 +16,6 @@ from raftsim.server.server_health import Health, failure_tolerance, health
 from raftsim.trace.events import AUTOPILOT_CHANGE
 from tests.server.harness import Station, acknowledge, leader_of_three
 
-pytestmark = pytest.mark.slow
-
 STABLE_S = AutopilotConfig().server_stabilization_time_ns / 1e9
 
 

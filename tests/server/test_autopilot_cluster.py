@@ -97,7 +97,6 @@ def test_a_removed_server_leaves_the_health_report_immediately() -> None:
     assert f"{gone}.global" not in {server["name"] for server in seen(world)["servers"]}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(1, 6))
 def test_a_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
     """A leadership transfer alone must not trigger an alert."""
@@ -321,7 +320,6 @@ def test_the_configuration_survives_snapshots_restarts_and_a_new_leader() -> Non
         assert (config["min_quorum"], config["create_index"], config["modify_index"]) == (3, 1, changed)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(6))
 def test_the_autopilot_keeps_every_invariant_during_crashes(seed: int) -> None:
     """Servers crash and come back for a while, and all invariants are checked."""
@@ -366,7 +364,6 @@ def test_the_initial_configuration_is_used_until_an_operator_changes_it() -> Non
     assert (config()["min_quorum"], config()["modify_index"]) == (0, changed)
 
 
-@pytest.mark.slow
 def test_a_slow_server_stays_a_member() -> None:
     """Its disk takes at least a second to sync, and every reply waits for a sync."""
     world = World(3, seed=1, node_settings=ACTS)

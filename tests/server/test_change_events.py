@@ -192,7 +192,6 @@ def test_far_behind_the_state_is_the_same_and_subscribers_get_a_gap(events: Even
     assert fast.node.compaction.applied_bytes == slow.node.compaction.applied_bytes
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("events")
 @pytest.mark.parametrize(
     ("threshold", "eightfold"),
@@ -223,7 +222,6 @@ def test_far_behind_waiting_clients_get_their_results() -> None:
     assert [outcome.value["index"] for outcome in outcomes] == list(range(3, 33))
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("events")
 @pytest.mark.parametrize("far_behind", [8, 100])
 def test_a_deposed_leader_answers_the_requests_whose_entries_it_applies(far_behind: int) -> None:
@@ -291,7 +289,6 @@ def test_every_server_reports_the_same_events() -> None:
     assert first == second == third
 
 
-@pytest.mark.slow
 def test_a_snapshot_is_reported_as_a_gap_in_the_events() -> None:
     servers = ClusterWithEvents()
     leader = servers.world.leader()
@@ -312,7 +309,6 @@ def test_a_snapshot_is_reported_as_a_gap_in_the_events() -> None:
     assert len(servers.changes(late)) < len(servers.changes(other)) == 66
 
 
-@pytest.mark.slow
 def test_a_restart_repeats_the_events_of_the_log() -> None:
     servers = ClusterWithEvents()
     servers.write(30)

@@ -234,7 +234,6 @@ def test_own_address_and_aliases_do_not_count_as_extra_servers() -> None:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(SEEDS))
 def test_partitions_and_restarts_never_lead_to_two_clusters(seed: int) -> None:
     """More servers than expected are started, partitioned from each other, and restarted."""

@@ -65,7 +65,6 @@ def test_a_configured_cluster_id_does_not_fix_the_history(planned: str, configur
     assert {decision.cluster_id for decision in first.decided.values()} == {"configured"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("planned", PLANNED_SERVERS)
 def test_restarts_of_any_server_and_wipes_of_one_never_block_a_bootstrap(planned: str) -> None:
     for seed in range(200):

@@ -37,12 +37,10 @@ def seen(world: World, gone: str) -> set[str]:
     return {view[gone] for view in views.values()}
 
 
-@pytest.mark.slow
 def test_silence_between_followers_is_not_a_failure(world: World) -> None:
     assert [world.members(name) for name in world.names] == [dict.fromkeys(world.names, "alive")] * 5
 
 
-@pytest.mark.slow
 def test_a_crashed_server_fails_immediately_and_is_alive_after_a_restart(world: World) -> None:
     world.crash("n1")
     world.run(SOON_S)
@@ -53,7 +51,6 @@ def test_a_crashed_server_fails_immediately_and_is_alive_after_a_restart(world: 
     assert set(world.members("n1").values()) == {"alive"}
 
 
-@pytest.mark.slow
 def test_a_paused_server_has_failed_after_a_silence_and_is_alive_when_it_resumes(world: World) -> None:
     world.pause("n1")
     world.run(SILENCE_S - PING_INTERVAL_S - SOON_S)
@@ -65,7 +62,6 @@ def test_a_paused_server_has_failed_after_a_silence_and_is_alive_when_it_resumes
     assert seen(world, "n1") == {"alive"}
 
 
-@pytest.mark.slow
 def test_both_sides_of_a_partition_count_the_other_as_failed(world: World) -> None:
     world.partition([["n1", "n2"]])
     world.run(BOUND_S)
@@ -77,7 +73,6 @@ def test_both_sides_of_a_partition_count_the_other_as_failed(world: World) -> No
     assert {status for name in world.names for status in world.members(name).values()} == {"alive"}
 
 
-@pytest.mark.slow
 def test_a_removed_server_is_alive_while_it_runs_and_has_left_afterwards(world: World) -> None:
     assert world.ask(world.leader() or "", RemovePeer(id=world.ids["n1"])).kind == OK
     world.run(SOON_S)
@@ -126,7 +121,6 @@ def everyone_says(world: World, name: str, status: str | None, but: str = "") ->
     return all(of(world, name, seen_by=other) == status for other in world.alive if other not in (name, but))
 
 
-@pytest.mark.slow
 def test_force_leave_of_a_dead_server_reaches_all_and_removes_it(world: World) -> None:
     world.crash("n1")
     world.run(BOUND_S)
@@ -137,7 +131,6 @@ def test_force_leave_of_a_dead_server_reaches_all_and_removes_it(world: World) -
     assert everyone_says(world, "n1", "left")
 
 
-@pytest.mark.slow
 def test_force_leave_of_a_live_server_has_no_effect(world: World) -> None:
     assert world.ask("n2", ForceLeave("n1.global", prune=True)).kind == OK
     assert of(world, "n1", seen_by="n2") == "leaving"
@@ -147,7 +140,6 @@ def test_force_leave_of_a_live_server_has_no_effect(world: World) -> None:
     assert "n1" in members(world)
 
 
-@pytest.mark.slow
 def test_a_restarted_server_learns_which_servers_have_left(world: World) -> None:
     world.crash("n1")
     world.run(BOUND_S)
@@ -174,7 +166,6 @@ def left(world: World, name: str) -> Outcome:
     return leaving.outcome
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("leads", [False, True])
 def test_a_graceful_leave_transfers_leadership_and_removes_the_server(world: World, leads: bool) -> None:
     name = world.leader() if leads else "n1"
@@ -272,7 +263,6 @@ def test_a_server_at_another_address_keeps_its_identity_and_its_vote(leads: bool
     assert world.ask(name, put("a", "b")).kind == OK
 
 
-@pytest.mark.slow
 def test_all_servers_move_one_at_a_time_without_data_loss() -> None:
     world = a_world()
     assert world.ask("n1", put("a", "b")).kind == OK

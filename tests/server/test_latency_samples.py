@@ -83,7 +83,6 @@ def test_quantiles_of_many_samples() -> None:
     assert {name: found[name] for name in expected} == pytest.approx(expected)
 
 
-@pytest.mark.slow
 def test_only_the_latest_are_kept() -> None:
     leader = leader_of_three()
     for _ in range(SAMPLES + 10):

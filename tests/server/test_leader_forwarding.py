@@ -314,7 +314,6 @@ def kinds(asked: list[PendingOutcome]) -> list[str | None]:
     return [pending.outcome and pending.outcome.kind for pending in asked]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("request_", CHANGES.values(), ids=CHANGES)
 def test_a_change_is_unknown_as_soon_as_the_next_leader_is_known(request_: Request, seed: int) -> None:
@@ -327,7 +326,6 @@ def test_a_change_is_unknown_as_soon_as_the_next_leader_is_known(request_: Reque
     assert kinds(asked) == [UNKNOWN, UNKNOWN]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("request_", READS.values(), ids=READS)
 def test_a_read_is_answered_by_way_of_the_next_leader(request_: Request, seed: int) -> None:
@@ -339,7 +337,6 @@ def test_a_read_is_answered_by_way_of_the_next_leader(request_: Request, seed: i
     assert kinds(asked) == [OK, OK]
 
 
-@pytest.mark.slow
 def test_an_operators_restore_goes_on_with_the_next_leader() -> None:
     """Its steps can be repeated. Each try that the frozen leader kept for five seconds delayed it as long."""
     world, leader, followers = frozen(1)

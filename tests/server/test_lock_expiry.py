@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -39,7 +38,6 @@ def holder(world: World, server: str = "") -> str | None:
     return variable["Lock"]["ID"] if variable and "Lock" in variable else None
 
 
-@pytest.mark.slow
 def test_a_lock_that_is_not_renewed_expires_after_the_delay() -> None:
     world = World(3, seed=1)
     assert acquire(world, "one") == "ok"
@@ -56,7 +54,6 @@ def test_a_lock_that_is_not_renewed_expires_after_the_delay() -> None:
     settle(world)
 
 
-@pytest.mark.slow
 def test_a_renewal_keeps_the_lock_without_a_log_entry() -> None:
     world = World(3, seed=1)
     assert acquire(world, "one") == "ok"
@@ -78,7 +75,6 @@ def test_a_renewal_without_a_lock_fails() -> None:
     assert renew(world, "one") == "unlocked"
 
 
-@pytest.mark.slow
 def test_a_new_leader_restarts_lock_timers() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
@@ -118,7 +114,6 @@ def test_a_non_leader_does_not_renew_locks() -> None:
     assert node.lock_expiry.renew(RenewLock("default", "job", "one")) == Outcome(REFUSED, reason=NOT_LEADER)
 
 
-@pytest.mark.slow
 def test_a_reacquired_lock_gets_a_new_timer() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
@@ -130,7 +125,6 @@ def test_a_reacquired_lock_gets_a_new_timer() -> None:
         assert renew(world, "one") == "ok"
 
 
-@pytest.mark.slow
 def test_restarts_and_snapshots_keep_the_lock() -> None:
     world = World(3, seed=1, node_settings=NodeSettings(snapshot_threshold_entries=2, trailing_entries=0))
     acquire(world, "one")
@@ -170,7 +164,6 @@ STEPS = st.lists(
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.integers(0, 1000), STEPS)
 def test_there_are_never_two_holders(seed: int, steps: list[Step]) -> None:

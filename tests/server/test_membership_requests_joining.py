@@ -38,7 +38,6 @@ def test_a_new_server_joins_as_a_non_voter_by_way_of_follower() -> None:
     assert world.run_until(lambda: converged(world), SOON_S)
 
 
-@pytest.mark.slow
 def test_the_autopilot_promotes_a_joined_server() -> None:
     world = a_world(autopilot=True)
     world.add("n4")
@@ -98,7 +97,6 @@ def test_a_join_without_a_leader_fails() -> None:
     assert world.ask("n1", join(world, "n4")).kind == OK
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_servers_join_leave_and_move_in_a_bad_network(seed: int) -> None:
     """All invariants are checked; afterwards all members agree and go on."""

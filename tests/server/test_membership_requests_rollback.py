@@ -20,7 +20,6 @@ def cluster_of_three(seed=0):
     return world, leader, *(name for name in world.names if name != leader)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_a_waiting_removal_stays_blocked_while_the_healthy_follower_pauses(seed):
     world, leader, dead, healthy = cluster_of_three(seed)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry
@@ -186,7 +184,6 @@ def test_status_has_the_state_of_the_server() -> None:
     assert Station("z", of("a", "z")).node.view.status()["last_contact_s"] is None
 
 
-@pytest.mark.slow
 def test_the_servers_seen_are_bounded() -> None:
     station = follower_of_b()
     for number in range(MAX_SEEN + 10):

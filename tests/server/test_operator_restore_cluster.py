@@ -78,7 +78,6 @@ def step_kind(restoring: PendingOutcome) -> int:
     return restoring.request.data[0]  # type: ignore[union-attr]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("asked", ["the leader", "a follower"])
 def test_all_servers_have_the_state_that_was_restored(asked: str) -> None:
     world = World(3, seed=3)
@@ -111,7 +110,6 @@ def test_a_snapshot_of_any_server_can_be_restored_in_another_cluster() -> None:
     settle(other)
 
 
-@pytest.mark.slow
 def test_every_variable_gets_the_index_of_the_restore() -> None:
     world = World(3, seed=4)
     restoring = world.restore(elected(world), archive())
@@ -123,7 +121,6 @@ def test_every_variable_gets_the_index_of_the_restore() -> None:
     assert world.ask(elected(world), put("k1", "later")).value["index"] > index
 
 
-@pytest.mark.slow
 def test_blocking_queries_wake() -> None:
     world = World(3, seed=5)
     leader = elected(world)
@@ -137,7 +134,6 @@ def test_blocking_queries_wake() -> None:
     assert [each.outcome and each.outcome.value["index"] for each in waiting] == [restoring.outcome.value["index"]] * 2
 
 
-@pytest.mark.slow
 def test_sessions_end() -> None:
     """No server could tell whether the restored state has already applied a command that is sent again."""
     world = World(3, seed=6)
@@ -150,7 +146,6 @@ def test_sessions_end() -> None:
     assert "mine" not in values(world)
 
 
-@pytest.mark.slow
 def test_an_invalid_state_changes_nothing_and_stops_no_server() -> None:
     world = World(3, seed=7)
     leader = elected(world)
@@ -165,7 +160,6 @@ def test_an_invalid_state_changes_nothing_and_stops_no_server() -> None:
     assert values(world) == {"k1": "before"}
 
 
-@pytest.mark.slow
 def test_a_new_server_gets_the_restored_state_by_snapshot() -> None:
     world = World(3, seed=8, node_settings=NodeSettings(snapshot_threshold_entries=10, trailing_entries=5))
     restoring = world.restore(elected(world), archive())
@@ -178,7 +172,6 @@ def test_a_new_server_gets_the_restored_state_by_snapshot() -> None:
     assert len(states(world)) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("crash", [0, 3, 20])
 def test_a_new_leader_continues_a_restore(crash: int) -> None:
     world = World(3, seed=9)
@@ -193,7 +186,6 @@ def test_a_new_leader_continues_a_restore(crash: int) -> None:
     assert len(values(world)) == KEYS
 
 
-@pytest.mark.slow
 def test_a_crash_of_the_requested_server_cancels_the_restore() -> None:
     world = World(3, seed=10)
     leader = elected(world)
@@ -210,7 +202,6 @@ def test_a_crash_of_the_requested_server_cancels_the_restore() -> None:
     settle(world)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("lost", ["the word", "the answer"])
 def test_a_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
     world = World(3, seed=11)
@@ -228,7 +219,6 @@ def test_a_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
     assert (values(world)["k1"] == "before") is (lost == "the word")
 
 
-@pytest.mark.slow
 def test_storms() -> None:
     """Under random faults, a restore takes effect completely or not at all, and its outcome is accurate."""
     assert {storm(seed) for seed in range(25)} >= {OK, REFUSED}

@@ -390,7 +390,6 @@ def heal(world: World) -> None:
 SNAPSHOTS = NodeSettings(snapshot_threshold_entries=4, trailing_entries=1, snapshot_chunk_bytes=7)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("node_settings", [NodeSettings(), SNAPSHOTS], ids=["whole logs", "snapshots"])
 @pytest.mark.parametrize("removals", [False, True])
 @pytest.mark.parametrize("seed", range(10))

@@ -133,7 +133,6 @@ def test_an_archive_with_an_impossible_index_is_refused_before_the_first_step() 
     assert (end.value.value.kind, end.value.value.reason) == (REFUSED, INVALID)
 
 
-@pytest.mark.slow
 def test_the_offset_survives_restarts_and_reaches_a_lagging_server() -> None:
     world = World(3, seed=2, node_settings=NodeSettings(snapshot_threshold_entries=10, trailing_entries=0))
     write(world)
@@ -230,7 +229,6 @@ def test_an_announcement_from_another_history_survives_a_snapshot_and_a_late_com
     assert release(world, "new") == "locked"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("archived_ttl_s", "current_ttl_s"), [(60, 10), (10, 60)])
 def test_a_lock_with_a_holder_in_each_history_outlasts_both(archived_ttl_s: int, current_ttl_s: int) -> None:
     old, rebuilt = World(1), World(1, seed=1)

@@ -16,8 +16,6 @@ from tests import hashseeds, interpreters
 from tests.sim.chaos import Chaos
 from tests.sim.shorts import short
 
-pytestmark = pytest.mark.slow
-
 SEEDS = range(25)
 
 

@@ -59,14 +59,12 @@ def stormed(seed: int, name: str) -> tuple[World, Clients]:
     return chaos.world, clients
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", LOADS)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_histories_of_storms_pass_all_checks(seed: int, name: str) -> None:
     judged(*stormed(seed, name), LOADS[name].mix)
 
 
-@pytest.mark.slow
 def test_the_storms_are_not_vacuous() -> None:
     outcomes: Counter[str] = Counter()
     functions: Counter[str] = Counter()
@@ -93,7 +91,6 @@ def test_the_same_seed_is_the_same_history() -> None:
     assert first == second != other
 
 
-@pytest.mark.slow
 def test_a_closed_loop_has_one_call_at_a_time_and_an_open_one_does_not() -> None:
     assert not any(overlaps(calm(1, LOADS["closed"])[1].history()))
     _, clients = calm(1, Load(clients=1, open_loop_interval_s=0.005))
@@ -111,7 +108,6 @@ def overlaps(history: list[Operation]) -> Iterator[bool]:
         last[operation.process] = operation
 
 
-@pytest.mark.slow
 def test_a_machine_that_applies_duplicates_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     def forgetful(machine: Sessions, index: int, id: int, sequence: int, command: bytes) -> dict[str, Any]:
         del id, sequence
@@ -121,7 +117,6 @@ def test_a_machine_that_applies_duplicates_is_found(monkeypatch: pytest.MonkeyPa
     assert first_convicted(lambda history: bool(exactly_once(history, Map())))
 
 
-@pytest.mark.slow
 def test_a_server_that_answers_stale_reads_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
     answered = Script.next
 

@@ -214,7 +214,6 @@ def sweep(role: str, chosen: Iterable[Cut]) -> None:
             raise AssertionError(f"{cut}: {error}") from error
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("part", range(PARTS))
 @pytest.mark.parametrize("role", [LEADER, FOLLOWER])
 def test_every_kind_of_crash_point(role: str, part: int) -> None:
@@ -229,7 +228,6 @@ def test_every_byte(role: str) -> None:
     sweep(role, cuts(operations(role), every_byte=True))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("role", [LEADER, FOLLOWER])
 def test_the_run_has_every_kind_of_write(role: str) -> None:
     run = Run(role).whole()
@@ -273,7 +271,6 @@ def snapshot_published_before_it_is_durable(patch: Patch) -> None:
     patch.setattr(Snapshots, "receive", early)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("plant", "role"),
     [

@@ -87,7 +87,6 @@ FAILURES: list[tuple[str, Callable[[DiskFaults], None], str, str]] = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("who", ["leader", "follower"])
 @pytest.mark.parametrize(
     ("fault", "file", "reason"), [case[1:] for case in FAILURES], ids=[case[0] for case in FAILURES]
@@ -115,7 +114,6 @@ def test_a_server_whose_disk_fails_stops_and_says_why(
     assert world.hosts[name].halted == ""
 
 
-@pytest.mark.slow
 def test_a_restart_finds_the_writes_before_a_failed_sync() -> None:
     """After a failed sync, pages look clean but exist only in the page cache, so they must be rewritten (B40)."""
     bench = Bench()
@@ -132,7 +130,6 @@ def test_a_restart_finds_the_writes_before_a_failed_sync() -> None:
     settle(world)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("operation", ["create", "rename"])
 def test_failing_to_save_a_snapshot_stops_the_server(operation: str) -> None:
     bench = Bench(threshold=20)
@@ -147,14 +144,12 @@ def test_failing_to_save_a_snapshot_stops_the_server(operation: str) -> None:
 # Stalls and slowdowns
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
 def test_a_leader_whose_disk_stalls_gives_up_leadership(form: Form) -> None:
     """The process keeps running while another leader commits entries (B17)."""
     settle(disk_of_the_leader_stalls(form))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
 def test_a_stall_expires(form: Form) -> None:
     bench = Bench(form)
@@ -169,7 +164,6 @@ def test_a_stall_expires(form: Form) -> None:
     assert world.leader() == bench.leader
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
 def test_a_slow_follower_disk_does_not_delay_writes(form: Form) -> None:
     bench = Bench(form)
@@ -227,7 +221,6 @@ def damaged(bench: Bench, name: str, reason: str) -> None:
     assert bench.violated == set()
 
 
-@pytest.mark.slow
 def test_a_corrupt_log_byte_prevents_startup() -> None:
     bench = Bench()
     world, name = bench.world, bench.follower
@@ -236,7 +229,6 @@ def test_a_corrupt_log_byte_prevents_startup() -> None:
     damaged(bench, name, f"{path}: corrupt at offset ")
 
 
-@pytest.mark.slow
 def test_a_corrupt_vote_prevents_startup() -> None:
     bench = Bench()
     world, name = bench.world, bench.follower
@@ -346,7 +338,6 @@ def test_a_leader_halts_on_reading_a_corrupt_snapshot() -> None:
     assert world.hosts[name].halted.startswith(f"{path}: corrupt at offset ")
 
 
-@pytest.mark.slow
 def test_an_older_snapshot_replaces_a_corrupt_one() -> None:
     """No write is lost, but an invariant reports that the disk holds less than was written to it."""
     bench = Bench(threshold=20, strict=False)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from random import Random
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -19,8 +18,6 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.world import World
 from raftsim.trace.events import ROLE, Event
-
-pytestmark = pytest.mark.slow
 
 NETWORKS = [
     NetworkModel(),

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-import pytest
-
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.base import Slices, at_once
@@ -27,7 +25,6 @@ def behind(world: World, name: str) -> int:
     return int(leader["applied_index"]) - int(lagging["applied_index"])
 
 
-@pytest.mark.slow
 def test_a_follower_that_is_slow_to_apply_does_not_slow_the_others() -> None:
     world = World(3, seed=1)
     leader = elected(world)
@@ -137,11 +134,9 @@ def leader_steps_down(machine: type[Slow]) -> bool:
     return any(event.kind == ROLE and event.node == leader for event in told[place:])
 
 
-@pytest.mark.slow
 def test_a_follower_that_restores_a_large_state_answers_heartbeats() -> None:
     assert not leader_steps_down(Slow)
 
 
-@pytest.mark.slow
 def test_a_restore_in_one_slice_costs_the_leader_its_quorum() -> None:
     assert leader_steps_down(AtOnce)

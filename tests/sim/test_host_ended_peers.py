@@ -29,7 +29,6 @@ def refused(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, str]]:
     return told
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("end", ["crash", "stop"])
 def test_all_peers_notice_the_end_of_a_process(refused: list[tuple[str, str]], end: str) -> None:
     world = World(4, seed=1)
@@ -98,7 +97,6 @@ def terms_until_replaced(seed: int) -> int:
     return leading(world).term - term
 
 
-@pytest.mark.slow
 def test_followers_of_a_dead_leader_do_not_split_their_votes() -> None:
     assert {terms_until_replaced(seed) for seed in range(100)} == {1}
 

@@ -106,7 +106,6 @@ WAYS = [
 ]  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS)
 def test_no_way_to_a_vote_makes_a_read_by_lease_stale(way: Callable[[World, str], None]) -> None:
     elections = 0
@@ -128,7 +127,6 @@ def test_no_way_to_a_vote_makes_a_read_by_lease_stale(way: Callable[[World, str]
 # Clocks within the bound of their drift, and beyond it (scenes in leases.py).
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("apart", [1 / (1 + DRIFT), 1.0, 1 + DRIFT])
 def test_within_the_bound_no_read_of_a_leader_that_was_cut_off_is_stale(apart: float) -> None:
     world, answered = cut_off(apart)
@@ -136,7 +134,6 @@ def test_within_the_bound_no_read_of_a_leader_that_was_cut_off_is_stale(apart: f
     assert answered > 200  # the lease is useful, though: it lasts 417 of 500 ms
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("apart", [1.5, 3.0])
 def test_beyond_the_bound_the_judge_finds_stale_reads(apart: float) -> None:
     world, _ = cut_off(apart)
@@ -144,7 +141,6 @@ def test_beyond_the_bound_the_judge_finds_stale_reads(apart: float) -> None:
     assert "confirmed a read at index" in str(world.violations[0])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("leader_jumps", "judges"), [(True, set()), (False, {"read index"})])
 def test_a_clock_that_jumps_ends_the_lease_or_the_promise_of_its_server(leader_jumps: bool, judges: set[str]) -> None:
     """A lease that ends early does no harm. A promise that ends early exceeds any clock bound."""
@@ -162,7 +158,6 @@ def test_a_clock_that_jumps_ends_the_lease_or_the_promise_of_its_server(leader_j
     assert bool(answered) is not leader_jumps
 
 
-@pytest.mark.slow
 def test_without_leases_no_clock_makes_a_read_stale() -> None:
     world, answered = cut_off(3.0, replace(LEASES, lease_reads=False))
     assert (world.violations, answered) == ([], 0)
@@ -183,7 +178,6 @@ def test_a_paused_leader_answers_no_reads_by_its_expired_lease() -> None:
     assert reads_until(world, old, lambda: node.raft.role != LEADER) == 0
 
 
-@pytest.mark.slow
 def test_a_suspended_machine_exceeds_any_clock_bound() -> None:
     """A suspended virtual machine, whose clock stops, too, resumes in the middle of an expired lease."""
     world = World(3, settings=LEASES, strict=False)

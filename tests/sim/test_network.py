@@ -30,7 +30,6 @@ def link(world: World, src: str, dst: str) -> tuple[str, str]:
 # delay
 
 
-@pytest.mark.slow
 def test_a_cluster_lives_with_a_long_tail() -> None:
     for seed in range(10):
         world = World(5, seed=seed, network=NetworkModel(LongTail(0.005, 0.4)))
@@ -237,7 +236,6 @@ def test_released_messages_ignore_cuts_but_not_a_crash() -> None:
     settle(world)
 
 
-@pytest.mark.slow
 def test_network_faults_are_the_same_for_the_same_seed() -> None:
     def digest() -> str:
         told = Digest()
@@ -256,7 +254,6 @@ def test_network_faults_are_the_same_for_the_same_seed() -> None:
     assert digest() == digest()
 
 
-@pytest.mark.slow
 def test_messages_over_ordinary_links_travel_as_by_the_link_model() -> None:
     """One link that has a model of its own, equal to that of the network, sends all messages through the link model."""
     model = NetworkModel(LongTail(0.002, 0.1), loss=0.05)
@@ -279,7 +276,6 @@ WAITING = 100
 APPENDS = 10_000  # three times as many were sent, within a quarter of a second
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("delay", [Exponential(0.05), Exponential(0.005), Uniform(0.0005, 0.002)], ids=str)
 def test_waiting_entries_cause_no_avalanche_of_appends(delay: Delay) -> None:
     sent = 0
@@ -308,7 +304,6 @@ def test_waiting_entries_cause_no_avalanche_of_appends(delay: Delay) -> None:
 # order, and the model of one link
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fifo", [True, False])
 def test_only_a_fifo_network_keeps_the_order(fifo: bool) -> None:
     sent: dict[tuple[str, str], list[int]] = {}

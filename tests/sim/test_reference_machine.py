@@ -37,7 +37,6 @@ def after_a_crash(machine: Callable[[], Machine]) -> str:
     return world.violations[0].sentence if world.violations else ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("machine", "reported"),
     [
@@ -54,7 +53,6 @@ def test_the_violation_explains_the_cause(machine: Callable[[], Machine], report
     assert re.fullmatch(reported, after_a_crash(machine))
 
 
-@pytest.mark.slow
 def test_a_machine_with_a_different_initial_state() -> None:
     instances = []
 

@@ -72,7 +72,6 @@ def test_a_good_clock_shows_true_time() -> None:
     assert (watch.clock.now(), watch.clock.wall_ns()) == (0.3, EPOCH_NS + 300_000_000)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rate", [0.1, 1 / 3, 0.99, 1.0, 1.01, 3.0, 10.0])
 @pytest.mark.parametrize("jump_s", [0.0, 0.1, 1e9])
 def test_a_timer_rings_at_the_time_that_a_wrong_clock_shows(rate: float, jump_s: float) -> None:
@@ -120,7 +119,6 @@ def test_a_bad_clock_survives_a_restart_of_its_server() -> None:
     assert world.hosts["n1"].clock.now() == 2.0
 
 
-@pytest.mark.slow
 def test_a_cluster_lives_with_clocks_far_apart() -> None:
     world = World(3)
     for number, name in enumerate(world.names):

@@ -18,7 +18,6 @@ from raftsim.sim.world import World
 from raftsim.trace.events import ROLE, Event
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("nodes", [1, 2, 3, 5, 7])
 @pytest.mark.parametrize("raft_protocol", [2, 3])
 def test_elects_and_replicates(nodes: int, raft_protocol: int) -> None:
@@ -156,7 +155,6 @@ def test_a_stopped_server_keeps_what_it_wrote() -> None:
     assert index_of(world.ask("n1", get("key"))) > 0
 
 
-@pytest.mark.slow
 def test_survives_a_bad_network() -> None:
     world = World(5, seed=10, network=NetworkModel(Exponential(0.02), loss=0.2, duplicate=0.2))
     for number in range(30):

@@ -62,7 +62,6 @@ def test_two_voters_are_replaced_in_one_change() -> None:
     settle(world)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_the_new_half_of_a_joint_configuration_does_not_elect_alone(seed: int) -> None:
     world = joint_halves_apart(seed)
@@ -70,7 +69,6 @@ def test_the_new_half_of_a_joint_configuration_does_not_elect_alone(seed: int) -
     settle(world)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 def test_an_uncommitted_change_is_rolled_back(seed: int) -> None:
     world = change_by_a_deposed_leader(seed)
@@ -79,7 +77,6 @@ def test_an_uncommitted_change_is_rolled_back(seed: int) -> None:
     settle(world)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("named", [True, False])
 def test_leadership_is_transferred(named: bool) -> None:
     world = World(5, seed=4)
@@ -122,7 +119,6 @@ def test_a_server_that_falls_too_far_behind_gets_a_snapshot() -> None:
     assert index_of(world.ask(lagging, get("key4"))) > 30
 
 
-@pytest.mark.slow
 def test_a_whole_cluster_starts_from_its_snapshots() -> None:
     world = World(3, seed=6, node_settings=SMALL)
     leader = elected(world)

@@ -31,7 +31,6 @@ def rejections(world: World, name: str) -> dict[str, str]:
     return {world.name_of(id): reason for id, reason in status["why"]["rejected"].items()}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("raft_protocol", [2, 3])
 def test_a_stale_server_is_rejected_until_it_is_wiped(raft_protocol: int, form: Form) -> None:
@@ -70,7 +69,6 @@ def test_a_stale_added_server_is_rejected() -> None:
     assert list(rejections(world, "n1")) == ["n4"]
 
 
-@pytest.mark.slow
 def test_an_id_made_from_addresses_lets_a_stale_server_return_old_values(monkeypatch: pytest.MonkeyPatch) -> None:
     """Show that the cluster ID is the only thing that keeps the stale server out."""
     monkeypatch.setattr(world_module, "new_cluster_id", lambda servers, _: legacy_cluster_id(servers))

@@ -13,7 +13,7 @@ import pytest
 from tests.agent.processes import PATIENCE_S, alive, wait_until
 from tests.systems import imitating
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")]
+pytestmark = [pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")]
 ENVIRONMENT = os.environ | imitating("macos")
 
 

@@ -16,7 +16,7 @@ from tests.agent.processes import REAL, get, running
 from tests.systems import imitating
 from tests.web.test_page_actions import ENDLESS, SHORT, search
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")]
+pytestmark = [pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")]
 ENVIRONMENT = os.environ | imitating("windows")
 MY_RAFT = str(Path(__file__).parents[1] / "grader" / "my_raft.py")
 

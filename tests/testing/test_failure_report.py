@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
 import requests
 
 from raftsim.testing import simulate
 from raftsim.testing.failure_report import EVENTS_SHOWN, last_events
 
 
-@pytest.mark.slow
 def test_failed_requests_do_not_push_out_the_fault(tmp_path):
     async def main(cluster):
         url = cluster.http_address(cluster.isolate("follower")) + "/v1/var/x"

@@ -26,13 +26,11 @@ def sell(cluster: TestedCluster, steps: list[dict[str, Any]]) -> list[int]:
     return [outcome.value for outcome in outcomes if outcome.kind == "ok"]
 
 
-@pytest.mark.slow
 def test_lists_of_faults_shrink() -> None:
     assert find(faults(), lambda steps: {"crash": "leader"} in steps, settings=FEW) == [{"crash": "leader"}]
     assert len(find(faults(), lambda steps: len(steps) >= 12, settings=FEW)) == 12
 
 
-@pytest.mark.slow
 def test_a_right_machine_gives_no_number_twice() -> None:
     @FEW
     @given(clusters(machine=Tickets), faults())
@@ -43,7 +41,6 @@ def test_a_right_machine_gives_no_number_twice() -> None:
     rule()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("machine", [Forgetful, "tests.machine.tickets:Forgetful"])
 def test_a_counter_that_is_missing_from_the_snapshot_is_found(machine: str | Callable[[], Machine]) -> None:
     @settings(FEW, phases=[phase for phase in FEW.phases if phase.name != "shrink"])

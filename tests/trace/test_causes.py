@@ -34,8 +34,6 @@ from raftsim.trace.events import (
 )
 from raftsim.trace.record import Record
 
-pytestmark = pytest.mark.slow
-
 RELAYED = {"Relay": REQUEST, "RelayReply": OUTCOME}
 
 

@@ -71,7 +71,6 @@ VALUES = st.recursive(
 )
 
 
-@pytest.mark.slow
 @given(VALUES)
 @example([nan, -inf, 1e300, True, {True: None, "True": 1}, Holder("%s\n"), Holder((1,)), Typed(2), Pair(b"a")])
 @example([Append(2, "n1", "n2", 3, 1, [], commit=3, round=9, lost_by=lost_by) for lost_by in (None, 7)])

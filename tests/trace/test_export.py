@@ -69,7 +69,6 @@ def test_the_tracks_of_perfetto_are_whole(eventful: list[Record], names: Names) 
     assert processes == {"world", "n1", "n2", "n3", "n4"}
 
 
-@pytest.mark.slow
 def test_porcupine_would_find_the_history_linearizable(calm: list[Record]) -> None:
     found = [json.loads(line) for line in porcupine_history.porcupine(calm, decode_command)]
     assert Counter(one["Input"]["Op"] for one in found)["read"] > 5
@@ -151,7 +150,6 @@ def test_what_is_no_register_is_refused() -> None:
             operations([record], decode_command)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("loss", [0.0, 0.05])
 def test_etcds_specification_is_told_what_it_waits_for(loss: float, names: Names, tmp_path: Path) -> None:
     runs.calm(tmp_path / "t", loss=loss)
@@ -186,7 +184,6 @@ def test_every_event_of_a_calm_run_is_an_action_of_etcds_specification(calm: lis
     assert len({server.commit for server in spec.servers.values()}) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name",
     [
@@ -248,7 +245,6 @@ def test_a_leader_sends_its_last_messages_before_it_steps_down(names: Names) -> 
     ]
 
 
-@pytest.mark.slow
 def test_changes_of_the_membership_are_told(eventful: list[Record], names: Names) -> None:
     events = told(eventful, names)
     changes = [change for event in events if event["name"] == "ChangeConf" for change in event["prop"]["cc"]["changes"]]

@@ -43,7 +43,6 @@ def complaint(path: str) -> str:
     return str(caught.value)
 
 
-@pytest.mark.slow
 def test_a_run_round_trips_with_the_same_digest(tmp_path: Path) -> None:
     path = tmp_path / "run.jsonl"
     digest = runs.eventful(path)
@@ -58,7 +57,6 @@ def test_a_run_round_trips_with_the_same_digest(tmp_path: Path) -> None:
     assert set(SERVER_EVENTS + RUNTIME_EVENTS) - kinds == {"error"}  # only a server with a bug has errors
 
 
-@pytest.mark.slow
 def test_identical_runs_produce_identical_files(tmp_path: Path) -> None:
     one, two = tmp_path / "one.jsonl.gz", tmp_path / "two.jsonl.gz"
     runs.calm(one)
@@ -127,7 +125,6 @@ def test_a_missing_file(tmp_path: Path) -> None:
     assert "can't read the file: Is a directory" in complaint(str(tmp_path))
 
 
-@pytest.mark.slow
 def test_a_line_has_a_limit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(file, "MAX_LINE_BYTES", 1 << 20)
     path = tmp_path / "t.gz"
@@ -140,7 +137,6 @@ def test_trailing_data(tmp_path: Path) -> None:
     assert complaint(path) == f"{path}:4: error: unexpected data after the end of the trace"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("pack", [lambda data: data, lambda data: gzip.compress(data, mtime=0)])
 def test_truncation_is_detected_at_any_offset(pack: Callable[[bytes], bytes], tmp_path: Path) -> None:
     whole = pack("".join(json.dumps(document) + "\n" for document in (FIRST, PAUSE, END)).encode())
@@ -154,7 +150,6 @@ def test_truncation_is_detected_at_any_offset(pack: Callable[[bytes], bytes], tm
         assert count(path) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "saved"),
     [
@@ -178,7 +173,6 @@ def count(path: Path) -> int:
         return len(list(trace))
 
 
-@pytest.mark.slow
 def test_a_corrupt_file_either_parses_or_raises_bad_trace(eventful_path: Path, tmp_path: Path) -> None:
     path, rng = tmp_path / "t.gz", Random(1)
     whole = eventful_path.read_bytes()
@@ -222,7 +216,6 @@ def lines(eventful_path: Path) -> list[str]:
     return gzip.decompress(eventful_path.read_bytes()).decode().splitlines()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(100))
 def test_made_up_fields(seed: int, lines: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     rng = Random(seed)

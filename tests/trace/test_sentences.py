@@ -115,7 +115,6 @@ def test_shapes(shape: object, value: object, holds: bool) -> None:
     assert fits(shape)(value) == holds
 
 
-@pytest.mark.slow
 def test_every_event_of_a_run_has_a_sentence(eventful: list[Record]) -> None:
     names = Names(runs.header().servers)
     for record in eventful:
@@ -156,7 +155,6 @@ def _without_cuts(records: list[Record], kind: str) -> list[Record]:
     ]
 
 
-@pytest.mark.slow
 def test_links_that_are_cut_at_the_same_time_are_one_highlight(tmp_path: Path) -> None:
     path = tmp_path / "calm.jsonl"
     runs.calm(path)

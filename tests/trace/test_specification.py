@@ -18,7 +18,7 @@ from tests.docs.compare import agrees
 from tests.docs.pages import DOCS, blocks
 from tests.trace.tlc import difference, environment, lay_out, needs_tlc
 
-pytestmark = [pytest.mark.slow, needs_tlc]
+pytestmark = [needs_tlc]
 
 FAULTS = """\
 name: faults

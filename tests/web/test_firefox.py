@@ -14,8 +14,6 @@ from pathlib import Path
 
 import pytest
 
-pytestmark = pytest.mark.slow
-
 BROWSER = Path(__file__).with_name("browser")
 PYODIDE = Path(__file__).with_name("node_modules") / "pyodide"
 

@@ -8,8 +8,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, get_args
 
-import pytest
-
 from raftsim.bughunt.mutants.run_with_mutant import player
 from raftsim.cli.page.generated_scripts import modules
 from raftsim.raft.messages import Vote, VoteReply
@@ -41,14 +39,12 @@ def test_generated_scripts_are_up_to_date() -> None:
         assert (STATIC / name).read_text() == text, f"raftsim/cli/page/generated_scripts.py writes {name}"
 
 
-@pytest.mark.slow
 def test_javascript_tests() -> None:
     """Run all files in one process, because `node --test` would start a process per file."""
     first, *others = map(str, HERE.glob("*.test.mjs"))
     node(*(f"--import={path}" for path in others), first)
 
 
-@pytest.mark.slow
 def test_the_web_ui_has_the_same_state_as_the_checkers(trace: Path, ghosts: Ghosts) -> None:
     """Visit the events in reverse order, so that the web UI has to rewind."""
     moments = sorted(ghosts.states, reverse=True)
@@ -66,7 +62,6 @@ def _like(found: dict[str, Any], expected: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-@pytest.mark.slow
 def test_every_event_has_the_same_sentence(trace: Path, troubled: Path) -> None:
     for path in (trace, troubled):
         names = Names(runs.header().servers)
@@ -76,7 +71,6 @@ def test_every_event_has_the_same_sentence(trace: Path, troubled: Path) -> None:
         assert page_output("sentences", path) == [sentence(record, names) for record in records]
 
 
-@pytest.mark.slow
 def test_every_command_has_the_same_description(tmp_path: Path) -> None:
     path = tmp_path / "commands.jsonl"
     with TraceWriter(str(path), runs.header()) as trace:
@@ -87,7 +81,6 @@ def test_every_command_has_the_same_description(tmp_path: Path) -> None:
     assert page_output("sentences", path) == list(map(printable, expected))
 
 
-@pytest.mark.slow
 def test_every_loss_is_described_at_both_ends(tmp_path: Path) -> None:
     path, reasons = tmp_path / "losses.jsonl", get_args(LossReason)
     assert set(WORDS["loss"]) == set(reasons)
@@ -105,7 +98,6 @@ def test_every_loss_is_described_at_both_ends(tmp_path: Path) -> None:
     assert [sentence(record, Names(servers)) for record in runs.read(path)] == told
 
 
-@pytest.mark.slow
 def test_the_event_list_shows_why_a_candidate_lost(tmp_path: Path) -> None:
     path, servers = tmp_path / "lost.jsonl", runs.header().servers
     refusals = [
@@ -136,7 +128,6 @@ SEPARATED = {
 }
 
 
-@pytest.mark.slow
 def test_isolated_servers(tmp_path: Path) -> None:
     path = tmp_path / "cuts.jsonl"
     with TraceWriter(str(path), runs.header()) as trace:
@@ -147,7 +138,6 @@ def test_isolated_servers(tmp_path: Path) -> None:
     assert [sentence(record, Names(runs.header().servers)) for record in runs.read(path)] == list(SEPARATED.values())
 
 
-@pytest.mark.slow
 def test_active_faults(troubled: Path, tmp_path: Path) -> None:
     """A trace that starts later describes the same faults."""
     faults = [record for record in runs.read(troubled) if record.kind == FAULT]
@@ -179,7 +169,6 @@ def test_active_faults(troubled: Path, tmp_path: Path) -> None:
     assert page_output("faults", later, "1000") == looks[-1:]
 
 
-@pytest.mark.slow
 def test_the_event_that_violated_an_invariant_is_found(tmp_path: Path) -> None:
     path = tmp_path / "figure-8.jsonl"
     mutant = "commit-prior-term"
@@ -218,7 +207,6 @@ INVALID_TRACES: tuple[tuple[Corruption, str], ...] = (
 )
 
 
-@pytest.mark.slow
 def test_invalid_traces_produce_clear_errors(trace: Path, tmp_path: Path) -> None:
     lines = gzip.decompress(trace.read_bytes()).splitlines()
     paths = [tmp_path / f"{number}.jsonl" for number in range(len(INVALID_TRACES))]
@@ -228,7 +216,6 @@ def test_invalid_traces_produce_clear_errors(trace: Path, tmp_path: Path) -> Non
         assert found.endswith(message)
 
 
-@pytest.mark.slow
 def test_a_truncated_compressed_file(trace: Path, tmp_path: Path) -> None:
     path = tmp_path / "short.jsonl.gz"
     path.write_bytes(trace.read_bytes()[:-1000])
@@ -238,7 +225,6 @@ def test_a_truncated_compressed_file(trace: Path, tmp_path: Path) -> None:
 # The web UI finds the same first difference between two runs as `raftsim diff`.
 
 
-@pytest.mark.slow
 def test_the_first_difference_between_two_runs(trace: Path, tmp_path: Path) -> None:
     calm = tmp_path / "calm.jsonl"
     runs.calm(calm)

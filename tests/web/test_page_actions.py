@@ -40,7 +40,6 @@ def search(address: str, name: str, scenario: str = "", mutant: str = "", **head
     return do(address, json.dumps(wish), path="/ui/search", **headers)
 
 
-@pytest.mark.slow
 def test_a_failed_search_gives_the_reason(address: str) -> None:
     assert search(address, "shrink", Authorization="").status == 403
     for name, scenario, mutant, why in (
@@ -53,13 +52,11 @@ def test_a_failed_search_gives_the_reason(address: str) -> None:
         assert (answer.status, json.loads(answer.body)) == (200, {"error": why})
 
 
-@pytest.mark.slow
 def test_an_invalid_trace_is_not_checked(address: str) -> None:
     answer = do(address, json.dumps({"search": "judge", "trace": '{"schema": 1}'}), path="/ui/search")
     assert json.loads(answer.body) == {"error": "the trace:1: error: not a valid trace header"}
 
 
-@pytest.mark.slow
 def test_a_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
     answer = search(address, "run", SHORT, "commit-prior-term")
     (tmp_path / "run.jsonl").write_bytes(answer.body)
@@ -68,7 +65,6 @@ def test_a_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
         assert (trace.header.mutant, trace.ending.verdict) == ("commit-prior-term", "pass")
 
 
-@pytest.mark.slow
 def test_a_trace_that_grows_too_long_ends_the_run(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(background_commands, "MAX_TRACE_BYTES", 100_000)
     answer = search(address, "run", ENDLESS)
@@ -99,7 +95,6 @@ def play(path: Path, monkeypatch: pytest.MonkeyPatch, long: int = 100) -> Path:
     return path
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["run.jsonl", "run.jsonl.gz"])
 def test_a_part_shows_the_same_as_the_whole_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     trace = play(tmp_path / name, monkeypatch)
@@ -119,7 +114,6 @@ def test_a_part_shows_the_same_as_the_whole_run(tmp_path: Path, monkeypatch: pyt
             assert_same_end(shown["log"], expected["log"])
 
 
-@pytest.mark.slow
 def test_an_earlier_part_reports_how_the_run_ends(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     trace = play(tmp_path / "run.jsonl.gz", monkeypatch)
     file = trace_parts.parts_file(trace)
@@ -132,7 +126,6 @@ def test_an_earlier_part_reports_how_the_run_ends(tmp_path: Path, monkeypatch: p
     assert (end["events"], end["verdict"], end["reason"]) == (2 * PART, "violated", "later in this run: invariant x")
 
 
-@pytest.mark.slow
 def test_the_parts_index_must_match_the_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An index that's corrupt or belongs to another trace is ignored. Writing a short trace removes the index."""
     trace = play(tmp_path / "run.jsonl.gz", monkeypatch)
@@ -152,7 +145,6 @@ def test_the_parts_index_must_match_the_trace(tmp_path: Path, monkeypatch: pytes
         assert sum(1 for _ in reader) == reader.ending.events
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("long", [100, 1_000_000])
 @pytest.mark.parametrize(
     "own", [b"my notes", gzip.compress(b"my notes"), gzip.compress(b"{}")], ids=["text", "gzip", "json"]
@@ -167,7 +159,6 @@ def test_an_unrelated_file_with_the_index_name_is_kept(
     assert TraceParts.find(trace) is None
 
 
-@pytest.mark.slow
 def test_many_parts_are_thinned_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trace_parts, "MAX_PARTS", 4)
     monkeypatch.setattr(trace_parts, "LONG_EVENTS", 1)

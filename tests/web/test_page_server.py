@@ -96,7 +96,6 @@ def test_a_file_that_is_not_a_trace_is_rejected(tmp_path: Path, capsys: pytest.C
 FORWARDED = "localhost:8000"  # ssh -L 8000:127.0.0.1:4646, or the published port of a container
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("host", "origin"),
     [
@@ -122,7 +121,6 @@ def test_own_pages_and_other_programs(host: str, origin: str) -> None:
     assert foreign_header(host, origin, 4646, ("raft.example",)) == ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("host", "origin", "header"),
     [

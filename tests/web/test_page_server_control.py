@@ -251,7 +251,6 @@ class Endless(Notes):
         return Future()
 
 
-@pytest.mark.slow
 def test_the_server_stops_while_a_page_follows_and_a_step_runs() -> None:
     feed, desk = Feed(), Endless()
     with PageServer(0, feed=feed, runner=desk) as server:

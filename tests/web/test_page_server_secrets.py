@@ -14,7 +14,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec
 from tests.web.asking import TIMEOUT_S
 from tests.web.browser import live
 
-pytestmark = [pytest.mark.live, pytest.mark.slow]
+pytestmark = pytest.mark.live
 
 
 def test_the_live_feed(tmp_path: Path) -> None:

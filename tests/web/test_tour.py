@@ -52,7 +52,6 @@ def events(name: str) -> list[dict[str, Any]]:
     return [json.loads(line) for line in (play(name) or b"").splitlines()[1:-1]]
 
 
-@pytest.mark.slow
 def test_the_first_timers_differ_visibly_and_the_shortest_wins() -> None:
     run = events("three-servers")
     timers = next(event["fields"][2:] for event in run if event["kind"] == "fault" and event["fields"][0] == "note")
@@ -62,20 +61,17 @@ def test_the_first_timers_differ_visibly_and_the_shortest_wins() -> None:
     assert [one for one in roles if one[1] != "follower"][:2] == [(arcs[0][1], "candidate"), (arcs[0][1], "leader")]
 
 
-@pytest.mark.slow
 def test_the_timer_arcs_between_captions_are_accurate(told: dict[str, Any]) -> None:
     assert told["arcs"]["wrong"] == []
     assert told["arcs"]["ended"] >= 5
 
 
-@pytest.mark.slow
 def test_the_stops_of_each_lesson_are_in_order(told: dict[str, Any]) -> None:
     for name, stops in told["stops"].items():
         assert all(0 < one["seq"] <= other["seq"] for one, other in pairwise(stops)), name
         assert not [text for text in texts(told, name) if "undefined" in text or "NaN" in text]
 
 
-@pytest.mark.slow
 def test_only_open_questions_have_no_answers_to_pick(told: dict[str, Any]) -> None:
     stops = [stop for name in SOLUTIONS for stop in told["stops"][name]]
     assert [stop["text"] for stop in stops if stop["isQuestion"] and not stop["guesses"]] == [
@@ -84,14 +80,12 @@ def test_only_open_questions_have_no_answers_to_pick(told: dict[str, Any]) -> No
     ]
 
 
-@pytest.mark.slow
 def test_the_answer_follows_its_question(told: dict[str, Any]) -> None:
     assert ("The network heals. Whose entry survives?", "The one from the newer term") in [
         (question, answer.partition(".")[0]) for question, answer in pairwise(texts(told, "conflict"))
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "right", "wrong"), [("vote", 5, "nothing"), ("append", 5, 4), ("commit", 4, 4)])
 def test_only_a_wrong_decision_loses_a_promised_value(told: dict[str, Any], name: str, right: int, wrong: str) -> None:
     assert texts(told, name)[-1].endswith(f"responds: x = {right}.")
@@ -100,7 +94,6 @@ def test_only_a_wrong_decision_loses_a_promised_value(told: dict[str, Any], name
     assert f"responds: x = {wrong}. The value 5 is gone" in lost
 
 
-@pytest.mark.slow
 def test_a_client_was_promised_each_value_that_is_lost() -> None:
     def promises(name: str) -> int:
         outcomes = (event["fields"][1] for event in events(name) if event["kind"] == "outcome")
@@ -110,7 +103,6 @@ def test_a_client_was_promised_each_value_that_is_lost() -> None:
     assert [promises(name) for name in (*wrong, "decide-commit")] == [1, 1, 1, 0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", SOLUTIONS)
 def test_a_task_is_solved_by_the_last_move_of_its_solution(told: dict[str, Any], name: str) -> None:
     moves = told["moves"][name]
@@ -123,7 +115,6 @@ def test_only_tour_runs_can_be_requested() -> None:
     assert play("../scenarios/split-vote") is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "name", ["split-vote", "figure-8/commit-prior-term", "lectures/figure-8/any-log-gets-the-vote"]
 )

@@ -16,7 +16,7 @@ from tests.acceptance.procedures.styles import INITIAL, STYLES
 from tests.acceptance.procedures.transcript import note
 from tests.acceptance.procedures.writers import Writers, writing_to
 
-pytestmark = [pytest.mark.live, pytest.mark.slow, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.live, pytest.mark.timeout(600)]
 
 LOCAL_PROTOCOLS = {"local-protocol-2": 2, "local-protocol-3": 3}
 

@@ -7,13 +7,14 @@ import pytest
 from tests.acceptance.products.table import COMPARISONS, rows_of
 from tests.http.acl.nomad import obstacle
 
-pytestmark = [pytest.mark.slow, pytest.mark.live, pytest.mark.timeout(1200)]
+pytestmark = [pytest.mark.live, pytest.mark.timeout(1200)]
 
 QUICK = "nomad why: majority"  # its answers do not depend on the load of the machine
 
 
 @pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=pytest.mark.slow if name == QUICK else pytest.mark.soak) for name in COMPARISONS]
+    "name",
+    [pytest.param(name, marks=pytest.mark.integration if name == QUICK else pytest.mark.soak) for name in COMPARISONS],
 )
 def test_every_row_is_right(name: str) -> None:
     program, _, _ = name.partition(" ")

@@ -57,7 +57,6 @@ def play(text: str, seed: int = 7) -> Report:
     return play_simulated(parse(text, "x.yaml"), seed, lambda _: None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
 def test_the_scenario_reproduces_the_violation_and_passes_without_the_bug(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
@@ -74,7 +73,6 @@ def test_the_scenario_reproduces_the_violation_and_passes_without_the_bug(
         assert play(text, seed).verdict == PASS
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("plant", "bounds", "condition"),
     [

@@ -82,14 +82,15 @@ def healthy() -> tuple[int, int]:
     return result.states, result.steps
 
 
-@pytest.mark.parametrize("id", [pytest.param(id, marks=[pytest.mark.slow] * (id != "any-append-cuts")) for id in FOUND])
+@pytest.mark.parametrize(
+    "id", [pytest.param(id, marks=[pytest.mark.integration] * (id != "any-append-cuts")) for id in FOUND]
+)
 def test_an_injected_bug_is_found(id: str) -> None:
     bounds, rule = FOUND[id]
     with closing(MutatedPackage(id)) as package:
         assert explore(package, bounds).violation.invariant == rule
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("id", "bounds"), DEAD_ENDS.items())
 def test_a_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
     assert DeadEndExplorer(Bounds(**bounds)).run().violation is None
@@ -97,7 +98,6 @@ def test_a_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
         assert explore(package, bounds, DeadEndExplorer.__name__).violation.invariant == GOALS[1].name
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("id", [id for id in CATALOGUE if id not in FOUND.keys() | DEAD_ENDS])
 def test_the_remaining_mutants_are_out_of_reach(id: str) -> None:
     file = CATALOGUE[id].inject.__module__.rpartition(".")[2]

@@ -10,8 +10,6 @@ from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.bughunt.explore.state_search import Explorer, Result
 from tests.bughunt.explore.planted import PLANTED, Plant
 
-pytestmark = pytest.mark.slow
-
 Cluster = tuple[ServerSummary, ...]
 
 

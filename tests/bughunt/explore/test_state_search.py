@@ -21,7 +21,6 @@ def explore(**bounds: Any) -> Result:
     return Explorer(Bounds(**bounds)).run()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -40,7 +39,6 @@ def test_raft_has_no_violations(bounds: dict[str, Any]) -> None:
     assert result.complete
 
 
-@pytest.mark.slow
 def test_two_terms_cover_every_sometimes_event() -> None:
     result = explore(terms=2, entries=0, crashes=0)
     assert (result.violation, result.complete) == (None, True)
@@ -54,7 +52,6 @@ def test_three_servers_two_terms_one_entry_one_crash() -> None:
     assert (result.violation, result.complete) == (None, True)
 
 
-@pytest.mark.slow
 def test_exploration_is_deterministic() -> None:
     one = explore(terms=1, entries=1, crashes=0)
     other = Explorer(Bounds(terms=1, entries=1, crashes=0)).run()
@@ -70,7 +67,6 @@ def test_states_that_differ_only_in_server_names_are_merged() -> None:
     assert (len(after), len(fingerprints)) == (3, 1)
 
 
-@pytest.mark.slow
 def test_the_search_stops_at_the_state_limit() -> None:
     result = explore(terms=2, max_states=100)
     assert not result.complete
@@ -86,7 +82,6 @@ def test_invalid_bounds_are_rejected(bounds: dict[str, Any], complaint: str) -> 
         Bounds(**bounds)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
 def test_an_injected_bug_is_found(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
@@ -101,13 +96,11 @@ def test_an_injected_bug_is_found(
     assert all(descriptions)
 
 
-@pytest.mark.slow
 def test_the_same_bounds_pass_without_the_injected_bugs() -> None:
     assert explore(terms=1, entries=0, crashes=1).violation is None
     assert explore(terms=1, entries=0, crashes=0, nodes=4, duplicate=True, max_states=20_000).violation is None
 
 
-@pytest.mark.slow
 def test_events_are_recorded_at_their_minimum_depth() -> None:
     seen = explore(terms=2, entries=0, crashes=0).seen
     assert seen[COMMITTED] < seen[OLD_COMMITTED]
@@ -117,7 +110,6 @@ def test_events_are_recorded_at_their_minimum_depth() -> None:
 ELECTION, COMMON_LOG = (goal.name for goal in GOALS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -131,7 +123,6 @@ def test_raft_has_no_dead_end(bounds: dict[str, Any]) -> None:
     assert (result.violation, result.complete) == (None, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("plant", "bounds", "goal", "steps"),
     [
@@ -158,13 +149,11 @@ def test_a_dead_end_is_reported_with_the_shortest_path(
     assert all(describe_action(mapper.worlds, before, action) for before, action in result.story)
 
 
-@pytest.mark.slow
 def test_an_unexplored_state_is_not_a_dead_end() -> None:
     result = DeadEndExplorer(Bounds(terms=2, entries=0, crashes=0, max_states=3_000)).run()
     assert (result.violation, result.complete) == (None, False)
 
 
-@pytest.mark.slow
 def test_an_invariant_violation_takes_precedence_over_dead_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     figure_8(monkeypatch)
     result = DeadEndExplorer(Bounds(terms=2, entries=0, crashes=0)).run()

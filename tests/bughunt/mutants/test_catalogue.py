@@ -11,8 +11,6 @@ from raftsim.bughunt.mutants.catalogue import CATALOGUE, MUTANT_MODULES
 from raftsim.bughunt.mutants.mutant import Mutant
 from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, check_trap, trap_file
 
-pytestmark = pytest.mark.slow
-
 KNOWN = {
     "B01", "B02", "B03", "B04", "B05", "B07", "B09", "B12", "B13", "B15", "B16", "B21", "B24", "B25",
     "B26", "B27", "B28", "B29", "B31", "B35", "B38", "B39", "B40", "B42", "B44", "B46", "B47", "B49",

@@ -21,7 +21,6 @@ def copy() -> Copy:
     return Copy()
 
 
-@pytest.mark.slow
 def test_copy_has_separate_classes_and_functions(copy: Copy) -> None:
     assert copy.module("raft.raft").Raft is not Raft
     assert copy.module("raft.raft").Raft is copy.module("server.request_router").Raft
@@ -30,7 +29,6 @@ def test_copy_has_separate_classes_and_functions(copy: Copy) -> None:
     copy.close()
 
 
-@pytest.mark.slow
 def test_lazy_imports_resolve_to_the_copy(copy: Copy) -> None:
     scenario = copy.module("scenario.language.load").parse("name: x\nsteps:\n  - run: 1s\n", "x.yaml")
     report = copy.module("scenario.runner").play_simulated(scenario, 1, lambda _: None)
@@ -39,13 +37,11 @@ def test_lazy_imports_resolve_to_the_copy(copy: Copy) -> None:
     copy.close()
 
 
-@pytest.mark.slow
 def test_copy_behaves_like_the_real_package(copy: Copy) -> None:
     assert copy.module("bughunt.swarm.swarm_run").play(3, 2.0).digest == play(3, 2.0).digest
     copy.close()
 
 
-@pytest.mark.slow
 def test_closing_a_copy_unloads_its_modules(copy: Copy) -> None:
     copy.module("raft.raft")
     copy.close()
@@ -54,7 +50,6 @@ def test_closing_a_copy_unloads_its_modules(copy: Copy) -> None:
         copy.module("raft.raft")
 
 
-@pytest.mark.slow
 def test_mutant_affects_only_its_copy() -> None:
     before = commitment.advance_commit
     with closing(MutatedPackage("commit-prior-term")) as copy:
@@ -88,7 +83,6 @@ def _functions(package: str) -> dict[tuple[str, ...], object]:
     return {(*place, str(key)): value for place, space in spaces.items() for key, value in space.items()}
 
 
-@pytest.mark.slow
 def test_dispatch_tables_use_the_replacement(copy: Copy) -> None:
     raft, election = copy.module("raft.raft"), copy.module("raft.election")
     kinds = [kind for kind, handler in raft.HANDLERS.items() if handler is election.on_vote]
@@ -102,7 +96,6 @@ def test_dispatch_tables_use_the_replacement(copy: Copy) -> None:
     copy.close()
 
 
-@pytest.mark.slow
 def test_replacing_a_missing_function_fails(copy: Copy) -> None:
     replace, raft = copy.module("bughunt.mutants.mutant").replace, copy.module("raft.raft").Raft
     with pytest.raises(AttributeError, match="no_such_method"):

@@ -9,8 +9,6 @@ import pytest
 
 from raftsim.bughunt.sweep.mutant_hunt import hunt
 
-pytestmark = pytest.mark.slow
-
 SEEDS = 40
 STORM_S = 10.0
 FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't find the mutant

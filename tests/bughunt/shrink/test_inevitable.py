@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -38,7 +37,6 @@ def play_with(mutant: str) -> PlayBranch:
     return otherwise
 
 
-@pytest.mark.slow
 def test_a_bug_that_needs_a_restart_and_one_that_needs_no_fault() -> None:
     restart = "entries-before-term"
     search = Search(trap_file(CATALOGUE[restart]).read_text(), 1, play_with(restart), lambda _: None)

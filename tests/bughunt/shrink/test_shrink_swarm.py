@@ -31,7 +31,6 @@ def shrink_swarm_run(seed: int, runner: CandidateRunner, runs: int) -> Shrinker:
     return shrinker
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("seed", "mutant", "judge", "steps"),
     [
@@ -52,7 +51,6 @@ def test_a_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, judge:
     assert healthy.judge != judge
 
 
-@pytest.mark.slow
 def test_a_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
     """With this bug, the new non-voter's copy counts toward the quorum while the voter n2 is down."""
     head, runner = {"name": "x", "cluster": {"nodes": 2}}, CandidateRunner("learners-count")
@@ -71,7 +69,6 @@ def test_a_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
     assert ("join: {ids: [n4], member: false}" in text, "n3" in text) == (True, False), text
 
 
-@pytest.mark.slow
 def test_a_failure_that_does_not_replay_falls_back_to_a_later_seed() -> None:
     runner = CandidateRunner("count-own-unsynced")
     failing = runner.record(5, 4.0)
@@ -124,7 +121,6 @@ def test_every_action_converts_to_steps() -> None:
     assert parse(write(document), "x")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("recording", "text"),
     [

@@ -61,7 +61,6 @@ def padded(name: str) -> str:
     return text if name in EXACT else f"{head}steps:\n{NOISE}{steps}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "mutant", "judge", "steps", "servers"),
     [*TRAPS, *(pytest.param(*trap, marks=pytest.mark.soak) for trap in LONG_TRAPS)],
@@ -151,7 +150,6 @@ class Counter:
 """
 
 
-@pytest.mark.slow
 def test_a_different_exception_is_a_different_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Without the first commands, the machine fails sooner, but because of its other bug."""
     (tmp_path / "two_bugs.py").write_text(TWO_BUGS)
@@ -175,7 +173,6 @@ steps:
 """
 
 
-@pytest.mark.slow
 def test_a_candidate_that_also_fails_without_the_mutant_is_rejected() -> None:
     """A leader that gets no requests can't tell that its disk has stalled."""
     runner, document = CandidateRunner("leader-with-stuck-disk-stays"), read(STUCK)
@@ -226,7 +223,6 @@ def test_a_passing_run_is_not_shrunk() -> None:
         shrunk("name: x\nsteps:\n  - heal: all\n", 4)
 
 
-@pytest.mark.slow
 def test_the_same_input_gives_the_same_file() -> None:
     text = (FOLDER / "stale-vote-reply.yaml").read_text()
     one, two = (
@@ -235,7 +231,6 @@ def test_the_same_input_gives_the_same_file() -> None:
     assert one == two
 
 
-@pytest.mark.slow
 def test_the_best_result_is_kept_when_the_budget_runs_out() -> None:
     runner = CandidateRunner("commit-prior-term")
     text = (FOLDER / "figure-8.yaml").read_text()

@@ -1,7 +1,5 @@
 """Recording and replaying swarm runs."""
 
-import pytest
-
 from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.swarm_recording import Act, record
@@ -13,7 +11,6 @@ from raftsim.scenario.steps.run_report import LIVENESS
 from tests.bughunt.shrink.test_shrink_swarm import HEAD
 
 
-@pytest.mark.slow
 def test_a_recording_is_complete_and_does_not_change_the_run() -> None:
     recordings = [record(seed, 4.0) for seed in range(9)]
     verbs = {act.verb for recording in recordings for act in recording.acts}
@@ -30,7 +27,6 @@ def test_a_recording_is_complete_and_does_not_change_the_run() -> None:
         assert parse(write(scenario_of(recording.head, done, "")), "x")
 
 
-@pytest.mark.slow
 def test_a_replay_follows_the_servers_that_win_its_elections() -> None:
     """This run's faults must hit two leaders, each just as it's elected."""
     runner = CandidateRunner("joint-left-after-failed-transfer")

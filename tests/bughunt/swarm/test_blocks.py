@@ -81,7 +81,6 @@ def test_a_change_after_a_failure_that_the_leader_could_see_blocks_avoidably(los
     assert not block_after_repair(world, losses).unavoidable
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("check_quorum", [True, False])
 def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quorum, monkeypatch):
     monkeypatch.setattr(membership, "roll_back_change", lambda *_: None)

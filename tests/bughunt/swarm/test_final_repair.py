@@ -44,7 +44,6 @@ def test_the_log_is_only_corrupted_where_recovery_must_detect_it() -> None:
 LOSING_SEEDS = range(12)
 
 
-@pytest.mark.slow
 def test_a_failure_after_quorum_loss_is_not_a_bug() -> None:
     endings = [play(seed, 8.0, keep_copies=False) for seed in LOSING_SEEDS]
     assert {ending.verdict for ending in endings} == {"pass", "unrecoverable"}
@@ -57,7 +56,6 @@ def test_a_failure_with_a_quorum_of_copies_is_a_bug(monkeypatch: pytest.MonkeyPa
     assert any(play(seed, 8.0).verdict == "violated" for seed in LOSING_SEEDS)
 
 
-@pytest.mark.slow
 def test_a_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.MonkeyPatch) -> None:
     """The network is never healed, so the run must not pass."""
     monkeypatch.setattr(World, "heal", lambda _: None)
@@ -65,7 +63,6 @@ def test_a_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.Monk
     assert first_violated().judge in {final_repair.CONVERGENCE, final_repair.SERVICE}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("looks", [1, 2])
 def test_removed_servers_are_stopped_if_they_prevent_every_election(looks, monkeypatch):
     """The removed server campaigns so often that no other election finishes."""
@@ -103,7 +100,6 @@ def test_convergence_fails_early_if_there_is_no_progress() -> None:
     assert world.now < 2 * final_repair.STUCK_S
 
 
-@pytest.mark.slow
 def test_convergence_waits_for_a_slow_cluster_that_makes_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     """A server has missed 100 entries and receives them one at a time."""
     monkeypatch.setattr(final_repair, "STUCK_S", 0.5)

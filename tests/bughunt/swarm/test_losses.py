@@ -30,7 +30,6 @@ def choices(losses):
     return [losses.choose_disks() for _ in range(50)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("servers", "most"), [(3, 1), (4, 1), (5, 2)])
 def test_only_a_minority_is_lost_until_its_votes_are_back(servers, most):
     world, losses = healthy(servers)
@@ -116,7 +115,6 @@ def test_without_the_limit_the_loss_of_a_quorum_is_reported():
     assert losses.quorum_loss == "quorum lost after disk loss on n2, n3 (voters: n1, n2, n3)"
 
 
-@pytest.mark.slow
 def test_a_server_with_a_corrupt_log_comes_back_on_an_empty_disk():
     storms = (Storm(seed) for seed in range(1000))
     for storm in (storm for storm in storms if storm.weather.wipe and not storm.weather.change):

@@ -31,14 +31,12 @@ def test_recovery_regression_seeds(seed: int) -> None:
     assert play(seed, 5.0).verdict == "pass"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("seed", "storm_s"), [(1001329, 10.0), (2001874, 5.0)])
 def test_the_cluster_has_time_to_recover_from_a_disk_loss_after_the_storm(seed, storm_s) -> None:
     """In these seeds, an earlier election deposes the leader, or a voter takes 10 seconds to receive a snapshot."""
     assert play(seed, storm_s).verdict == "pass"
 
 
-@pytest.mark.slow
 def test_no_false_alarm(endings: list[Ending]) -> None:
     assert [
         (seed, ending.judge, ending.text)
@@ -47,7 +45,6 @@ def test_no_false_alarm(endings: list[Ending]) -> None:
     ] == []
 
 
-@pytest.mark.slow
 def test_a_server_may_reject_a_read_while_it_receives_a_snapshot_in_tiny_chunks() -> None:
     assert play(51000141).verdict == "pass"
 
@@ -63,7 +60,6 @@ def test_no_false_alarm_in_many_seeds() -> None:
     assert set(FACTS) <= set(seen)
 
 
-@pytest.mark.slow
 def test_the_swarm_is_not_vacuous(endings: list[Ending]) -> None:
     """An event only has to occur in some seeds, and a few rare events may not occur in this sample at all."""
     seen = {fact for ending in endings for fact in ending.facts}
@@ -83,7 +79,6 @@ def outcome(seed: int) -> str:
     return repr([getattr(ending, field.name) for field in fields(ending)])
 
 
-@pytest.mark.slow
 def test_a_seed_repeats_in_two_processes_with_different_hash_seeds() -> None:
     program = "from tests.bughunt.swarm.test_swarm_run import outcome; print(outcome(3)); print(outcome(8))"
     found = hashseeds.outputs(program)
@@ -95,7 +90,6 @@ def first_violated(seeds: Iterable[int] = range(40)) -> Ending:
     return next(ending for ending in (play(seed, SHORT_S) for seed in seeds) if ending.verdict == "violated")
 
 
-@pytest.mark.slow
 def test_the_client_history_reveals_duplicate_commands(monkeypatch: pytest.MonkeyPatch) -> None:
     def forgetful(machine: Sessions, index: int, id: int, sequence: int, command: bytes) -> dict[str, object]:
         del id, sequence
@@ -111,7 +105,6 @@ def test_the_client_history_reveals_duplicate_commands(monkeypatch: pytest.Monke
     }
 
 
-@pytest.mark.slow
 def test_stale_reads_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     right = Script.next
 

@@ -21,7 +21,6 @@ def found(chance: float, wanted: int, most: int, rng: Random) -> Hunt:
     return Hunt("m", seeds, finds, wanted, None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("chance", [0.003, 0.1, 0.7, 1.0])
 @pytest.mark.parametrize("most", [50, 100_000])
 def test_the_interval_contains_the_true_mean_in_95_percent(chance: float, most: int) -> None:
@@ -64,7 +63,6 @@ def test_a_seed_that_also_fails_without_the_mutant_is_not_a_find(monkeypatch: py
     assert hunt("", [seed], 1, 5.0).finds == 1
 
 
-@pytest.mark.slow
 def test_the_package_without_a_mutant_has_no_findings() -> None:
     none = hunt("", range(4), 1, 5.0)
     assert (none.seeds, none.finds, none.judges) == (4, 0, {})

@@ -35,7 +35,6 @@ def tally_of(subject: Subject, seeds: range, executor: Executor, workers: int = 
     return tally
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("subject", [SHORT, CRASH], ids=["swarm", "scenario"])
 def test_a_process_pool_matches_a_single_process(subject: Subject) -> None:
     seeds = range(5, 9)
@@ -56,7 +55,6 @@ def test_a_dask_cluster_matches_a_single_process() -> None:
         assert _plain(tally_of(CRASH, range(6), executor)) == _plain(tally_of(CRASH, range(6), Inline()))
 
 
-@pytest.mark.slow
 def test_an_injected_bug_is_reported_once() -> None:
     tally = tally_of(Swarm(10.0), range(12), planted.hasty())
     assert tally.count(FAILED) > 4
@@ -68,7 +66,6 @@ def test_an_injected_bug_is_reported_once() -> None:
     assert not any(char.isdigit() for char in name)
 
 
-@pytest.mark.slow
 def test_a_run_that_raises_is_a_finding() -> None:
     tally = tally_of(CRASH, range(5), planted.clumsy())
     ((name, group),) = tally.ordered()
@@ -76,7 +73,6 @@ def test_a_run_that_raises_is_a_finding() -> None:
     assert sorted(group.seeds) == list(range(5))
 
 
-@pytest.mark.slow
 def test_an_interruption_cancels_waiting_jobs() -> None:
     tally = Tally()
     with pytest.raises(KeyboardInterrupt):
@@ -93,7 +89,6 @@ def _plain(tally: Tally) -> object:
     return plain
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
 def test_workers_exit_when_the_sweep_is_killed(method: str) -> None:
     """With `forkserver`, Python's default since 3.14, the workers aren't children of the sweep."""
@@ -109,7 +104,6 @@ def test_workers_exit_when_the_sweep_is_killed(method: str) -> None:
     assert worker is None or worker.wait(60)
 
 
-@pytest.mark.slow
 def test_ctrl_c_kills_running_jobs() -> None:
     """This must work even if the workers inherited a SIGTERM handler."""
 

@@ -116,7 +116,6 @@ def test_a_value_that_was_read_must_be_durable_too() -> None:
     assert "was never written" in str(lost_writes([OLD], {"x": "strange"}, 9.0, Map()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
 def test_a_valid_history_has_no_violations(seed: int) -> None:
     mix = Mix(10, 3, 2_000, cas=0.3, deletes=0.05 * seed, lists=0.1, open=0, indexed=True)

@@ -31,7 +31,6 @@ def op(
     return Operation(process, function, key, argument, output, called, returned)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "first", [2_000, *(pytest.param(first, marks=pytest.mark.soak) for first in range(0, 5_000, 500) if first != 2_000)]
 )
@@ -160,7 +159,6 @@ def test_registers_are_checked_like_maps() -> None:
     assert linearizable([op("a", "read", "x", None, 7, 0, 1)], Register()).verdict == VIOLATED
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cas", [0, 0.3])
 @pytest.mark.parametrize("seed", range(5))
 def test_every_mutation_of_a_good_history_is_found(seed: int, cas: float) -> None:
@@ -196,7 +194,6 @@ def test_counterexample_text_for_a_stale_read() -> None:
     ]
 
 
-@pytest.mark.slow
 def test_a_valid_claimed_order_proves_linearizability() -> None:
     history = generate(Mix(50, 5, 20_000, cas=0.2, deletes=0.1, lists=0.1, open=0, indexed=True), seed=1)
     assert linearizable(history, Map()).decided_by == {"witness": 1}
@@ -219,7 +216,6 @@ def test_an_invalid_claimed_order_is_reported() -> None:
     assert "every completed operation exactly once" in linearizable(early, Map(), order=[0, 1, 1]).order
 
 
-@pytest.mark.slow
 def test_an_exhausted_budget_is_unknown_not_a_pass() -> None:
     good = generate(Mix(clients=50, keys=5, operations=2_000, cas=0.3), seed=1)
     judgement = linearizable(good, Map(), budget=NOTHING)
@@ -238,7 +234,6 @@ def test_a_violation_is_found_despite_an_undecidable_key() -> None:
     assert linearizable(history, Map(), budget=budget).verdict == VIOLATED
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("mix", "stage"),
     [

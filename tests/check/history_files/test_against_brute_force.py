@@ -8,15 +8,12 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.check import OK, VIOLATED
 from raftsim.check.history_files.history import Reading
 from raftsim.grader.check_history import check_history
-
-pytestmark = pytest.mark.slow
 
 # Keys and values are JSON text, which is also EDN, so that 1, 1.0, and true stay distinct in Python.
 SCALARS = ["1", '"1"', "1.0", "true"]

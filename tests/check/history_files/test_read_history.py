@@ -177,7 +177,6 @@ def test_edn_values() -> None:
     assert [*map(forms.shown, edn_values(text))] == [r'{"ab" [nil true 1.5 [x] \( ##Inf], :a #inst "2026", :b #{1 2}}']
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("start", "filler"), [("[", " "), ('{:a "', "x"), ('{"a": "', "x"), ("{:a [", "[]"), ('{"a": [', "[],"), (";", ";")]
 )

@@ -13,7 +13,6 @@ from tests.cli.commands.test_export import FORMATS
 SCENARIO = "name: mine\nsteps:\n  - until: {leader: one}\n  - check: {elections: {max: 0}}\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "option"),
     [
@@ -48,7 +47,6 @@ def test_traces_and_reports_with_tokens(acl: str, mode: int, folder: Path) -> No
     assert written == dict.fromkeys(("run.jsonl", "run.html", "run.json", "run.xml"), mode)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("args", [["replay"], ["explain"], ["diff"], *(["export", form] for form in FORMATS)])
 def test_a_bad_file_is_one_line(
     args: list[str], crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]

@@ -21,7 +21,6 @@ def test_do_and_set_are_checked_and_repeated_in_the_replay_line(capsys: pytest.C
     assert "unknown key 'clutser' in a scenario (did you mean 'cluster'?)" in error
 
 
-@pytest.mark.slow
 def test_bundled_scenarios_are_found_by_name_in_any_directory(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert not list(folder.iterdir())
     assert sorted(path.stem for path in bundled_directory("scenarios").glob("*.yaml")) == list(names())
@@ -29,7 +28,6 @@ def test_bundled_scenarios_are_found_by_name_in_any_directory(folder: Path, caps
     assert capsys.readouterr().out.endswith("Replay: raftsim run remove-leader -seed=3\n")
 
 
-@pytest.mark.slow
 def test_an_unknown_name_is_answered_with_the_nearest(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "outage.yaml").write_text("name: outage\nsteps: [{run: 1s}]\n")
     for name, error in (

@@ -76,7 +76,6 @@ def test_text_after_the_cursor_is_ignored() -> None:
     assert line_before_cursor({"COMP_LINE": "raftsim ver"}) == "raftsim ver"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
 def test_the_shell_accepts_the_script(shell: str) -> None:
     code, out, err = run("completion", shell)
@@ -85,7 +84,6 @@ def test_the_shell_accepts_the_script(shell: str) -> None:
         subprocess.run([shell, "-n"], input=out, text=True, check=True, timeout=20)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not shutil.which("bash"), reason="there is no bash")
 def test_completion_in_a_real_bash(tmp_path: Path) -> None:
     """Types a line and a tab into a bash on a pseudo-terminal."""

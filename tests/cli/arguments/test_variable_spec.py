@@ -34,7 +34,6 @@ def sent(stub: Stub) -> tuple[str, dict[str, Any]]:
     return request.target, json.loads(request.body)
 
 
-@pytest.mark.slow
 def test_a_saved_variable_can_be_restored(stub: Stub, tmp_path: Path) -> None:
     """The saved modify index is used as the check index, unless the variable is written to a different location."""
     stub.on("GET", PATH, CHANGED)
@@ -64,7 +63,6 @@ def test_a_specification_in_hcl(stub: Stub, tmp_path: Path) -> None:
     assert document["Items"] == {"color": "red", "a.b": "9", "cert": "one\ntwo\n", "key": "three\n  four\n", "new": "1"}
 
 
-@pytest.mark.slow
 def test_a_specification_on_standard_input(stub: Stub) -> None:
     stub.on("PUT", PATH, VARIABLE)
     for args, text in [
@@ -76,7 +74,6 @@ def test_a_specification_on_standard_input(stub: Stub) -> None:
         assert sent(stub)[1] == {"Namespace": "default", "Path": "app/config", "Items": {"a": "1"}}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "text", "error"),
     [
@@ -107,7 +104,6 @@ def test_values_survive_hcl(stub: Stub, tmp_path: Path) -> None:
     assert sent(stub)[1]["Items"] == items
 
 
-@pytest.mark.slow
 def test_init_writes_an_example_that_put_accepts(stub: Stub, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     stub.on("PUT", "/v1/var/x", VARIABLE)
@@ -119,7 +115,6 @@ def test_init_writes_an_example_that_put_accepts(stub: Stub, tmp_path: Path, mon
     assert run("var", "init")[::2] == (1, 'File "spec.nv.hcl" already exists\n')
 
 
-@pytest.mark.slow
 def test_template_output_and_no_output(stub: Stub) -> None:
     stub.on("GET", PATH, VARIABLE)
     stub.on("PUT", PATH, VARIABLE)
@@ -133,7 +128,6 @@ def test_template_output_and_no_output(stub: Stub) -> None:
     assert run("var", "get", "-template=x", "a").err == "-template can only be used with -out=go-template\n"
 
 
-@pytest.mark.slow
 def test_listing_names_with_pagination(stub: Stub) -> None:
     other = {**VARIABLE, "Namespace": "team", "Path": "z"}
     stub.on("GET", "/v1/vars", [VARIABLE, other], **{"X-Nomad-Nexttoken": "team.zz"})
@@ -150,7 +144,6 @@ def test_listing_names_with_pagination(stub: Stub) -> None:
     assert json.loads(run("var", "list", "-per-page=2", "-json", NOMAD_ADDR=stub.address).out) == [VARIABLE, other]
 
 
-@pytest.mark.slow
 def test_changing_a_locked_variable_requires_the_lock(stub: Stub) -> None:
     """The server responds with a zero-valued conflict, just as it does for a variable that doesn't exist."""
     nothing = {"ModifyIndex": 0, "Namespace": "default", "Path": "app/config"}

@@ -70,7 +70,6 @@ def sent(stub: Stub) -> Any:
     return json.loads(stub.requests[-1].body)
 
 
-@pytest.mark.slow
 def test_bootstrap(stub: Stub) -> None:
     stub.on("PUT", "/v1/acl/bootstrap", MANAGEMENT)
     assert run("acl", "bootstrap", NOMAD_ADDR=stub.address) == (0, SHOWN_MANAGEMENT, "")
@@ -81,7 +80,6 @@ def test_bootstrap(stub: Stub) -> None:
     assert sent(stub) == {"BootstrapSecret": ID}
 
 
-@pytest.mark.slow
 def test_a_second_bootstrap_fails(stub: Stub) -> None:
     stub.on("PUT", "/v1/acl/bootstrap", "ACL bootstrap already done (reset index: 8)", 400)
     done = run("acl", "bootstrap", NOMAD_ADDR=stub.address)
@@ -101,7 +99,6 @@ def test_create_a_token(stub: Stub) -> None:
     assert sent(stub) == wanted
 
 
-@pytest.mark.slow
 def test_create_a_token_with_roles(stub: Stub) -> None:
     stub.on("PUT", "/v1/acl/token", {**CLIENT, "Roles": [{"ID": ID, "Name": "viewer"}]})
     made = run("acl", "token", "create", "-role-name=viewer", f"-role-id={ID}", NOMAD_ADDR=stub.address)
@@ -110,7 +107,6 @@ def test_create_a_token_with_roles(stub: Stub) -> None:
     assert sent(stub)["Roles"] == [{"ID": ID}, {"Name": "viewer"}]
 
 
-@pytest.mark.slow
 def test_create_a_token_with_known_ids(stub: Stub, tmp_path: Path) -> None:
     stub.on("PUT", "/v1/acl/token", CLIENT)
     secret = tmp_path / "secret.txt"
@@ -124,7 +120,6 @@ def test_create_a_token_with_known_ids(stub: Stub, tmp_path: Path) -> None:
         )
 
 
-@pytest.mark.slow
 def test_update_changes_only_the_given_fields(stub: Stub) -> None:
     path = f"/v1/acl/token/{ID}"
     stub.on("GET", path, CLIENT)
@@ -140,7 +135,6 @@ def test_update_changes_only_the_given_fields(stub: Stub) -> None:
     assert sent(stub) == {**kept, "Roles": [{"Name": "viewer"}]}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("args", "path"), [(["self"], "self"), (["info", ID], ID)])
 def test_token_info(stub: Stub, args: list[str], path: str) -> None:
     stub.on("GET", f"/v1/acl/token/{path}", CLIENT)
@@ -150,7 +144,6 @@ def test_token_info(stub: Stub, args: list[str], path: str) -> None:
     assert stub.requests[-1].headers["X-Nomad-Token"] == "mine"
 
 
-@pytest.mark.slow
 def test_own_policies(stub: Stub) -> None:
     stub.on("GET", "/v1/acl/policy/self", [{"Name": "readers"}])
     stub.on("GET", "/v1/acl/token/self", CLIENT)
@@ -175,13 +168,11 @@ Bootstrap Token  management  true    {ID}  false
     assert run("acl", "token", "list", NOMAD_ADDR=stub.address) == (0, "No tokens found\n", "")
 
 
-@pytest.mark.slow
 def test_delete_a_token(stub: Stub) -> None:
     stub.on("DELETE", f"/v1/acl/token/{ID}")
     assert run("acl", "token", "delete", ID, NOMAD_ADDR=stub.address) == (0, f"Token {ID} successfully deleted\n", "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "prefix"),
     [
@@ -212,7 +203,6 @@ def test_permission_denied(stub: Stub, args: list[str], prefix: str) -> None:
     assert run("acl", *args, NOMAD_ADDR=stub.address) == (1, "", f"{prefix}: {DENIED}")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "args", [["token", "info"], ["token", "list", "x"], ["policy", "apply", "x"], ["token", "create", "-type=x"]]
 )

@@ -2,13 +2,9 @@
 
 from pathlib import Path
 
-import pytest
-
 from tests.cli.commands.test_acl import sent
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
-
-pytestmark = pytest.mark.slow
 
 POLICY = {"Name": "p", "Description": "", "Rules": "agent {}", "CreateIndex": 3, "ModifyIndex": 4}
 

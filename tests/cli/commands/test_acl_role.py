@@ -2,14 +2,11 @@
 
 import json
 
-import pytest
-
 from tests.cli.commands.test_acl import ID, sent
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
 
 
-@pytest.mark.slow
 def test_roles(stub: Stub) -> None:
     role = {"ID": ID, "Name": "viewer", "Description": "", "Policies": [{"Name": "b"}, {"Name": "a"}]}
     stub.on("PUT", "/v1/acl/role", role | {"CreateIndex": 3, "ModifyIndex": 4})

@@ -21,7 +21,6 @@ def measured(**changes: Any) -> dict[str, Any]:
     return status(times(30, 1, 2, 3, 4, 5), times(30, 1, 2, 3, 4, 250), times(30, 1, 2, 4, 8, 9)) | changes
 
 
-@pytest.mark.slow
 def test_the_table_has_one_recommended_row_and_its_keys_can_be_copied(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["advise", "-latency=10ms..20ms", "-pause=0s", *FEW]) == 0
     printed = capsys.readouterr().out
@@ -36,7 +35,6 @@ def test_the_table_has_one_recommended_row_and_its_keys_can_be_copied(capsys: py
     assert "3 servers, 1 failed, one-way latency 10 ms to 20 ms (mean 15 ms), write latency 0 ms" in printed
 
 
-@pytest.mark.slow
 def test_json_does_not_depend_on_the_process_count(capsys: pytest.CaptureFixture[str]) -> None:
     words = ["advise", "-latency=10ms", "-write=1ms..3ms", "-servers=5", "-failed=2", "-trials=60", "-json"]
     assert main([*words, "-j=1"]) == 0
@@ -51,7 +49,6 @@ def test_json_does_not_depend_on_the_process_count(capsys: pytest.CaptureFixture
     assert check_value("test", "raftsim.election_timeout_min", told) == pytest.approx(best["TimeoutMin"])
 
 
-@pytest.mark.slow
 def test_latencies_come_from_the_leader(stub: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     stub.on("GET", f"{PATH}?leader=true", measured())
     assert main(["advise", f"-address={stub.address}", "-json", *FEW]) == 0
@@ -113,7 +110,6 @@ def test_invalid_values_get_a_one_line_error(words: list[str], told: str, capsys
     assert capsys.readouterr() == ("", f"Can't recommend timeouts: {told}\n")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("words", [["-trials=1"], ["-servers=many"], ["-j=0"], ["now"]])
 def test_bad_options_are_rejected(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["advise", "-latency=1ms", *words]) == 2

@@ -43,7 +43,6 @@ def leader() -> str | None:
     return next((node["name"] for node in nodes() if node["role"] == "leader"), None)
 
 
-@pytest.mark.slow
 def test_cluster_lifecycle(home: Path) -> None:
     http, rpc = free_base_ports(3)
     started = ok("start", f"-http-port={http}", f"-rpc-port={rpc}").splitlines()
@@ -96,7 +95,6 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert refused("status").startswith("cluster 'default' not found. To start it, run ")
 
 
-@pytest.mark.slow
 def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     http, rpc = free_base_ports(1)
     ok("start", "-name=one", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}", "-raft-protocol=3")
@@ -109,7 +107,6 @@ def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     assert [path.name for path in (home / "clusters").iterdir()] == ["one"]
 
 
-@pytest.mark.slow
 def test_destroy_keeps_a_custom_data_directory(tmp_path: Path) -> None:
     data = tmp_path / "data"
     ok("start", "-nodes=1", "-http-port=0", "-rpc-port=0", f"-data-dir={data}")
@@ -124,7 +121,6 @@ def test_invalid_cluster_name() -> None:
 # `raftsim advise`
 
 
-@pytest.mark.slow
 def test_a_running_cluster_is_measured(home: Path) -> None:
     """Any server can be queried. The leader's measurements are plausible for a single host, and the advice is valid."""
     del home
@@ -169,7 +165,6 @@ def why(address: str, *words: str) -> str:
     return raftsim("why", *words, env={"NOMAD_ADDR": f"http://{address}"}).stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("raft_protocol", [2, 3])
 def test_add_promote_demote_and_replace_with_a_fourth_server(home: Path, raft_protocol: int) -> None:
     del home
@@ -202,7 +197,6 @@ def test_add_promote_demote_and_replace_with_a_fourth_server(home: Path, raft_pr
     assert set(members(address)) == {"n1.global", "n2.global"}
 
 
-@pytest.mark.slow
 def test_wiped_server_is_detected_and_rejoins(home: Path) -> None:
     address = start(2)
     variable = raftsim("var", "put", "app/db", "user=alice", env={"NOMAD_ADDR": f"http://{address}"})
@@ -225,7 +219,6 @@ def test_wiped_server_is_detected_and_rejoins(home: Path) -> None:
     assert found.stdout == "alice"
 
 
-@pytest.mark.slow
 def test_why_explains_the_outage_after_losing_two_of_three_disks(home: Path) -> None:
     del home
     start(2)
@@ -239,7 +232,6 @@ def test_why_explains_the_outage_after_losing_two_of_three_disks(home: Path) -> 
     assert all(node["role"] != "leader" for node in nodes())
 
 
-@pytest.mark.slow
 def test_wipe_accepts_an_empty_server_but_not_an_unknown_one(home: Path) -> None:
     del home
     start(2)
@@ -248,7 +240,6 @@ def test_wipe_accepts_an_empty_server_but_not_an_unknown_one(home: Path) -> None
     assert refused("node", "wipe", "n9").startswith("unknown server 'n9'")
 
 
-@pytest.mark.slow
 def test_why_reports_a_full_disk_and_suggests_working_commands() -> None:
     address = start(2)
     full = next(node for node in nodes() if node["http_address"] != address)
@@ -295,7 +286,6 @@ def a_follower() -> dict[str, Any]:
     return next(node for node in nodes() if node["role"] == "follower")
 
 
-@pytest.mark.slow
 def test_a_dead_server_is_forced_to_leave_and_a_leader_leaves(home: Path) -> None:
     address = leader_of_new_cluster(2)
     victim = a_follower()
@@ -326,7 +316,6 @@ def test_a_dead_server_is_forced_to_leave_and_a_leader_leaves(home: Path) -> Non
     assert "raftsim.agent: left the cluster" in (config.parent / "agent.log").read_text()
 
 
-@pytest.mark.slow
 def test_readdressed_server_keeps_its_identity(home: Path) -> None:
     del home
     address = leader_of_new_cluster(3)

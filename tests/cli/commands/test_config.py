@@ -188,7 +188,6 @@ def test_empty_option_is_ignored(good: Path, capsys: pytest.CaptureFixture[str])
     assert capsys.readouterr().out == shown
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [

@@ -36,7 +36,6 @@ def is_free(port: int) -> bool:
     return True
 
 
-@pytest.mark.slow
 def test_the_first_five_minutes(home: Path) -> None:
     http, rpc = free_base_ports(3)
     with running("demo", f"-http-port={http}", f"-rpc-port={rpc}") as demo:
@@ -71,7 +70,6 @@ def test_the_first_five_minutes(home: Path) -> None:
     assert all(is_free(port + 10 * i) for port in (http, rpc) for i in range(3))
 
 
-@pytest.mark.slow
 def test_an_isolated_leader_is_reported_as_in_cluster_status() -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")
@@ -84,7 +82,6 @@ def test_an_isolated_leader_is_reported_as_in_cluster_status() -> None:
     assert "\x1b" not in demo.output
 
 
-@pytest.mark.slow
 def test_killed_demo_leaves_no_server_running(home: Path) -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")
@@ -99,7 +96,6 @@ def test_killed_demo_leaves_no_server_running(home: Path) -> None:
     assert not left.exists()
 
 
-@pytest.mark.slow
 def test_new_demo_replaces_a_killed_one(home: Path) -> None:
     http, rpc = free_base_ports(3)
     for number, code in ((signal.SIGKILL, -signal.SIGKILL), (signal.SIGINT, 0)):
@@ -111,7 +107,6 @@ def test_new_demo_replaces_a_killed_one(home: Path) -> None:
     assert not list((home / "clusters").iterdir())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("moment", "number"),
     [
@@ -128,7 +123,6 @@ def test_interrupt_during_startup_cleans_up(home: Path, moment: str, number: sig
     assert not list((home / "clusters").iterdir())
 
 
-@pytest.mark.slow
 def test_a_second_ctrl_c_does_not_wait(home: Path) -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")
@@ -143,7 +137,6 @@ def test_a_second_ctrl_c_does_not_wait(home: Path) -> None:
     assert not list((home / "clusters").iterdir())
 
 
-@pytest.mark.slow
 def test_data_directory_is_kept_and_reused(tmp_path: Path, home: Path) -> None:
     http, rpc = free_base_ports(1)
     data = tmp_path / "data"
@@ -157,7 +150,6 @@ def test_data_directory_is_kept_and_reused(tmp_path: Path, home: Path) -> None:
     assert not list((home / "clusters").iterdir())
 
 
-@pytest.mark.slow
 def test_port_in_use_gives_a_clear_error_and_cleans_up(home: Path) -> None:
     http, rpc = free_base_ports(3)
     with socket.create_server(("127.0.0.1", rpc + 20)):
@@ -170,7 +162,6 @@ def test_port_in_use_gives_a_clear_error_and_cleans_up(home: Path) -> None:
     assert not list((home / "clusters").iterdir())
 
 
-@pytest.mark.slow
 def test_port_conflict_with_another_demo_is_reported() -> None:
     http, rpc = free_base_ports(1)
     with running("demo", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}") as demo:
@@ -185,7 +176,6 @@ def test_port_conflict_with_another_demo_is_reported() -> None:
         assert demo.end(signal.SIGINT) == 0
 
 
-@pytest.mark.slow
 def test_a_scenario_in_virtual_time() -> None:
     options = ("-time=virtual", "-scenario=leader-crash", "-seed=1", "-http-port=0")
     with running("demo", *options) as demo:
@@ -197,7 +187,6 @@ def test_a_scenario_in_virtual_time() -> None:
     assert demo.lines[-1] == "==> Stopping..."
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "expected"),
     [
@@ -216,7 +205,6 @@ def test_options_for_real_and_virtual_time(args: tuple[str, ...], expected: str)
     assert (result.returncode, result.stderr.splitlines()[0]) == (1, expected)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "expected"),
     [

@@ -11,7 +11,6 @@ from raftsim.cli.main import main
 from tests.cli.terminal import CRASH
 
 
-@pytest.mark.slow
 def test_two_traces(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     same, other = tmp_path / "same.jsonl", tmp_path / "other.jsonl"
     assert main(["run", CRASH, "-seed=5", f"-trace={same}", "-json"]) == 0

@@ -50,7 +50,6 @@ def test_free_ports_replace_default_ports_that_are_taken(tmp_path, monkeypatch, 
         assert drill._choose_ports(scenario, None, rpc_port) == (http_port, rpc_port)
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_a_drill_reports_each_stage_of_the_repair(tmp_path):
     home = {"RAFTSIM_HOME": str(tmp_path)}
@@ -76,7 +75,6 @@ def test_a_drill_reports_each_stage_of_the_repair(tmp_path):
         assert "Time 0" not in terminal.transcript  # the checklist leaves nothing behind
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_giving_up_shows_the_debrief(tmp_path):
     with PseudoTerminal(DRILL, RAFTSIM_HOME=str(tmp_path)) as terminal:

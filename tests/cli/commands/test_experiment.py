@@ -10,7 +10,6 @@ from raftsim.cli.main import main
 from raftsim.measure.published.figure16 import FIGURE_16
 
 
-@pytest.mark.slow
 def test_the_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     picture = tmp_path / "curves.svg"
     command = partial(main, ["experiment", "figure16", "-trials=4", "-j=2", "-json", f"-svg={picture}"])
@@ -29,13 +28,11 @@ def test_figures_outside_their_bounds_end_the_command_with_1(capsys: pytest.Capt
     assert "OUTSIDE" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_no_curves_no_picture(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["experiment", "split-votes", "-trials=1", "-j=1", f"-svg={tmp_path / 'x.svg'}"]) == 2
     assert "no curves" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("words", [["figure17"], ["figure16", "-trials=0"], ["figure16", "-j=0"], []])
 def test_bad_options_are_refused(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["experiment", *words]) == 2

@@ -16,7 +16,6 @@ from tests.ops.logs.logs import RECORDED, at, written
 from tests.web.asking import TIMEOUT_S, ask
 
 
-@pytest.mark.slow
 def test_key_events(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["explain", crash]) == 0
     first, *lines, last = capsys.readouterr().out.splitlines()
@@ -52,7 +51,6 @@ def test_the_causes_of_an_event(crash: str, capsys: pytest.CaptureFixture[str]) 
     assert seqs == sorted(seqs, reverse=True)
 
 
-@pytest.mark.slow
 def test_an_unknown_event(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["explain", crash, "9999999"]) == 2
     assert "event 9999999 not found" in capsys.readouterr().err
@@ -70,7 +68,6 @@ def test_json(capsys):
     assert 2 <= len(incident["Proof"]) <= 4
 
 
-@pytest.mark.slow
 def test_standard_input():
     log = (RECORDED / "etcd-two-killed.log").read_text()
     done = subprocess.run([*COMMAND, "explain", "-"], input=log, capture_output=True, text=True, check=True)
@@ -103,7 +100,6 @@ def test_invalid_scenario_quoting_a_log_is_not_treated_as_a_log(tmp_path, capsys
     assert "raftsim explain" not in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_ui_serves_the_timeline():
     with subprocess.Popen([*COMMAND, "ui", FROZEN], stdout=subprocess.PIPE, text=True) as server:
         try:

@@ -11,7 +11,6 @@ from raftsim.scenario.language.load import load
 from tests.bughunt.explore.planted import PLANTED, Plant, vote_forgotten
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED[:1])
 def test_scenario_is_written_run_and_reported(
     plant: Plant,

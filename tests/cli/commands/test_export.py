@@ -27,7 +27,6 @@ def test_one_variable_is_exported_as_a_knossos_register(crash: str, capsys: pyte
     assert main(["export", "perfetto", crash, "-key=x"]) == 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMATS)
 def test_an_export_goes_to_the_terminal_or_to_a_file(
     form: str, crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -45,7 +44,6 @@ def test_an_unknown_format(crash: str, capsys: pytest.CaptureFixture[str]) -> No
     assert f'Unknown format "pdf". Supported formats: {", ".join(FORMATS)}' in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_added_server_is_named_from_the_start(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     trace = str(tmp_path / "trace.jsonl")
     steps = [{"until": {"leader": "one"}}, {"join": {"ids": ["n4"]}}, {"until": {"converged": True}}]

@@ -100,7 +100,6 @@ End
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("topic", TOPICS)
 def test_every_topic_can_be_read(topic: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", topic]) == 0
@@ -119,7 +118,6 @@ def shown(words: str, capsys: pytest.CaptureFixture[str]) -> str:
     return out if out.startswith("Pages matching") else out.partition("\n")[0]
 
 
-@pytest.mark.slow
 def test_partial_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", "lost-quorum"]) == 0
     out = capsys.readouterr().out
@@ -133,7 +131,6 @@ def test_partial_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
         assert capsys.readouterr().err == error
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "title"),
     [
@@ -180,13 +177,11 @@ def test_multiple_matches_are_listed(capsys: pytest.CaptureFixture[str]) -> None
     assert "\n  test-your-client " in shown("hypothesis", capsys)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("topic", OLD_TOPICS.split())
 def test_topics_from_old_releases_open_a_single_page(topic: str) -> None:
     assert len(manual.search(topic)) == 1
 
 
-@pytest.mark.slow
 def test_a_section_is_shown_alone(capsys: pytest.CaptureFixture[str]) -> None:
     for words in ("templates", "commands#templates"):
         assert main(["guide", words]) == 0
@@ -195,7 +190,6 @@ def test_a_section_is_shown_alone(capsys: pytest.CaptureFixture[str]) -> None:
         assert "General options" not in out
 
 
-@pytest.mark.slow
 def test_guides_and_scenarios_refer_to_each_other(capsys: pytest.CaptureFixture[str]) -> None:
     """Pages that include a test refer to bundled scenarios. tests/docs runs the commands on each page."""
     linked = {topic: manual.scenarios_of(path) for topic, path in TOPICS.items()}
@@ -206,7 +200,6 @@ def test_guides_and_scenarios_refer_to_each_other(capsys: pytest.CaptureFixture[
     assert capsys.readouterr().out.endswith("\nRead more: raftsim guide change-membership\n")
 
 
-@pytest.mark.slow
 def test_hints_refer_to_existing_topics() -> None:
     sources = Path(raftsim.__path__[0]).rglob("*.py")
     named = {name for path in sources for name in re.findall(r"raftsim guide ([a-z][a-z-]+)", path.read_text())}
@@ -231,7 +224,6 @@ def test_hidden_setup_is_not_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert not re.search(r"<!--|-->|node (kill|wipe) ", capsys.readouterr().out)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("old_name", "reference"), MOVED_TOPICS.items())
 def test_every_moved_topic_points_to_an_existing_section(old_name: str, reference: str) -> None:
     page, _, heading = reference.partition("#")
@@ -239,7 +231,6 @@ def test_every_moved_topic_points_to_an_existing_section(old_name: str, referenc
     assert not heading or manual.section(manual.visible_text(TOPICS[page]), heading)
 
 
-@pytest.mark.slow
 def test_the_repair_guide_starts_with_the_repair(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", "lost-quorum"]) == 0
     assert "    raftsim cluster node restart NODE" in capsys.readouterr().out.splitlines()[:12]

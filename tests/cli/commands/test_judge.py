@@ -15,7 +15,6 @@ from raftsim.cli.main import main
 from raftsim.trace.file import open_decompressed
 
 
-@pytest.mark.slow
 def test_judge(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["judge", crash]) == 0
     assert capsys.readouterr().out.startswith("Linearizable: to clients, the cluster behaved like a single server (")
@@ -99,7 +98,6 @@ def test_unreadable_data(data, message, tmp_path, capsys):
     assert message in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_stdin(crash):
     command = [sys.executable, "-m", "raftsim", "judge", "-"]
     for data, code in ((Path(crash).read_bytes(), 0), (READ_OF_ZERO.replace(":shard 1", "").encode(), 1)):
@@ -128,7 +126,6 @@ def test_a_trace_is_checked_against_the_limits_of_its_run(mutant, tmp_path, caps
     assert check(old_header, passed) == (0, None, ["bounded queues"])
 
 
-@pytest.mark.slow
 def test_a_header_omits_the_usual_limits_because_earlier_releases_reject_them(crash, capsys):
     with open_decompressed(crash) as file:
         assert not json.loads(file.readline()).keys() & {"command_bytes", "pending_requests"}
@@ -165,7 +162,6 @@ def test_an_initial_value_of_null_is_nil(tmp_path):
     assert main(["judge", "-initial=null", str(tmp_path / "history.txt")]) == 0
 
 
-@pytest.mark.slow
 def test_durability_is_not_listed_as_held_if_the_run_lost_a_write(crash, tmp_path, capsys):
     with open_decompressed(crash) as file:
         *lines, ending = file.read().decode().splitlines()

@@ -22,7 +22,6 @@ def titles() -> dict[str, object]:
     return {checksum(paths[name]): summarize(name) for name in sorted(paths)}
 
 
-@pytest.mark.slow
 def test_stored_titles_are_those_of_the_files() -> None:
     """A file that has changed since is read again, so it only costs time."""
     stored, found = json.loads(FILE.read_text()), titles()
@@ -46,7 +45,6 @@ def test_only_changed_scenarios_are_read(
     assert rows["changed"] == "read" != rows["same"]
 
 
-@pytest.mark.slow
 def test_the_list_describes_each_scenario(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "scenarios").mkdir()
     (folder / "scenarios" / "bridge.yaml").write_text("name: bridge\nabout: Mine. Yes.\nsteps: [{run: 1s}]\n")

@@ -24,7 +24,6 @@ def test_lines_may_be_split_over_frames(stub: Stub) -> None:
     assert stub.asked == [("GET", f"{PATH}?log_level=INFO")]
 
 
-@pytest.mark.slow
 def test_query_parameters(stub: Stub) -> None:
     stub.on("GET", PATH, "")
     args = ("-log-level=debug", "-log-include-location", "-json", "-server-id", "n1.global", "-token=t")
@@ -34,7 +33,6 @@ def test_query_parameters(stub: Stub) -> None:
     assert stub.requests[0].headers["X-Nomad-Token"] == "t"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "body", ["[]", "nothing of the kind", '{"Data":', '{"Data":"x"}', '{"Data":7}', '{"Data":"a' + "a" * (2 << 20)]
 )
@@ -43,7 +41,6 @@ def test_an_answer_without_log_frames_is_an_error(stub: Stub, body: str) -> None
     assert run("monitor", NOMAD_ADDR=stub.address) == (1, "", ODD)
 
 
-@pytest.mark.slow
 def test_errors(stub: Stub) -> None:
     stub.on("GET", PATH, "Unknown log level: x", 400)
     refused = "Error monitoring the log: Unexpected response code: 400 (Unknown log level: x)\n"

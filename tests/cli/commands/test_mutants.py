@@ -20,7 +20,6 @@ def test_all_are_listed_without_being_run() -> None:
     assert [row["Mutant"] for row in json.loads(done.out)] == list(CATALOGUE)
 
 
-@pytest.mark.slow
 def test_mutant_is_described_and_its_reproducer_runs() -> None:
     done = run("mutants", ID)
     assert done.code == 0
@@ -29,7 +28,6 @@ def test_mutant_is_described_and_its_reproducer_runs() -> None:
     assert done.out.endswith("PASS  1 of 1\n")
 
 
-@pytest.mark.slow
 def test_search_finds_only_the_mutant() -> None:
     done = run("mutants", "any-log-gets-the-vote", "-search", "-storm=5s", "-repetitions=3", "-correct=4", "-json")
     assert done.code == 0
@@ -39,14 +37,12 @@ def test_search_finds_only_the_mutant() -> None:
     assert (correct["Mutant"], correct["Seeds"], correct["Finds"], correct["Mean"]) == ("none", 4, 0, None)
 
 
-@pytest.mark.slow
 def test_search_reports_missed_mutants() -> None:
     done = run("mutants", "any-log-gets-the-vote", "-search", "-storm=100ms", "-seeds=1..2", "-correct=0", "-markdown")
     assert done.code == 1
     assert done.out.splitlines()[2].startswith("| any-log-gets-the-vote | B07 | 2 | 0 | - | - | ")
 
 
-@pytest.mark.slow
 def test_scenario_with_a_mutant_fails_and_so_does_its_replay(tmp_path: Path) -> None:
     trace = str(tmp_path / "trace.gz")
     done = run("run", "figure-8", "-seed=3", f"-mutant={ID}", f"-trace={trace}")
@@ -57,7 +53,6 @@ def test_scenario_with_a_mutant_fails_and_so_does_its_replay(tmp_path: Path) -> 
     assert (again.code, again.out[:44]) == (0, f"SAME    figure-8 (seed 3, mutant {ID})"[:44])
 
 
-@pytest.mark.slow
 def test_sweep_with_a_mutant_prints_a_replay_command(tmp_path: Path) -> None:
     swarm = ("sweep", "swarm", "-storm=5s", "-mutant=any-log-gets-the-vote")
     done = run(*swarm, "-seeds=0..7", "-j=1", f"-dir={tmp_path}")
@@ -81,7 +76,6 @@ def test_interrupted_search_prints_partial_results(
     assert capsys.readouterr().out.splitlines()[-3].startswith(ID)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "message"),
     [
@@ -102,7 +96,6 @@ def test_bad_options(line: str, message: str) -> None:
     assert message in done.err
 
 
-@pytest.mark.slow
 def test_trace_with_an_unknown_mutant(tmp_path: Path) -> None:
     trace = tmp_path / "trace.jsonl"
     run("run", "figure-8", "-seed=3", f"-mutant={ID}", f"-trace={trace}")

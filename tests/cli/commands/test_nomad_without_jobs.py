@@ -65,7 +65,6 @@ def test_a_change_keeps_the_other_settings_and_names_the_index(stub: Stub) -> No
     }
 
 
-@pytest.mark.slow
 def test_a_change_of_another_version_fails(stub: Stub) -> None:
     stub.on("GET", SCHEDULER, {"Index": 5, "SchedulerConfig": CONFIG})
     stub.on("PUT", SCHEDULER, {"Index": 6, "Updated": False})
@@ -99,7 +98,6 @@ def test_there_are_no_jobs(stub: Stub) -> None:
     assert (code, out, "is not a raftsim server" in err) == (1, "", True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "command", [("operator", "raft", "list-peers"), ("operator", "autopilot", "get-config"), GET_CONFIG]
 )
@@ -116,7 +114,6 @@ def test_surplus_arguments_of_commands_that_only_read_are_ignored_as_by_nomad(
     assert run("operator", "raft", "remove-peer", "-peer-id=a", "x", NOMAD_ADDR=stub.address).code == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "code", "said"),
     [
@@ -171,7 +168,6 @@ def test_a_rotation_of_the_root_key(stub: Stub) -> None:
     assert run("operator", "root", "keyring", "rotate", NOMAD_ADDR=stub.address).code == 1
 
 
-@pytest.mark.slow
 def test_certificates_are_checked_with_http_too(stub: Stub) -> None:
     found = run("server", "members", "-ca-cert=/nowhere.pem", NOMAD_ADDR=stub.address)
     message = "Error initializing client: Error loading CA File: open /nowhere.pem: no such file or directory\n"
@@ -184,7 +180,6 @@ def test_keys_that_templates_cannot_use_directly(stub: Stub) -> None:
     assert err.startswith('Variable Warnings:\n2 warnings:\n\n* "my key" contains characters [" "] that require')
 
 
-@pytest.mark.slow
 def test_root_key_commands_say_that_nothing_is_encrypted(stub: Stub) -> None:
     stub.on("PUT", "/v1/operator/keyring/rotate?full=true", {"Index": 9, "Key": {"KeyID": "k", "State": "active"}})
     stub.on("DELETE", "/v1/operator/keyring/key/k?force=true", {"Index": 10})

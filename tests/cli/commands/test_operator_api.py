@@ -12,27 +12,23 @@ from tests.cli.terminal import environment, run, run_on_terminal
 from tests.network.helpers import reserved_ports
 
 
-@pytest.mark.slow
 def test_the_body_is_printed_for_any_status(stub: Stub) -> None:
     stub.on("GET", "/v1/x", "no newline", status=500)
     assert run("operator", "api", "-X", "GET", "/v1/x", NOMAD_ADDR=stub.address) == (0, "no newline", "")
 
 
-@pytest.mark.slow
 def test_without_a_pipe_the_method_is_get(stub: Stub) -> None:
     stub.on("GET", "/v1/x", "found")
     assert run_on_terminal("operator", "api", "v1/x", NOMAD_ADDR=stub.address) == (0, "found")
     assert stub.asked == [("GET", "/v1/x")]
 
 
-@pytest.mark.slow
 def test_piped_input_is_posted(stub: Stub) -> None:
     stub.on("POST", "/v1/x", "done")
     assert run("operator", "api", "/v1/x", stdin='{"a": 1}', NOMAD_ADDR=stub.address) == (0, "done", "")
     assert stub.requests[-1].body == '{"a": 1}'
 
 
-@pytest.mark.slow
 def test_region_namespace_token_filter_and_headers_are_sent(stub: Stub) -> None:
     stub.on("GET", "/v1/vars", "[]")
     options = [
@@ -55,13 +51,11 @@ def test_region_namespace_token_filter_and_headers_are_sent(stub: Stub) -> None:
     }
 
 
-@pytest.mark.slow
 def test_full_url_for_the_same_server(stub: Stub) -> None:
     stub.on("GET", "/v1/x", "found")
     assert run("operator", "api", "-X=GET", f"{stub.address}/v1/x", NOMAD_ADDR=stub.address).out == "found"
 
 
-@pytest.mark.slow
 def test_writes_are_only_sent_to_raftsim_servers(stub: Stub) -> None:
     stub.raftsim = False
     stub.on("PUT", "/v1/x", "done")
@@ -72,7 +66,6 @@ def test_writes_are_only_sent_to_raftsim_servers(stub: Stub) -> None:
     assert run("operator", "api", "-X=PUT", "-allow-real-nomad", "/v1/x", NOMAD_ADDR=stub.address).out == "done"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "sent"),
     [
@@ -88,7 +81,6 @@ def test_query_does_not_need_to_be_encoded(stub: Stub, typed: str, sent: str) ->
     assert run("operator", "api", "-X=GET", f"/v1/x{typed}", NOMAD_ADDR=stub.address).out == "found"
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")
 @pytest.mark.parametrize(
     ("options", "variables"),
@@ -126,7 +118,6 @@ def test_the_curl_command_sends_the_same_request(stub: Stub, options: list[str],
     assert [again.headers.get(name) for name in names] == [sent.headers.get(name) for name in names]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("login", ["ann:hidden", "ann:hid/den"])
 def test_errors_do_not_leak_credentials(login: str) -> None:
     with reserved_ports(1) as [closed]:
@@ -138,7 +129,6 @@ def test_errors_do_not_leak_credentials(login: str) -> None:
     assert "den" not in err
 
 
-@pytest.mark.slow
 def test_empty_address_is_treated_as_unset(stub: Stub) -> None:
     for variable, address in (stub.address, stub.address), ("", "http://127.0.0.1:4646"):
         code, out, _ = run("operator", "api", "-dryrun", "-address=", "/v1/x", NOMAD_ADDR=variable)
@@ -170,7 +160,6 @@ def test_verbose_prints_the_headers(stub: Stub) -> None:
     assert "< Raftsim: 1\n" in err
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "message"),
     [
@@ -192,7 +181,6 @@ def test_errors(stub: Stub, args: list[str], message: str) -> None:
     assert stub.asked == []
 
 
-@pytest.mark.slow
 def test_no_server_at_the_address() -> None:
     with reserved_ports(1) as [closed]:
         address = f"http://127.0.0.1:{closed}"

@@ -77,7 +77,6 @@ id5  <none>     127.0.0.1:4657  alive       1.0      false   true   true     45.
 """  # noqa: E501, W291
 
 
-@pytest.mark.slow
 def test_the_configuration_in_eight_lines(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, CONFIG)
     assert run(*COMMAND, "get-config", NOMAD_ADDR=stub.address) == (0, SHOWN, "")
@@ -86,14 +85,12 @@ def test_the_configuration_in_eight_lines(stub: Stub) -> None:
     assert [target for _, target in stub.asked] == [CONFIGURATION, f"{CONFIGURATION}?stale=true"]
 
 
-@pytest.mark.slow
 def test_get_config_without_a_leader(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, "No cluster leader", status=500)
     error = f"{QUERY_FAILED}500 (No cluster leader)\n"
     assert run(*COMMAND, "get-config", NOMAD_ADDR=stub.address) == (1, "", error)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "changed"),
     [
@@ -129,7 +126,6 @@ def test_a_concurrent_change_is_a_conflict(stub: Stub) -> None:
     assert run(*COMMAND, "set-config", "-min-quorum=3", NOMAD_ADDR=stub.address) == (1, again, "")
 
 
-@pytest.mark.slow
 def test_errors_of_set_config(stub: Stub) -> None:
     failed = "Unexpected response code: 500 (No cluster leader)\n"
     stub.on("GET", CONFIGURATION, "No cluster leader", status=500)
@@ -145,7 +141,6 @@ def test_errors_of_set_config(stub: Stub) -> None:
     assert run(*change, NOMAD_ADDR=stub.address) == (1, "", told)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("flag", ["-min-quorum=-1", "-max-trailing-logs=many", "-cleanup-dead-servers=perhaps"])
 def test_invalid_values_are_not_sent(stub: Stub, flag: str) -> None:
     code, out, err = run(*COMMAND, "set-config", flag, NOMAD_ADDR=stub.address)
@@ -161,7 +156,6 @@ def test_health_is_a_table(stub: Stub) -> None:
     assert (code, json.loads(out)) == (0, WELL)
 
 
-@pytest.mark.slow
 def test_an_unhealthy_cluster_is_an_error(stub: Stub) -> None:
     stub.on("GET", HEALTH, '{"Healthy":false}', status=429)
     error = f'{QUERY_FAILED}429 ({{"Healthy":false}})\n'

@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-import pytest
-
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
-
-pytestmark = pytest.mark.slow
 
 
 def test_metrics_are_printed_as_the_server_sends_them(stub: Stub) -> None:

@@ -41,14 +41,12 @@ REPLY = {
 }
 
 
-@pytest.mark.slow
 def test_peers_are_listed_by_node(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, REPLY)
     assert run("operator", "raft", "list-peers", NOMAD_ADDR=stub.address) == (0, TABLE, "")
     assert stub.asked == [("GET", CONFIGURATION)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("dash", ["-", "--"])
 def test_peers_as_json(stub: Stub, dash: str) -> None:
     stub.on("GET", CONFIGURATION, REPLY)
@@ -57,7 +55,6 @@ def test_peers_as_json(stub: Stub, dash: str) -> None:
     assert out == json.dumps(REPLY, indent=4) + "\n"
 
 
-@pytest.mark.slow
 def test_peers_through_a_template(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, REPLY)
     leader = "{{range .Servers}}{{if .Leader}}{{.Address}}{{end}}{{end}}"
@@ -65,7 +62,6 @@ def test_peers_through_a_template(stub: Stub) -> None:
     assert run("operator", "raft", "list-peers", "-t", leader, NOMAD_ADDR=stub.address).out == "127.0.0.1:4647\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "message"),
     [
@@ -82,7 +78,6 @@ def test_a_bad_template_is_an_error(stub: Stub, flags: list[str], message: str) 
     assert run("operator", "raft", "list-peers", *flags, NOMAD_ADDR=stub.address) == (1, "", error)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("flag", ["-stale", "--stale", "-stale=true"])
 def test_stale_is_sent(stub: Stub, flag: str) -> None:
     stub.on("GET", CONFIGURATION, REPLY)
@@ -90,7 +85,6 @@ def test_stale_is_sent(stub: Stub, flag: str) -> None:
     assert stub.asked == [("GET", f"{CONFIGURATION}?stale=true")]
 
 
-@pytest.mark.slow
 def test_options_override_the_environment(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, REPLY)
     environment = {"NOMAD_ADDR": "http://127.0.0.1:1", "NOMAD_REGION": "east", "NOMAD_TOKEN": "one"}
@@ -100,7 +94,6 @@ def test_options_override_the_environment(stub: Stub) -> None:
     assert [request.headers["X-Nomad-Token"] for request in stub.requests] == ["one", "two"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("login", "in_address", "expected"),
     [
@@ -117,7 +110,6 @@ def test_proxy_receives_credentials(stub: Stub, login: str, in_address: str, exp
     assert [request.headers["Authorization"] for request in stub.requests] == [expected]
 
 
-@pytest.mark.slow
 @pytest.mark.linux  # on macOS tmp_path is too long for the path of a socket
 def test_a_server_behind_a_unix_socket(tmp_path: Path) -> None:
     path = tmp_path / "api.sock"
@@ -145,14 +137,12 @@ def _answer_once(listener: socket.socket, body: str) -> str:
     return request
 
 
-@pytest.mark.slow
 def test_empty_configuration_prints_only_the_header(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, {"Index": 0, "Servers": None})
     code, out, _ = run("operator", "raft", "list-peers", NOMAD_ADDR=stub.address)
     assert (code, out) == (0, "Node  ID  Address  State  Voter  RaftProtocol\n")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("status", "body", "error"),
     [
@@ -174,7 +164,6 @@ def test_an_error_is_one_line_on_stderr(stub: Stub, status: int, body: str, erro
     assert err.count("\n") == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "target", "text"),
     [
@@ -203,14 +192,12 @@ def test_a_removal_by_address_in_raft_protocol_3(stub: Stub) -> None:
     )
 
 
-@pytest.mark.slow
 def test_a_removal_as_json(stub: Stub) -> None:
     stub.on("DELETE", PEER)
     _, out, _ = run("operator", "raft", "remove-peer", "-peer-id=x", "-json", NOMAD_ADDR=stub.address)
     assert json.loads(out) == {"Removed": {"ID": "x"}}
 
 
-@pytest.mark.slow
 def test_failed_removal(stub: Stub) -> None:
     stub.on("DELETE", PEER, 'id "x" was not found in the Raft configuration', 500)
     assert run("operator", "raft", "remove-peer", "-peer-id=x", NOMAD_ADDR=stub.address) == (
@@ -220,7 +207,6 @@ def test_failed_removal(stub: Stub) -> None:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "error"),
     [
@@ -235,7 +221,6 @@ def test_exactly_one_peer_option_is_required(stub: Stub, flags: list[str], error
     assert not stub.requests
 
 
-@pytest.mark.slow
 def test_a_server_that_is_not_raftsim_is_never_changed(stub: Stub) -> None:
     stub.raftsim = False
     stub.on("DELETE", PEER)
@@ -257,7 +242,6 @@ def test_a_real_nomad_is_changed_when_that_is_allowed(stub: Stub) -> None:
     assert [request.method for request in stub.requests] == ["DELETE"]
 
 
-@pytest.mark.slow
 def test_hints_are_only_shown_in_a_terminal(stub: Stub) -> None:
     stub.on("DELETE", PEER, "No cluster leader", 500)
     args = ("operator", "raft", "remove-peer", "-peer-id=x")
@@ -281,7 +265,6 @@ SERVERS = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "change", "told"),
     [
@@ -331,7 +314,6 @@ def test_several_are_replaced_in_one_step(stub: Stub) -> None:
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "told"),
     [
@@ -346,7 +328,6 @@ def test_invalid_arguments_are_not_sent(stub: Stub, words: tuple[str, ...], told
     assert stub.requests == []
 
 
-@pytest.mark.slow
 def test_only_members_can_be_replaced(stub: Stub) -> None:
     stub.on("GET", MEMBERS_PATH, {"servers": SERVERS})
     told = 'Error replacing peers: "n9" doesn\'t match exactly one member\n'
@@ -379,7 +360,6 @@ trailing_bytes              99
 """
 
 
-@pytest.mark.slow
 def test_without_options_the_policy_is_shown(stub: Stub) -> None:
     stub.on("GET", COMPACTION_PATH, POLICY)
     assert run(*COMMAND, NOMAD_ADDR=stub.address) == (0, SHOWN, "")
@@ -393,7 +373,6 @@ def test_specified_options_are_changed(stub: Stub) -> None:
     assert json.loads(stub.requests[-1].body) == {"snapshot_threshold_entries": 100, "trailing_entries": 0}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("word", ["many", "-1", "1.5", "\u0663"])
 def test_invalid_numbers_are_not_sent(stub: Stub, word: str) -> None:
     code, out, err = run(*COMMAND, f"-threshold-bytes={word}", NOMAD_ADDR=stub.address)
@@ -402,7 +381,6 @@ def test_invalid_numbers_are_not_sent(stub: Stub, word: str) -> None:
     assert stub.requests == []
 
 
-@pytest.mark.slow
 def test_server_error(stub: Stub) -> None:
     stub.on("PUT", COMPACTION_PATH, "trailing_entries must be between 0 and 9", status=400)
     told = "Error changing the policy: Unexpected response code: 400 (trailing_entries must be between 0 and 9)\n"

@@ -81,7 +81,6 @@ def test_info_accepts_the_data_server_or_raft_directory(tmp_path: Path, shown: A
         assert shown("info", path) == (0, text, "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["info", "logs", "state"])
 def test_a_directory_without_raft_data(tmp_path: Path, shown: Any, name: str) -> None:
     for path in (tmp_path, tmp_path / "missing"):
@@ -92,7 +91,6 @@ def test_a_directory_without_raft_data(tmp_path: Path, shown: Any, name: str) ->
         assert err.startswith("This command takes one argument: <path>\n")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["info", "logs", "state"])
 def test_corruption_is_an_error_and_nothing_is_changed(tmp_path: Path, shown: Any, name: str) -> None:
     server = fill(tmp_path)
@@ -109,7 +107,6 @@ def test_corruption_is_an_error_and_nothing_is_changed(tmp_path: Path, shown: An
 # logs
 
 
-@pytest.mark.slow
 def test_logs_are_one_json_object_per_line(tmp_path: Path, shown: Any) -> None:
     fill(tmp_path)
     code, out, err = shown("logs", tmp_path)
@@ -140,7 +137,6 @@ def test_scheduler_change_is_in_the_logs(tmp_path: Path, shown: Any) -> None:
     assert (last["CommandType"], last["Body"]["algorithm"], last["Body"]["CheckIndex"]) == ("scheduler", "spread", None)
 
 
-@pytest.mark.slow
 def test_state_starts_from_a_snapshot_with_an_autopilot_change(tmp_path: Path, shown: Any) -> None:
     machine = WithAutopilot(standard_machine())
     machine.apply(2, set_command(AutopilotConfig(min_quorum=3), None))
@@ -148,7 +144,6 @@ def test_state_starts_from_a_snapshot_with_an_autopilot_change(tmp_path: Path, s
     assert json.loads(shown("state", "-last-index=4", tmp_path)[1])["Variables"] == [{**BOB, "Items": {"user": "bob"}}]
 
 
-@pytest.mark.slow
 def test_pretty_logs_are_indented_by_two(tmp_path: Path, shown: Any) -> None:
     fill(tmp_path)
     code, out, _ = shown("logs", "-pretty", tmp_path)
@@ -168,7 +163,6 @@ def test_unreadable_entries_are_warnings_at_the_end(tmp_path: Path, shown: Any) 
     assert err == "Warning: index 2: the command isn't valid MessagePack, so its body is omitted\n"
 
 
-@pytest.mark.slow
 def test_a_joint_configuration_and_a_non_voter(tmp_path: Path, shown: Any) -> None:
     joint = enter_joint(of(A, B), [Change("remove", B), Change("voter", C, C), Change("learner", "d", "d:1")])
     fill(tmp_path, [Entry(1, CONFIG, joint)], of(A, B))
@@ -180,7 +174,6 @@ def test_a_joint_configuration_and_a_non_voter(tmp_path: Path, shown: Any) -> No
 # state
 
 
-@pytest.mark.slow
 def test_state_at_the_end_and_at_an_earlier_index(tmp_path: Path, shown: Any) -> None:
     fill(tmp_path)
     web = {**WEB, "Path": "app/web", "Items": {"port": "80"}}
@@ -198,7 +191,6 @@ def test_state_at_the_end_and_at_an_earlier_index(tmp_path: Path, shown: Any) ->
         assert found == {"Index": index, "Variables": variables}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("sessions", [True, False])
 def test_state_starts_from_a_snapshot(tmp_path: Path, shown: Any, *, sessions: bool) -> None:
     server = fill(tmp_path)
@@ -250,14 +242,12 @@ def test_peers_of_a_stopped_server(tmp_path: Path, shown: Any) -> None:
     assert shown("peers-json", f"-data-dir={tmp_path}") == (0, f'[\n  "{A}",\n  "{C}"\n]\n', "")
 
 
-@pytest.mark.slow
 def test_peers_after_a_snapshot(tmp_path: Path, shown: Any) -> None:
     server = fill(tmp_path)
     save(server, 7, Sessions(Variables()).snapshot())
     assert json.loads(shown("peers-json", f"-data-dir={server}")[1]) == [A, B, C]
 
 
-@pytest.mark.slow
 def test_peers_with_ids_and_non_voters(tmp_path: Path, shown: Any) -> None:
     members = Config((ID_A,), learners=(ID_B,), servers=(Server(ID_A, A), Server(ID_B, B)))
     fill(tmp_path, [Entry(1, CONFIG, members)])
@@ -269,7 +259,6 @@ def test_peers_with_ids_and_non_voters(tmp_path: Path, shown: Any) -> None:
     ]
 
 
-@pytest.mark.slow
 def test_non_voter_is_omitted_from_a_list_of_addresses(tmp_path: Path, shown: Any) -> None:
     members = Config((A,), learners=(B,), servers=(Server(A, A), Server(B, B)))
     fill(tmp_path, [Entry(1, CONFIG, members)])
@@ -286,7 +275,6 @@ def test_peers_of_a_running_server(stub: Stub, shown: Any) -> None:
     assert stub.asked == [("GET", "/v1/operator/raft/configuration?stale=true")]
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_the_data_of_a_running_server(tmp_path: Path) -> None:
     args = ("agent", "-dev", f"-data-dir={tmp_path}", "-http-port=0", "-rpc-port=0")

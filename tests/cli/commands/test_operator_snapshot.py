@@ -36,7 +36,6 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("digest", [DIGEST, DIGEST_512])
 def test_save(stub: Stub, here: Path, digest: str) -> None:
     stub.on("GET", PATH, SAVED, Digest=digest)
@@ -52,7 +51,6 @@ def test_save(stub: Stub, here: Path, digest: str) -> None:
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address) == (1, "", exists)
 
 
-@pytest.mark.slow
 def test_a_name_with_the_time_in_it(stub: Stub, here: Path) -> None:
     stub.on("GET", PATH, SAVED, Digest=DIGEST)
     code, out, _ = run("operator", "snapshot", "save", NOMAD_ADDR=stub.address)
@@ -62,7 +60,6 @@ def test_a_name_with_the_time_in_it(stub: Stub, here: Path) -> None:
     assert stub.asked == [("GET", PATH)]
 
 
-@pytest.mark.slow
 def test_a_file_with_secrets_is_for_its_owner_alone(stub: Stub, here: Path) -> None:
     (here / "it.snap.tmp").touch(0o644)  # left by a command that was killed
     stub.on("GET", PATH, SAVED, Digest=DIGEST)
@@ -70,7 +67,6 @@ def test_a_file_with_secrets_is_for_its_owner_alone(stub: Stub, here: Path) -> N
     assert stat.S_IMODE((here / "it.snap").stat().st_mode) == 0o600
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("digest", "problem"),
     [
@@ -103,7 +99,6 @@ def test_a_useless_file_is_not_kept(stub: Stub, here: Path, body: bytes, problem
     assert list(here.iterdir()) == []
 
 
-@pytest.mark.slow
 def test_an_error_leaves_no_file(stub: Stub, here: Path) -> None:
     stub.on("GET", PATH, "No path to region", status=500)
     error = "Failed to get snapshot file: Unexpected response code: 500 (No path to region)\n"
@@ -114,7 +109,6 @@ def test_an_error_leaves_no_file(stub: Stub, here: Path) -> None:
     assert run("operator", "snapshot", "save", "no/it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
 
 
-@pytest.mark.slow
 def test_restore(stub: Stub, here: Path) -> None:
     (here / "it.snap").write_text(BODY)
     stub.on("PUT", PATH)
@@ -150,7 +144,6 @@ def test_restore_is_not_sent_to_a_real_nomad(stub: Stub, here: Path) -> None:
 NONE = "open none.snap: no such file or directory"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "args", "error"),
     [
@@ -187,7 +180,6 @@ def state() -> bytes:
     return b"".join(machine.snapshot())
 
 
-@pytest.mark.slow
 def test_inspect(here: Path) -> None:
     whole = state()
     (here / "it.snap").write_bytes(archive(whole, meta(Size=len(whole), ID="2-33-1767323045678")))
@@ -215,7 +207,6 @@ def test_inspect(here: Path) -> None:
     assert run("operator", "snapshot", "inspect", "-t", "{{.Meta.Index}}", "it.snap")[1] == "9\n"
 
 
-@pytest.mark.slow
 def test_state(here: Path) -> None:
     whole = state()
     (here / "it.snap").write_bytes(archive(whole))
@@ -228,7 +219,6 @@ def test_state(here: Path) -> None:
     assert document["SnapshotMeta"]["Term"] == 2
 
 
-@pytest.mark.slow
 def test_filter(here: Path) -> None:
     (here / "it.snap").write_bytes(archive(state()))
 
@@ -287,7 +277,6 @@ def test_an_archive_of_another_program(here: Path) -> None:
     assert error.startswith("Failed to read archive file: not a raftsim state ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("data", "problem"),
     [

@@ -34,7 +34,6 @@ def mine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     return str(file)
 
 
-@pytest.mark.slow
 def test_unsafe_plan(mine: str, tmp_path: Path, capsys: Capture) -> None:
     report = tmp_path / "plan.html"
     assert main(["plan", mine, f"-do={REPLACE}", "-seeds=1", f"-report={report}"]) == 1
@@ -64,13 +63,11 @@ def test_unsafe_plan(mine: str, tmp_path: Path, capsys: Capture) -> None:
     assert (order["safe"], [step["safe"] for step in order["steps"]]) == (True, [True] * 5)
 
 
-@pytest.mark.slow
 def test_the_safe_order_is_safe(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=add n6; promote n6; remove n2; stop n2", "-seeds=2", "-j=2"]) == 0
     assert capsys.readouterr().out.splitlines()[0] == SAFE
 
 
-@pytest.mark.slow
 def test_a_suggestion_with_more_servers(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2; start n2", "-seeds=1", "-suggest"]) == 1
     out = capsys.readouterr().out
@@ -80,7 +77,6 @@ def test_a_suggestion_with_more_servers(mine: str, capsys: Capture) -> None:
     )
 
 
-@pytest.mark.slow
 def test_rejected_steps_show_the_cluster_response(mine: str, tmp_path: Path, capsys: Capture) -> None:
     report = tmp_path / "plan.html"
     assert main(["plan", mine, "-do=add n4; stop n4; promote n4; stop n3", "-seeds=1", f"-report={report}"]) == 1
@@ -100,7 +96,6 @@ def test_rejected_steps_show_the_cluster_response(mine: str, tmp_path: Path, cap
     assert risk.startswith("If n1 fails right after step 1, writes stop")
 
 
-@pytest.mark.slow
 def test_json_and_the_steps_of_a_file(mine: str, tmp_path: Path, capsys: Capture) -> None:
     out = tmp_path / "shortest.yaml"
     Path(mine).write_text(f"{Path(mine).read_text()}  - put: 3\n  - stop: n3\n")
@@ -115,7 +110,6 @@ def test_json_and_the_steps_of_a_file(mine: str, tmp_path: Path, capsys: Capture
     assert "put: 3" not in out.read_text()
 
 
-@pytest.mark.slow
 def test_a_cluster_without_a_majority(mine: str, tmp_path: Path, capsys: Capture) -> None:
     Path(mine).write_text(
         "name: mine\ncluster: {nodes: [{id: n1}, {id: n2, up: false}, {id: n3, up: false}]}\nsteps: [{start: n3}]\n"
@@ -139,7 +133,6 @@ def test_servers_are_up_after_a_lost_quorum(mine: str, capsys: Capture) -> None:
     assert [(row["working"], row["may_fail"]) for row in found["steps"]] == [(["a", "b"], -1)]
 
 
-@pytest.mark.slow
 def test_zone_failure_is_reported_separately(mine: str, capsys: Capture) -> None:
     zones = {"a": "eu", "b": "eu", "c": "us", "d": "us", "e": "asia"}
     nodes = ", ".join(f"{{id: {name}, zone: {zone}}}" for name, zone in zones.items())
@@ -164,7 +157,6 @@ def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys
     assert result["assumed_outcome"] == "safe"
 
 
-@pytest.mark.slow
 def test_running_nomad_server_leaves(mine: str, capsys: Capture) -> None:
     Path(mine).write_text("name: mine\ncluster: {nodes: 3, product: nomad}\nsteps: [{run: 1s}]\n")
     assert main(["plan", mine, "-seeds=1", "-j=1", "-runbook", "-do=add n4; promote n4; remove n3; stop n3"]) == 1
@@ -179,7 +171,6 @@ def test_running_nomad_server_leaves(mine: str, capsys: Capture) -> None:
     ]  # fmt: skip
 
 
-@pytest.mark.slow
 def test_slow_network_is_not_reported_as_too_few_voters(mine: str, capsys: Capture) -> None:
     Path(mine).write_text(
         "name: mine\ncluster: {nodes: 3, election: [500ms, 1s]}\nnetwork: {delay: 900ms}\nsteps: [{stop: n3}]\n"
@@ -257,13 +248,11 @@ def test_bad_input(mine: str, capsys: Capture, arguments: list[str], message: st
     assert message in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_repeated_do_flags_are_honored(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2", "-do=stop n3", "-seeds=1", "-j=1"]) == 1
     assert "OUTAGE: writes stop at step 2 (stop n3)" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_the_replay_shows_the_outage_rather_than_an_earlier_risk(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2; stop n3; start n2; start n3", "-seeds=1", "-j=1", "-json"]) == 1
     result = json.loads(capsys.readouterr().out)
@@ -289,7 +278,6 @@ def test_runbook_steps_match_the_printed_runbook(mine: str, capsys: Capture) -> 
     assert "\x1b" not in out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "code"), [("{stop: n2}, {run: $time}", 3), ("{repeat: $count, steps: [{stop: any}]}", 2)]
 )
@@ -299,7 +287,6 @@ def test_steps_that_vary_are_never_safe(mine: str, steps: str, code: int) -> Non
     assert main(["plan", mine, "-seeds=1", "-j=1"]) == code
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("keys", "do", "code", "headline"),
     [("", "pause n2", 3, "CAN'T TELL: step 1"), (", alarms: [NOSPACE]", "transfer n2", 1, "OUTAGE")],

@@ -16,13 +16,11 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
 
-@pytest.mark.slow
 def test_replay_needs_no_scenario_file(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["replay", crash]) == 0
     assert re.fullmatch(r"SAME    leader-crash \(seed 5\): pass, digest [0-9a-f]{32}\n", capsys.readouterr().out)
 
 
-@pytest.mark.slow
 def test_replay_shows_the_first_different_event(
     crash: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -36,7 +34,6 @@ def test_replay_shows_the_first_different_event(
     assert lines[3].startswith("The trace was recorded by raftsim ")
 
 
-@pytest.mark.slow
 def test_replay_with_a_different_length(
     crash: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -39,7 +39,6 @@ def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return folder
 
 
-@pytest.mark.slow
 def test_json_output(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["run", CRASH, "-seed=42", "-json"]) == main(["run", CRASH, "-seed=43", "-json"]) == 0
     one, other = map(json.loads, capsys.readouterr().out.splitlines())
@@ -89,7 +88,6 @@ def test_the_exit_code_is_that_of_the_worst_verdict(
     assert out.count("Replay: ") == (0 if code == 2 else len(names))
 
 
-@pytest.mark.slow
 def test_the_account_of_a_run(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["run", "violated", "-seed=5"]) == 1
     out, err = capsys.readouterr()
@@ -107,7 +105,6 @@ def test_the_account_of_a_run(files: Path, capsys: pytest.CaptureFixture[str]) -
     assert summary == [f"PASS    {files}/passes.yaml", "VACUOUS scenarios/vacuous.yaml"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["my run (1).yaml", "it's & that.yaml"])
 def test_a_run_can_be_repeated_by_its_last_line(name: str, files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (files / name).write_text("name: a\nsteps:\n  - until: {leader: one}\n")
@@ -117,7 +114,6 @@ def test_a_run_can_be_repeated_by_its_last_line(name: str, files: Path, capsys: 
         assert shlex.split(again) == ["raftsim", "run", f"{files}/{name}", "-seed=5"]
 
 
-@pytest.mark.slow
 def test_all_scenarios_run_in_parallel_with_short_output(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """The files hide the bundled scenarios of the same names, so that only they are run."""
     own = sorted(path.stem for path in files.glob("*.yaml"))
@@ -147,7 +143,6 @@ def test_all_means_the_listed_scenarios(
     assert re.fullmatch(r"4 scenarios in [\d.]+ s: 1 FAIL, 1 VACUOUS, 2 PASS", lines[-1])
 
 
-@pytest.mark.slow
 def test_junit_output(files: Path) -> None:
     assert main(["run", "passes", "violated", "vacuous", "-seed=5", "-junit=found.xml"]) == 1
     (suite,) = ET.parse(files.parent / "found.xml").getroot()
@@ -170,7 +165,6 @@ def test_a_run_that_is_stopped_proves_nothing(files: Path, capsys: pytest.Captur
     assert main(["run", "simulated", "-seed=5", "-until=1m"]) == 0
 
 
-@pytest.mark.slow
 def test_virtual_time_at_the_speed_of_the_clock(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Neither the speed nor the display changes the run."""
     assert files.is_dir()
@@ -184,7 +178,6 @@ def test_virtual_time_at_the_speed_of_the_clock(files: Path, capsys: pytest.Capt
     assert len(reports) == 1
 
 
-@pytest.mark.slow
 def test_watch_view_in_a_terminal() -> None:
     """At this speed, the whole run is shorter than the redraw interval, but every state must still be shown."""
     code, shown = run_on_terminal("run", CRASH, "-seed=1", "-watch", "-speed=100x")
@@ -196,7 +189,6 @@ def test_watch_view_in_a_terminal() -> None:
     assert "\nPASS  " in pictures[-1]
 
 
-@pytest.mark.slow
 def test_a_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     seeds = set()
     for _ in range(2):
@@ -248,7 +240,6 @@ MOMENTS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize(
     ("moment", "number"),
@@ -300,7 +291,6 @@ def wait_for(condition: Callable[[], object]) -> None:
         time.sleep(0.002)
 
 
-@pytest.mark.slow
 def test_a_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["run", CRASH, "-seed=5", "-json"]) == 0
     report = json.loads(capsys.readouterr().out)
@@ -310,7 +300,6 @@ def test_a_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pyt
     assert f"can't write the trace to {tmp_path}/no/such: No such file or directory" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "message"),
     [

@@ -7,8 +7,6 @@ import pytest
 
 from raftsim.cli.main import main
 
-pytestmark = pytest.mark.slow
-
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 REPORTED = """
 name: passes

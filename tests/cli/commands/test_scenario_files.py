@@ -8,7 +8,6 @@ from raftsim.cli.main import main
 from raftsim.scenario.library import names
 
 
-@pytest.mark.slow
 def test_a_new_scenario_passes(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["new", "my-outage"]) == 0
     assert capsys.readouterr().out == "Wrote my-outage.yaml\nRun it: raftsim run my-outage.yaml\n"

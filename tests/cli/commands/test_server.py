@@ -50,7 +50,6 @@ build=0.1.0,dc=dc1,port=4647,raft_vsn=2,region=global
 """
 
 
-@pytest.mark.slow
 def test_members_are_listed_by_region_datacenter_and_name(stub: Stub) -> None:
     stub.on("GET", MEMBERS, REPLY)
     stub.on("GET", LEADER, '"[::1]:4657"')
@@ -58,7 +57,6 @@ def test_members_are_listed_by_region_datacenter_and_name(stub: Stub) -> None:
     assert stub.asked == [("GET", MEMBERS), ("GET", f"{LEADER}?region=global")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("flag", ["-verbose", "--verbose", "-detailed"])
 def test_the_verbose_form_has_protocol_and_tags(stub: Stub, flag: str) -> None:
     stub.on("GET", MEMBERS, ALONE)
@@ -66,7 +64,6 @@ def test_the_verbose_form_has_protocol_and_tags(stub: Stub, flag: str) -> None:
     assert run("server", "members", flag, NOMAD_ADDR=stub.address) == (0, VERBOSE, "")
 
 
-@pytest.mark.slow
 def test_members_as_json_are_a_sorted_list_and_tell_the_leader(stub: Stub) -> None:
     stub.on("GET", MEMBERS, REPLY)
     stub.on("GET", LEADER, '"[::1]:4657"')
@@ -81,7 +78,6 @@ def test_members_as_json_are_a_sorted_list_and_tell_the_leader(stub: Stub) -> No
     ]
 
 
-@pytest.mark.slow
 def test_members_as_json_need_no_leader(stub: Stub) -> None:
     stub.on("GET", MEMBERS, ALONE)
     stub.on("GET", LEADER, "No cluster leader", 500)
@@ -100,7 +96,6 @@ def test_without_a_leader_members_are_shown_and_the_command_fails(stub: Stub) ->
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "path", "prefix"),
     [
@@ -123,7 +118,6 @@ def test_an_error_is_one_line_on_stderr(
     assert run(*command, NOMAD_ADDR=stub.address) == (1, "", f"{prefix}: {error}\n")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [("server", "members"), ("agent-info",)])
 def test_there_are_no_arguments(command: tuple[str, ...]) -> None:
     code, out, err = run(*command, "extra")
@@ -134,7 +128,6 @@ def test_there_are_no_arguments(command: tuple[str, ...]) -> None:
 INFO = {"config": {}, "stats": {"raft": {"term": "3", "applied_index": "16"}, "nomad": {"server": "true"}}}
 
 
-@pytest.mark.slow
 def test_agent_info_is_sorted_blocks(stub: Stub) -> None:
     stub.on("GET", SELF, INFO)
     expected = "nomad\n  server = true\nraft\n  applied_index = 16\n  term = 3\n"
@@ -150,7 +143,6 @@ def joined(count: int, error: str = "", warning: str = "") -> dict[str, Any]:
     return {"error": error, "num_joined": count, "warning": warning}
 
 
-@pytest.mark.slow
 def test_join_says_how_many_servers_were_met(stub: Stub) -> None:
     stub.on("PUT", JOIN, joined(2))
     assert run("server", "join", "a:1", "b:2", NOMAD_ADDR=stub.address) == (0, "Joined 2 servers successfully\n", "")
@@ -160,7 +152,6 @@ def test_join_says_how_many_servers_were_met(stub: Stub) -> None:
     assert run("server", "join", "a:1", NOMAD_ADDR=stub.address) == (0, said, "")
 
 
-@pytest.mark.slow
 def test_errors_of_join(stub: Stub) -> None:
     stub.on("PUT", JOIN, joined(0, "1 error occurred:\n\t* failed to reach a:1\n\n"))
     code, out, err = run("server", "join", "a:1", NOMAD_ADDR=stub.address)
@@ -170,7 +161,6 @@ def test_errors_of_join(stub: Stub) -> None:
     assert (code, err.splitlines()[0]) == (1, "This command takes at least one argument: <addr>...")
 
 
-@pytest.mark.slow
 def test_force_leave_is_silent(stub: Stub) -> None:
     stub.on("PUT", FORCE_LEAVE, None)
     assert run("server", "force-leave", "n1.global", NOMAD_ADDR=stub.address) == (0, "", "")
@@ -181,7 +171,6 @@ def test_force_leave_is_silent(stub: Stub) -> None:
     assert (code, err.splitlines()[0]) == (1, "This command takes one argument: <node>")
 
 
-@pytest.mark.slow
 def test_a_force_leave_that_failed(stub: Stub) -> None:
     stub.on("PUT", FORCE_LEAVE, "timed out broadcasting node removal", status=500)
     said = "Error force-leaving server n1: Unexpected response code: 500 (timed out broadcasting node removal)\n"

@@ -32,7 +32,6 @@ def test_shim_reports_a_version_and_runs_commands(nomad: str) -> None:
     assert "Usage: raftsim var" in helped.stdout
 
 
-@pytest.mark.slow
 def test_shim_only_overwrites_its_own_file(nomad: str, tmp_path: Path) -> None:
     folder = Path(nomad).parent
     assert run("shim", str(folder)).code == 0
@@ -44,7 +43,6 @@ def test_shim_only_overwrites_its_own_file(nomad: str, tmp_path: Path) -> None:
     assert run("shim", str(tmp_path / "file")) == (1, "", f"{tmp_path}/file: File exists\n")
 
 
-@pytest.mark.slow
 def test_agent_starts_the_way_test_suites_expect(nomad: str, tmp_path: Path) -> None:
     http, rpc, serf = free_ports("127.0.0.1", 3)
     config = {

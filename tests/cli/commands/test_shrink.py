@@ -43,7 +43,6 @@ def file(tmp_path: Path, monkeypatch: Patch) -> Path:
     return path
 
 
-@pytest.mark.slow
 def test_written_file_fails_the_same_check(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["shrink", file.name, "-seed=3", "-o", "small.yaml"]) == 0
     out, err = capsys.readouterr()
@@ -70,7 +69,6 @@ def test_written_file_fails_the_same_check(file: Path, capsys: pytest.CaptureFix
     assert summary.startswith("SHRUNK  from 3 steps to 3 in ")
 
 
-@pytest.mark.slow
 def test_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["shrink", file.name, "-seed=3", "-json"]) == 0
     found = json.loads(capsys.readouterr().out)
@@ -91,7 +89,6 @@ def test_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     }
 
 
-@pytest.mark.slow
 def test_the_same_input_gives_the_same_file_in_any_process(file: Path) -> None:
     texts = []
     for hash_seed in ("1", "2"):
@@ -125,7 +122,6 @@ def test_the_best_result_is_written_when_the_budget_is_spent_or_at_ctrl_c(
     assert main(["run", "some.yaml", "-seed=3"]) == 1
 
 
-@pytest.mark.slow
 def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: Patch) -> None:
     monkeypatch.chdir(tmp_path)
     swept = run("sweep", "swarm", "-seeds=5..5", "-storm=4s", f"-mutant={MUTANT}", "-j=1", f"-dir={tmp_path}")
@@ -141,7 +137,6 @@ def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: 
     assert "invariant commit quorum" in again.out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "code", "message"),
     [

@@ -31,7 +31,6 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "home"
 
 
-@pytest.mark.slow
 def test_a_sweep_that_passes(home: Path, capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=0..4", "-j=2"]) == 0
     out = capsys.readouterr().out
@@ -40,7 +39,6 @@ def test_a_sweep_that_passes(home: Path, capsys: Capture) -> None:
     assert [path.name for path in (home / "sweeps" / "leader-crash").iterdir()] == ["state.json"]
 
 
-@pytest.mark.slow
 def test_json(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=3..4", "-j=1", "-json"]) == 0
     found = json.loads(capsys.readouterr().out)
@@ -58,7 +56,6 @@ def test_one_seed_of_the_swarm_prints_its_random_choices(capsys: Capture) -> Non
     assert "Digest: " in out
 
 
-@pytest.mark.slow
 def test_a_single_number_selects_one_seed(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=3", "-j=1", "-json"]) == 0
     out, err = capsys.readouterr()
@@ -66,7 +63,6 @@ def test_a_single_number_selects_one_seed(capsys: Capture) -> None:
     assert err == "==> Running only seed 3. To run the first 3 seeds, use -seeds=0..2\n"
 
 
-@pytest.mark.slow
 def test_failures_have_a_command_to_replay_them(tmp_path: Path, capsys: Capture) -> None:
     arguments = [
         "-executor=tests.bughunt.sweep.planted:clumsy",
@@ -97,7 +93,6 @@ def test_a_report_of_failures(tmp_path: Path, capsys: Capture) -> None:
     assert (run["facts"]["verdict"], run["facts"]["replay"]) == ("violated", f"raftsim run {scenario} -seed=5")
 
 
-@pytest.mark.slow
 def test_a_report_of_the_swarm(tmp_path: Path) -> None:
     """The test reports a seed as if it had failed."""
     subject, tally = Swarm(0.5), Tally()
@@ -111,14 +106,12 @@ def test_a_report_of_the_swarm(tmp_path: Path) -> None:
     assert 'href="#play=1"' in (tmp_path / "sweep-seed-3.html").read_text()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("keep", "files"), [("all", 2), ("failures", 0), ("none", 0)])
 def test_the_option_keep(keep: str, files: int, tmp_path: Path) -> None:
     assert main(["sweep", SCENARIO, "-seeds=0..1", "-j=1", f"-keep={keep}", f"-dir={tmp_path}"]) == 0
     assert len(list(tmp_path.glob("seed-*.json"))) == files
 
 
-@pytest.mark.slow
 def test_an_interrupted_sweep_prints_its_results_and_can_be_resumed(capsys: Capture) -> None:
     words = ["sweep", SCENARIO, "-seeds=0..6"]
     assert main([*words, "-executor=tests.bughunt.sweep.planted:interrupted"]) == 130
@@ -156,7 +149,6 @@ def test_a_vacuous_scenario(tmp_path: Path, capsys: Capture) -> None:
     assert "VACUOUS  3 seeds: vacuous: crash #: # was already down" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("words", "error"),
     [
@@ -195,7 +187,6 @@ def test_a_folder_that_cannot_be_written(tmp_path: Path, capsys: Capture) -> Non
     assert "Use -dir to choose a different directory" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_a_long_sweep_suggests_compiling_once(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     monkeypatch.delenv("NOMAD_CLI_SHOW_HINTS", raising=False)
     monkeypatch.setattr("raftsim.cli.compiled_form._ESTIMATE_AFTER_S", 0.0)

@@ -24,7 +24,7 @@ SOURCE = Path(boss.__file__).read_text()
     [
         pytest.param("mine.py", sys.executable, ["mine.py"], "__init__", id="mine.py"),
         ("mine.js", "node", ["-exec=node mine.js"], "the constructor"),
-        pytest.param("mine.go", "go", ["-exec=go run mine.go"], "NewRaft", marks=pytest.mark.slow),
+        pytest.param("mine.go", "go", ["-exec=go run mine.go"], "NewRaft", marks=pytest.mark.integration),
     ],
 )
 def test_template_can_be_tested(name, program, arguments, constructor, tmp_path, monkeypatch, capsys) -> None:
@@ -50,7 +50,6 @@ def test_template_does_not_overwrite_a_file(tmp_path, capsys) -> None:
     assert mine.read_text() == "# done"
 
 
-@pytest.mark.slow
 def test_the_command_explains_the_shortest_run(tmp_path) -> None:
     (tmp_path / "boss.py").write_text(SOURCE)
     arguments = ("test", "boss.py:Boss", "-j=1", "-trace=run.jsonl", "-json")
@@ -67,7 +66,6 @@ def test_the_command_explains_the_shortest_run(tmp_path) -> None:
         assert len(list(trace)) >= int(failure["page"].rpartition("=")[2])
 
 
-@pytest.mark.slow
 def test_run_is_reproducible_despite_set_ordering(tmp_path) -> None:
     (tmp_path / "sets.py").write_text(SOURCE.replace("in self.node.peers", "in set(self.node.peers)"))
     words = [sys.executable, "-m", "raftsim", "test", "sets.py:Boss", "-seed=1", "-servers=7", "-trace=run.jsonl"]
@@ -82,7 +80,6 @@ def test_run_is_reproducible_despite_set_ordering(tmp_path) -> None:
     assert len(digests) == 1
 
 
-@pytest.mark.slow
 def test_source_string_is_tested_the_same_way_as_a_file(tmp_path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     progress = []

@@ -48,7 +48,6 @@ def rows(shown: tuple[int, str, str]) -> dict[str, str]:
     return dict(re.split(r"  +", line, maxsplit=1) for line in out.splitlines())
 
 
-@pytest.mark.slow
 def test_files_and_output_match_nomad(tls: Said, here: Path) -> None:
     assert tls("ca create") == (
         0,

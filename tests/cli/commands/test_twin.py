@@ -31,7 +31,6 @@ def stub(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> Stub:
     return stub
 
 
-@pytest.mark.slow
 def test_only_get_requests_are_sent_and_the_token_is_not_saved(stub: Stub, tmp_path: Path, capsys: Capture) -> None:
     file = tmp_path / "My Cluster.yaml"
     stub.on("GET", CONFIGURATION, samples.NOMAD_CONFIGURATION)
@@ -48,7 +47,6 @@ def test_only_get_requests_are_sent_and_the_token_is_not_saved(stub: Stub, tmp_p
     assert "already exists" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_cluster_without_a_leader_is_queried_again(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", "/v1/catalog/datacenters", ["rome"])
     stub.on("GET", CONFIGURATION, "No cluster leader", status=500)
@@ -57,7 +55,6 @@ def test_cluster_without_a_leader_is_queried_again(stub: Stub, capsys: Capture) 
     assert "a Consul cluster" in capsys.readouterr().out
 
 
-@pytest.mark.slow
 def test_vault_server(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", "/v1/sys/seal-status", {"initialized": True, "sealed": False})
     stub.on("GET", "/v1/sys/storage/raft/configuration", samples.VAULT_PEERS)
@@ -72,7 +69,6 @@ def test_vault_server(stub: Stub, capsys: Capture) -> None:
     assert not any("X-Nomad-Token" in request.headers for request in stub.requests)
 
 
-@pytest.mark.slow
 def test_server_errors(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", CONFIGURATION, "Permission denied", status=403)
     stub.on("GET", "/v1/operator/autopilot/health", "Permission denied", status=403)
@@ -122,7 +118,6 @@ def test_invalid_scenario_is_not_written(tmp_path: Path, monkeypatch: pytest.Mon
     assert not file.exists()
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize("raft_protocol", [2, 3])
 def test_model_of_a_live_cluster_has_its_configuration(raft_protocol: int, tmp_path: Path) -> None:
@@ -164,7 +159,6 @@ def test_empty_file_is_an_error_only_if_it_is_the_only_input(tmp_path: Path, cap
     assert f"Warning: {alarms} is empty." in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_plan_cannot_tell_without_a_member_list(tmp_path: Path, capsys: Capture) -> None:
     members, file = tmp_path / "members.txt", tmp_path / "mine.yaml"
     members.write_text(samples.NOMAD_MEMBERS.replace("failed", "alive "))

@@ -65,7 +65,6 @@ def as_json(document: object) -> str:
     return json.dumps(document, indent=4) + "\n"
 
 
-@pytest.mark.slow
 def test_put_creates_a_variable(stub: Stub) -> None:
     stub.on("PUT", PATH, VARIABLE)
     args = ("var", "put", "app/config", "color=blue", "size=9")
@@ -78,7 +77,6 @@ def test_put_creates_a_variable(stub: Stub) -> None:
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("flags", "query"),
     [
@@ -95,7 +93,6 @@ def test_put_checks_the_index_unless_forced(stub: Stub, flags: list[str], query:
     assert stub.asked == [("PUT", f"{PATH}{query}")]
 
 
-@pytest.mark.slow
 def test_put_on_a_terminal_says_what_it_did(stub: Stub) -> None:
     stub.on("PUT", PATH, VARIABLE)
     args = ("var", "put", "app/config", "color=blue")
@@ -114,7 +111,6 @@ def test_put_takes_values_from_files_and_from_standard_input(stub: Stub, tmp_pat
     assert json.loads(stub.requests[-1].body)["Items"] == items
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("pairs", "error"),
     [
@@ -133,7 +129,6 @@ def test_put_rejects_bad_pairs(stub: Stub, pairs: list[str], error: str) -> None
     assert not stub.requests
 
 
-@pytest.mark.slow
 def test_put_needs_data() -> None:
     failed = (1, "", "Must supply data\nFor additional help try 'raftsim var put -help'\n")
     assert run("var", "put", "app/config") == failed
@@ -160,7 +155,6 @@ def test_a_conflict_without_a_variable_is_an_error_like_others(stub: Stub) -> No
     assert run("var", "purge", "app/config", NOMAD_ADDR=stub.address) == failed
 
 
-@pytest.mark.slow
 def test_get_is_a_table_on_a_terminal_and_json_in_a_pipe(stub: Stub) -> None:
     stub.on("GET", PATH, VARIABLE)
     args = ("var", "get", "app/config")
@@ -170,7 +164,6 @@ def test_get_is_a_table_on_a_terminal_and_json_in_a_pipe(stub: Stub) -> None:
     assert run_on_terminal(*args, "--json", NOMAD_ADDR=stub.address) == (0, SHOWN)
 
 
-@pytest.mark.slow
 def test_a_variable_is_laid_out_as_by_nomad(stub: Stub) -> None:
     """Order, indentation and columns, so that a script or a diff has the same lines of both."""
     stub.on("GET", PATH, VARIABLE)
@@ -186,7 +179,6 @@ def test_get_shows_a_later_change(stub: Stub) -> None:
     assert "Modify Time = 2026-01-02T04:04:05Z\nCheck Index = 12\n" in shown
 
 
-@pytest.mark.slow
 def test_get_of_one_item_has_no_newline(stub: Stub) -> None:
     stub.on("GET", PATH, VARIABLE)
     assert run("var", "get", "-item=color", "app/config", NOMAD_ADDR=stub.address) == (0, "blue", "")
@@ -194,13 +186,11 @@ def test_get_of_one_item_has_no_newline(stub: Stub) -> None:
     assert run("var", "get", "-item", "shape", "app/config", NOMAD_ADDR=stub.address) == failed
 
 
-@pytest.mark.slow
 def test_get_a_missing_variable(stub: Stub) -> None:
     stub.on("GET", PATH, "variable not found", 404)
     assert run("var", "get", "app/config", NOMAD_ADDR=stub.address) == (1, "", "Variable not found\n")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("body", ["[]", '{"Items": [1]}'])
 def test_get_with_a_malformed_answer(stub: Stub, body: str) -> None:
     stub.on("GET", PATH, body)
@@ -222,14 +212,12 @@ def test_list_is_sorted(stub: Stub) -> None:
     assert run("var", "list", NOMAD_ADDR=stub.address).out == as_json(entries)
 
 
-@pytest.mark.slow
 def test_list_passes_the_filter_on(stub: Stub) -> None:
     stub.on("GET", "/v1/vars", [])
     assert run("var", "list", "-filter=Path contains db", "app/", NOMAD_ADDR=stub.address).out == "[]\n"
     assert stub.asked == [("GET", "/v1/vars?prefix=app%2F&filter=Path+contains+db")]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("body", ["[]", "null"])
 def test_list_of_nothing(stub: Stub, body: str) -> None:
     stub.on("GET", "/v1/vars", body)
@@ -237,7 +225,6 @@ def test_list_of_nothing(stub: Stub, body: str) -> None:
     assert run("var", "list", NOMAD_ADDR=stub.address).out == "[]\n"
 
 
-@pytest.mark.slow
 def test_purge(stub: Stub) -> None:
     stub.on("DELETE", PATH, status=204)
     done = (0, 'Successfully purged variable "app/config"!\n', "")
@@ -248,7 +235,6 @@ def test_purge(stub: Stub) -> None:
     assert json.loads(shown) == {"Purged": {"Namespace": "default", "Path": "app/config"}}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("index", "error"),
     [
@@ -262,20 +248,17 @@ def test_a_check_index_is_a_uint64(index: str, error: str) -> None:
     assert (code, err.splitlines()[0]) == (1, error)
 
 
-@pytest.mark.slow
 def test_a_path_is_quoted(stub: Stub) -> None:
     stub.on("GET", "/v1/var/a%20b/%C3%A9%3F", VARIABLE)
     assert run("var", "get", "a b/é?", NOMAD_ADDR=stub.address).code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [["put", "a", "k=v"], ["get", "a"], ["purge", "a"]])
 def test_one_variable_needs_one_namespace(command: list[str]) -> None:
     failed = (1, "", 'The wildcard namespace ("*") is not valid for this command.\n')
     assert run("var", *command, NOMAD_NAMESPACE="*") == failed
 
 
-@pytest.mark.slow
 def test_a_write_is_not_sent_to_another_server_than_raftsim(stub: Stub) -> None:
     stub.raftsim = False
     for command in (["put", "app/config", "k=v"], ["purge", "app/config"]):
@@ -285,7 +268,6 @@ def test_a_write_is_not_sent_to_another_server_than_raftsim(stub: Stub) -> None:
     assert stub.asked == []
 
 
-@pytest.mark.slow
 def test_output_through_a_template(stub: Stub) -> None:
     stub.on("GET", PATH, VARIABLE)
     stub.on("PUT", PATH, VARIABLE)
@@ -299,7 +281,6 @@ def test_output_through_a_template(stub: Stub) -> None:
     assert both == (1, "", "Error formatting the data: -json and -t can't be used together\n")
 
 
-@pytest.mark.slow
 def test_a_list_in_pages(stub: Stub) -> None:
     stub.on("GET", "/v1/vars?per_page=1&next_token=default.b", [VARIABLE])
     done = run("var", "list", "-per-page=1", "-page-token=default.b", "-t", "{{len .}}", NOMAD_ADDR=stub.address)
@@ -307,7 +288,6 @@ def test_a_list_in_pages(stub: Stub) -> None:
     assert run("var", "list", "-per-page=-1", NOMAD_ADDR=stub.address).code == 1
 
 
-@pytest.mark.slow
 def test_a_path_with_empty_parts_is_cleaned_by_the_server(stub: Stub) -> None:
     stub.on("PUT", "/v1/var/app//config", status=307, Location="/v1/var/app/config")
     stub.on("PUT", PATH, VARIABLE)

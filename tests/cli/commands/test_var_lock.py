@@ -63,7 +63,6 @@ def test_an_early_return_runs_nothing(server: Stub) -> None:
     assert asked(server) == [ACQUIRE]
 
 
-@pytest.mark.slow
 def test_the_command_runs_while_the_lock_is_held(server: Stub) -> None:
     command = ("echo $RAFTSIM_LOCK_ID", "$RAFTSIM_LOCK_INDEX; exit 7")
     done = start(server, "-ttl=20s", "-delay=5s", "-verbose", "/jobs/worker", *command)
@@ -74,7 +73,6 @@ def test_the_command_runs_while_the_lock_is_held(server: Stub) -> None:
     assert sent(server, RELEASE) == {"Lock": {"ID": "held"}}
 
 
-@pytest.mark.slow
 def test_it_is_renewed_until_the_command_has_ended(server: Stub) -> None:
     process = start(server, "-ttl=3s", "jobs/worker", FOREVER)  # a busy machine may renew it a second late
     wait_until(lambda: asked(server).count(RENEW) >= 4)  # longer than one time to live
@@ -84,7 +82,6 @@ def test_it_is_renewed_until_the_command_has_ended(server: Stub) -> None:
     assert asked(server)[-1] == RELEASE
 
 
-@pytest.mark.slow
 def test_it_waits_while_another_client_has_the_lock(server: Stub) -> None:
     server.on("PUT", ACQUIRE, {}, status=409)
     process = start(server, "-verbose", "-shell=false", "jobs/worker", "echo", "-verbose")
@@ -100,7 +97,6 @@ def test_it_waits_while_another_client_has_the_lock(server: Stub) -> None:
     )
 
 
-@pytest.mark.slow
 def test_a_lost_lock_ends_the_command(server: Stub) -> None:
     process = start(server, TTL, "jobs/worker", FOREVER)
     wait_until_ready(process)
@@ -113,14 +109,12 @@ def test_a_lost_lock_ends_the_command(server: Stub) -> None:
     assert RELEASE not in asked(server)
 
 
-@pytest.mark.slow
 def test_a_lock_that_cannot_be_renewed_in_time_is_lost(server: Stub) -> None:
     server.on("PUT", RENEW, "No cluster leader", status=500)
     code, _, err = ended(start(server, TTL, "jobs/worker", "exec sleep 60"))
     assert (code, err) == (128 + signal.SIGTERM, "Lock lost, stopping the command: the lock wasn't renewed in time\n")
 
 
-@pytest.mark.slow
 def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
     process = start(server, TTL, "jobs/worker", FOREVER)
     wait_until_ready(process)
@@ -128,7 +122,6 @@ def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
     assert ended(process)[0] == 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("args", "complaint"),
     [
@@ -145,7 +138,6 @@ def test_invalid_arguments(server: Stub, args: list[str], complaint: str) -> Non
     assert ACQUIRE not in asked(server) or asked(server)[-1] == RELEASE
 
 
-@pytest.mark.slow
 def test_max_retry_limits_the_errors_in_a_row(server: Stub) -> None:
     server.on("PUT", ACQUIRE, "No cluster leader", status=500)
     code, _, err = run("var", "lock", "-max-retry=1", "jobs/worker", "true", NOMAD_ADDR=server.address)
@@ -156,7 +148,6 @@ def test_max_retry_limits_the_errors_in_a_row(server: Stub) -> None:
     assert len(asked(server)) == 3
 
 
-@pytest.mark.slow
 def test_a_lock_that_is_not_released_expires(server: Stub) -> None:
     server.on("PUT", RELEASE, "No cluster leader", status=500)
     code, _, err = run("var", "lock", "jobs/worker", "exit 4", NOMAD_ADDR=server.address)
@@ -167,7 +158,6 @@ def test_a_lock_that_is_not_released_expires(server: Stub) -> None:
     )
 
 
-@pytest.mark.slow
 def test_the_command_has_the_standard_streams_and_exact_arguments(server: Stub) -> None:
     command = ("-shell=false", "jobs/worker", "sh", "-c", 'cat; printf %s "$0" >&2', "caf\u00e9 *")
     assert run("var", "lock", *command, stdin="input", NOMAD_ADDR=server.address) == (0, "input", "caf\u00e9 *")

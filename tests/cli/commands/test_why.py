@@ -52,14 +52,12 @@ def why(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixtu
     return run_why
 
 
-@pytest.mark.slow
 def test_a_healthy_cluster(stub: Stub) -> None:
     serve(stub, leading())
     expected = "Healthy: leader n1, 3/3 voters up, tolerates 1 failure\n"
     assert run("why", "-check", NOMAD_ADDR=stub.address) == (0, expected, "")
 
 
-@pytest.mark.slow
 def test_it_waits_for_contact_with_every_voter(stub: Stub, why: Why) -> None:
     for contact_s, needs_another_round in ((0.0, False), (0.9, True)):
         serve(stub, leading(contact_s))
@@ -68,7 +66,6 @@ def test_it_waits_for_contact_with_every_voter(stub: Stub, why: Why) -> None:
         assert (sum(request.target == PATH for request in stub.requests) > 1) == needs_another_round
 
 
-@pytest.mark.slow
 def test_the_verdict_comes_first(stub: Stub, why: Why) -> None:
     serve(stub, leading(9.0, cannot_lead={N2: "it hasn't responded for 9.0 s"}))
     verdict = "Degraded: leader n1, 2/3 voters reachable, no fault tolerance"
@@ -100,14 +97,12 @@ def test_the_verdict_comes_first(stub: Stub, why: Why) -> None:
     }
 
 
-@pytest.mark.slow
 def test_a_follower_alone_cannot_prove_health(stub: Stub, why: Why) -> None:
     serve(stub, status("follower", N2))
     code, out = why("-check")
     assert (code, out.splitlines()[0]) == (3, f"Unknown, as seen from {stub.address}")
 
 
-@pytest.mark.slow
 def test_check_exits_with_2_in_an_outage(stub: Stub, why: Why) -> None:
     serve(stub, leading(uncommitted={"first": 8, "last": 8, "missing": [N2, N3]}) | {"last_log_index": 8})
     assert why("-check")[0] == 2
@@ -142,7 +137,6 @@ def test_the_observations_can_be_recorded(
     assert format_diagnosis(diagnose(load_survey(recorded))) + "\n" == out
 
 
-@pytest.mark.slow
 def test_the_status_of_the_leader_is_fetched(stub: Stub) -> None:
     serve(stub, status("follower", N2))
     stub.on("GET", f"{PATH}?leader=true", status())
@@ -151,7 +145,6 @@ def test_the_status_of_the_leader_is_fetched(stub: Stub) -> None:
     assert [entry.target for entry in stub.requests[1:]] == [PATH, f"{PATH}?leader=true"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("subject", "told"),
     [
@@ -167,7 +160,6 @@ def test_subjects(stub: Stub, subject: str, told: str) -> None:
     assert run("why", subject, NOMAD_ADDR=stub.address) == (0, f"{told}\n", "")
 
 
-@pytest.mark.slow
 def test_json(stub: Stub) -> None:
     serve(stub, status())
     code, out, err = run("why", "-json", "leader", NOMAD_ADDR=stub.address)
@@ -179,7 +171,6 @@ def test_json(stub: Stub) -> None:
     }
 
 
-@pytest.mark.slow
 def test_an_unknown_member(stub: Stub) -> None:
     serve(stub, status())
     assert run("why", "n9", NOMAD_ADDR=stub.address) == (
@@ -189,7 +180,6 @@ def test_an_unknown_member(stub: Stub) -> None:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("answer", [{}, {"id": "x"}, {"id": "x", "configuration": 3}])
 def test_an_answer_that_is_no_status(stub: Stub, answer: object) -> None:
     stub.on("GET", PATH, answer)
@@ -198,7 +188,6 @@ def test_an_answer_that_is_no_status(stub: Stub, answer: object) -> None:
     assert err.startswith(f"Error reading the status: {stub.address} sent a malformed response: ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("n2_contact_s", [0.0, 9.0])
 @pytest.mark.parametrize("key", sorted(status()["why"]))
 def test_an_incomplete_status_has_no_traceback(stub: Stub, why: Why, key: str, n2_contact_s: float) -> None:
@@ -215,7 +204,6 @@ def test_a_server_that_waits_to_join_can_be_read(stub: Stub, why: Why) -> None:
     assert why()[0] == 0
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_a_local_cluster_of_which_no_member_answers(tmp_path: Path) -> None:
     home = {"RAFTSIM_HOME": str(tmp_path)}
@@ -233,7 +221,6 @@ def test_a_local_cluster_of_which_no_member_answers(tmp_path: Path) -> None:
         run("cluster", "destroy", "-name=c", **home)
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_the_others_of_a_local_cluster_answer_for_a_server_that_is_down_or_cut_off(tmp_path: Path) -> None:
     home = {"RAFTSIM_HOME": str(tmp_path)}

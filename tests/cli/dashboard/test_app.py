@@ -23,7 +23,7 @@ from tests.cli.pseudo_terminal import CTRL_C, CTRL_Z, SHELL, PseudoTerminal
 from tests.cli.terminal import COMMAND, TIMEOUT_S
 from tests.local_cluster import conftest
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 home = conftest.home  # every test gets its own state directory
 needs_curl = pytest.mark.skipif(shutil.which("curl") is None, reason="curl isn't installed")
 

@@ -65,7 +65,6 @@ def test_the_leader_and_the_faulty_servers_of_a_large_cluster_stay_visible() -> 
     assert re.search(r"n23 +✗ down.*\n.*n24 +○ paused.*\n.*n25 +★ leader.*\n.*and \d+ more", text)
 
 
-@pytest.mark.slow
 def test_text_from_servers_stays_text() -> None:
     text = text_of(CROWDED, 120, 60)
     assert "[bold]é?[2J?" in text

@@ -11,8 +11,6 @@ import pytest
 from tests.cli.terminal import run
 from tests.network.helpers import reserved_ports
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("line", ["status", "start", "var list", "why", "twin", "monitor", "cluster status"])
 def test_without_a_cluster_it_suggests_the_demo(line: str, tmp_path: Path) -> None:

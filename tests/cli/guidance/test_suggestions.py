@@ -70,7 +70,6 @@ def test_a_guess_leads_to_one_complete_command(guess: str) -> None:
     assert suggestions(raftsim, shlex.split(guess), groups=GROUPS) == [f"raftsim {GUESSES[guess]}"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("guess", ["deploy", "xyz", "cluster foo", "fill", "clear", "''"])
 def test_a_poor_match_is_not_offered(guess: str) -> None:
     assert suggestions(raftsim, shlex.split(guess), groups=GROUPS) == []

@@ -68,7 +68,6 @@ def test_a_search_answers_with_the_trace_the_result_or_the_reason() -> None:
     assert json.loads(search(search="demo"))["error"].startswith("unknown search 'demo'")
 
 
-@pytest.mark.slow
 def test_a_raft_of_the_user_is_tested(tmp_path: Path) -> None:
     """In a process of its own, as in the browser: Python keeps the user's module."""
     lines = subprocess.run(
@@ -79,7 +78,6 @@ def test_a_raft_of_the_user_is_tested(tmp_path: Path) -> None:
     assert "class Raft has no receive or timeout or request method" in json.loads(answer)["error"]
 
 
-@pytest.mark.slow
 def test_a_search_needs_no_module_that_pyodide_lacks() -> None:
     wish = {"search": "run", "scenario": "name: a\ncluster: {nodes: 1}\nsteps: [until: {leader: one}]\n", "seed": "1"}
     code = f"""

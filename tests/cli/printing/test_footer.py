@@ -6,8 +6,6 @@ import shlex
 import sys
 from pathlib import Path
 
-import pytest
-
 from tests.cli.pseudo_terminal import CTRL_C, CTRL_Z, SHELL, PseudoTerminal
 
 PROGRAM = """
@@ -47,7 +45,6 @@ def test_typing_leaves_nothing_behind(tmp_path: Path) -> None:
         assert terminal.is_restored
 
 
-@pytest.mark.slow
 def test_a_background_job_draws_nothing(tmp_path: Path) -> None:
     with PseudoTerminal(SHELL, cwd=tmp_path, PS1="> ") as terminal:
         terminal.type(f"{command(tmp_path)}\n")

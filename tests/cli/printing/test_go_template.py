@@ -158,7 +158,6 @@ PIECES = [
 ]
 
 
-@pytest.mark.slow
 @given(st.lists(st.sampled_from(PIECES), max_size=12).map("".join), st.sampled_from([DOCUMENT, [], None, 1]))
 def test_any_template_is_rendered_or_raises_a_template_error(template: str, document: Any) -> None:
     try:

@@ -34,7 +34,6 @@ def error_of(value, capsys) -> str:
     return " ".join(output.err.split())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("value", "exact"),
     [
@@ -54,7 +53,6 @@ def test_a_version_is_pinned_and_then_needs_no_tools(value, exact, tools) -> Non
     assert tools.calls() == calls
 
 
-@pytest.mark.slow
 def test_the_adapter_is_fitted_to_the_release(tools) -> None:
     assert '"example.com/raft/v2/pb"' in (build("gt") / PROGRAM).read_text()
     assert '"example.com/old/raft/pb"' in (build("gt@v1.0.0") / PROGRAM).read_text()
@@ -104,7 +102,6 @@ def test_the_cache_drops_the_least_recently_used_builds(monkeypatch) -> None:
     assert {*first.parent.iterdir()} == {first, third}
 
 
-@pytest.mark.slow
 def test_the_cache_keeps_a_build_that_another_process_uses(monkeypatch) -> None:
     monkeypatch.setattr(build_cache, "MAX_BUILDS", 1)
     monkeypatch.setattr(build_cache, "_in_use", {})

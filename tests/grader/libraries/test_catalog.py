@@ -30,7 +30,6 @@ def test_known_issues_are_well_formed(library) -> None:
             assert all(map(re.compile, (*symptom.patterns, *symptom.unless)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("version", "is_included"),
     [

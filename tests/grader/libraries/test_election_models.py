@@ -17,7 +17,6 @@ from raftsim.scenario.language.load import parse
 from raftsim.sim.world import World
 
 pytestmark = [
-    pytest.mark.slow,
     pytest.mark.timeout(900),  # may include compiling Go's standard library
     pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed"),
 ]

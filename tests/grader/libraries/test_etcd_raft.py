@@ -23,7 +23,6 @@ n2 ADAPTER: answering read 15 at index 61
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("version", "confirmation", "expected"),
     [
@@ -48,7 +47,6 @@ def simulate(user, library, seed):
     return observation.symptom, repr(events), observation.logs
 
 
-@pytest.mark.slow
 @pytest.mark.timeout(900)  # may include compiling Go's standard library
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
 def test_removed_leaders_stale_read_is_found_and_replays_exactly(tmp_path, monkeypatch) -> None:

@@ -20,8 +20,6 @@ from raftsim.grader.rules import MESSAGES
 from raftsim.grader.run import Run
 from tests.grader.libraries.stand_ins import write_files
 
-pytestmark = pytest.mark.slow
-
 REJECTS = "n1 is the leader but didn't accept a command\nn1 [DEBUG] leadership transfer in progress\n"
 STUCK = "goroutine [chan send]: raft.go:1003 in leadershipTransfer\n"
 WENT_BACK = "n2 went back from term 6 to 4\n"

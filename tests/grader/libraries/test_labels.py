@@ -22,7 +22,6 @@ def findings_of(arguments, capsys):
     return json.loads(capsys.readouterr().out)["findings"]
 
 
-@pytest.mark.slow
 def test_a_known_issue_does_not_hide_a_similar_new_one(capsys) -> None:
     findings = findings_of(["test", "-library=pytoy", *SWEEP], capsys)
     new, known = sorted(findings, key=lambda finding: len(finding["matches"]))

@@ -51,7 +51,6 @@ def trace_of(finding):
     return gzip.decompress(Path(finding["trace"]).read_bytes())
 
 
-@pytest.mark.slow
 def test_unsaved_vote_is_found_and_replays_exactly(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     try:

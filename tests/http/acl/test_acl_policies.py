@@ -9,7 +9,7 @@ import pytest
 
 from tests.http.acl.server import NOBODY, AclServer
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 MEMBERS = 'node { policy = "read" }'
 

@@ -12,7 +12,7 @@ import pytest
 from tests.agent.processes import wait_until
 from tests.http.acl.server import NOBODY, AclServer, Answer, acl_server
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 NO_JWT = "failed to parse signed token: "
 KEYS = (

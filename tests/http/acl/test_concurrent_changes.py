@@ -81,7 +81,6 @@ def test_expired_tokens_do_not_block_new_ones(servers: SimulatedAclCluster, monk
     assert "limit of 3 tokens" in servers.ask("PUT", "/v1/acl/token", {"Type": "client", "Policies": ["p"]}).text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "path", "body"),
     [

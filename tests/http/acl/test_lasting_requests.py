@@ -35,7 +35,6 @@ def expire(servers: SimulatedAclCluster, _: Token) -> None:
     servers.pass_time(11)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("via", ["leader", "follower"])
 @pytest.mark.parametrize("query", ["", "&stale"])
 @pytest.mark.parametrize("loss", [delete, remove_policy, take_policy_away, expire])

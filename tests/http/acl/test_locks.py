@@ -10,7 +10,7 @@ import pytest
 from tests.http.acl.server import AclServer
 from tests.http.acl.test_streams import followed
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 RULES = 'namespace "default" { variables { path "locked/*" { capabilities = ["read", "list"] } } }'
 
 

@@ -24,7 +24,6 @@ def differences(found: list[str], seed: int) -> list[tuple[list[str], str, str]]
     return [case for case in zip(tokens, found, mine, strict=True) if case[1] != case[2]]
 
 
-@pytest.mark.slow
 def test_matches_recorded_nomad_responses() -> None:
     recorded = RECORDED.read_text().splitlines()
     assert len(recorded) == 50
@@ -50,8 +49,7 @@ def test_reapplying_an_old_policy_exposes_no_variables(caplog: pytest.LogCapture
     ]
 
 
-@pytest.mark.nomad
-@pytest.mark.slow
+@pytest.mark.products
 @pytest.mark.parametrize("seed", [2, 3])
 def test_matches_live_nomad_responses(seed: int) -> None:
     if reason := obstacle():

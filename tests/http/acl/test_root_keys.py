@@ -60,7 +60,6 @@ def test_an_old_key_is_listed_and_published_until_it_is_removed(servers: Simulat
     assert states(servers) == {new: "active"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("release", ["full", "rewrite", "delete", "force"])
 def test_a_key_in_use_is_kept(servers: SimulatedAclCluster, release: str) -> None:
     [unused] = states(servers)
@@ -106,7 +105,6 @@ def test_concurrent_rotations_keep_both_keys(servers: SimulatedAclCluster) -> No
     assert sorted(states(servers).values()) == ["active", "inactive", "inactive"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("delay_ms", [0, 1, 2, 4, 8, 50])
 def test_a_failover_during_a_rotation_leaves_one_active_key(servers: SimulatedAclCluster, delay_ms: int) -> None:
     [old] = states(servers)
@@ -122,7 +120,6 @@ def test_a_failover_during_a_rotation_leaves_one_active_key(servers: SimulatedAc
         assert sorted(keys.values()) in (["active"], ["active", "inactive"])
 
 
-@pytest.mark.slow
 def test_a_new_leader_activates_a_prepublished_key(servers: SimulatedAclCluster) -> None:
     servers.ahead_s[servers.leader] = EPOCH_NS / 1e9  # match the clock that the leader activates keys by
     [old] = states(servers)

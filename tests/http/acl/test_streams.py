@@ -16,7 +16,7 @@ from raftsim.machine.base import Change
 from tests.http.acl.server import AclServer
 from tests.http.fakes import FakeAgent
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 TIMEOUT_S = 60
 RULES = 'namespace "default" { variables { path "app/*" { capabilities = ["read"] } } }'
 

@@ -14,7 +14,7 @@ from tests.http.cases.pending import PENDING
 from tests.http.cases.play import play, world_of
 from tests.http.cases.states import States, Unavailable
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 CASES = all_cases()
 COMMON = {("single", 3), ("three", 3), ("no-leader", 3), ("acl", 3)}  # most cases are about these states
@@ -29,7 +29,7 @@ def _param(case: Case) -> ParameterSet:
     why = PENDING.get(case.id)
     marks = [pytest.mark.xfail(strict=True, reason=why, raises=(Mismatch, Unavailable))] if why else []
     if world_of(case) not in COMMON:
-        marks.append(pytest.mark.slow)
+        marks.append(pytest.mark.integration)
     return pytest.param(case, id=case.id, marks=marks)
 
 

@@ -81,7 +81,6 @@ def made(told: str, path: str = "/json") -> Case:
     return next(case("made", document))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "told"),
     [
@@ -100,7 +99,6 @@ def test_right_expectations_pass(world: World, path: str, told: str) -> None:
     Play(made(told, path), world).run()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "told"),
     [
@@ -153,14 +151,12 @@ def test_meanwhile_requests_are_sent_before_the_response_arrives(world: World) -
     Play(made(told, "/slow"), world).run()
 
 
-@pytest.mark.slow
 def test_an_eventual_expectation_fails_if_it_is_never_met(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tests.http.cases.play.EVENTUALLY_S", 0.2)
     with pytest.raises(Mismatch):
         Play(made("{part: {a: 2}, eventually: true}"), world).run()
 
 
-@pytest.mark.slow
 def test_an_unasked_response_that_never_comes_fails(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tests.http.cases.wire.UNASKED_S", 0.1)
     with pytest.raises(Mismatch, match="nothing was said"):

@@ -71,7 +71,6 @@ def nobody(**policies: Any) -> Outcome:
     return ok({"token": None, "policies": policies, "missing": [], "changed": 1, "index": 1})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("request_line", "stale", "outcome", "status", "text"),
     [

@@ -119,13 +119,11 @@ CASES = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES, ids=names)
 async def test_contract(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     await check(server, agent, case)
 
 
-@pytest.mark.slow
 async def test_a_saved_snapshot_has_a_digest_and_the_connection_stays_open(
     server: HttpServer, agent: FakeAgent
 ) -> None:
@@ -142,7 +140,6 @@ async def test_a_saved_snapshot_has_a_digest_and_the_connection_stays_open(
     await client.close()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("framed", [sized, lambda body: chunked(body, 100_000), lambda body: chunked(body, 3 << 20)])
 async def test_a_restored_snapshot_may_be_larger_than_other_bodies(
     server: HttpServer, agent: FakeAgent, framed: Callable[[bytes], bytes]
@@ -212,7 +209,6 @@ OUTCOMES: list[tuple[Outcome, str, dict[str, str]]] = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("outcome", "text", "headers"), OUTCOMES)
 async def test_restore_rejected_by_the_cluster(
     server: HttpServer, agent: FakeAgent, outcome: Outcome, text: str, headers: dict[str, str]
@@ -236,7 +232,6 @@ async def test_an_archive_from_a_server_that_had_applied_nothing_is_rejected(
     await client.close()
 
 
-@pytest.mark.slow
 async def test_unknown_outcome_is_reported(server: HttpServer, agent: FakeAgent) -> None:
     agent.held = True
     client = await begun(server, sized(archive()))
@@ -251,7 +246,6 @@ async def test_unknown_outcome_is_reported(server: HttpServer, agent: FakeAgent)
 # interruptions
 
 
-@pytest.mark.slow
 async def test_partial_archive_never_reaches_the_cluster(server: HttpServer, agent: FakeAgent) -> None:
     whole = sized(archive(os.urandom(2 << 20)))
     client = await begun(server, whole[:-10])
@@ -263,7 +257,6 @@ async def test_partial_archive_never_reaches_the_cluster(server: HttpServer, age
     assert agent.asked == []
 
 
-@pytest.mark.slow
 async def test_a_malformed_chunk(server: HttpServer, agent: FakeAgent) -> None:
     client = await begun(server, PUT + CHUNKED + b"5\r\nhello\r\nnope\r\n")
     assert (await client.reply()).status.endswith(" 400 Bad Request")
@@ -272,7 +265,6 @@ async def test_a_malformed_chunk(server: HttpServer, agent: FakeAgent) -> None:
     assert agent.asked == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("framing", [b"Content-Length: 5000000\r\n\r\n", CHUNKED + b"4c4b40\r\n" + bytes(5_000_000)])
 async def test_a_body_that_is_too_large(
     server: HttpServer, agent: FakeAgent, framing: bytes, monkeypatch: pytest.MonkeyPatch
@@ -285,7 +277,6 @@ async def test_a_body_that_is_too_large(
     assert agent.asked == []
 
 
-@pytest.mark.slow
 async def test_stalled_upload_times_out(agent: FakeAgent) -> None:
     server = HttpServer(agent, "127.0.0.1", 0, HttpLimits(body_s=0.1))
     await server.start()
@@ -297,7 +288,6 @@ async def test_stalled_upload_times_out(agent: FakeAgent) -> None:
     await server.stop()
 
 
-@pytest.mark.slow
 async def test_concurrent_transfers_are_limited(server: HttpServer, agent: FakeAgent) -> None:
     clients = [await begun(server, PUT + b"Content-Length: 100\r\n\r\nhalf") for _ in range(MAX_TRANSFERS)]
     await eventually(lambda: server._responder._work._free_slots == 0)
@@ -318,7 +308,6 @@ async def test_concurrent_transfers_are_limited(server: HttpServer, agent: FakeA
     await client.close()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("slow", [GET, PUT + b"Content-Length: 100\r\n\r\nhalf"])
 async def test_slow_clients_do_not_block_other_saves(
     server: HttpServer, agent: FakeAgent, slow: bytes, monkeypatch: pytest.MonkeyPatch
@@ -342,7 +331,6 @@ async def test_slow_clients_do_not_block_other_saves(
     await eventually(lambda: work._free_slots == MAX_TRANSFERS)
 
 
-@pytest.mark.slow
 async def test_server_stops_during_upload(server: HttpServer, agent: FakeAgent) -> None:
     client = await begun(server, PUT + b"Content-Length: 9000000\r\n\r\n" + bytes(3 << 20))
     await eventually(lambda: server._responder._work._free_slots < MAX_TRANSFERS)
@@ -352,7 +340,6 @@ async def test_server_stops_during_upload(server: HttpServer, agent: FakeAgent) 
     await client.close()
 
 
-@pytest.mark.slow
 async def test_server_stops_during_download(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = state(*(os.urandom(1 << 20) for _ in range(12)))
     client = await begun(server, GET)
@@ -362,7 +349,6 @@ async def test_server_stops_during_download(server: HttpServer, agent: FakeAgent
     await client.close()
 
 
-@pytest.mark.slow
 async def test_server_stops_while_writing_the_archive(server: HttpServer, agent: FakeAgent) -> None:
     """The writer thread finishes its current slice first."""
     reached, go_on = threading.Event(), threading.Event()

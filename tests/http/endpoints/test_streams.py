@@ -161,7 +161,6 @@ async def test_a_follower_that_left_is_forgotten(server: HttpServer, agent: Fake
     await eventually(lambda: not agent.events._wake_callbacks)
 
 
-@pytest.mark.slow
 async def test_the_log_comes_in_frames(server: HttpServer, agent: FakeAgent) -> None:
     agent.log = b"a line\n" + b"x" * 1024
     async with streamed(server, f"{MONITOR}?log_level=debug&log_json=true") as (reply, client):

@@ -5,8 +5,6 @@ from __future__ import annotations
 import json
 from typing import Any
 
-import pytest
-
 from raftsim.http.endpoints import event_stream, trace_stream
 from raftsim.http.request_response import Streamed, make_request
 from raftsim.raft.output import Committed
@@ -56,7 +54,6 @@ async def test_an_unknown_last_id_gives_a_new_beginning(agent: FakeAgent) -> Non
         await answer.chunks.aclose()
 
 
-@pytest.mark.slow
 async def test_a_sign_of_life(agent: FakeAgent, monkeypatch: Any) -> None:
     monkeypatch.setattr(event_stream, "HEARTBEAT_S", 0.01)
     answer = follow_trace(agent)

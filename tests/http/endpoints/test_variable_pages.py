@@ -72,7 +72,6 @@ LISTS = Access(
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("access", [EVERYTHING, LISTS])
 @pytest.mark.parametrize(
     "query", ["per_page=1000", "per_page=999", "per_page=7", "per_page=100&filter=Path+contains+1"]
@@ -126,7 +125,6 @@ def no_collections() -> Iterator[None]:
     gc.enable()
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_collections")
 async def test_many_lists_are_spread_over_event_loop_iterations(server: HttpServer, agent: FakeAgent) -> None:
     """No single loop iteration uses a large share of the total CPU time."""

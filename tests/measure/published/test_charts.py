@@ -3,8 +3,6 @@
 import xml.etree.ElementTree as ET
 from concurrent.futures import Executor
 
-import pytest
-
 from raftsim.measure.published import catch_up
 from raftsim.measure.published.charts import svg, text
 from raftsim.measure.published.experiment_result import Report, add_series
@@ -16,7 +14,6 @@ def _drawn(executor: Executor) -> Report:
     return run("figure16", 3, 0, executor, _nobody)
 
 
-@pytest.mark.slow
 def test_svg_is_well_formed_and_labels_every_series(executor: Executor) -> None:
     report = _drawn(executor)
     root = ET.fromstring(svg(report))

@@ -15,7 +15,6 @@ def timing(servers: int, failed: int, share: float, *, pre_vote: bool = False) -
     return Timing(servers, failed, 1.0, 2.0, share, pre_vote=pre_vote)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("servers", "failed", "latency", "told"),
     [
@@ -42,7 +41,6 @@ def test_elections_over_a_wide_area_take_as_long_as_was_published(failed: int) -
     assert election_ms == pytest.approx(published("availsim")[f"equal logs, {failed} failed"].mean_ms, rel=0.02)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("servers", "failed"), SIZES)
 def test_the_rule_of_thumb(servers: int, failed: int) -> None:
     """A range of 10 to 20 times the latency: few elections split, and a leader is there in about 20 times the latency.
@@ -54,7 +52,6 @@ def test_the_rule_of_thumb(servers: int, failed: int) -> None:
     assert timing(servers, failed, 1 / 10).election_s - 0.25 < 20 * 0.1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("servers", "failed"), SIZES)
 def test_longer_ranges_split_less(servers: int, failed: int) -> None:
     splits = [timing(servers, failed, share).split for share in (0.01, 0.05, 0.1, 0.2, 0.5, 1.0)]

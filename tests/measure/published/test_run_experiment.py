@@ -23,7 +23,6 @@ def with_few_trials(name: str) -> Report:
         return run(name, FEW[name], 0, pool, _nobody)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", FEW)
 def test_every_figure_is_within_its_bounds(name: str) -> None:
     """With fewer trials than published, except in the soak, the bounds are wider by three standard deviations."""
@@ -43,7 +42,6 @@ def test_as_many_trials_as_published(name: str, executor: Executor) -> None:
     assert report.holds, [figure for figure in report.figures if not figure.holds]
 
 
-@pytest.mark.slow
 def test_four_series_of_figure_16_are_within_a_tenth() -> None:
     """The series with the least variance, with a number of trials that a test can afford."""
     steady = [

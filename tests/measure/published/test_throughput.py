@@ -41,7 +41,6 @@ def test_a_second_server_costs_one_client_more_than_a_third() -> None:
     assert two == pytest.approx(five, rel=0.05)
 
 
-@pytest.mark.slow
 def test_many_clients_are_limited_by_the_work_of_the_leader() -> None:
     for servers in (1, 5):
         limit = 1 / (ENTRY_S + SEND_S * (servers - 1))

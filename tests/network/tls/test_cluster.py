@@ -39,7 +39,6 @@ def in_the_clear(port: int, said: bytes) -> bytes:
         return connection.makefile("rb").read()
 
 
-@pytest.mark.slow
 async def test_a_cluster_elects_replicates_and_survives(cluster: LocalCluster) -> None:
     cluster.start()
     first = cluster.await_leader(PATIENCE_S)
@@ -86,7 +85,6 @@ def test_only_the_owner_can_read_keys(cluster: LocalCluster) -> None:
     assert {name for name, mode in found.items() if mode == 0o600} == {name for name in found if "-key" in name}
 
 
-@pytest.mark.slow
 def test_commands_and_demo(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     http, rpc = free_base_ports(1)

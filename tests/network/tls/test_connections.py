@@ -104,7 +104,6 @@ async def secure(server: TlsEchoServer, context: ssl.SSLContext) -> tuple[asynci
     return await asyncio.open_connection("127.0.0.1", server.port, ssl=context)
 
 
-@pytest.mark.slow
 def test_everything_arrives_both_ways_in_order(run: Run, pki: Pki) -> None:
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
@@ -151,7 +150,6 @@ def test_two_tls_layers_interoperate(run: Run, pki: Pki) -> None:
     run(main())
 
 
-@pytest.mark.slow
 def test_eof_is_reported_once_and_a_reply_can_follow(run: Run, pki: Pki) -> None:
     """The client ends its stream twice, with a TLS close_notify and a TCP FIN. The protocol sees a single EOF."""
 
@@ -192,7 +190,6 @@ async def raw(server: TlsEchoServer, data: bytes) -> bytes:
     return got
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sent", "answer", "complaint"),
     [
@@ -225,7 +222,6 @@ def test_garbage_in_the_handshake_is_answered_with_an_alert(run: Run, pki: Pki) 
     run(main())
 
 
-@pytest.mark.slow
 def test_an_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connections, "LINGER_S", 0.05)
 
@@ -238,7 +234,6 @@ def test_an_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pyte
     run(main())
 
 
-@pytest.mark.slow
 def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
     """The client sends more data before it reads, which would trigger a reset if the socket were closed."""
     monkeypatch.setattr(connections, "LINGER_S", BOUND_S)
@@ -263,7 +258,6 @@ def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pyte
     run(main())
 
 
-@pytest.mark.slow
 def test_sessions_are_not_resumed(run: Run, pki: Pki) -> None:
     """With a session ticket, a client could reconnect with a certificate that's expired or no longer trusted."""
 

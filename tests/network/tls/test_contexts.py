@@ -45,7 +45,6 @@ def test_required_files_for_each_port(pki: Pki) -> None:
     TlsPorts(TlsSettings(), "global")  # no port with TLS
 
 
-@pytest.mark.slow
 def test_a_certificate_that_peers_would_reject_fails_on_load(pki: Pki) -> None:
     for kind, why in (
         ("expired", "certificate has expired"),
@@ -140,7 +139,6 @@ def reload(agent: Running, times: int) -> None:
     wait_until(lambda: agent.lines.count("==> Reloading configuration...") == times)
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_sighup_reloads_the_files(pki: Pki, tmp_path: Path) -> None:
     files = Reloaded(pki, tmp_path)
@@ -180,7 +178,6 @@ def test_sighup_reloads_the_files(pki: Pki, tmp_path: Path) -> None:
         assert agent.process.poll() is None
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_an_agent_does_not_start_with_invalid_files(pki: Pki, tmp_path: Path) -> None:
     files = Reloaded(pki, tmp_path)
@@ -193,7 +190,6 @@ def test_an_agent_does_not_start_with_invalid_files(pki: Pki, tmp_path: Path) ->
     )
 
 
-@pytest.mark.slow
 def test_a_client_without_files_trusts_the_system() -> None:
     ClientTls()
     with pytest.raises(TlsError, match="no such file"):

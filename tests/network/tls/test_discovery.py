@@ -34,7 +34,6 @@ async def refused(address: str, tls: TlsPorts | None) -> str:
     return str(caught.value)
 
 
-@pytest.mark.slow
 async def test_a_server_only_responds_to_other_servers(pki: Pki, peers: Peers, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     await peers.start("n1", tls=TlsPorts(pki.settings(), "global"))
@@ -45,7 +44,6 @@ async def test_a_server_only_responds_to_other_servers(pki: Pki, peers: Peers, m
     assert "TLS is required" in await refused(address, None)
 
 
-@pytest.mark.slow
 async def test_a_server_without_a_cluster_only_responds_to_other_servers(
     pki: Pki, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -69,7 +67,6 @@ def server(region: str) -> RegionServer:
     return RegionServer(region, "127.0.0.1:1", "https://127.0.0.1")
 
 
-@pytest.mark.slow
 async def test_a_server_can_only_claim_the_region_in_its_certificate(pki: Pki, ports: list[int]) -> None:
     assembly = Discovery(info_of("n1", ports[0]), 0, [], (server("global"),))
     port = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings("server"), "global"))

@@ -95,7 +95,6 @@ def refusal(port: int, why: str) -> tuple[int, str, str]:
     return 1, "", f"Error querying servers: can't reach https://127.0.0.1:{port}: {why}\n"
 
 
-@pytest.mark.slow
 def test_tls_options_and_environment_variables_work(mutual: int, pki: Pki, command: Command) -> None:
     address = f"https://127.0.0.1:{mutual}"
     options = (f"-ca-cert={pki.file('ca')}", f"-client-cert={pki.file('cli')}", f"-client-key={pki.key('cli')}")
@@ -113,7 +112,6 @@ def test_tls_options_and_environment_variables_work(mutual: int, pki: Pki, comma
     assert command("-tls-server-name=server.global.nomad", **variables) == (0, out, "")
 
 
-@pytest.mark.slow
 def test_https_through_a_proxy(mutual: int, pki: Pki, command: Command) -> None:
     """The server's name doesn't resolve, so both of the command's requests must go through the proxy."""
 
@@ -275,7 +273,6 @@ def test_invalid_files(command: Command, options: tuple[str, ...], error: str) -
     assert err.count("\n") == 1
 
 
-@pytest.mark.slow
 def test_hints_on_a_terminal(mutual: int, one_sided: int, pki: Pki) -> None:
     ca = f"-ca-cert={pki.file('ca')}"
     for address, options, hint in (
@@ -311,7 +308,6 @@ def test_a_silent_client_times_out(pki: Pki) -> None:
         assert client.recv(1) == b""
 
 
-@pytest.mark.slow
 async def test_versions_and_cipher_suites_as_configured(pki: Pki) -> None:
     suite = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"
     plain = TlsSettings(http=True, cert_file=pki.file("server"), key_file=pki.key("server"))

@@ -66,7 +66,6 @@ def nothing_came_through(*members: Member) -> None:
         assert member.node.received == []
 
 
-@pytest.mark.slow
 async def test_servers_with_the_same_ca_connect(pki: Pki, peers: Peers) -> None:
     one, two = [await good(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
@@ -76,7 +75,6 @@ async def test_servers_with_the_same_ca_connect(pki: Pki, peers: Peers) -> None:
     await received(two, *messages)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "ca", "objection", "verdict"),
     [
@@ -124,7 +122,6 @@ async def test_a_certificate_not_for_a_server_in_this_cluster_is_rejected_both_w
     nothing_came_through(one, two)
 
 
-@pytest.mark.slow
 async def test_a_server_from_another_region_is_rejected_both_ways(
     pki: Pki, peers: Peers, lines: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -159,7 +156,6 @@ async def test_a_cluster_in_another_region_rejects_both_ways(pki: Pki, peers: Pe
     nothing_came_through(one, two)
 
 
-@pytest.mark.slow
 async def test_a_server_without_a_certificate_is_rejected(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await good(pki, peers, "n1", "")
     two = await peers.start("n2", knows="n1", tls=Unnamed(pki.settings(), "global"))
@@ -187,7 +183,6 @@ async def test_a_plaintext_server_is_rejected_both_ways(pki: Pki, peers: Peers, 
     nothing_came_through(one, two)
 
 
-@pytest.mark.slow
 async def test_without_hostname_verification_the_ca_is_enough(pki: Pki, peers: Peers) -> None:
     both = [
         await peers.start(id, knows=knows, tls=TlsPorts(pki.settings(kind, verify_server_hostname=False), "global"))
@@ -196,7 +191,6 @@ async def test_without_hostname_verification_the_ca_is_enough(pki: Pki, peers: P
     await connected(*both)
 
 
-@pytest.mark.slow
 async def test_a_stopped_peer_is_detected_with_tls(pki: Pki, peers: Peers) -> None:
     one, two = [await good(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
@@ -204,7 +198,6 @@ async def test_a_stopped_peer_is_detected_with_tls(pki: Pki, peers: Peers) -> No
     await eventually(lambda: "n2" in one.node.lost and "n2" in one.node.refused)
 
 
-@pytest.mark.slow
 async def test_a_thousand_unidentified_connections_do_not_lock_out_peers(pki: Pki, peers: Peers) -> None:
     one = await good(pki, peers, "n1", "")
     writers = [(await asyncio.open_connection("127.0.0.1", one.port))[1] for _ in range(400)]

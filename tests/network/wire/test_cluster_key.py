@@ -42,7 +42,6 @@ def question_of(port: int) -> DiscoveryRequest:
     return DiscoveryRequest(DiscoveryView(info_of("n2", port), "c"), joins=True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("first", "second"), [(KEY, KEY), (KEY, LENIENT), (LENIENT, NO_KEY), (NO_KEY, LENIENT)])
 async def test_servers_that_accept_each_other(peers: Peers, first: ClusterKey, second: ClusterKey) -> None:
     a = await peers.start("n1", knows="n2", key=first)

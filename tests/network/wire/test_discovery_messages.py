@@ -41,7 +41,6 @@ def payload_of(said: DiscoveryRequest | Answer) -> bytes:
     return payload
 
 
-@pytest.mark.slow
 @given(st.builds(DiscoveryRequest, views, st.booleans()), st.builds(Answer, views, st.text(max_size=20)))
 def test_messages_round_trip(knock: DiscoveryRequest, answer: Answer) -> None:
     assert is_discovery_message(payload_of(knock))

@@ -11,7 +11,6 @@ from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.raft.errors import ProtocolViolation
 
 
-@pytest.mark.slow
 @given(st.lists(st.binary(max_size=40), max_size=6), st.lists(st.integers(0, 200), max_size=8))
 def test_payloads_come_back_whole_however_the_stream_is_cut(payloads: list[bytes], cuts: list[int]) -> None:
     stream = b"".join(frame(payload) for payload in payloads)
@@ -36,7 +35,6 @@ def test_a_stream_that_ends_inside_a_frame_is_known_as_cut() -> None:
         assert decoder.in_frame
 
 
-@pytest.mark.slow
 @given(st.binary(max_size=300))
 def test_random_bytes_raise_nothing_else(data: bytes) -> None:
     with contextlib.suppress(ProtocolViolation):

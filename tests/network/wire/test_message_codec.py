@@ -53,13 +53,11 @@ def parses_or_is_refused(payload: bytes) -> None:
         decode(payload)
 
 
-@pytest.mark.slow
 @given(messages)
 def test_every_message_comes_back_as_it_was(message: PeerMessage) -> None:
     assert decode(payload_of(message)) == message
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("plain", LAYOUTS)
 def test_the_layout_is_the_protocol(plain: tuple[Any, ...]) -> None:
     message = decode(msgpack.packb(plain))
@@ -73,7 +71,6 @@ def replaced(plain: tuple[Any, ...], place: int, value: Any) -> tuple[Any, ...]:
 WRONG_ANYWHERE = [-1, 1.5, 1 << 63, [1], {"a": 1}]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("plain", PEER_MESSAGES)
 @pytest.mark.parametrize("wrong", WRONG_ANYWHERE, ids=str)
 def test_every_field_is_checked(plain: tuple[Any, ...], wrong: Any) -> None:
@@ -129,7 +126,6 @@ def test_what_no_correct_peer_sends(plain: tuple[Any, ...], place: int, wrong: A
         decode(msgpack.packb(replaced(plain, place, wrong)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("plain", [plain[:-1] if plain is APPEND else plain for plain in LAYOUTS])
 def test_a_field_is_missing(plain: tuple[Any, ...]) -> None:
     for other in (plain[:-1], ()):
@@ -151,7 +147,6 @@ def test_what_an_older_server_leaves_out_is_as_it_was() -> None:
     assert decode(msgpack.packb(APPEND[:-1])) == decode(msgpack.packb(APPEND))
 
 
-@pytest.mark.slow
 @given(st.binary(max_size=200))
 @example(b"")
 @example(b"\xdd\xff\xff\xff\xff")  # an array with a claimed length of 4 billion
@@ -163,7 +158,6 @@ def test_random_bytes_raise_nothing_else(payload: bytes) -> None:
     parses_or_is_refused(payload)
 
 
-@pytest.mark.slow
 @given(messages, st.data())
 def test_damaged_messages_raise_nothing_else(message: PeerMessage, data: st.DataObject) -> None:
     payload = bytearray(payload_of(message))
@@ -187,7 +181,6 @@ def test_a_chunk_of_a_snapshot_fits_into_a_frame_with_room_to_spare() -> None:
     assert decode(payload_of(message)) == message
 
 
-@pytest.mark.slow
 def test_the_largest_command_fits_into_a_frame_with_long_ids() -> None:
     """An Append that does not fit is never sent, and nothing after it is committed."""
     command = bytes(NodeSettings().max_command_bytes)

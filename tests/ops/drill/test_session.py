@@ -24,7 +24,6 @@ from raftsim.scenario.library import names
 from tests.cli.terminal import run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [*DRILLS, "crash-mid-replication"])
 def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
     """The drill keeps every fault before the first repair, and starts with a fault-free warmup."""
@@ -37,7 +36,6 @@ def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
     assert not set(verbs) & set(drills.REPAIR_STEPS)
 
 
-@pytest.mark.slow
 def test_a_scenario_without_faults_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(NoDrill):
         cut_before_repair(parse("name: x\nsteps:\n  - heal: all\n  - crash: n1\n", "x"), 1.0)
@@ -79,7 +77,6 @@ def test_the_client_tries_an_isolated_server_only_once(monkeypatch: pytest.Monke
     assert asked == [1, 2, 2, 2]
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(drills, "WARMUP_S", (0.1, 0.2))
@@ -110,7 +107,6 @@ def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     assert {f"restarted {name}" for name in down} & {text for _, text in found.timeline}
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_an_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch):
     """The follower reports its leader until its election timer expires."""
@@ -130,7 +126,6 @@ def test_an_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch
     assert not reports[0].all_peers_healthy
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_an_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
     env = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}

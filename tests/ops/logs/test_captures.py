@@ -24,7 +24,6 @@ def test_punctuation_ends_a_token():
     assert whole_values(re.search(r"as (?P<x>[\w-]+)", "as web-1. Done")) == {"x": "web-1"}
 
 
-@pytest.mark.slow
 def test_no_pattern_cuts_a_token_in_the_sample_lines():
     lines = [line for *_, line in (*EXAMPLES, *CASES)]
     lines += [line for path in RECORDED.glob("*.log") for line in path.read_text().splitlines()]

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from raftsim.ops.logs.catalog import Role
 from raftsim.ops.logs.digest import MAX_GROUPS, MAX_SOURCES, MAX_VARIANTS
 from raftsim.ops.logs.log_line import Level
@@ -54,7 +52,6 @@ def test_corrections_to_retained_lines_apply_to_the_group() -> None:
     assert (group.servers, group.first_time, group.last_time) == (["renamed"], START + 101, START + 105)
 
 
-@pytest.mark.slow
 def test_one_message_with_many_names_leaves_room_for_a_new_error() -> None:
     flood = [line(f"failed to sync service {name}", "EOF") for name in words(2 * MAX_GROUPS)]
     digest = digest_of([*flood, line("failed to sync service web", "no space left on device")])

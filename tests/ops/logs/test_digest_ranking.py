@@ -14,7 +14,6 @@ def effects(error: str = "No cluster leader") -> list[LogLine]:
     return [line(f"{name} failed", error) for name in words(60) * 3]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "decisive",
     [

@@ -37,7 +37,6 @@ def told(found):
     return [(summary(answer), incident_outcome(answer)) for answer in found]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wrapper", WRAPPERS)
 @pytest.mark.parametrize("name", NAMES)
 def test_wrappers_change_nothing(name, wrapper, tmp_path):
@@ -55,7 +54,6 @@ def test_newest_line_first(name, tmp_path):
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "saved", [gzip.compress, lambda data: data.decode().encode("utf-16"), lambda data: b"\xef\xbb\xbf" + data]
 )
@@ -70,7 +68,6 @@ def test_logs_that_are_pasted_one_after_another(tmp_path):
     assert summary(answer).startswith("The leader 127.0.0.1:5213 stood still")
 
 
-@pytest.mark.slow
 def test_files_of_one_name_are_named_by_their_folders(tmp_path):
     paths = []
     for server, log in recorded("nomad-leader-frozen").items():
@@ -79,7 +76,6 @@ def test_files_of_one_name_are_named_by_their_folders(tmp_path):
     assert summary(diagnose(read_logs(paths))[0]).startswith("The leader n3 stood still")
 
 
-@pytest.mark.slow
 def test_two_products_on_the_same_hosts_are_two_clusters(tmp_path):
     logs = {
         server: [
@@ -101,7 +97,6 @@ def shifted(line, seconds):
     return re.sub(r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d", later, line)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seconds", [-7200, -40, 40, 3600])
 @pytest.mark.parametrize(("name", "server"), [("etcd-leader-frozen", "n2"), ("nomad-leader-killed", "n1")])
 def test_a_wrong_clock_is_corrected(name, server, seconds, tmp_path):
@@ -113,14 +108,12 @@ def test_a_wrong_clock_is_corrected(name, server, seconds, tmp_path):
     assert [one.cause for one in diagnose(wrong)] == [one.cause for one in diagnose(right)]
 
 
-@pytest.mark.slow
 def test_line_numbers_over_blocks_and_long_lines(tmp_path):
     filler = ["x" * 100] * 3000 + ["y" * 3 * blocks.BLOCK_BYTES] + ["z"] * 10
     logs = read_logs(written(tmp_path, {"a": [*filler, at(0, STEPS_DOWN)]}))
     assert [event.number for event in logs.events] == [3012] == [logs.lines]
 
 
-@pytest.mark.slow
 def test_memory_has_a_limit(tmp_path, monkeypatch):
     repeats = [at(n / 10, failed(2, "EOF")) for n in range(2000)]
     assert len(read_logs(written(tmp_path, {"a": repeats})).events) < 20
@@ -142,7 +135,6 @@ def test_every_message_is_found_by_its_words():
         assert message.words in message.pattern.pattern.lower().replace("\\|", "|")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(RECORDED.iterdir()), ids=lambda path: path.stem)
 def test_anonymous_answers_have_the_same_causes_and_no_names(path, tmp_path):
     secret = path.read_text().replace("127.0.0.1", "10.77.0.1").replace("/var/lib", "/secret")
@@ -162,7 +154,6 @@ def test_text_stays_text(tmp_path):
     assert not re.search("<script|<b>", page(logs, diagnose(logs)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(10))
 def test_damaged_lines_raise_nothing(seed, tmp_path):
     rng = Random(seed)

@@ -82,7 +82,6 @@ EXAMPLES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("expected", "text"), [(name, text) for name, texts in EXAMPLES.items() for text in texts])
 def test_class(expected: str, text: str) -> None:
     assert classify_error(text) == expected
@@ -93,7 +92,6 @@ def test_every_class_has_an_example_and_a_label() -> None:
     assert all(error_class.label for error_class in ErrorClass)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

@@ -20,7 +20,6 @@ def examples(logs):
     return [group.example for group in logs.digest.groups]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("routine_lines", [0, 1, 300])
 @pytest.mark.parametrize(
     "line",
@@ -100,7 +99,6 @@ def test_only_the_server_writes_its_own_lines(line, is_own, tmp_path):
     assert (example.own, example.server) == (is_own, "n1")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lines", "product", "distribution"),
     [
@@ -145,7 +143,6 @@ def test_a_flood_is_counted_exactly_and_hides_nothing(tmp_path, monkeypatch):
     assert max(line.number for line in logs.digest.lines()) == 9001
 
 
-@pytest.mark.slow
 def test_a_late_error_survives_many_distinct_lines(tmp_path, monkeypatch):
     monkeypatch.setattr(kept_lines, "MAX_KEPT_LINES", 60)
     varied = [at(n, f"no such job here: job={'x' * n}") for n in range(200)]

@@ -51,7 +51,6 @@ def redacted(text):
     return redactor.redact(text)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", IDENTIFYING)
 def test_identifying_text_is_replaced(text):
     assert not re.search("acme|77", redacted(text), re.IGNORECASE)
@@ -65,7 +64,6 @@ def test_nothing_identifying_is_printed(flags, tmp_path, capsys):
         assert not re.search("acme|77", capsys.readouterr().out, re.IGNORECASE)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "text",
     [

@@ -19,7 +19,6 @@ def assessed(head: Document, do: str, **cluster: Any) -> Assessment:
     return assess(plan({**head, "cluster": head["cluster"] | cluster}, do), range(1), 1, lambda _: None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("product", "do", "step"),
     [
@@ -38,12 +37,10 @@ def test_an_unverified_step_has_no_outcome(product: str, do: str, step: str) -> 
     assert verdict(assessment).startswith(f"CAN'T TELL: {step}")
 
 
-@pytest.mark.slow
 def test_an_outage_before_an_unverified_step_is_proven() -> None:
     assert verdict(assessed(model("vault"), "stop n2 n3; pause n1")) == "OUTAGE: writes stop at step 1 (stop n2 n3)"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("product", "do", "advice"),
     [
@@ -58,7 +55,6 @@ def test_a_server_that_cant_start_makes_the_plan_impossible(product: str, do: st
     assert advice in next(details(assessment))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", ["raftsim", "nomad", "etcd"])
 def test_readdress_takes_a_server_out_of_service(product: str) -> None:
     assessment = assessed(model(product), "readdress n2")
@@ -66,14 +62,12 @@ def test_readdress_takes_a_server_out_of_service(product: str) -> None:
     assert assessment.rows[-1].tolerance == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("count", [2, 3])
 def test_repeated_steps_are_all_checked(count: int) -> None:
     assessment = assessed(model("etcd"), f"repeat {count} steps [{{stop: follower}}]")
     assert (assessment.outcome, assessment.worst_step) == ("outage", 2)
 
 
-@pytest.mark.slow
 def test_the_worst_point_of_a_step_with_several_servers_is_checked() -> None:
     assessment = assessed(model("vault", 5, n5={"up": False}), "remove n4 n5")
     assert [row.tolerance for row in assessment.rows] == [1, 0, 1]
@@ -84,7 +78,6 @@ def test_a_timing_that_the_simulation_misses_is_still_unsafe() -> None:
     assert (assessment.outcome, assessment.rows[2].members.voters) == ("no-fault-tolerance", ("n1", "n2", "n3", "x"))
 
 
-@pytest.mark.slow
 def test_a_non_voter_doesnt_turn_off_autopilot() -> None:
     assessment = assessed(model("consul", 6, n6=NON_VOTER), "stop n2; wait 60s; start n2; stop n3")
     assert assessment.outcome == "no-fault-tolerance"
@@ -94,12 +87,10 @@ def test_a_non_voter_doesnt_turn_off_autopilot() -> None:
     assert any("existing non-voters: n6" in sentence for sentence in assessment.assumptions)
 
 
-@pytest.mark.slow
 def test_removing_a_server_after_autopilot_did_is_harmless() -> None:
     assert assessed(model("consul", 5), "stop n2; wait 40s; remove n2").outcome == "safe"
 
 
-@pytest.mark.slow
 def test_a_zone_with_one_running_server_can_be_lost() -> None:
     zones = {f"n{number}": {"zone": zone} for number, zone in enumerate("xxyyz", 1)}
     assessment = assessed(model("etcd", 5, "", **zones), "stop n2 n4")
@@ -112,19 +103,16 @@ def test_an_alarm_is_an_outage_whatever_else_is_unknown() -> None:
     assert "NOSPACE" in next(details(assessment))
 
 
-@pytest.mark.slow
 def test_a_sealed_server_is_down_until_it_is_unsealed() -> None:
     assert [row.tolerance for row in assessed(model("vault", n3={"sealed": True}), "start n3").rows] == [0, 1]
     assert assessed(model("vault", n3={"sealed": True}), "stop n2").outcome == "outage"
 
 
-@pytest.mark.slow
 def test_unknown_membership_has_no_outcome() -> None:
     (unknown,) = assessed(model("etcd", 4), "leave n2", membership="unknown").unknowns
     assert unknown.command == "etcdctl member list"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("nodes", "do", "outcome"),
     [
@@ -140,7 +128,6 @@ def test_unknown_servers_only_matter_if_they_can_change_the_outcome(
     assert assessed(model("vault", 4, "", **nodes), do).outcome == outcome
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("product", "command"),
     [
@@ -154,14 +141,12 @@ def test_an_unknown_state_comes_with_the_command_that_shows_it(product: str, com
     assert unknown.command == command
 
 
-@pytest.mark.slow
 def test_a_step_that_older_releases_lack_requires_a_version() -> None:
     head = model("consul")
     del head["cluster"]["version"]
     assert verdict(assessed(head, "transfer n2")) == "CAN'T TELL: the outcome depends on the Consul version"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("server", ["n1", "n2", "n3"])
 def test_any_voter_may_be_the_leader_if_the_model_has_none(server: str) -> None:
     head = model("etcd")

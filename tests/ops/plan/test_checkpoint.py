@@ -34,7 +34,6 @@ def restore(undo):
         call(*arguments)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("make", "change"),
     [
@@ -101,7 +100,7 @@ def observe(event):
 
 
 @pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=[pytest.mark.slow] * (name != QUICK)) for name in PLANS | OTHER_PLANS]
+    "name", [pytest.param(name, marks=[pytest.mark.integration] * (name != QUICK)) for name in PLANS | OTHER_PLANS]
 )
 def test_futures_have_the_events_of_a_new_cluster_with_the_same_past(name, monkeypatch) -> None:
     chosen = PLANS[name].plan if name in PLANS else OTHER_PLANS[name]

@@ -15,7 +15,6 @@ def predict(cluster, cause=Cause.CRASH, voters=3, zones=("",) * 3, head=""):
     return predict_downtime(Failover(text, cause, voters, zones))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cluster", "cause", "median_s"),
     [
@@ -37,7 +36,6 @@ def test_links_between_zones_add_to_the_downtime():
     assert predict(nodes, Cause.TRANSFER, 2, ("eu", "us"), head).median_s > 0.4
 
 
-@pytest.mark.slow
 def test_there_is_no_prediction_without_a_quorum():
     assert predict("product: etcd", zones=("", "")) is None
 

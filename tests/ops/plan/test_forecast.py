@@ -16,8 +16,6 @@ from raftsim.ops.plan.unknowns import missing_facts
 from raftsim.scenario.language.yaml_output import Step
 from tests.ops.plan.plans import model, plan
 
-pytestmark = pytest.mark.slow
-
 PRODUCTS = ("raftsim", "nomad", "consul", "vault", "etcd")
 
 

@@ -8,8 +8,6 @@ from raftsim.ops.plan.forecast import forecast_plan
 from raftsim.ops.plan.leader_changes import uncertain_leader_changes
 from tests.ops.plan.plans import model, plan
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize(
     ("product", "leader", "do", "numbers"),

@@ -15,7 +15,6 @@ def steps(do: str, nodes: object = 3, **cluster: str) -> str:
     return "; ".join(map(words, typed_plan(head, do).steps))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "meant"),
     [

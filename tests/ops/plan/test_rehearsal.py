@@ -2,7 +2,6 @@
 
 from contextlib import suppress
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -13,8 +12,6 @@ from raftsim.ops.plan.rehearsal import rehearse
 from raftsim.ops.plan.step_effects import effects_of
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step
-
-pytestmark = pytest.mark.slow
 
 NAMES = ("n1", "n2", "n3", "n4", "n5", "n6")
 VERBS = ("stop", "start", "remove", "promote", "demote", "transfer")

@@ -43,7 +43,6 @@ def removal(head: Document, do: str = "stop n2; remove n2") -> RunbookStep:
     return next(step for step in steps_of(head, do) if "remove" in step.command)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_commands_and_checks_have_the_real_id(product: str) -> None:
     *_, command, check = steps_of(model(product, n2={"product_id": HOSTILE_ID}), "stop n2; remove n2")
@@ -53,7 +52,6 @@ def test_commands_and_checks_have_the_real_id(product: str) -> None:
     assert shlex.split(PRODUCTS[product].remove(HOSTILE_ID))[-1].endswith(HOSTILE_ID)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(shutil.which("sh") is None, reason="needs a POSIX shell")
 @pytest.mark.parametrize(
     ("environment", "options"),
@@ -75,14 +73,12 @@ def test_etcd_promotion_is_sent_to_the_leader() -> None:
     assert command.endswith(" etcdctl member promote id-2")
 
 
-@pytest.mark.slow
 def test_no_command_is_sent_to_an_etcd_learner() -> None:
     steps = steps_of(model("etcd", n2={"voter": False}), "restart n2")
     assert steps[-1].expect == {"up": ["n2"]}
     assert "n2" not in {step.server for step in steps if step.command}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_a_name_in_the_model_is_never_an_id(product: str) -> None:
     step = removal(without_ids(product))
@@ -94,7 +90,6 @@ def test_an_address_is_the_id_in_protocol_2() -> None:
     assert step.command == "nomad operator raft remove-peer -peer-address=10.0.0.2:4647"
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not (shutil.which("sh") and shutil.which("awk")), reason="sh or awk isn't installed")
 @pytest.mark.parametrize("product", MEMBER_TABLES)
 @pytest.mark.parametrize(
@@ -119,12 +114,10 @@ def test_an_etcd_voter_starts_after_it_is_added() -> None:
     assert (start.action, start.server) == ("provision", "n4")
 
 
-@pytest.mark.slow
 def test_etcd_gets_time_to_accept_a_change() -> None:
     assert actions(model("etcd"), "add n4; promote n4") == "wait command provision verify wait command verify"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_the_runbook_starts_by_comparing_the_voters_with_the_model(product: str) -> None:
     head = model(product, 4, n3={"up": False}, n4={"voter": False})
@@ -133,7 +126,6 @@ def test_the_runbook_starts_by_comparing_the_voters_with_the_model(product: str)
     assert check.command.startswith(PRODUCTS[product].members)
 
 
-@pytest.mark.slow
 def test_etcd_checks_show_alarms_and_column_headings() -> None:
     steps = runbook_steps(plan(model("etcd"), "add n4; restart n4; promote n4; transfer n4; leave n1"))
     assert {step.command for step in steps if step.action == "verify"} == {
@@ -143,7 +135,6 @@ def test_etcd_checks_show_alarms_and_column_headings() -> None:
     }
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not (shutil.which("sh") and shutil.which("awk")), reason="sh or awk isn't installed")
 def test_an_etcd_leader_can_have_several_client_urls() -> None:
     rows = "\n".join(f"http://{host}:2379, id-1, 3.4.23, 20 kB, true, false, 2, 9, 9, " for host in "ab")
@@ -152,7 +143,6 @@ def test_an_etcd_leader_can_have_several_client_urls() -> None:
     assert subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True).stdout == "http://a:2379\n"
 
 
-@pytest.mark.slow
 def test_an_active_vault_server_steps_down_before_it_is_removed() -> None:
     step_down, _, remove, stop, _ = steps_of(model("vault"), "leave n1")
     assert step_down.command.endswith("= id-1 ]; then vault operator step-down; fi")
@@ -167,7 +157,6 @@ def test_a_former_member_is_wiped_before_it_rejoins() -> None:
     assert actions(model("vault", 5), "remove n2; add n2").endswith("verify stop wipe provision unseal verify")
 
 
-@pytest.mark.slow
 def test_the_runbook_waits_for_autopilot() -> None:
     sections = runbook(plan(model("nomad", 5), "stop n4; wait 30s; stop n5; wait 30s; wait 30s; start n4; promote n4"))
     assert [step.seconds or step.expect for step in sections[2].steps[2:]] == [
@@ -179,12 +168,10 @@ def test_the_runbook_waits_for_autopilot() -> None:
     assert actions(model("vault", 5), "stop n4; wait 60s; start n4") == "stop verify wait start unseal verify"
 
 
-@pytest.mark.slow
 def test_a_restarted_voter_must_have_its_vote() -> None:
     assert steps_of(model("consul", 5), "restart n2")[-1].expect == {"up": ["n2"], "voters": ["n2"], "leader": "any"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", ["nomad", "consul"])
 def test_a_running_server_leaves_instead_of_being_removed(product: str) -> None:
     with pytest.raises(NoRunbook, match="'remove n2' can't be carried out"):

@@ -38,7 +38,6 @@ def counterexample(name: str) -> tuple[str, int]:
     return shortest_scenario(found.plan, found.first_problem, problem), problem.seed
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", PLANS)
 def test_the_margins_are_those_of_the_configuration(name: str) -> None:
     forecast = forecast_plan(PLANS[name].plan)
@@ -47,7 +46,6 @@ def test_the_margins_are_those_of_the_configuration(name: str) -> None:
     assert tolerances == (PLANS[name].spare[:1] if "disk" in name else PLANS[name].spare)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", PLANS)
 def test_the_verdict_is_right(name: str) -> None:
     found, known = assessed(name), PLANS[name]
@@ -56,14 +54,12 @@ def test_the_verdict_is_right(name: str) -> None:
     assert [row.problem is None for row in found.rows] == [spare > 0 for spare in known.spare]
 
 
-@pytest.mark.slow
 def test_the_answer_does_not_depend_on_the_number_of_processes() -> None:
     name = "stop the smaller of two zones"
     found = assess(PLANS[name].plan, range(1), 3, lambda _: None)
     assert [row.problem for row in found.rows] == [row.problem for row in assessed(name).rows]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("more", [0, 1])
 @pytest.mark.parametrize("name", PLANS)
 def test_as_many_servers_may_die_as_the_margin_allows(name: str, more: int) -> None:
@@ -73,14 +69,12 @@ def test_as_many_servers_may_die_as_the_margin_allows(name: str, more: int) -> N
     assert report.verdict == (VIOLATED if more else PASS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", UNSAFE)
 def test_a_plan_that_is_not_safe_is_confirmed_by_its_replay(name: str) -> None:
     text, seed = counterexample(name)
     assert play_simulated(parse(text, ""), seed, lambda _: None).verdict == VIOLATED, text
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize(
     "name", [name if name in FEW else pytest.param(name, marks=pytest.mark.soak) for name in UNSAFE]
@@ -94,7 +88,6 @@ def ordered(nodes: object, do: str, added: int = 0) -> str:
     return "; ".join(map(words, safe_order(plan({"name": "x", "cluster": {"nodes": nodes}}, do), added).steps))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("nodes", "do", "order"),
     [
@@ -113,7 +106,6 @@ def test_the_same_steps_in_a_safe_order(nodes: object, do: str, order: str) -> N
     assert ordered(nodes, do) == order
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "typed",
     [
@@ -152,7 +144,6 @@ def test_the_reasons_why_there_is_no_order(monkeypatch: pytest.MonkeyPatch) -> N
         ordered(5, "remove n5; stop n4; start n4; stop n3; stop [n1, n2]")
 
 
-@pytest.mark.slow
 def test_ctrl_c_leaves_no_error_in_the_process_pool(monkeypatch: pytest.MonkeyPatch) -> None:
     errors: list[object] = []
     kill = BaseProcess.kill

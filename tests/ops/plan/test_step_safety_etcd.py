@@ -14,8 +14,6 @@ from raftsim.ops.plan.plan import Plan
 from tests.ops.plan.etcd_cluster import EtcdCluster, Refused
 from tests.ops.plan.plans import plan
 
-pytestmark = pytest.mark.slow
-
 SURVIVES: Final = "one more death is survived at every moment"
 DEATH: Final = "one more death stops writes"
 STOPS: Final = "writes stop"

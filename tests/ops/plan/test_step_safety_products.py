@@ -10,8 +10,6 @@ from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 
-pytestmark = pytest.mark.slow
-
 Planned = Callable[..., str]
 NOMAD = "product: nomad, election: [1s, 2s]"
 SLOWER = "heartbeat: 500ms, election: [5s, 10s]"

@@ -16,7 +16,6 @@ from tests.products.test_read_output import OUTPUTS
 from tests.products.titles import CONSUL
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("text", [text for text, _, _ in OUTPUTS.values()], ids=OUTPUTS)
 def test_model_is_a_scenario_that_runs(text: str) -> None:
     scenario = parse(scenario_of(read(text), "mine", "saved.txt"), "mine.yaml")
@@ -118,7 +117,6 @@ def test_facts_match_the_oldest_release() -> None:
     assert Observed(CONSUL, servers[2:]).facts.pre_vote
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("id", [samples.IDS[0], "vault3.example.com", "Vault_C", "12e4", "007", "a;b'c#", "\x07"])
 def test_real_id_is_kept_exactly(id: str) -> None:
     cluster = model_of(samples.VAULT_TABLE.replace("Safe_2", id))

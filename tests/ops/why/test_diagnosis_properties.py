@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from itertools import combinations
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -108,7 +107,6 @@ def shows_the_cluster(model: Model, queried: list[int]) -> bool:
     return any(model.conditions[number] in ("ok", "isolated") for number in queried)
 
 
-@pytest.mark.slow
 @EXAMPLES
 @given(clusters())
 def test_no_claim_exceeds_the_truth(cluster: tuple[Model, list[int], int]) -> None:
@@ -122,7 +120,6 @@ def test_no_claim_exceeds_the_truth(cluster: tuple[Model, list[int], int]) -> No
         assert diagnosis.tolerance in (None, model.tolerance)
 
 
-@pytest.mark.slow
 @EXAMPLES
 @given(clusters())
 def test_all_addresses_reveal_the_truth(cluster: tuple[Model, list[int], int]) -> None:
@@ -137,7 +134,6 @@ def test_all_addresses_reveal_the_truth(cluster: tuple[Model, list[int], int]) -
         assert named(diagnosis, model) == set(order) - model.working
 
 
-@pytest.mark.slow
 @EXAMPLES
 @given(clusters())
 def test_adding_an_address_never_hides_a_finding(cluster: tuple[Model, list[int], int]) -> None:
@@ -149,14 +145,12 @@ def test_adding_an_address_never_hides_a_finding(cluster: tuple[Model, list[int]
     assert lasting <= {finding.cause for finding in more.findings}
 
 
-@pytest.mark.slow
 @given(clusters())
 def test_the_order_of_the_addresses_does_not_matter(cluster: tuple[Model, list[int], int]) -> None:
     model, order, _ = cluster
     assert diagnose(model.survey(order)).health is diagnose(model.survey(sorted(order))).health
 
 
-@pytest.mark.slow
 @given(clusters())
 def test_a_survey_survives_json(cluster: tuple[Model, list[int], int]) -> None:
     model, order, _ = cluster

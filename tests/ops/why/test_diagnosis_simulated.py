@@ -172,7 +172,6 @@ OUTAGES: dict[str, tuple[int, Callable[[World], object], str, str, list[str], st
 }  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("nodes", "fault", "given", "verdict", "findings", "text"), OUTAGES.values(), ids=OUTAGES)
 def test_the_cause_and_the_repair(
     nodes: int, fault: Callable[[World], object], given: str, verdict: str, findings: list[str], text: str
@@ -224,7 +223,6 @@ def test_a_new_cluster_waits_for_its_initial_servers() -> None:
     assert "n2 and n3 are missing.\nStart n2 and n3." in format_diagnosis(diagnosed(world, "n1", "given"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("faults", "expected"),
     [
@@ -272,7 +270,6 @@ def test_the_printed_commands_reconnect_servers_that_all_moved() -> None:
     assert diagnosed(world, "n1", "local").health is Health.HEALTHY
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("access", ["network", "local"])
 def test_a_paused_server_is_never_removed(access: Any) -> None:
     world = served(3)
@@ -327,7 +324,6 @@ def test_a_voter_that_stops_responding_is_reported() -> None:
     assert (outline(diagnosis), diagnosis.tolerance) == (["disk n2"], 0)
 
 
-@pytest.mark.slow
 def test_a_busy_cluster_is_healthy() -> None:
     world = served(3)
     rounds = []

@@ -44,7 +44,6 @@ def comes(cluster: VirtualCluster, ports: HttpPorts, client: socket.socket) -> b
     raise AssertionError("no answer")
 
 
-@pytest.mark.slow
 def test_standard_clients_and_commands_work() -> None:
     with served() as (cluster, ports):
         address = f"http://{ports.address('n2')}"
@@ -84,7 +83,6 @@ def test_streamed_responses() -> None:
         assert b" [INFO]  raftsim.raft: " in log.readline()
 
 
-@pytest.mark.slow
 def test_requests_wait_while_time_is_paused() -> None:
     with with_leader() as (cluster, ports):
         cluster.pace.set(0)
@@ -95,7 +93,6 @@ def test_requests_wait_while_time_is_paused() -> None:
             assert comes(cluster, ports, client).startswith(b"HTTP/1.0 200 OK")
 
 
-@pytest.mark.slow
 def test_a_crashed_server_refuses_connections_and_a_paused_one_delays_them() -> None:
     with with_leader() as (cluster, ports):
         target = cluster.target
@@ -116,7 +113,6 @@ def test_a_crashed_server_refuses_connections_and_a_paused_one_delays_them() -> 
             assert comes(cluster, ports, client).startswith(b"HTTP/1.0 200 OK")
 
 
-@pytest.mark.slow
 def test_the_web_ui_gets_no_secrets_when_acls_are_enabled() -> None:
     with served(acl=True, snapshot={"threshold": 5, "trailing": 1}) as (cluster, ports):
         address = f"http://{ports.address('n1')}"
@@ -135,7 +131,6 @@ def test_the_web_ui_gets_no_secrets_when_acls_are_enabled() -> None:
             assert text.encode().hex() not in shown
 
 
-@pytest.mark.slow
 def test_secrets_are_not_derived_from_the_seed() -> None:
     with with_leader() as (cluster, ports):
         agents = [VirtualAgent(cluster.target.world, "n1", ports.lives, cluster.input_log, 1, acl=True) for _ in "ab"]

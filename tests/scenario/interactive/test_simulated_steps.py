@@ -102,7 +102,6 @@ def test_a_write_fails_when_its_leader_steps_down(history: RewindableCluster) ->
     assert result(history, history.do({"crash": "n1"})) == "killed n1", "the next step still runs"
 
 
-@pytest.mark.slow
 def test_the_same_inputs_give_the_same_trace_for_any_slice_length(history: RewindableCluster) -> None:
     def write(history: RewindableCluster, part_s: float) -> list[str]:
         written = without_majority(history)
@@ -119,7 +118,6 @@ def test_the_same_inputs_give_the_same_trace_for_any_slice_length(history: Rewin
     assert parts[:count] == whole[:count]
 
 
-@pytest.mark.slow
 def test_long_running_steps_are_replayed(history: RewindableCluster) -> None:
     """After a rewind to the middle of a step, the step continues from that point."""
     joined, written = begin(history, {"join": 1}), history.do({"put": 20})
@@ -142,7 +140,6 @@ def test_long_running_steps_are_replayed(history: RewindableCluster) -> None:
     assert "  - join: 1\n" in history.script
 
 
-@pytest.mark.slow
 def test_manual_steps() -> None:
     with served() as (cluster, ports):
         gone = next(name for name in cluster.target.names if name != cluster.target.leader())
@@ -212,7 +209,6 @@ def test_the_selected_message_is_caught() -> None:
         assert "  - deliver: m4\n" in cluster.step_runner.script
 
 
-@pytest.mark.slow
 def test_the_number_of_waiting_steps_is_limited() -> None:
     with with_leader() as (cluster, _):
         for _ in range(MAX_WAITING):

@@ -46,7 +46,6 @@ def last(lines: list[str]) -> tuple[float, int]:
     return times[-1], times.count(times[-1])
 
 
-@pytest.mark.slow
 def test_a_cluster_goes_back_and_continues_from_there(served: tuple[RewindableCluster, HttpPorts]) -> None:
     history, ports = served
     write(ports, "before")
@@ -90,7 +89,6 @@ def test_undo_and_rewind_with_a_new_seed(history: RewindableCluster) -> None:
     assert len(found) == 3, "the first two are the same"
 
 
-@pytest.mark.slow
 def test_a_run_that_is_too_long_to_rewind(history: RewindableCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     history.do({"put": 1}).result(PATIENCE_S)
     moment = last(events(history))
@@ -103,7 +101,6 @@ def test_a_run_that_is_too_long_to_rewind(history: RewindableCluster, monkeypatc
         history.go_back(1e9, 1).result(PATIENCE_S)
 
 
-@pytest.mark.slow
 def test_a_python_scenario_is_served_and_replayed() -> None:
     """A Python scenario blocks the turn while it waits."""
     waiting = program("def scenario(c):\n    while c.status('n3'):\n        c.run('50ms')\n", "waiting.py")

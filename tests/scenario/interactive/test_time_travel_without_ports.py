@@ -28,7 +28,6 @@ steps:
 """
 
 
-@pytest.mark.slow
 def test_a_served_scenario_is_the_same_run_as_a_simulated_one() -> None:
     scenario = parse(SHORT, "short.yaml")
     reports: list[Report] = []
@@ -72,7 +71,6 @@ def act(history: RewindableCluster, path: str, wish: dict[str, Any]) -> dict[str
     return answer
 
 
-@pytest.mark.slow
 def test_it_imports_nothing_that_a_browser_does_not_have() -> None:
     imported = subprocess.run([sys.executable, "-c", IMPORT], capture_output=True, text=True, check=True).stdout.split()
     assert "raftsim.scenario.interactive.time_travel" in imported

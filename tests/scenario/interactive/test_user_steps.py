@@ -31,7 +31,6 @@ def runner(target: SimTarget) -> InteractiveSteps:
     return InteractiveSteps(target, {}, target.now)
 
 
-@pytest.mark.slow
 def test_steps_are_recorded_and_can_be_repeated(runner: InteractiveSteps, target: SimTarget) -> None:
     assert runner.script == ""
     leader = str(target.leader())
@@ -124,7 +123,6 @@ def test_a_crash_with_wipe_replies_with_the_server_name(runner: InteractiveSteps
     assert step in read(runner.script)["steps"]
 
 
-@pytest.mark.slow
 def test_messages_are_held_and_released(runner: InteractiveSteps, target: SimTarget) -> None:
     follower = next(name for name in target.names if name != target.leader())
     wish = {"kind": "heartbeat", "to": follower, "limit": 1}
@@ -156,7 +154,6 @@ def test_rejected_steps_are_not_recorded(runner: InteractiveSteps, step: dict[st
     assert runner.script == ""
 
 
-@pytest.mark.slow
 def test_a_full_recording_is_still_a_valid_scenario(runner: InteractiveSteps, target: SimTarget) -> None:
     for _ in range(20):
         leader = str(target.leader())

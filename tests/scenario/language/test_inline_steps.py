@@ -42,7 +42,6 @@ def test_steps_in_one_line(typed: str) -> None:
     assert scenario_of(typed).text.splitlines()[-1] == f"  - {STEPS[typed]}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("verb", [name for name, verb in VERBS.items() if verb.takes_list])
 def test_server_steps_accept_multiple_servers(verb: str) -> None:
     options = {"pick": " as pair"}.get(verb, "")
@@ -60,7 +59,6 @@ def test_line_breaks_separate_steps() -> None:
     assert scenario_of("\nstop n1\r\n  start n1\n").text == scenario_of("stop n1; start n1").text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("typed", "same"),
     [

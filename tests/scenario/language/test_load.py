@@ -299,7 +299,6 @@ BROKEN = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("text", "problems"), BROKEN.items())
 def test_every_error_is_reported_with_its_position(
     text: str, problems: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]

@@ -66,20 +66,17 @@ def schema_errors(text: str) -> list[str]:
     return [error.message[:200] for error in VALIDATOR.iter_errors(document(text))]
 
 
-@pytest.mark.slow
 def test_the_command_prints_a_valid_json_schema(capsys: pytest.CaptureFixture[str]) -> None:
     Draft202012Validator.check_schema(schema())
     assert main(["schema", "scenario"]) == 0
     assert json.loads(capsys.readouterr().out) == json.loads(json.dumps(schema()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", sorted(FOLDER.glob("*.yaml")), ids=lambda path: path.stem)
 def test_every_bundled_scenario_is_valid(path: Path) -> None:
     assert not schema_errors(path.read_text())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "text", [VARIED, CLIENTS, *(STORM % fault for fault in FAULTS.values() if "every" not in fault)]
 )
@@ -87,7 +84,6 @@ def test_files_that_the_parser_accepts_are_valid(text: str) -> None:
     assert not schema_errors(text)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("text", "problems"), BROKEN.items())
 def test_the_schema_rejects_every_error_it_can_express(text: str, problems: list[str]) -> None:
     try:

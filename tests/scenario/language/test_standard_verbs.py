@@ -32,7 +32,6 @@ def text(steps: str, head: str = "") -> str:
     return f"name: words\n{head}steps: [{steps}]\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("steps", "inline", "standard"), SAME)
 def test_every_form_means_the_same(steps: str, inline: str, standard: str) -> None:
     expected = read(text(standard))["steps"]

@@ -22,7 +22,6 @@ steps:
 """
 
 
-@pytest.mark.slow
 def test_varying_values_are_drawn_once_for_each_seed_and_printed() -> None:
     scenario = parse(VARIED, "x.yaml")
     assert set(scenario.varies) == {"loss", "count", "wait", "part"}

@@ -19,7 +19,6 @@ from raftsim.scenario.runner import play_simulated
 FILES = sorted((Path(__file__).parents[3] / "scenarios").glob("*.yaml"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("file", FILES, ids=[file.stem for file in FILES])
 def test_written_text_is_the_same_scenario(file: Path) -> None:
     text = file.read_text()
@@ -27,7 +26,6 @@ def test_written_text_is_the_same_scenario(file: Path) -> None:
     assert read(again) == {key: value for key, value in read(text).items() if key != "paper"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["storm", "crash-mid-replication", "moving-between-regions"])
 def test_written_text_plays_the_same_run(name: str) -> None:
     text = next(file for file in FILES if file.stem == name).read_text()
@@ -36,7 +34,6 @@ def test_written_text_plays_the_same_run(name: str) -> None:
     assert (one.verdict, one.digest) == (two.verdict, two.digest)
 
 
-@pytest.mark.slow
 @given(st.integers(1, 3_600_000_000))
 def test_a_time_is_written_to_the_microsecond(micros: int) -> None:
     match = DURATION.fullmatch(duration(micros / 1e6))
@@ -50,7 +47,6 @@ def test_durations_are_written_in_readable_units() -> None:
     ]  # fmt: skip
 
 
-@pytest.mark.slow
 @given(
     st.text(st.characters(exclude_categories=["C", "Z"]))
     | st.booleans()
@@ -68,7 +64,6 @@ AS_JSON = [
 ]  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("value", AS_JSON, ids=ascii)
 def test_a_request_body_is_written_as_it_was_read(value: object) -> None:
     text = json.dumps({"name": "x", "steps": [{"operator": {"put": "/v1/var/a", "send": value}}]})
@@ -128,7 +123,6 @@ steps:
     assert [other["cluster"]["nodes"] for other in fewer_servers(document)] == [2, 2, 2, 1, 1, 1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["clock-drift", "leader-crash"])
 def test_simpler_documents_differ_and_most_are_valid(name: str) -> None:
     document = read((FILES[0].parent / f"{name}.yaml").read_text())

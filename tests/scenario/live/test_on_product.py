@@ -199,7 +199,6 @@ with socket.create_server(("127.0.0.1", port)):
 """
 
 
-@pytest.mark.slow
 def test_a_script_that_runs_the_server_as_its_child_is_rejected(tmp_path):
     (tmp_path / "child.py").write_text(CHILD)
     (script := tmp_path / "etcd").write_text(f'#!/bin/sh\n"{sys.executable}" "{tmp_path}/child.py" "$@"\nexit\n')

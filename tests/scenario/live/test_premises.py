@@ -51,7 +51,6 @@ def test_a_premise_depends_on_the_product(programs, head, skips, runs, reason):
     assert skip_reason(scenario_on(programs / runs, head=head)) == ""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("head", "key"),
     [
@@ -101,7 +100,6 @@ def test_an_unknown_name_is_an_error(head):
         parse(f"name: x\n{head}\nsteps: [{{put: 1}}]", "x")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("program", "key"),
     [
@@ -121,7 +119,6 @@ def test_snapshot_settings_are_merged_into_their_block(programs, tmp_path):
     assert expected.items() <= config["storage"]["raft"].items()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "ending",
     [
@@ -149,7 +146,6 @@ def test_probes_do_not_prolong_a_fault_without_an_election():
     assert (report.verdict, report.elections) == ("pass", 1)
 
 
-@pytest.mark.slow
 def test_list_and_check_give_the_same_reason(programs, capsys):
     on = f"-on={programs / 'etcd'}"
     assert main(["list", on, "-json"]) == 0
@@ -161,7 +157,6 @@ def test_list_and_check_give_the_same_reason(programs, capsys):
     assert f"error: {reasons['remove-leader']}\n" in output.err
 
 
-@pytest.mark.slow
 def test_a_group_skips_what_the_product_cannot_run(programs, capsys, monkeypatch, tmp_path):
     played = []
 

@@ -126,7 +126,6 @@ def test_unchanged_compares_with_the_beginning(
     assert step.action.throughout[0].pinned(view(n1=None, n2=None, n3=None)) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("selector", "changes", "found"),
     [

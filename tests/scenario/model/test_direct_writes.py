@@ -112,7 +112,6 @@ def test_a_write_does_not_renumber_the_variables_of_put(c: Cluster) -> None:
     assert c.value("scenario/put-1/key-0") == "1-0"
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_writes_to_live_servers_are_checked() -> None:
     with Cluster.live(1, slack=6.0, cluster={"nodes": 1}) as c:

@@ -49,7 +49,6 @@ def verdict_of_both(scenario):
     return courses[0][0]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("head", "wait", "verdict"),
     [
@@ -65,7 +64,6 @@ def test_a_condition_that_lasts_for_a_few_events_is_noticed(head, wait, verdict)
     assert verdict_of_both(parse(f"name: x\n{head}{steps}", "x.yaml")) == verdict
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["leader-crash", "remove-leader", "figure-8", "storm"])
 def test_bundled_scenarios_take_the_same_course(name):
     assert verdict_of_both(resolve_vary(load(str(find(name)[0])), 1)) == PASS

@@ -37,7 +37,6 @@ def ends(text: str, seed: int = 7) -> tuple[Report, list[str]]:
     return play_simulated(parse(text, "x.yaml"), seed, lambda line: told.append(line.text)), told
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
 def test_background_faults_begin_and_end(fault: str) -> None:
     text = STORM % FAULTS[fault]
@@ -46,7 +45,6 @@ def test_background_faults_begin_and_end(fault: str) -> None:
     assert any(line.startswith(f"background {fault} ") for line in told)
 
 
-@pytest.mark.slow
 def test_each_seed_uses_a_subset_of_the_faults_unless_pick_is_set() -> None:
     menu = "\n  ".join(FAULTS[fault] for fault in ("crash", "pause", "duplicate"))
     menus = {next(line for line in ends(STORM % menu, seed)[1] if line.startswith("background:")) for seed in range(4)}
@@ -55,7 +53,6 @@ def test_each_seed_uses_a_subset_of_the_faults_unless_pick_is_set() -> None:
     assert "background: pause, crash" in told
 
 
-@pytest.mark.slow
 def test_ineffective_background_faults_make_a_run_vacuous() -> None:
     report, _ = ends((STORM % FAULTS["crash"]).replace("every: 500ms", "every: 60m"))
     assert (report.verdict, report.reason) == (VACUOUS, "background: none of the faults took effect")

@@ -95,7 +95,6 @@ def test_ending_a_fault_leaves_others_active(name: str) -> None:
     assert report.verdict == PASS, report.reason
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize("name", list(OVERLAPPING)[:6])
 def test_ending_a_live_fault_leaves_others_active(
@@ -114,14 +113,12 @@ def test_a_short_live_disk_stall_does_not_shorten_a_longer_one() -> None:
     assert wish["stalled_until"] >= began + 3600
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", FELT)
 def test_a_fault_with_an_effect(name: str) -> None:
     report = ends(FELT[name])
     assert report.verdict == PASS, report.reason
 
 
-@pytest.mark.slow
 @pytest.mark.live
 @pytest.mark.parametrize("name", [name for name in FELT if not only_simulated(parse(HEAD + FELT[name], "x.yaml"))])
 def test_the_same_fault_on_live_servers(name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -130,7 +127,6 @@ def test_the_same_fault_on_live_servers(name: str, tmp_path: Path, capsys: pytes
     assert main(["run", str(file), "-live", "-slack=6"]) == 0, capsys.readouterr().out
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "reason"),
     [
@@ -165,7 +161,6 @@ LOSS = "link: {from: all, to: all, loss: 10%}"
 SLOW_DISK = "disk: {node: all, slow: 9}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("steps", "unfelt"),
     [
@@ -281,7 +276,6 @@ def test_heal_resets_links() -> None:
     assert report.verdict == PASS, report.reason
 
 
-@pytest.mark.slow
 def test_the_same_seed_is_the_same_run() -> None:
     steps = "".join(FELT[name] for name in ("hold", "loss", "clog", "bandwidth", "clock", "slow apply"))
     first, second = ends(steps), ends(steps)

@@ -28,7 +28,6 @@ def ends(steps: str, head: str = CLIENTS) -> Report:
     return play_simulated(parse(head + steps, "x.yaml"), 7, lambda _: None)
 
 
-@pytest.mark.slow
 def test_a_sticky_client_of_an_isolated_leader_gets_no_response() -> None:
     check = (
         "  - check:\n    - {client: near, acked: 0, since: isolate}\n    - {client: far, acked: '> 50', since: old}\n"
@@ -40,7 +39,6 @@ def test_a_sticky_client_of_an_isolated_leader_gets_no_response() -> None:
     assert set(report.histories) == {"near", "far"}
 
 
-@pytest.mark.slow
 def test_final_checks_that_hold() -> None:
     wishes = """\
 expect:
@@ -59,7 +57,6 @@ expect:
     assert report.verdict == PASS, report.reason
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("wish", "reason"),
     [
@@ -133,7 +130,6 @@ steps:
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("restore", ["", "  - restore: early\n  - run: 500ms\n", "  - restore: late\n  - run: 500ms\n"])
 def test_a_restore_does_not_hide_lost_writes(restore: str) -> None:
     """Writes that `behind` didn't receive are lost, and the clients observed the loss."""
@@ -141,7 +137,6 @@ def test_a_restore_does_not_hide_lost_writes(restore: str) -> None:
     assert (report.verdict, report.judge) == (VIOLATED, "linearizability")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wish", ["", "expect: {acked: present, exactly_once: true}\n"])
 def test_a_restore_may_discard_client_writes(wish: str) -> None:
     twice = "  - save: a\n  - run: 1s\n  - restore: a\n  - run: 1s\n  - save: b\n  - run: 1s\n"
@@ -157,7 +152,6 @@ def test_latency_includes_failed_operations() -> None:
     assert "does not hold: p90 is " in report.reason
 
 
-@pytest.mark.slow
 def test_a_failed_operation_lasts_until_the_next_response() -> None:
     steps = "  - run: 2s\n  - crash: leader\n    as: old\n  - run: 30s\n  - check: {latency: {client: app, max: 10s}}\n"
     stopped = "  - crash: {others: old}\n  - run: 3s\n  - stop: {client: app}\n  - run: 30s\n"
@@ -167,7 +161,6 @@ def test_a_failed_operation_lasts_until_the_next_response() -> None:
     assert report.verdict == PASS, report.reason
 
 
-@pytest.mark.slow
 def test_an_undecided_history_does_not_pass(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("raftsim.check.linearizable", lambda *_: Judgement(UNKNOWN, 9, undecided=(("k",),)))
     file = tmp_path / "x.yaml"

@@ -34,7 +34,6 @@ def ends(steps: str) -> Report:
     return play_simulated(parse(HEAD + steps, "x.yaml"), 7, lambda _: None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_leadership_transfers_and_membership_changes(protocol: int) -> None:
     text = f"cluster: {{raft_protocol: {protocol}}}\n{HEAD}{CHANGES}"
@@ -47,7 +46,6 @@ def test_random_selectors_skip_removed_servers() -> None:
     assert report.verdict == PASS, report.reason
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "verdict", "judge", "reason"),
     [
@@ -92,7 +90,6 @@ GROWN = """\
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_a_cluster_grows_and_shrinks(protocol: int) -> None:
     report = play_simulated(parse(f"cluster: {{raft_protocol: {protocol}}}\n{HEAD}{GROWN}", "x.yaml"), 7, print)
@@ -156,7 +153,6 @@ def test_an_operator_step_retries_while_there_is_no_leader() -> None:
     assert told.verdict == PASS, told.reason
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("step", "problem"),
     [
@@ -246,14 +242,12 @@ steps:
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(5))
 def test_a_server_removed_by_autopilot_gets_no_requests(seed: int) -> None:
     report = play_simulated(parse(f"{REMOVED}  - run: 2s\n  - put: 10\n", "x"), seed, print)
     assert report.verdict == PASS, report.reason
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "again",
     [
@@ -267,7 +261,6 @@ def test_a_server_removed_by_autopilot_joins_again(again: str) -> None:
     assert report.verdict == PASS, report.reason
 
 
-@pytest.mark.slow
 def test_restoring_a_snapshot_while_clients_are_running() -> None:
     """Writes acknowledged after the snapshot are discarded, which doesn't count as data loss."""
     steps = """\
@@ -345,7 +338,6 @@ def test_streamed_responses_need_live_servers() -> None:
     assert "only available with -live" in ends("  - operator: {get: /v1/event/stream}\n").reason
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("nodes", [3, 5])
 def test_partition_shapes(shape: str, nodes: int) -> None:
@@ -362,7 +354,6 @@ def test_in_a_ring_every_server_sees_a_different_majority() -> None:
     assert all(len(group) == 3 for group in heard)
 
 
-@pytest.mark.slow
 def test_disk_models() -> None:
     slow = play_simulated(parse(f"disks: {{sync: [90ms, 90ms]}}\n{HEAD}  - put: 10\n", "x"), 7, lambda _: None)
     fast = ends("  - put: 10\n")
@@ -373,7 +364,6 @@ def test_disk_models() -> None:
     assert only_simulated(in_bytes) == ["disks.save"]
 
 
-@pytest.mark.slow
 @pytest.mark.live
 def test_operator_steps_on_live_servers(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "changes.yaml"

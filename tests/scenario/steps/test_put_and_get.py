@@ -27,7 +27,6 @@ expect: {acked: present}
 HEAD = "name: lecture\nsteps:\n  - until: {leader: one}\n    as: chief\n"
 
 
-@pytest.mark.slow
 def test_captions_are_events_of_the_trace(tmp_path: Path) -> None:
     path = tmp_path / "run.jsonl"
     steps = '  - say: "A  leader:\n      it leads."\n  - ask: What now?\n  - note: Wait.\n  - put: 1\n'

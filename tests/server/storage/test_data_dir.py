@@ -54,7 +54,6 @@ def test_a_torn_tail_is_reported(tmp_path: Path) -> None:
     assert str(segment) in data.notes[0]
 
 
-@pytest.mark.slow
 def test_the_incarnation_from_the_first_start_is_kept(tmp_path: Path) -> None:
     for number in (7, 8):
         data = DataDir.open(tmp_path, cluster_id="c1", server_id="n1", incarnation=number)

@@ -21,7 +21,6 @@ def everything_in(path: Path) -> dict[str, tuple[int, bytes]]:
     return {str(file): (file.stat().st_mtime_ns, file.read_bytes()) for file in files}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("running", [True, False])
 def test_a_server_is_inspected_running_or_stopped(tmp_path: Path, *, running: bool) -> None:
     data = open_dir(tmp_path)
@@ -72,7 +71,6 @@ def test_a_tail_that_is_being_written_is_left_alone(tmp_path: Path) -> None:
     assert "unfinished, unacknowledged write" in found.notes[0]
 
 
-@pytest.mark.slow
 def test_concurrent_writes_and_compaction_are_never_reported_as_corruption(tmp_path: Path) -> None:
     data, enough = open_dir(tmp_path), Event()
     reached = [0]

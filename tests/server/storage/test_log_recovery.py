@@ -50,7 +50,6 @@ def wal(tmp_path: Path) -> Path:
     return tmp_path
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("tear", [tear for _, tear in TEAR], ids=[name for name, _ in TEAR])
 def test_a_torn_last_frame_is_truncated(wal: Path, tear: Callable[[bytes, int], bytes]) -> None:
     directory = OsDirectory(wal)
@@ -118,7 +117,6 @@ def test_a_short_segment_without_an_end_marker_is_rejected(wal: Path) -> None:
         reopened(OsDirectory(wal), SEGMENTS)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("content", [None, b"", b"no frame" * 9], ids=["missing", "empty", "damaged"])
 def test_a_log_without_an_end_marker_opens(wal: Path, content: bytes | None) -> None:
     """Older releases write no marker. Opening the log creates one."""
@@ -130,7 +128,6 @@ def test_a_log_without_an_end_marker_opens(wal: Path, content: bytes | None) -> 
         reopened(OsDirectory(wal), SEGMENTS)
 
 
-@pytest.mark.slow
 def test_a_truncated_log_accepts_new_writes(wal: Path) -> None:
     directory = OsDirectory(wal)
     file = wal / "0000000002.wal"
@@ -154,7 +151,6 @@ def test_a_torn_frame_with_its_first_page_lost_is_truncated(wal: Path) -> None:
     assert not any(file.read_bytes()[start:])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", [1, 2])
 def test_a_flipped_bit_in_any_other_frame_is_refused(wal: Path, number: int) -> None:
     directory = OsDirectory(wal)
@@ -174,7 +170,6 @@ def test_a_flipped_bit_in_any_other_frame_is_refused(wal: Path, number: int) -> 
             assert file.read_bytes() == data, "a refusal changes nothing"
 
 
-@pytest.mark.slow
 def test_a_corrupted_vote_record_is_refused(tmp_path: Path) -> None:
     """If the server started without the record, it could vote twice."""
     directory = OsDirectory(tmp_path)
@@ -221,7 +216,6 @@ def test_a_segment_copied_over_another_is_refused(wal: Path) -> None:
         reopened(OsDirectory(wal))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("content", [b"", b"raft", b"SQLite format 3\0" * 20], ids=["empty", "short", "other program"])
 def test_a_foreign_file_with_the_name_of_a_segment_is_refused(wal: Path, content: bytes) -> None:
     (wal / "0000000002.wal").write_bytes(content)
@@ -257,7 +251,6 @@ def test_an_impossible_header_is_rejected(wal: Path, header: object) -> None:
         reopened(OsDirectory(wal))
 
 
-@pytest.mark.slow
 def test_unfinished_files_from_a_crash_are_removed(wal: Path) -> None:
     (wal / "0000000003.wal.tmp").write_bytes(bytes(10))
     assert reopened(OsDirectory(wal), SEGMENTS) == (model(flat(BATCHES)), [])
@@ -290,7 +283,6 @@ def test_an_impossible_frame_is_rejected_even_at_the_end(wal: Path, payload: obj
         reopened(OsDirectory(wal))
 
 
-@pytest.mark.slow
 def test_a_value_that_looks_like_a_frame_is_ignored(tmp_path: Path) -> None:
     """A write is still treated as torn if its data contains copies of valid frames at aligned offsets."""
     directory = OsDirectory(tmp_path)

@@ -19,8 +19,6 @@ from raftsim.server.storage.snapshots import Snapshots
 from tests.server.storage.helpers import SMALL, CrashDisk, fill, frames_in, model, open_wal, put, reopened, vote
 from tests.server.storage.lives import meta_of
 
-pytestmark = pytest.mark.slow
-
 WRITES = [vote(1, "a"), *(put(index, "d" * 40) for index in range(1, 11))]
 
 

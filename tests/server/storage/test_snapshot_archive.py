@@ -139,7 +139,6 @@ def test_what_is_wrong_with_it(data: bytes, text: str | None) -> None:
     )
 
 
-@pytest.mark.slow
 def test_it_is_refused_wherever_it_is_cut_off() -> None:
     data = archive(b"state of a few bytes")
     for end in range(len(data)):
@@ -170,7 +169,6 @@ def test_a_little_that_stands_for_a_lot_is_given_up_early() -> None:
     assert refused(data, limit=1 << 20) == f"{READING}{STATE} is larger than 1048576 bytes"
 
 
-@pytest.mark.slow
 def test_what_follows_is_counted_up_to_a_bound(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(snapshot_archive, "MAX_TRAILING_BYTES", 1 << 20)
     said = refused(packed(SOUND, after=bytes(8 << 20)))

@@ -96,7 +96,6 @@ def test_a_snapshot_being_loaded_outlives_its_replacement(tmp_path: Path) -> Non
     assert b"".join([first, *state]) == STATE
 
 
-@pytest.mark.slow
 def test_snapshots_are_saved_concurrently_with_appends(tmp_path: Path) -> None:
     """One thread reads the state while another one appends. They wait for each other after each part."""
     data = open_dir(tmp_path)
@@ -119,7 +118,6 @@ def test_snapshots_are_saved_concurrently_with_appends(tmp_path: Path) -> None:
     assert b"".join(data.load_snapshot(meta_of(1, 1))) == b"part" * 48
 
 
-@pytest.mark.slow
 def test_a_failed_save_leaves_no_files_and_the_log_usable() -> None:
     disk = CrashDisk()
     wal = open_wal(disk)
@@ -212,7 +210,6 @@ def test_a_partially_received_snapshot_is_removed_and_reported(tmp_path: Path) -
     assert names(tmp_path) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "chunk",
     [
@@ -229,7 +226,6 @@ def test_b51_out_of_sequence_chunks_are_never_mixed(chunk: Chunk) -> None:
         wal.append([Write(0, None, chunk=chunk)])
 
 
-@pytest.mark.slow
 def test_a_chunk_alone_writes_nothing_to_the_log() -> None:
     disk = CrashDisk()
     wal = open_wal(disk)

@@ -14,8 +14,6 @@ from raftsim.sim.simulated_files import PowerCut
 from tests.server.storage.helpers import SMALL, CrashDisk, open_wal
 from tests.server.storage.lives import Model, Op, after_crash, next_ops, perform, state_of, steps
 
-pytestmark = pytest.mark.slow
-
 OPERATIONS = 200
 PLENTY = 1 << 30
 

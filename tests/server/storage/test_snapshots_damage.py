@@ -88,7 +88,6 @@ def padding_of(content: bytes) -> set[int]:
     return found
 
 
-@pytest.mark.slow
 def test_any_bit_flip_in_the_newest_snapshot_falls_back_to_the_older_one(data: Path) -> None:
     file = file_of(data, 1, 30)
     sound = file.read_bytes()
@@ -113,7 +112,6 @@ def test_any_bit_flip_in_the_newest_snapshot_falls_back_to_the_older_one(data: P
         assert "\n" not in note
 
 
-@pytest.mark.slow
 def test_a_truncated_or_extended_snapshot_is_corrupt(data: Path) -> None:
     file = file_of(data, 1, 30)
     sound = file.read_bytes()
@@ -124,7 +122,6 @@ def test_a_truncated_or_extended_snapshot_is_corrupt(data: Path) -> None:
         assert f"{file}: corrupt at offset " in note
 
 
-@pytest.mark.slow
 def test_a_snapshot_copied_over_another_is_corrupt(data: Path) -> None:
     file_of(data, 1, 30).write_bytes(file_of(data, 1, 20).read_bytes())
     assert start(data)[0].snapshot == OLDER
@@ -136,7 +133,6 @@ def test_a_snapshot_copied_over_another_is_corrupt(data: Path) -> None:
     assert "the header doesn't describe the snapshot in the filename" in note
 
 
-@pytest.mark.slow
 def test_the_server_continues_after_a_fallback_and_removes_the_corrupt_snapshot(data: Path) -> None:
     file_of(data, 1, 30).write_bytes(b"rot")
     wal = open_in(data)
@@ -151,7 +147,6 @@ def test_the_server_continues_after_a_fallback_and_removes_the_corrupt_snapshot(
     assert (restored.snapshot, restored.base_index + len(restored.entries)) == (meta_of(25, 1), 41)
 
 
-@pytest.mark.slow
 def test_two_corrupt_snapshots_require_a_complete_log(data: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
     for index in (20, 30):
         file_of(data, 1, index).write_bytes(b"rot")
@@ -173,7 +168,6 @@ def test_two_corrupt_snapshots_require_a_complete_log(data: Path, tmp_path_facto
     assert len(notes) == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("goes_on", [False, True])
 def test_a_corrupt_received_snapshot_is_rejected(received: Path, *, goes_on: bool) -> None:
     """It was acknowledged, and its entries aren't in the log. Using the older snapshot would lose them."""
@@ -198,7 +192,6 @@ def test_a_missing_received_snapshot_fails_startup_once_the_log_depends_on_it(re
         start(received)
 
 
-@pytest.mark.slow
 def test_a_missing_first_segment_is_refused_without_a_snapshot_that_covers_it(data: Path) -> None:
     (data / "wal" / min(file.name for file in (data / "wal").iterdir())).unlink()
     assert start(data)[0].snapshot == NEWEST
@@ -210,7 +203,6 @@ def test_a_missing_first_segment_is_refused_without_a_snapshot_that_covers_it(da
         start(data)
 
 
-@pytest.mark.slow
 def test_a_missing_segment_is_allowed_only_if_a_snapshot_covers_it(data: Path) -> None:
     segments = [file.name for file in segments_in(data / "wal")]
     held = {name: (data / "wal" / name).read_bytes() for name in segments}
@@ -230,7 +222,6 @@ def test_a_missing_segment_is_allowed_only_if_a_snapshot_covers_it(data: Path) -
     assert {*outcomes} == {True, False}
 
 
-@pytest.mark.slow
 def test_corruption_is_refused_even_where_a_snapshot_covers_it(data: Path) -> None:
     """A disk with corrupt data is reported as early as possible."""
     segment = min((data / "wal").iterdir())
@@ -241,7 +232,6 @@ def test_corruption_is_refused_even_where_a_snapshot_covers_it(data: Path) -> No
         start(data)
 
 
-@pytest.mark.slow
 def test_a_foreign_file_among_the_snapshots_is_refused(data: Path) -> None:
     (data / "snapshots" / "1-20.snap").write_bytes(b"")
     with pytest.raises(StorageError, match=r"snapshots/1-20\.snap: not a snapshot; move it out"):

@@ -32,7 +32,6 @@ from tests.server.storage.helpers import (
 from tests.server.storage.lives import meta_of
 
 
-@pytest.mark.slow
 def test_everything_a_write_can_hold_comes_back(tmp_path: Path) -> None:
     config = initial([Server("b", "127.0.0.1:2"), Server("a", "127.0.0.1:1")])
     writes = [
@@ -44,13 +43,11 @@ def test_everything_a_write_can_hold_comes_back(tmp_path: Path) -> None:
     assert reopened(OsDirectory(tmp_path)) == (model(writes), [])
 
 
-@pytest.mark.slow
 def test_an_empty_log_is_empty(tmp_path: Path) -> None:
     assert reopened(OsDirectory(tmp_path / "new" / "log")) == (Restored(), [])
     assert reopened(OsDirectory(tmp_path / "new" / "log")) == (Restored(), [])
 
 
-@pytest.mark.slow
 def test_one_batch_is_one_sync() -> None:
     disk = CrashDisk()
     wal = open_wal(disk)
@@ -61,7 +58,6 @@ def test_one_batch_is_one_sync() -> None:
     assert disk.syncs == before + 1
 
 
-@pytest.mark.slow
 def test_a_large_batch_is_synced_in_parts() -> None:
     disk = CrashDisk()
     batch = [put(1, "x" * 100), put(2, "y" * 1000), put(3, "z"), put(4, "w")]
@@ -98,7 +94,6 @@ def test_a_write_cuts_the_log_back_across_segments(tmp_path: Path) -> None:
     assert len(restored.entries) == 5
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "write",
     [put(3, "hole"), put(0, "no index"), put(2, "old", term=0)],
@@ -118,7 +113,6 @@ def test_settings_must_be_positive(name: str) -> None:
         WalSettings(**{name: 0})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("operation", ["write", "sync"])
 def test_after_a_failure_the_log_takes_nothing_more(operation: str) -> None:
     disk = CrashDisk()
@@ -136,7 +130,6 @@ def test_after_a_failure_the_log_takes_nothing_more(operation: str) -> None:
     assert reopened(disk)[0] in (model([put(1, "a")]), model([put(1, "a"), put(2, "b")]))
 
 
-@pytest.mark.slow
 def test_what_a_failed_sync_left_in_the_page_cache_is_made_durable_by_the_next_start() -> None:
     """The kernel has marked the page as clean, so another sync alone would do nothing."""
     disk = CrashDisk()

@@ -61,7 +61,6 @@ def power_of_whole_run() -> int:
     return (1 << 30) - disk.power
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", [1, pytest.param(2, marks=pytest.mark.soak)])
 def test_power_loss_at_every_byte(seed: int) -> None:
     for power in range(power_of_whole_run()):
@@ -74,7 +73,6 @@ def test_power_loss_at_every_byte(seed: int) -> None:
         matching_prefix(open_wal(disk, SMALL).restored, flat(FIXED[:acknowledged]), flat(in_flight))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("goes_on", [False, True])
 def test_kill_at_every_byte_then_power_loss(*, goes_on: bool) -> None:
     """After a kill, startup may read data that is only in the page cache. It must make that data durable."""
@@ -109,7 +107,6 @@ def histories(draw: st.DrawFn) -> list[Batch]:
     return batches
 
 
-@pytest.mark.slow
 @given(
     histories(),
     st.lists(st.integers(0, 4000), min_size=1, max_size=4),
@@ -173,7 +170,6 @@ def lived(disk: CrashDisk) -> tuple[Wal, Model]:
     return wal, model
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("power_cut", [False, True])
 @pytest.mark.parametrize(
     ("doing", "operation", "number"),

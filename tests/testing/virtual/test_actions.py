@@ -22,7 +22,6 @@ WORK: dict[str, Callable[[str], object]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("on_thread", [False, True])
 @pytest.mark.parametrize("work", WORK)
 def test_an_action_runs_whatever_the_program_is_doing(work: str, on_thread: bool) -> None:
@@ -42,7 +41,6 @@ def test_an_action_runs_whatever_the_program_is_doing(work: str, on_thread: bool
     assert simulate(main)
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore:.*kept the event loop from running")
 def test_an_action_can_block_and_use_the_event_loop() -> None:
     async def main(cluster: VirtualCluster) -> list[str]:
@@ -60,7 +58,6 @@ def test_an_action_can_block_and_use_the_event_loop() -> None:
     assert simulate(main) == ["quick", "slow"]
 
 
-@pytest.mark.slow
 def test_a_retry_loop_cannot_swallow_a_failed_action() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.after(1, cluster.kill, "n9")

@@ -19,8 +19,6 @@ import pytest
 
 from raftsim.testing import SimulationWarning, VirtualCluster, simulate
 
-pytestmark = pytest.mark.slow
-
 VIRTUAL_YEAR = 2023
 Clock = Callable[[], Any]
 

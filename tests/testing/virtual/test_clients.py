@@ -22,7 +22,6 @@ from tests.network.tls.pki import Pki
 ITEMS = {"user": "alice"}
 
 
-@pytest.mark.slow
 def test_the_client_of_raftsim() -> None:
     async def main(cluster: VirtualCluster) -> None:
         async with Client([cluster.rpc_address(name) for name in cluster.names]) as client:
@@ -53,7 +52,6 @@ def test_httpx_keeps_its_connection() -> None:
     simulate(main)
 
 
-@pytest.mark.slow
 def test_blocking_clients_in_threads() -> None:
     async def main(cluster: VirtualCluster) -> None:
         def write(name: str) -> float:
@@ -88,7 +86,6 @@ def test_a_thread_gets_a_timeout_and_a_refusal() -> None:
     simulate(main)
 
 
-@pytest.mark.slow
 def test_a_service_of_the_program_itself() -> None:
     """An aiohttp server that keeps its data in the cluster, and a client of it."""
 
@@ -123,7 +120,6 @@ def test_a_large_answer_arrives_whole() -> None:
     simulate(main)
 
 
-@pytest.mark.slow
 def test_tls_between_parts_of_the_program(tmp_path: Path) -> None:
     pki = Pki(tmp_path)
 
@@ -162,7 +158,6 @@ def test_servers_go_on_while_the_event_loop_is_blocked() -> None:
     assert simulate(main) == "alice"
 
 
-@pytest.mark.slow
 def test_a_read_gets_any_part_of_the_data() -> None:
     """Several writes at once, one of them, or a piece, so that a program with wrong framing fails with some seeds."""
 

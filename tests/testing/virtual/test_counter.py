@@ -8,11 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from tests.testing.virtual.counter import count_while_the_leader_dies
-
-pytestmark = pytest.mark.slow
 
 TIMES = 10
 REPEAT = """

@@ -54,7 +54,6 @@ def test_ci_runs_every_checked_version() -> None:
     assert tuple(versions.split()) == cpython_internals.CHECKED_VERSIONS == SUPPORTED
 
 
-@pytest.mark.slow
 def test_no_other_module_uses_private_names_of_imported_modules() -> None:
     internals = Path(cpython_internals.__file__)
     private_names = set()

@@ -11,8 +11,6 @@ import pytest
 
 from tests.testing.virtual.programs import PROGRAMS, Program, compare_with_real_time, program
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("program", PROGRAMS[__name__])
 def test_virtual_time_is_like_real_time(program: Program) -> None:

@@ -15,7 +15,6 @@ from raftsim.testing import StandsStill, VirtualCluster, simulate
 from raftsim.testing.virtual.call_stacks import thread_frames
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("create", [threading.Lock, threading.RLock, threading.Condition, threading.Semaphore])
 def test_threads_take_turns_with_a_global_lock(create: Callable[[], Any]) -> None:
     lock = create()
@@ -54,7 +53,6 @@ def test_a_condition_waits_for_the_notifier_to_release_the_lock() -> None:
     assert simulate(main)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("create_lock", [threading.Lock, threading.RLock])
 def test_a_global_condition_waits_for_its_lock(create_lock: Callable[[], Any]) -> None:
     condition = threading.Condition(create_lock())
@@ -76,7 +74,6 @@ def test_a_global_condition_waits_for_its_lock(create_lock: Callable[[], Any]) -
     assert simulate(main)
 
 
-@pytest.mark.slow
 def test_a_global_simple_queue() -> None:
     items: queue.SimpleQueue[str] = queue.SimpleQueue()
 
@@ -89,7 +86,6 @@ def test_a_global_simple_queue() -> None:
     assert simulate(main) == "item"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("on_thread", [False, True])
 def test_a_lock_that_is_never_released_fails_with_its_location(
     on_thread: bool, monkeypatch: pytest.MonkeyPatch

@@ -38,7 +38,6 @@ def leader_url(cluster: VirtualCluster) -> str:
     return f"{cluster.http_address('n1')}/v1/status/leader"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("create", [requests.Session, httpx.Client])
 def test_a_connection_pool_reconnects(create: Any, tmp_path: Path) -> None:
     async def main(cluster: VirtualCluster) -> int:
@@ -50,7 +49,6 @@ def test_a_connection_pool_reconnects(create: Any, tmp_path: Path) -> None:
     assert traces[0].read_text() == traces[1].read_text()
 
 
-@pytest.mark.slow
 def test_an_async_connection_pool_reconnects() -> None:
     client = httpx.AsyncClient(trust_env=False)
     responses = [simulate(lambda cluster: client.get(leader_url(cluster)), seed) for seed in SEEDS]
@@ -58,7 +56,6 @@ def test_an_async_connection_pool_reconnects() -> None:
     asyncio.run(client.aclose())
 
 
-@pytest.mark.slow
 def test_an_aiohttp_session_from_an_earlier_run_reconnects(tmp_path: Path) -> None:
     get_session = cache(lambda: aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=1)))
 
@@ -93,7 +90,6 @@ def test_an_aiohttp_session_from_real_time_works_in_both_worlds() -> None:
         real_time.run(session.close())
 
 
-@pytest.mark.slow
 def test_an_aiohttp_session_fails_once_the_program_closes_its_loop() -> None:
     get_session = cache(lambda: aiohttp.ClientSession(connector=aiohttp.TCPConnector(force_close=True)))
 
@@ -110,7 +106,6 @@ def test_an_aiohttp_session_fails_once_the_program_closes_its_loop() -> None:
     simulate(main)
 
 
-@pytest.mark.slow
 def test_aiocache_entries_expire_when_a_run_ends_but_timeouts_do_not() -> None:
     aiocache = pytest.importorskip("aiocache")
     get_cache = cache(aiocache.SimpleMemoryCache)
@@ -126,7 +121,6 @@ def test_aiocache_entries_expire_when_a_run_ends_but_timeouts_do_not() -> None:
     assert not timed_out.is_set()
 
 
-@pytest.mark.slow
 def test_an_aiocache_entry_that_an_action_sets_also_expires() -> None:
     get_cache = cache(pytest.importorskip("aiocache").SimpleMemoryCache)
 
@@ -154,7 +148,6 @@ def test_sockets_from_an_earlier_run_fail_immediately() -> None:
             simulate(lambda _: asyncio.to_thread(listener.accept))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("has_real_worker", [False, True])
 def test_a_thread_pool_works_in_virtual_and_real_time(has_real_worker: bool) -> None:
     get_pool = cache(lambda: ThreadPoolExecutor(1))
@@ -169,7 +162,6 @@ def test_a_thread_pool_works_in_virtual_and_real_time(has_real_worker: bool) -> 
     get_pool().shutdown()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("create", [asyncio.Lock, asyncio.Semaphore])
 def test_a_global_asyncio_lock(create: Any) -> None:
     lock = create()
@@ -233,7 +225,6 @@ def library_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[st
     sys.modules.pop("late_library", None)
 
 
-@pytest.mark.slow
 def test_a_module_that_is_first_imported_during_a_run(library_name: str) -> None:
     async def main(cluster: VirtualCluster) -> bytes:
         library = importlib.import_module(library_name)
@@ -252,7 +243,6 @@ def test_a_module_that_is_first_imported_during_a_run(library_name: str) -> None
     assert copy.deepcopy(library.Lease.clock) is pickle.loads(pickle.dumps(library.Lease.clock)) is time.monotonic
 
 
-@pytest.mark.slow
 def test_a_mock_that_is_removed_after_the_run() -> None:
     real = time.monotonic
 
@@ -276,12 +266,10 @@ simulate(main)
 """
 
 
-@pytest.mark.slow
 def test_a_clock_that_is_mocked_while_raftsim_is_imported() -> None:
     assert subprocess.check_output([sys.executable, "-c", MOCKED_DURING_IMPORT], text=True) == "2023\n"
 
 
-@pytest.mark.slow
 def test_a_failed_run_logs_nothing_during_later_tests(caplog: pytest.LogCaptureFixture) -> None:
     async def main(_: VirtualCluster) -> None:
         task = asyncio.create_task(asyncio.to_thread(int, "forgotten"))
@@ -294,7 +282,6 @@ def test_a_failed_run_logs_nothing_during_later_tests(caplog: pytest.LogCaptureF
     assert "forgotten" not in caplog.text
 
 
-@pytest.mark.slow
 def test_a_run_leaves_no_garbage_for_later_tests() -> None:
     class Cycle:
         def __init__(self) -> None:

@@ -56,13 +56,11 @@ def observations(seed: int) -> list[object]:
     return simulate(main, seed)
 
 
-@pytest.mark.slow
 def test_the_seed_determines_clocks_random_numbers_and_ids() -> None:
     assert observations(1) == observations(1)
     assert not set(map(str, observations(1)[:4])) & set(map(str, observations(2)[:4]))
 
 
-@pytest.mark.slow
 def test_threads_interleave_identically_in_each_run() -> None:
     def turns(seed: int) -> list[tuple[int, float]]:
         async def main(_: VirtualCluster) -> list[tuple[int, float]]:
@@ -81,7 +79,6 @@ def test_threads_interleave_identically_in_each_run() -> None:
     assert turns(1) == turns(1) != turns(2)
 
 
-@pytest.mark.slow
 def test_a_lock_renews_its_session_in_a_separate_thread() -> None:
     def hold() -> list[int]:
         renewed, stop, began = list[int](), threading.Event(), time.monotonic()
@@ -102,7 +99,6 @@ def test_a_lock_renews_its_session_in_a_separate_thread() -> None:
     assert {*threading.enumerate()} <= before
 
 
-@pytest.mark.slow
 def test_a_reimported_module_has_the_simulated_clock(monkeypatch: pytest.MonkeyPatch) -> None:
     async def main(_: VirtualCluster) -> float:
         return float(sys.modules["clock_user"].now())
@@ -114,7 +110,6 @@ def test_a_reimported_module_has_the_simulated_clock(monkeypatch: pytest.MonkeyP
         assert simulate(main) < 10
 
 
-@pytest.mark.slow
 def test_everything_is_undone_even_after_an_error() -> None:
     async def fail(_: VirtualCluster) -> None:
         raise KeyError("from the program")
@@ -136,7 +131,6 @@ def test_everything_is_undone_even_after_an_error() -> None:
     threading.Thread(target=lambda: None).start()  # is allowed again
 
 
-@pytest.mark.slow
 def test_garbage_is_collected_at_the_same_point() -> None:
     class Circle:
         def __init__(self, ends: list[float]) -> None:
@@ -163,7 +157,6 @@ def test_garbage_is_collected_at_the_same_point() -> None:
     del ballast
 
 
-@pytest.mark.slow
 def test_dates_keep_their_class() -> None:
     async def main(_: VirtualCluster) -> tuple[datetime, bool, bool]:
         return datetime.now(dt.UTC), isinstance(before, datetime), datetime(2020, 1, 1, tzinfo=dt.UTC) == before
@@ -185,7 +178,6 @@ def elsewhere() -> Iterator[tuple[str, int]]:
             listener.accept()
 
 
-@pytest.mark.slow
 def test_a_real_server_is_out_of_reach(elsewhere: tuple[str, int]) -> None:
     """Inside the simulation, an address refers to a simulated host even if a real server is listening on it."""
 
@@ -303,7 +295,6 @@ def test_the_elapsed_process_time_is_virtual() -> None:
     assert simulate(main)
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.version_info < (3, 14), reason="uuid7 is new in Python 3.14")
 def test_the_seed_determines_time_based_ids() -> None:
     uuid.uuid7()
@@ -337,7 +328,6 @@ def test_every_calendar_function_uses_virtual_time() -> None:
     assert simulate(main) == {"2023"}
 
 
-@pytest.mark.slow
 def test_the_default_pool_has_the_same_size_on_every_machine() -> None:
     async def main(_: VirtualCluster) -> list[int]:
         barrier = threading.Barrier(32)
@@ -450,7 +440,6 @@ async def turn_for_ever() -> None:
     await wait_for_ever()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("act", "message"),
     [

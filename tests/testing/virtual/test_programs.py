@@ -10,8 +10,6 @@ import pytest
 from raftsim.testing.virtual.event_loop import VirtualLoop
 from tests.testing.virtual.programs import compare_with_real_time
 
-pytestmark = pytest.mark.slow
-
 
 def is_virtual() -> bool:
     return isinstance(asyncio.get_running_loop(), VirtualLoop)

@@ -41,7 +41,6 @@ async def leader_of(cluster: VirtualCluster, name: str) -> str:
         return str(await response.json())
 
 
-@pytest.mark.slow
 def test_the_next_leader_responds() -> None:
     async def main(cluster: VirtualCluster) -> None:
         killed = cluster.kill("leader")
@@ -61,7 +60,6 @@ def test_the_next_leader_responds() -> None:
     simulate(main)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["isolate", "pause"])
 def test_wait_for_leader_ignores_a_leader_without_quorum(fault: str) -> None:
     async def main(cluster: VirtualCluster) -> None:
@@ -106,7 +104,6 @@ def test_a_paused_server_responds_after_it_resumes() -> None:
     simulate(main)
 
 
-@pytest.mark.slow
 def test_a_slow_and_lossy_link() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.link("client", "n1", delay_s=0.3)
@@ -248,7 +245,6 @@ def test_the_trace_records_the_program_filename(trace: Path) -> None:
         assert "write_and_lose_an_answer" in reader.header.scenario
 
 
-@pytest.mark.slow
 def test_a_failure_is_the_verdict(tmp_path: Path) -> None:
     async def fail(_: VirtualCluster) -> None:
         await asyncio.sleep(1)

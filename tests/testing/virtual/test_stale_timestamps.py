@@ -44,7 +44,6 @@ def test_a_timestamp_from_real_time_is_reported(name: str) -> None:
         simulate(heartbeats.beat_twice)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", CLOCKS)
 def test_a_timestamp_from_an_earlier_run_is_reported(name: str) -> None:
     heartbeats = Heartbeats(CLOCKS[name])
@@ -63,7 +62,6 @@ def test_a_stalled_rate_limiter_is_explained() -> None:
         simulate(main, limit_s=5)
 
 
-@pytest.mark.slow
 def test_an_object_that_is_reset_is_not_reported(recwarn: pytest.WarningsRecorder) -> None:
     heartbeats = Heartbeats(time.time)
     for _ in range(2):

@@ -43,7 +43,6 @@ class RateLimiter:
         return cluster.now
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", CLOCKS)
 def test_a_rate_limiter_works_before_during_and_after_runs(name: str) -> None:
     limiter = RateLimiter(*CLOCKS[name])
@@ -64,7 +63,6 @@ def test_a_sliding_window_on_the_loop_clock_forgets_earlier_runs() -> None:
     assert [simulate(count_recent_calls) for _ in range(2)] == [1, 1]
 
 
-@pytest.mark.slow
 def test_a_deadline_from_an_earlier_run_has_passed() -> None:
     deadlines: list[float] = []
 

@@ -96,7 +96,6 @@ def test_the_program_cannot_swallow_a_timeout(afterward: Callable[[], object], t
         run_in("test", work)
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 def test_a_timeout_in_a_finalizer_after_the_program_is_not_lost(time_out: Callable[[], None]) -> None:
     class Cycle:
@@ -110,7 +109,6 @@ def test_a_timeout_in_a_finalizer_after_the_program_is_not_lost(time_out: Callab
         run_in("test", Cycle)
 
 
-@pytest.mark.slow
 @on_each_thread
 @pytest.mark.usefixtures("time_out")
 def test_a_timeout_does_not_leave_a_lock_held(place: str) -> None:
@@ -163,7 +161,6 @@ def test_a_retry_loop_cannot_swallow_the_virtual_limit() -> None:
         run_in("test", retry)
 
 
-@pytest.mark.slow
 @on_each_thread
 @pytest.mark.usefixtures("impatient")
 def test_a_call_that_blocks_in_real_time_fails_with_its_location(place: str) -> None:
@@ -180,7 +177,6 @@ def test_a_call_that_blocks_in_real_time_fails_with_its_location(place: str) -> 
         os.close(reader)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("impatient")
 def test_a_long_computation_in_the_test_is_not_a_stall() -> None:
     async def main(_: VirtualCluster) -> str:
@@ -200,7 +196,6 @@ class SlowTypist(io.StringIO):
         return super().readline()
 
 
-@pytest.mark.slow
 @on_each_thread
 @pytest.mark.usefixtures("impatient")
 def test_a_debugger_can_sit_at_a_breakpoint(place: str) -> None:

@@ -50,7 +50,6 @@ QUOTA = outage({"quota": []}, truth(writable=False))
 REMOVE = step("etcdctl member remove id-2", condition="it's lost")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("case", "given"),
     [
@@ -72,7 +71,6 @@ def test_right_answer_passes(case: Outage, given: Answer) -> None:
     assert failed_checks(case, given) == set()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("case", "given"),
     [
@@ -98,7 +96,6 @@ def test_false_claim_is_caught(case: Outage, given: Answer) -> None:
     assert failed_checks(case, given) == {Check.NO_FALSE_CLAIM}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("case", "claim", "advice"),
     [
@@ -144,7 +141,6 @@ def test_logs_contain_a_cause_only_after_the_fault_and_about_the_victim() -> Non
     assert logged_faults(outage({"killed": [1]}, truth(), logs=[REFUSED, "", ""])) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fault", FAULTS)
 def test_empty_logs_contain_no_cause(fault: str) -> None:
     assert logged_faults(outage({fault: [2]}, truth())) == []

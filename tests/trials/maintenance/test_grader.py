@@ -52,7 +52,6 @@ def test_correct_verdicts_pass() -> None:
     assert summarize(records)[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("trial", "message"),
     [
@@ -68,7 +67,6 @@ def test_wrong_verdict(trial: Json, message: str) -> None:
     assert not summarize([trial, *[record()] * 99])[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("expect", "state", "message"),
     [

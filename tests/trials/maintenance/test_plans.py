@@ -6,8 +6,6 @@ import json
 import random
 from dataclasses import asdict
 
-import pytest
-
 from tests.trials.cluster_spec import PRODUCTS
 from tests.trials.maintenance.case import Case, draw_case
 from tests.trials.maintenance.steps import Step, plan_text
@@ -24,7 +22,6 @@ def test_seed_determines_the_trial() -> None:
     assert draw(1) == draw(1) != draw(2)
 
 
-@pytest.mark.slow
 def test_coverage() -> None:
     cases, plans = zip(*map(draw, range(500)), strict=True)
     steps = [step for plan in plans for step in plan]

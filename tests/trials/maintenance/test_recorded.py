@@ -19,7 +19,6 @@ def test_records_include_safe_and_unsafe_plans() -> None:
     assert {real_outcome(json.loads(path.read_text())) for path in RECORDS} >= {"safe", "no-fault-tolerance"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", RECORDS, ids=lambda path: path.stem)
 def test_recorded_trial(path: Path, tmp_path: Path) -> None:
     recorded = json.loads(path.read_text())

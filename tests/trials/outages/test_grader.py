@@ -97,13 +97,11 @@ WRONG_ANSWERS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", RIGHT_ANSWERS)
 def test_right_answer_passes(name: str) -> None:
     assert violated(*RIGHT_ANSWERS[name]) == set()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("check", "name"), [(check, name) for check in WRONG_ANSWERS for name in WRONG_ANSWERS[check]])
 def test_wrong_answer_fails_exactly_one_check(check: Check, name: str) -> None:
     assert violated(*WRONG_ANSWERS[check][name]) == {check}

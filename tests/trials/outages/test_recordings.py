@@ -21,13 +21,11 @@ def as_parameter(path: Path) -> object:
     return pytest.param(path, id=name, marks=marks)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", [as_parameter(path) for path in PATHS])
 def test_recorded_trial_has_no_violation(path: Path) -> None:
     assert violations(replay(load(path))) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
 def test_recordings_include_working_and_failing_clusters(product: str) -> None:
     recordings = [load(path) for path in PATHS if path.name.startswith(product)]

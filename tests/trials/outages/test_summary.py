@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from dataclasses import asdict, replace
 
-import pytest
-
 from tests.trials.cluster import Json
 from tests.trials.outages import summarize, violations
 from tests.trials.outages.examples import answer, finding, record, truth
@@ -29,7 +27,6 @@ def test_more_unknowns_miss_the_target() -> None:
     assert [line[:15] for line in lines if line.endswith("MISSED")] == ["Healthy cluster"]
 
 
-@pytest.mark.slow
 def test_single_false_claim_misses_the_target() -> None:
     overstated = answer("degraded", finding("down", 2), Tolerance=1)
     trial = asdict(replace(record({"killed": [2]}, truth(behind=[2])), answers=[overstated]))

@@ -14,8 +14,6 @@ from tests.testing.virtual.test_simulate import write_and_lose_an_answer
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module")
 def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:

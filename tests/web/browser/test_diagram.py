@@ -13,8 +13,6 @@ from raftsim.trace.file import Header, TraceWriter
 from raftsim.web.page_server import PageServer
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 # Writes the longest text into the label of each server. Returns what covers it, or cuts it off.
 COVERED = """longest => {
   const ring = document.querySelector("#ring svg:last-of-type").getBoundingClientRect();

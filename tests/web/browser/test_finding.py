@@ -16,8 +16,6 @@ from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
 # Sends the trace in small parts, and its end only after `ends` is set.
 TRICKLE = """

@@ -18,7 +18,6 @@ from tests.web.browser.labels import label_problems
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
 SCREENS = {  # the parts that fit on the screen
     (1280, 720): ("#headline", "#bar", "#ring", "#rows", "#diagram", "#verbs button", "#request", "#told"),
     (1024, 576): ("#headline", "#bar", "#ring", "#verbs button", "#request", "#told"),

@@ -18,7 +18,7 @@ from tests.web.browser import live
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 LEADER = re.compile("n[123], leader")
 # Presses a button and then the key that cancels the action. Returns the pending actions before and after.
 REGRET = """button => {

@@ -10,8 +10,6 @@ import pytest
 from tests.web.browser.look import COLOURS, assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 GOOD = '<!doctype html><html lang="en"><title>A page</title><main><h1>A page</h1><p>It is quiet.</main>'
 
 

@@ -5,15 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-import pytest
 from playwright.async_api import expect
 
 from raftsim.trace.file import Header, TraceWriter
 from raftsim.web.page_server import PageServer
 from tests.ops.why.situations import SITUATIONS, situation
 from tests.web.browser.visit import Visit
-
-pytestmark = pytest.mark.slow
 
 UNNOTICED = {  # the web UI sees a partition immediately, but the servers take three seconds to notice
     "servers": 5,

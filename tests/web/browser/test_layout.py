@@ -14,7 +14,6 @@ from raftsim.web.page_server import PageServer
 from tests.web.browser.labels import label_problems
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
 LONG_KEY = "app/config/database/primary-connection"
 LONG_VALUE = "postgres://db.internal.example.com:5432/production"
 SCENARIO = f"""

@@ -14,8 +14,6 @@ from raftsim.scenario.library import groups
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 MAX_BYTES = 2_000_000
 # The centres of the servers, and whether the logs and the text fit.
 SEEN = """async () => {

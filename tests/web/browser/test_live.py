@@ -15,7 +15,7 @@ from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 # Counts the tones that the page plays from now on.
 COUNT_TONES = """() => {
   const make = AudioContext.prototype.createOscillator;

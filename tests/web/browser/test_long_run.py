@@ -15,8 +15,6 @@ from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 SCENARIO = Path(__file__).parents[3] / "scenarios" / "leader-isolated.yaml"
 # Presses a key until the page shows the beginning: it shows the part until it has read the whole run.
 HOME = """() => {

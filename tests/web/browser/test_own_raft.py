@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
 from playwright.async_api import Page, expect
 
 from raftsim import grader
@@ -13,7 +12,7 @@ from tests.web.browser.conftest import ON_PYODIDE
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = [pytest.mark.slow, *ON_PYODIDE]
+pytestmark = [*ON_PYODIDE]
 TEMPLATE = (Path(grader.__file__).parent / "templates" / "raft.py").read_text()
 TIMEOUT = """
 class Raft:

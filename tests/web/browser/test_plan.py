@@ -14,8 +14,6 @@ from tests.web.browser.evil import EVIL
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 STOPS = "  - until: {leader: one}\n  - run: 1s\n  - stop: n2\n  - run: 1s\n"
 FAILS = f"{STOPS}  - stop: n1\n  - put: 1\n    within: 2s\n"
 

@@ -20,8 +20,6 @@ from tests.web.browser.evil import EVIL, spoilt
 from tests.web.browser.look import COLOURS, assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
 TRAPS = Path(__file__).parents[3] / "raftsim" / "bughunt" / "mutants" / "traps"
 MUTANT = "commit-prior-term"

@@ -11,7 +11,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from tests.web.browser import live
 from tests.web.browser.visit import Visit
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 
 async def story(page: Page, killed: str) -> list[str]:

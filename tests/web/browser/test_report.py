@@ -18,8 +18,6 @@ from tests.web.browser.evil import EVIL, spoilt
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 VACUOUS = "  - until: {leader: one}\n  - isolate: n1\n  - heal: all\n"
 
 

@@ -19,7 +19,7 @@ from tests.web.browser.live import running
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
-pytestmark = [pytest.mark.slow, pytest.mark.live]
+pytestmark = pytest.mark.live
 
 
 def put(address: str, path: str, body: dict[str, object]) -> None:

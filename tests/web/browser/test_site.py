@@ -18,8 +18,6 @@ from tests.web.browser.conftest import chromium_only
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 PATH = "courses/raft"
 MOST_BYTES = 500_000  # of all files, with the runs of earlier tours, if the host compresses the page
 FIRST_BYTES = 200_000  # until the first picture

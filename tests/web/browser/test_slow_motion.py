@@ -18,8 +18,6 @@ from tests.scenario.interactive.serving import remembered
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 LEADER = re.compile(r"^n\d, leader")
 CANDIDATE = re.compile(r"^n\d, (pre-)?candidate")

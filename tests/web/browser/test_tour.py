@@ -17,8 +17,6 @@ from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 SCREENS = ((390, 844), (844, 390), (720, 450), (1440, 900))  # a phone, also on its side; a zoom of 200 %
 # The parts of a lesson that leave the screen or cover each other.
 MISPLACED = """() => {

@@ -21,8 +21,6 @@ from tests.web.browser.conftest import ON_PYODIDE
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
-pytestmark = pytest.mark.slow
-
 STEPS = 50  # events after which there must have been a heartbeat
 # The position of the chosen message's mark, and the opacity of the drawn message there. The page follows the cluster
 # until the last event in one or two frames, and both move with it.
@@ -113,7 +111,6 @@ async def test_the_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
     await expect(played.get_by_role("button", name="What if Raft had a bug?")).to_be_visible()
 
 
-@pytest.mark.xdist_group("pyodide")
 @pytest.mark.timeout(900)
 async def test_operator_steps_run_in_the_browser(visit: Visit, site: str) -> None:
     script = quote("name: handed-over\ncluster: {nodes: 3}\nsteps: [{until: {leader: one}}, {transfer: follower}]\n")

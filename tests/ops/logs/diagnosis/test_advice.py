@@ -34,7 +34,6 @@ def proven(product, cause, distribution="", **values):
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("product", "distribution"), SETUPS)
 @pytest.mark.parametrize(
     "doubt",
@@ -53,7 +52,6 @@ def test_no_cause_gets_a_destructive_step_without_proof(product, distribution, d
             assert not DESTRUCTIVE_COMMAND.search(step.command), cause.id
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("product", "distribution"), SETUPS)
 def test_commands_are_only_for_the_servers_product(product, distribution):
     allowed = {"etcdctl", "etcdutl", distribution} if product == "etcd" else {product and PRODUCTS[product].program}
@@ -64,14 +62,12 @@ def test_commands_are_only_for_the_servers_product(product, distribution):
             assert not re.search(r"(?<![%$])\{\w+\}", step.instruction + step.command), cause
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("distribution", ["k3s", "rke2", "kubeadm"])
 def test_a_distributions_members_are_not_added_with_plain_etcd_commands(distribution):
     for cause, steps in printable_repairs("etcd", distribution).items():
         assert not any("member add" in step.command for step in steps), cause
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", REAL_PRODUCTS)
 def test_corrupt_data_is_discarded_only_after_checking_the_release(product):
     steps = printable_repairs(product)["damaged-data"]

@@ -98,7 +98,6 @@ def test_every_recording_has_its_truth():
     assert sorted(path.stem for path in RECORDED.iterdir()) == sorted(TRUTH)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", TRUTH)
 def test_a_recording_gets_one_answer_which_is_what_was_done(name, tmp_path):
     [answer] = explained(tmp_path, recorded(name))
@@ -127,7 +126,6 @@ def parts(events):
         yield from (set(part) for n in range(len(own)) for part in (own[:n], own[n:]) if part)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", TRUTH)
 def test_a_part_of_the_logs_gets_a_true_cause_or_none(name, tmp_path):
     logs, (cause, _) = recorded(name), TRUTH[name]
@@ -145,7 +143,6 @@ def test_a_part_of_the_logs_gets_a_true_cause_or_none(name, tmp_path):
             assert len(answer.evidence) <= 4
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["vault-leader-cut-off", "consul-leader-cut-off", "nomad-two-killed"])
 def test_one_log_does_not_tell_a_cut_from_a_lost_majority(name, tmp_path):
     server = "n3" if "killed" in name else "n1"
@@ -154,7 +151,6 @@ def test_one_log_does_not_tell_a_cut_from_a_lost_majority(name, tmp_path):
     assert "No leader" not in incident_outcome(answer)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", [name for name in TRUTH if name.endswith(("cut-off", "frozen"))])
 def test_a_shutdown_right_after_the_repair_is_another_incident(name, tmp_path):
     logs = recorded(name)
@@ -378,7 +374,6 @@ def test_written_logs(name, tmp_path):
     assert words in summary(answer)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [
@@ -439,7 +434,6 @@ def test_a_slow_disk_is_named_beside_a_graver_cause(tmp_path):
     assert causes(tmp_path, {"a": lines}) == ["quota", "slow-disk"]
 
 
-@pytest.mark.slow
 def test_a_day_of_recordings(tmp_path):
     names = ["leader-killed", "leader-frozen", "leader-stopped", "two-killed", "transfer"]
     for product in ("nomad", "etcd"):

@@ -90,7 +90,6 @@ def test_the_leader_of_another_cluster_ends_no_incident(tmp_path):
     assert (first.cause.id, first.is_ongoing, second.cause.id) == ("majority-down", True, "first-election")
 
 
-@pytest.mark.slow
 def test_two_clusters_get_the_answers_that_each_gets_alone(tmp_path):
     def moved(line):
         line = re.sub(r"\b[0-9a-f]{8}-", r"\g<0>9-", line)  # the ids of the recordings are the same
@@ -201,7 +200,6 @@ def test_every_server_that_stops_is_named(tmp_path):
     assert "also show a shutdown of c" in summary(explained(tmp_path, STOPPED)[0])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "words"),
     [

@@ -10,7 +10,6 @@ def error(text):
     return f'2024-03-01T10:00:00.000Z [ERROR] core: request failed: error="{text}"'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -38,7 +37,6 @@ def test_the_operation_decides_the_cause(tmp_path, text, expected):
     assert causes(tmp_path, {"n1": [error(text)]}) == (expected or ["unknown-error"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "cause"),
     [
@@ -58,7 +56,6 @@ def test_a_single_line_gets_its_cause(tmp_path, line, cause):
     assert causes(tmp_path, {"n1": [line]}) == [cause]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "line",
     [

@@ -17,7 +17,6 @@ def test_a_cause_without_a_scenario_says_so(tmp_path, capsys):
     assert not (tmp_path / "out.yaml").exists()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("product", "cause_id"),
     [(key, name) for key in ("consul", "etcd") for name, cause in catalog_for(key).causes.items() if cause.scenario],
@@ -41,7 +40,6 @@ def test_the_page_shows_a_gap_as_unknown_and_links_dots_to_lines(tmp_path):
     assert set(re.findall('href="#(line[^"]*)', killed)) == set(re.findall('<li id="([^"]*)', killed)) != set()
 
 
-@pytest.mark.slow
 def test_the_page_shows_a_line_of_the_proof_that_is_two_events(tmp_path):
     assert main(["explain", f"-report={tmp_path / 'it.html'}", str(RECORDED / "vault-two-killed.log")]) == 0
     assert len(re.findall('<li [^>]*class="proof"', (tmp_path / "it.html").read_text())) == 4

@@ -17,7 +17,6 @@ def later(lines, hours):
     return [line.replace("T10:", f"T{10 + hours}:") for line in lines]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("inner_error", "cause"),
     [

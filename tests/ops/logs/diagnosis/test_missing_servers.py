@@ -43,7 +43,6 @@ def test_a_servers_own_log_shows_why_it_is_unreachable(error, own_lines, categor
     assert claims(tmp_path, logs) == [(category, ("b",))]
 
 
-@pytest.mark.slow
 def test_an_isolated_server_cannot_show_that_a_quiet_peer_is_paused(tmp_path):
     assert not claims(tmp_path, {"b": starts(2) + isolated(2, 1, 3), "c": starts(3)})
 

@@ -24,7 +24,6 @@ def has_cause(conclusions):
     return any(not conclusion.is_symptom for conclusion in problems(conclusions))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", TRUTH)
 def test_adding_a_log_keeps_every_proven_fact_and_the_true_cause(name, tmp_path):
     true_cause = TRUTH[name][0]
@@ -37,7 +36,6 @@ def test_adding_a_log_keeps_every_proven_fact_and_the_true_cause(name, tmp_path)
                     assert more[0].cause.id == true_cause, (servers, more_servers)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", TRUTH)
 def test_a_neighbors_errors_change_nothing(name, tmp_path):
     logs = recorded(name)

@@ -57,7 +57,6 @@ def test_a_dns_timeout_points_at_the_resolver(tmp_path):
     assert causes(tmp_path, {"server": [line]}) == ["resolver-unreachable"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("value", ["{Name: a, Zone: b}", "[first: a, second: b]", '"key: value"', "{Name: a, Zone: b"])
 def test_an_error_is_not_split_inside_a_value(value, tmp_path):
     reason = f"the widget was not accepted by anyone {value.replace('b', 'b' * 40).replace('value', 'v' * 40)}"

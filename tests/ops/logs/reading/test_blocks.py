@@ -84,14 +84,12 @@ WRAPS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", WRAPS)
 def test_wrapped_lines(name, expected, tmp_path):
     wrapped = {host: [part for line in lines for part in WRAPS[name](line)] for host, lines in LOGS.items()}
     assert summary(read_logs(written(tmp_path, wrapped))) == expected
 
 
-@pytest.mark.slow
 def test_lines_that_run_together(expected, tmp_path):
     assert summary(read_logs(written(tmp_path, {host: [" ".join(lines)] for host, lines in LOGS.items()}))) == expected
 

@@ -65,7 +65,6 @@ def test_compression_and_encodings(save, tmp_path):
     assert [event.text for event in read(tmp_path, save(LOG * 2)).events] == [at(0, STEPS_DOWN)] * 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("pack", [zipped, tarred])
 def test_only_the_logs_in_nested_archives_are_read(pack, tmp_path):
     files = {"n1/logs/nomad.log.1.xz": lzma.compress(LOG), **CLUTTER}

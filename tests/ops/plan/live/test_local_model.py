@@ -46,7 +46,6 @@ def test_the_ids_that_etcd_assigns_replace_the_models():
     assert "etcdctl member remove local1" in localized(plan, "etcd")[1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("product", PRODUCTS)
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_no_command_has_an_address_from_the_model(product, protocol):
@@ -58,7 +57,6 @@ def test_no_command_has_an_address_from_the_model(product, protocol):
     assert "127.0.0.1:7001" in "".join(local_commands)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("key", ["product_id", "product_name"])
 @given(product=st.sampled_from(sorted(PRODUCTS)), text=FOREIGN_TEXT)
 @example(product="vault", text="-address=http://real.invalid:8200")
@@ -80,7 +78,6 @@ def test_servers_get_their_real_names_unless_those_clash():
     assert names == {"n1": "oslo-1", "n2": "n2", "n3": "n3", "n4": "n4", "n9": "n9"}
 
 
-@pytest.mark.slow
 def test_an_id_is_not_reused_if_another_server_has_it_as_its_name():
     plan = plan_for(model("vault", 5, {2: {"product_id": "n3"}}), REMOVAL)
     assert "n2" not in localized(plan, "vault")[0].ids

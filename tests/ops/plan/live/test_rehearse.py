@@ -27,7 +27,7 @@ ONE_DOWN = {4: {"up": False}}
 
 
 def live(test):
-    for mark in (pytest.mark.slow, pytest.mark.live, pytest.mark.linux, pytest.mark.timeout(900)):
+    for mark in (pytest.mark.integration, pytest.mark.live, pytest.mark.linux, pytest.mark.timeout(900)):
         test = mark(test)
     return test
 
@@ -49,7 +49,6 @@ def rehearsed(directory, head, do, *, prefix=(), **variables):
     return done.returncode, json.loads(done.stdout)
 
 
-@pytest.mark.slow
 @pytest.mark.linux
 def test_a_missing_program_is_bad_input(tmp_path):
     missing = tmp_path / "etcd"
@@ -74,7 +73,6 @@ def test_the_product_must_be_the_models(tmp_path):
     assert "Use -on=etcd" in done.err
 
 
-@pytest.mark.slow
 def test_a_safe_plan_with_a_manual_step_cant_be_confirmed(tmp_path):
     head = model("raftsim", 5, nodes=5)
     done = run("plan", write_model(tmp_path, head), "-do=stop n2; remove n2", "-on=raftsim", *QUICK)
