@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from pathlib import Path
 
 import pytest
 from hypothesis import settings
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule, run_state_machine_as_test
-from hypothesis.strategies import sampled_from
+from hypothesis.strategies import booleans, integers, sampled_from
 
 from raftsim.cli.main import main
 from raftsim.scenario import BadScenario, Cluster, Ended
@@ -167,32 +168,41 @@ def test_programs_cannot_be_shrunk_or_changed_by_set(tmp_path: Path, capsys: pyt
     assert "Shrink: " not in out
 
 
-class Faults(RuleBasedStateMachine):
+class FaultyCluster(RuleBasedStateMachine):
     """After a random sequence of steps, the cluster retains all acknowledged writes and serves requests again."""
 
-    @initialize()
-    def begin(self) -> None:
-        self.cluster = Cluster.simulated(1, cluster={"nodes": 3})
-        self.cluster.until({"leader": "one"})
+    def __init__(self, reached: Counter[str]) -> None:
+        super().__init__()
+        self.reached = reached
         self.down: set[str] = set()
 
+    @initialize(seed=integers(0, 1000))
+    def start(self, seed: int) -> None:
+        self.cluster = Cluster.simulated(seed, cluster={"nodes": 3})
+        self.cluster.until({"leader": "one"})
+        self.cluster.put(1)
+        self.first_leader = self.cluster.leader
+
     @rule(name=sampled_from(["n1", "n2", "n3"]))
-    def crash(self, name: str) -> None:
-        if name not in self.down:
+    def crash_or_restart(self, name: str) -> None:
+        if name in self.down:
+            self.cluster.restart(name)
+            self.down.remove(name)
+            self.reached["restarts"] += 1
+        else:
             self.cluster.crash(name)
             self.down.add(name)
+            self.reached["quorum losses"] += len(self.down) == 2
 
-    @precondition(lambda self: self.down)
-    @rule()
-    def restart(self) -> None:
-        self.cluster.restart(min(self.down))
-        self.down.remove(min(self.down))
-
-    @precondition(lambda self: not self.down)
-    @rule()
-    def write(self) -> None:
+    @precondition(lambda self: len(self.down) <= 1)
+    @rule(crash_leader=booleans())
+    def write(self, crash_leader: bool) -> None:
+        self.cluster.run("1s")  # A leader that recently lacked a quorum can still step down.
         self.cluster.until({"leader": "one"}, within="20s")
         self.cluster.put(2, within="20s")
+        self.reached["commits with a server down"] += bool(self.down)
+        if crash_leader and (leader := self.cluster.leader):
+            self.crash_or_restart(leader)
 
     @rule(duration=sampled_from(["100ms", "1s"]))
     def wait(self, duration: str) -> None:
@@ -202,13 +212,15 @@ class Faults(RuleBasedStateMachine):
         if hasattr(self, "cluster"):
             self.cluster.calm()
             self.cluster.until({"converged": True}, within="20s")
-            self.cluster.expect({"fresh_write": "ok"})
+            self.cluster.expect({"acked": "present"}, {"fresh_write": "ok"})
+            self.reached["leader changes"] += self.cluster.leader != self.first_leader
 
 
-def test_hypothesis_drives_a_cluster() -> None:
-    run_state_machine_as_test(
-        Faults, settings=settings(max_examples=8, stateful_step_count=8, deadline=None, derandomize=True, database=None)
-    )
+def test_acknowledged_writes_survive_random_crashes() -> None:
+    reached: Counter[str] = Counter()
+    run_state_machine_as_test(lambda: FaultyCluster(reached), settings=settings(stateful_step_count=10))
+    for event in ("restarts", "quorum losses", "leader changes", "commits with a server down"):
+        assert reached[event] >= 2, reached
 
 
 @pytest.mark.parametrize("body", ["def scenario(c):\n    yield c.run('1s')", "async def scenario(c):\n    c.run('1s')"])

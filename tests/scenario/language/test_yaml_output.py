@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.bughunt.shrink.simplifications import fewer_servers, places
@@ -15,6 +15,7 @@ from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
 from raftsim.scenario.language.yaml_output import duration, read, with_steps, write
 from raftsim.scenario.runner import play_simulated
+from tests.hypothesis_profiles import scaled_examples
 
 FILES = sorted((Path(__file__).parents[3] / "scenarios").glob("*.yaml"))
 
@@ -34,7 +35,7 @@ def test_written_text_plays_the_same_run(name: str) -> None:
     assert (one.verdict, one.digest) == (two.verdict, two.digest)
 
 
-@given(st.integers(1, 3_600_000_000))
+@given(st.integers(1, 3_600_000_000) | st.integers(1, 3_600_000).map(lambda millis: millis * 1000))
 def test_a_time_is_written_to_the_microsecond(micros: int) -> None:
     match = DURATION.fullmatch(duration(micros / 1e6))
     assert match is not None
@@ -47,15 +48,41 @@ def test_durations_are_written_in_readable_units() -> None:
     ]  # fmt: skip
 
 
+# Random text is almost always quoted. These fragments also produce strings that YAML could mistake for other values.
+YAML_FRAGMENTS = [
+    "true",
+    "null",
+    "~",
+    "0",
+    "1",
+    "0x",
+    "0b",
+    "0o",
+    "e",
+    "_",
+    ".",
+    "inf",
+    "-",
+    "+",
+    "%",
+    ":",
+    " ",
+    "n1",
+    ">=",
+]
+
+
+@settings(max_examples=scaled_examples(200))
 @given(
-    st.text(st.characters(exclude_categories=["C", "Z"]))
+    st.lists(st.sampled_from(YAML_FRAGMENTS), min_size=1, max_size=3).map("".join)
+    | st.from_regex(r"[a-z0-9][a-zA-Z0-9_.%-]{0,4}", fullmatch=True)
+    | st.text()
     | st.booleans()
     | st.integers(0, 1 << 60)
-    | st.sampled_from(["5%", ">= 2", "true", "1e3", "n1", ""])
 )
 def test_any_scalar_is_read_back(value: object) -> None:
     text = write({"name": "x", "about": value, "steps": [{"run": "1s"}]})
-    assert read(text)["about"] == value
+    assert repr(read(text)["about"]) == repr(value)
 
 
 AS_JSON = [
