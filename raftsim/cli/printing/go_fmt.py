@@ -80,7 +80,8 @@ def _format_value(verb: str, value: Any, precision: str | None) -> str | None:
     if verb in {"x", "X"} and isinstance(value, str):
         return value.encode().hex() if verb == "x" else value.encode().hex().upper()
     if verb in {"f", "e", "g"} and isinstance(value, float):
-        return format(value, f"{precision or '.6'}{verb}") if precision or verb != "g" else text(value)
+        digits = int(precision[1:] or 0) if precision else 6
+        return format(value, f".{digits}{verb}") if precision or verb != "g" else text(value)
     return None
 
 

@@ -51,6 +51,7 @@ LEADER = "{{range .Servers}}{{if .Leader}}{{.ID}}{{end}}{{end}}"
          '"q\\n" false ff 6869 1.50 0.25 +3% x'),
         ('{{printf "%d" "a"}} {{printf "%s"}} {{printf "" 1}} {{printf "%"}}',
          "%!d(string=a) %!s(MISSING) %!(EXTRA int=1) %!(NOVERB)"),
+        ('{{printf "%.f %.e %.g" 1.75 1.75 1.75}}', "2 2e+00 2"),
         ("{{print 1 2 `a` `b` 3}}{{println `a` 1 true}}", "1 2ab3a 1 true\n"),
         ("{{len `hé`}} {{slice .Name 1}} {{slice `abcd` 1 3}} {{len .Servers}}", "3 1 bc 2"),
         ("{{(index .Servers 1).Tags | json}}", '{"x":"1","w":[1,true,null]}'),
