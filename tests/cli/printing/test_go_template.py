@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.cli.printing.go_structs import with_structs
 from raftsim.cli.printing.go_template import TemplateError, render
+from raftsim.cli.printing.go_template_functions import FUNCTIONS
+from tests.hypothesis_profiles import scaled_examples
 
 DOCUMENT: dict[str, Any] = {
     "Index": 4,
@@ -135,33 +138,72 @@ def test_errors(template: str, message: str) -> None:
     assert str(caught.value) == f"template {message}"
 
 
-PIECES = [
-    "{{",
-    "}}",
-    "range",
-    "if",
-    "else",
-    "end",
-    ".",
-    "$",
-    "$x",
-    ":=",
-    " ",
-    "|",
-    "(",
-    ")",
-    "-",
-    '"',
-    "`",
-    "1",
-    "eq",
-    "x",
-]
+OPERANDS = st.sampled_from(
+    [
+        ".",
+        "$",
+        "$.Index",
+        "$.Rate",
+        "$.Name",
+        "$.Servers",
+        "$.Empty",
+        ".ID",
+        "0",
+        "1",
+        "-1",
+        "1e999",
+        "`a`",
+        "true",
+        "nil",
+    ]
+)
+FORMATS = st.builds(
+    "`%{}{}`".format, st.sampled_from(["", "-3", "05", "+", "#", ".", ".2"]), st.sampled_from("vdsqtxXfgec%")
+)
 
 
-@given(st.lists(st.sampled_from(PIECES), max_size=12).map("".join), st.sampled_from([DOCUMENT, [], None, 1]))
-def test_any_template_is_rendered_or_raises_a_template_error(template: str, document: Any) -> None:
-    try:
-        render(template, document)
-    except TemplateError:
-        return
+def calls(arguments: st.SearchStrategy[str]) -> st.SearchStrategy[str]:
+    functions = st.sampled_from(sorted(FUNCTIONS))
+    return st.one_of(
+        st.builds("({} {})".format, functions, st.lists(arguments, min_size=1, max_size=3).map(" ".join)),
+        st.builds("({} | printf {})".format, arguments, FORMATS),
+    )
+
+
+VALUES = st.recursive(OPERANDS, calls, max_leaves=3)
+
+
+def branches(bodies: st.SearchStrategy[str]) -> st.SearchStrategy[str]:
+    heads = st.sampled_from(["range $.Servers", "range $key, $value := $"]) | st.builds(
+        "{} {}".format, st.sampled_from(["if", "with", "range"]), VALUES
+    )
+    return st.builds(
+        lambda head, body, other: action(head) + body + "{{else}}" + other + "{{end}}", heads, bodies, bodies
+    )
+
+
+def action(text: str) -> str:
+    return "{{" + text + "}}"
+
+
+TEMPLATES = st.recursive(VALUES.map(action), branches, max_leaves=3)
+STRAY_TOKENS = st.sampled_from(
+    ["", " ", "{{", "}}", "range", "if", "else", "end", "break", ".", "$x", ":=", "|", "(", ")", "-", '"', "`", "x"]
+)
+
+
+@settings(max_examples=scaled_examples(200))
+@given(TEMPLATES)
+def test_well_formed_template_renders_or_raises_an_evaluation_error(template: str) -> None:
+    assert render("{{if false}}" + template + "{{end}}", DOCUMENT) == "", "the template must parse"
+    with suppress(TemplateError):
+        assert "{{" not in render(template, DOCUMENT)
+
+
+@given(TEMPLATES, STRAY_TOKENS, st.sampled_from([DOCUMENT, [], None, 1]), st.data())
+def test_corrupted_template_raises_only_template_error(
+    template: str, token: str, document: Any, data: st.DataObject
+) -> None:
+    position = data.draw(st.integers(0, len(template) - 1))
+    with suppress(TemplateError):
+        render(template[:position] + token + template[position + 1 :], document)
