@@ -81,22 +81,13 @@ HELPS = helps()
 def test_every_command_prints_its_help(path: str, capsys: pytest.CaptureFixture[str]) -> None:
     """tests/docs/test_commands.py has the approved texts: those of the page."""
     assert main([*path.split()[1:], "-help"]) == 0
-    assert capsys.readouterr().out == HELPS[path]
-
-
-@pytest.mark.parametrize("path", HELPS)
-def test_layout(path: str) -> None:
-    text = HELPS[path]
+    text = capsys.readouterr().out
+    assert text == HELPS[path]
     assert text.startswith(f"Usage: {path}")
     assert [line for line in text.split("\n") if len(line) > 80 or line != line.rstrip()] == []
     assert "\n\n\n" not in text
-
-
-@pytest.mark.parametrize(
-    "path", [path for path in HELPS if path != "raftsim" and not path.startswith("raftsim cluster")]
-)
-def test_every_command_has_examples(path: str) -> None:
-    assert "\n\nExamples:\n\n" in HELPS[path]
+    if path != "raftsim" and not path.startswith("raftsim cluster"):
+        assert "\n\nExamples:\n\n" in text
 
 
 def test_examples_name_commands_that_exist() -> None:

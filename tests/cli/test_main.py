@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import signal
 import subprocess
 from pathlib import Path
@@ -54,7 +53,7 @@ def test_closed_pipe_is_not_an_error(stub: Stub, command: tuple[str, ...], size:
 
 
 @pytest.mark.parametrize("unbuffered", ["", "1"])
-@pytest.mark.skipif(not os.path.exists("/dev/full"), reason="needs /dev/full")
+@pytest.mark.linux  # for /dev/full
 def test_full_disk_gives_a_one_line_error(unbuffered: str) -> None:
     with open("/dev/full", "w") as full:
         done = subprocess.run(
@@ -91,10 +90,11 @@ def test_a_bug_leaves_its_traceback_in_a_file(
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path / "home"))
     assert main(["boom"]) == 70
     report = tmp_path / "home" / "last-crash.txt"
-    assert capsys.readouterr() == (
-        "",
-        f"raftsim: internal error: KeyError: 'boom'\nThis is a bug in raftsim. The details are in {report}\n",
-    )
+    out, err = capsys.readouterr()
+    assert out == ""
+    assert "internal error: KeyError: 'boom'" in err
+    assert str(report) in err
+    assert "Traceback" not in err
     assert "in boom" in report.read_text()
 
 

@@ -22,40 +22,56 @@ from raftsim.scenario.library import find, groups
 from raftsim.scenario.runner import play_live, play_simulated
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import PASS, VACUOUS
+from raftsim.scenario.titles import TITLES, checksum
 from raftsim.sim.host import Host
 from raftsim.sim.world import World
 from tests.docs.scenarios import FOLDER, HINT, SECTIONS
 
 SCENARIOS = Path(__file__).parents[2] / "scenarios"
-FILES = [*sorted(SCENARIOS.glob("*.yaml")), *sorted(SCENARIOS.glob("outages/*.yaml"))]
+LECTURES = groups()["lectures"]
+FILES = sorted(file for file in SCENARIOS.rglob("*.yaml") if file.parent.name != "lectures")
 SEEDS = 200
 
-# These are played on real servers in every run of the tests, one for each kind of fault or request; the others with -m
-# soak. None of them requires an operation to be slow: a busy machine could fail that.
-OFTEN_LIVE = {
-    "leader-crash",  # SIGKILL
+DEFAULT_LIVE = {"leader-crash", "remove-dead-peer"}
+# One scenario for each other kind of fault or request. None depends on timing, which a busy machine would disturb.
+INTEGRATION_LIVE = {
     "paused-leader",  # SIGSTOP
-    "leadership-transfer",  # an operator's request
-    "two-operators",  # memberships
+    "leadership-transfer",  # an operator request
+    "two-operators",  # membership changes
     "learner-behind-the-log",  # a joining server
-    "leader-deaf",  # a cut in one direction
+    "leader-deaf",  # a one-way partition
     "crash-mid-replication",  # held messages
     "disk-full-leader",
-    "duplicates-and-detours",  # a bad network
+    "duplicates-and-detours",  # an unreliable network
     "stale-candidate",
 }
-LIVE = [pytest.param(file, marks=[pytest.mark.soak] * (file.stem not in OFTEN_LIVE), id=file.stem) for file in FILES]
-
-everyone = pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 
 
-@everyone
+def live_scenarios() -> Iterator[Any]:
+    """Yield a parameter row for every scenario that live servers support."""
+    summaries = json.loads((SCENARIOS / TITLES).read_text())  # avoids parsing every file during collection
+    for file in FILES:
+        summary = summaries.get(checksum(file))
+        if file.stem in DEFAULT_LIVE:
+            yield pytest.param(file, id=file.stem)
+        elif file.stem in INTEGRATION_LIVE:
+            yield pytest.param(file, id=file.stem, marks=pytest.mark.integration)
+        elif summary["live"] if summary else not only_simulated(load(str(file))):
+            yield pytest.param(file, id=file.stem, marks=pytest.mark.soak)
+
+
+each_scenario = pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
+
+
+@each_scenario
 def test_a_bundled_file_has_a_description_a_source_and_final_conditions(file: Path) -> None:
     scenario = load(str(file))
     assert scenario.name == file.stem
     assert scenario.about
     assert scenario.paper
     assert scenario.expect
+    report = play_simulated(scenario, 1, lambda _: None)
+    assert report.verdict == PASS, report.reason
 
 
 @pytest.fixture(scope="module")
@@ -71,7 +87,7 @@ def processes() -> Iterator[list[Popen[str]]]:
         yield found
 
 
-@everyone
+@each_scenario
 def test_a_run_passes_and_is_the_same_in_any_process(file: Path, processes: list[Popen[str]]) -> None:
     one, two = (_report_on(file, process) for process in processes)
     assert one["verdict"] == PASS, one["reason"]
@@ -96,7 +112,7 @@ def test_the_replay_line_repeats_a_run(name: str, capsys: pytest.CaptureFixture[
     assert repeated["digest"] == play_simulated(load(file), repeated["seed"], lambda _: None).digest
 
 
-@everyone
+@each_scenario
 @pytest.mark.soak
 def test_a_scenario_passes_in_virtual_time_with_any_seed(file: Path) -> None:
     scenario = load(str(file))
@@ -105,24 +121,18 @@ def test_a_scenario_passes_in_virtual_time_with_any_seed(file: Path) -> None:
         assert report.verdict == PASS, f"seed {seed}: {report.reason}"
 
 
-@pytest.mark.parametrize("file", LIVE)
+@pytest.mark.parametrize("file", list(live_scenarios()))
 @pytest.mark.live
 def test_a_scenario_passes_on_real_servers(file: Path) -> None:
     scenario = load(str(file))
-    if file.stem not in OFTEN_LIVE and (why := only_simulated(scenario)):
-        pytest.skip(", ".join(why))
     lines: list[Line] = []
     report = play_live(scenario, seed=1, slack=10.0, tell=lines.append)
     assert report.verdict == PASS, "\n".join([report.reason, *(f"{line.time_s:.3f} {line.text}" for line in lines)])
 
 
-# lectures: their captions are true for every seed, because the steps between them check the run.
-
-LECTURES = groups()["lectures"]
-
-
 @pytest.mark.parametrize("name", LECTURES)
 def test_every_lecture_passes(name: str) -> None:
+    """Captions are true for every seed, because the steps between them check the run."""
     assert find(name) == (LECTURES[name], name)
     for seed in range(3):
         report = play_simulated(load(str(LECTURES[name])), seed, lambda _: None)
@@ -130,6 +140,7 @@ def test_every_lecture_passes(name: str) -> None:
 
 
 def test_they_follow_the_paper() -> None:
+    assert len(LECTURES) == len(list(SCENARIOS.glob("lectures/*.yaml")))
     scenes = ["election", "split-vote", "replication", "conflict", "figure-8", "membership", "reads"]
     assert list(LECTURES) == [f"lectures/{scene}" for scene in scenes]
 

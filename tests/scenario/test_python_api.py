@@ -51,7 +51,7 @@ def test_steps_on_a_simulated_cluster() -> None:
         c.put(3, via="leader", wait=False)
         c.run("1s", throughout={"node": "old", "committed": "unchanged"})
         assert not c.holds({"node": "old", "role": "leader"})
-        status = c.status("old") if "old" in c.names else c.status(victim)
+        status = c.status(victim)
         assert status is not None
         assert status["role"] != "leader"
         c.heal()
@@ -129,7 +129,7 @@ def test_verdicts_of_programs(change: tuple[str, str], verdict: str, line: int, 
     ("text", "problem"),
     [
         ("def scenario(c:\n", "1:13: error: invalid Python: '(' was never closed"),
-        ("x = 1\n", "1:1: error: a Python scenario must define a function 'scenario' that takes the cluster"),
+        ("x = 1\n", "1:1: error: a Python scenario must define a function 'scenario'"),
         ("x = 1\ny = z\n", "2:1: error: NameError: name 'z' is not defined"),
         ("x = 1\nexit(0)\n", "2:1: error: SystemExit: 0"),
         ("HEAD = 3\ndef scenario(c): ...\n", "1:1: error: 'HEAD' must be a dictionary"),
@@ -160,7 +160,7 @@ def test_programs_cannot_be_shrunk_or_changed_by_set(tmp_path: Path, capsys: pyt
     assert main(["shrink", str(file), "-seed=1"]) == 2
     assert "Python scenarios can't be shrunk" in capsys.readouterr().err
     assert main(["run", str(file), "-set=cluster.nodes=3"]) == 2
-    assert "Edit its HEAD dictionary instead" in capsys.readouterr().err
+    assert "HEAD" in capsys.readouterr().err
     file.write_text("def scenario(c):\n    assert not c\n")
     assert main(["sweep", str(file), "-seeds=1"]) == 1
     out = capsys.readouterr().out

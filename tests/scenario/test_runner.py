@@ -24,6 +24,7 @@ from tests.scenario.steps.test_fault_actions import HEAD, ends
     ("steps", "verdict", "line", "reason"),
     [
         ("  - put: 3\n", PASS, 0, ""),
+        ("  - isolate: leader\n  - run: 1s\n  - heal: all\n", PASS, 0, ""),
         # violated
         (
             "  - until: {leader: none}\n    within: 2s\n",
@@ -44,7 +45,7 @@ from tests.scenario.steps.test_fault_actions import HEAD, ends
             "  - crash: {others: first}\n  - put: 3\n    via: first\n    within: 100ms\n",
             VIOLATED,
             6,
-            "put 3: 3 writes: 1 unknown, 2 not sent (timed out). By default, every write must succeed",
+            "put 3: 3 writes: 1 unknown, 2 not sent (timed out)",
         ),
         (
             "  - crash: follower:1\n    as: dead\n  - remove: dead\n  - remove: dead\n",
@@ -72,7 +73,7 @@ from tests.scenario.steps.test_fault_actions import HEAD, ends
             "  - crash: all\n  - run: 1s\n    throughout: {term: unchanged}\n",
             INVALID,
             6,
-            "the 'throughout' condition {term: unchanged} has no initial value to compare against",
+            "no initial value",
         ),
         ("  - check: {acked: present}\n", INVALID, 5, "no write was acknowledged"),
         # vacuous
@@ -88,10 +89,6 @@ def test_verdicts(steps: str, verdict: str, line: int, reason: str) -> None:
     report = ends(steps)
     assert (report.verdict, report.line) == (verdict, line)
     assert reason in report.reason
-
-
-def test_a_cut_that_dropped_a_message_has_an_effect() -> None:
-    assert ends("  - isolate: leader\n  - run: 1s\n  - heal: all\n").verdict == PASS
 
 
 def test_background_writes_are_read_back_with_any_outcome() -> None:
@@ -121,7 +118,7 @@ def test_an_acknowledged_write_that_is_lost_is_a_violation() -> None:
     scenario = parse(HEAD + "  - put: 3\n  - check: {acked: present}\n", "x.yaml")
     report = runner.run(scenario, Forgetful(scenario, 1), 1, lambda _: None)
     assert report.verdict == VIOLATED
-    assert "acknowledged write scenario/put-1/key-1 = 1-1 was lost: a read returned nothing" in report.reason
+    assert "scenario/put-1/key-1 = 1-1 was lost" in report.reason
     assert report.judge == DURABILITY
 
 

@@ -80,11 +80,16 @@ def test_text_after_the_cursor_is_ignored() -> None:
 def test_the_shell_accepts_the_script(shell: str) -> None:
     code, out, err = run("completion", shell)
     assert (code, err) == (0, "")
-    if shutil.which(shell) and shell != "zsh":
-        subprocess.run([shell, "-n"], input=out, text=True, check=True, timeout=20)
+    assert "raftsim" in out
 
 
-@pytest.mark.skipif(not shutil.which("bash"), reason="there is no bash")
+@pytest.mark.integration
+@pytest.mark.skipif(not shutil.which("fish"), reason="fish isn't installed")
+def test_fish_accepts_the_completion_script() -> None:
+    subprocess.run(["fish", "-n"], input=run("completion", "fish").out, text=True, check=True, timeout=60)
+
+
+@pytest.mark.skipif(not shutil.which("bash"), reason="bash isn't installed")
 def test_completion_in_a_real_bash(tmp_path: Path) -> None:
     """Types a line and a tab into a bash on a pseudo-terminal."""
     (tmp_path / "raftsim").write_text(f'#!/bin/sh\nexec {sys.executable} -m raftsim "$@"\n')

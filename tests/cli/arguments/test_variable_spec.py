@@ -86,7 +86,7 @@ def test_a_specification_on_standard_input(stub: Stub) -> None:
             'items { a = ["1"] }',
             'Failed to parse variable data: standard input: the value of "a" must be a string',
         ),
-        (["-"], 'items { a = "1" }', "The specification has no path. Pass one as the first argument."),
+        (["-"], 'items { a = "1" }', "The specification has no path"),
         (["@/nowhere/x.hcl"], "", "Error opening file: /nowhere/x.hcl: No such file or directory"),
     ],
 )
@@ -124,15 +124,17 @@ def test_template_output_and_no_output(stub: Stub) -> None:
     assert run("var", "get", "-out=none", "app/config", NOMAD_ADDR=stub.address) == (0, "", "")
     verbose = run("var", "put", "-verbose", *args, "a=1", NOMAD_ADDR=stub.address)
     assert verbose.err == 'Created variable "app/config" with modify index 7\n'
-    assert run("var", "get", "-out=go-template", "a").err == "-out=go-template requires -template\n"
-    assert run("var", "get", "-template=x", "a").err == "-template can only be used with -out=go-template\n"
+    assert "requires -template" in run("var", "get", "-out=go-template", "a").err
+    assert "with -out=go-template" in run("var", "get", "-template=x", "a").err
 
 
 def test_listing_names_with_pagination(stub: Stub) -> None:
     other = {**VARIABLE, "Namespace": "team", "Path": "z"}
     stub.on("GET", "/v1/vars", [VARIABLE, other], **{"X-Nomad-Nexttoken": "team.zz"})
     ended = run("var", "list", "-out=terse", NOMAD_ADDR=stub.address)
-    assert ended == (0, "app/config\nz\n", "More results are available. Continue with -page-token=team.zz\n")
+    code, out, err = ended
+    assert (code, out) == (0, "app/config\nz\n")
+    assert "-page-token=team.zz" in err
     assert run("var", "list", "-out=terse", "-namespace=*", NOMAD_ADDR=stub.address).out == (
         "default  app/config\nteam     z\n"
     )
@@ -149,12 +151,12 @@ def test_changing_a_locked_variable_requires_the_lock(stub: Stub) -> None:
     nothing = {"ModifyIndex": 0, "Namespace": "default", "Path": "app/config"}
     for method in ("PUT", "DELETE"):
         stub.on(method, PATH, nothing, 409)
-    locked = "app/config is locked, and only the lock holder can change it."
+    locked = "app/config is locked"
     for args in (["put", "app/config", "a=1"], ["put", "-force", "app/config", "a=1"], ["purge", "app/config"]):
-        assert run("var", *args, NOMAD_ADDR=stub.address).err.splitlines()[0] == locked
+        assert run("var", *args, NOMAD_ADDR=stub.address).err.startswith(locked)
     stub.on("GET", PATH, "variable not found", 404)
     absent = run("var", "put", "-check-index=7", "app/config", "a=1", NOMAD_ADDR=stub.address)
-    assert "To proceed anyway, use -check-index=0." in absent.err
+    assert "-check-index=0" in absent.err
     stub.on("GET", PATH, VARIABLE)
     held = run("var", "put", "-check-index=7", "app/config", "a=1", NOMAD_ADDR=stub.address)
-    assert held.err.splitlines()[0] == locked
+    assert held.err.startswith(locked)

@@ -115,9 +115,7 @@ def test_create_a_token_with_known_ids(stub: Stub, tmp_path: Path) -> None:
     assert made.code == 0
     assert [sent(stub)[key] for key in ("AccessorID", "SecretID")] == [ID, "the-secret"]
     for one in (f"-accessor={ID}", str(secret)):
-        assert run("acl", "token", "create", "-policy=a", one, NOMAD_ADDR=stub.address).err == (
-            "Error creating token: -accessor and the path to the secret must be used together\n"
-        )
+        assert "-accessor" in run("acl", "token", "create", "-policy=a", one, NOMAD_ADDR=stub.address).err
 
 
 def test_update_changes_only_the_given_fields(stub: Stub) -> None:

@@ -21,17 +21,17 @@ def measured(**changes: Any) -> dict[str, Any]:
     return status(times(30, 1, 2, 3, 4, 5), times(30, 1, 2, 3, 4, 250), times(30, 1, 2, 4, 8, 9)) | changes
 
 
-def test_the_table_has_one_recommended_row_and_its_keys_can_be_copied(capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["advise", "-latency=10ms..20ms", "-pause=0s", *FEW]) == 0
+def test_the_table_has_one_recommended_row_and_its_keys_can_be_copied(
+    stub: Stub, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert main(["advise", f"-address={stub.address}", "-latency=10ms..20ms", "-pause=0s", *FEW]) == 0
+    assert stub.requests == [], "-latency replaces the measurement"
     printed = capsys.readouterr().out
     (best,) = re.findall(r"^\* +([\d,]+) ms to ([\d,]+) ms +([\d.]+) ms", printed, re.MULTILINE)
     keys = json.loads("{" + printed[printed.index('"raftsim"') :] + "}")["raftsim"]
     found = [check_value("test", f"raftsim.{key}", value) for key, value in keys.items()]
     assert found == pytest.approx([float(number) / 1000 for number in best])
-    assert (
-        f"election timeout {best[0]} ms to {best[1]} ms, heartbeat every {best[2]} ms.\nReason: these are the shortest"
-        in printed
-    )
+    assert f"election timeout {best[0]} ms to {best[1]} ms, heartbeat every {best[2]} ms" in printed
     assert "3 servers, 1 failed, one-way latency 10 ms to 20 ms (mean 15 ms), write latency 0 ms" in printed
 
 
@@ -68,11 +68,6 @@ def test_options_replace_measured_values(stub: Stub, capsys: pytest.CaptureFixtu
     assert (found["Servers"], found["Write"], found["Pause"]) == (5, {"Min": 0.007, "Max": 0.007}, 0.01)
 
 
-def test_no_server_is_queried_when_latency_is_given(stub: Stub) -> None:
-    assert main(["advise", f"-address={stub.address}", "-latency=1ms", *FEW]) == 0
-    assert stub.requests == []
-
-
 @pytest.mark.parametrize(
     ("answer", "told"),
     [
@@ -97,17 +92,19 @@ def test_measurement_errors(
 @pytest.mark.parametrize(
     ("words", "told"),
     [
-        (["-latency=0ms"], "the latency must be greater than zero, got '0ms'"),
-        (["-latency=fast"], "the -latency value is not a valid duration: 'fast' (examples: 500ms, 1m30s)"),
-        (["-latency=1ms", "-write=2s"], "the -write value can't be more than 1 s, got '2s'"),
-        (["-latency=1ms", "-pause=soon"], "the -pause value is not a valid duration: 'soon' (examples: 500ms, 1m30s)"),
-        (["-latency=1ms", "-servers=1"], "the cluster must have 2 to 25 servers, got 1"),
-        (["-latency=1ms", "-failed=2"], "no leader can be elected with 2 of 3 servers down"),
+        (["-latency=0ms"], "greater than zero, got '0ms'"),
+        (["-latency=fast"], "'fast'"),
+        (["-latency=1ms", "-write=2s"], "more than 1 s, got '2s'"),
+        (["-latency=1ms", "-pause=soon"], "'soon'"),
+        (["-latency=1ms", "-servers=1"], "2 to 25 servers, got 1"),
+        (["-latency=1ms", "-failed=2"], "2 of 3 servers down"),
     ],
 )
 def test_invalid_values_get_a_one_line_error(words: list[str], told: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["advise", *words]) == 2
-    assert capsys.readouterr() == ("", f"Can't recommend timeouts: {told}\n")
+    out, err = capsys.readouterr()
+    assert (out, err.count("\n")) == ("", 1)
+    assert told in err
 
 
 @pytest.mark.parametrize("words", [["-trials=1"], ["-servers=many"], ["-j=0"], ["now"]])

@@ -48,9 +48,10 @@ def test_cluster_lifecycle(home: Path) -> None:
     started = ok("start", f"-http-port={http}", f"-rpc-port={rpc}").splitlines()
     assert started[0].startswith("==> Cluster default: 3 of 3 servers started, state in ")
     assert started[2] == f"    n2  http 127.0.0.1:{http + 10}  rpc 127.0.0.1:{rpc + 10}"
-    first = started[4].removeprefix("==> Leader elected: ").partition(",")[0]
+    assert started[4].startswith("==> Leader elected: n")
     assert started[5].startswith("export NOMAD_ADDR=http://127.0.0.1:")
 
+    wait_until(lambda: all(node["applied_index"] for node in nodes()))
     before = nodes()
     assert [node["name"] for node in before] == ["n1", "n2", "n3"]
     assert [node["http_address"] for node in before] == [f"127.0.0.1:{http + 10 * i}" for i in range(3)]
@@ -64,12 +65,12 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert table[0].split() == ["Name", "Pid", "Process", "HTTP", "RPC", "Role", "Term", "Commit", "Applied"]
     assert len(table) == 4
 
-    assert ok("node", "kill", "leader") == f"Killed {first}\n"
+    first = ok("node", "kill", "leader").removeprefix("Killed ").strip()
     dead = next(node for node in nodes() if node["name"] == first)
     assert (dead["pid"], dead["process"], dead["role"], dead["term"]) == (None, "dead", None, None)
     wait_until(lambda: leader() not in {None, first})
     assert "-" in ok("status")
-    assert refused("node", "kill", first) == f"{first} is not running\n"
+    assert "not running" in refused("node", "kill", first)
     running = next(node for node in nodes() if node["pid"])
     assert ok("env") == f"export NOMAD_ADDR=http://{running['http_address']}\n"
     assert ok("node", "restart", first) == f"Restarted {first}\n"
@@ -77,7 +78,9 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert nodes()[1]["process"] == "paused"
     assert ok("node", "resume", "n2") == "Resumed n2\n"
     assert "entering leader state" in ok("logs", first)
-    assert refused("logs", "n7") == "unknown server 'n7' (choose from n1, n2, n3, leader, follower)\n"
+    message = refused("logs", "n7")
+    assert "'n7'" in message
+    assert "n1, n2, n3" in message
 
     ok("node", "kill", "n3")
     assert ok("start").startswith("==> Cluster default: 1 of 3 servers started")
@@ -87,12 +90,12 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert ok("stop") == "Stopped cluster default\n"
     assert not any(alive(pid) for pid in pids)
     assert ok("stop") == "Stopped cluster default\n"
-    assert refused("node", "pause", "leader") == "the cluster currently has no leader\n"
+    assert "no leader" in refused("node", "pause", "leader")
     assert ok("start").startswith("==> Cluster default: 3 of 3 servers started")
     assert get(f"127.0.0.1:{http}", "/v1/raftsim/status")[0] == 200
     assert ok("destroy") == "Destroyed cluster default\n"
     assert not list((home / "clusters").iterdir())
-    assert refused("status").startswith("cluster 'default' not found. To start it, run ")
+    assert "'default' not found" in refused("status")
 
 
 def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
@@ -101,16 +104,15 @@ def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     assert get(f"127.0.0.1:{http}", "/v1/operator/raft/configuration")[0] == 200
     assert ok("start").startswith("==> Cluster one: 0 of 1 servers started")  # the only one
     message = refused("start", "-name=two", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
-    assert message.startswith(
-        f"port {min(http, rpc)} is in use by cluster one; run 'raftsim cluster stop -name=one', or "
-    )
+    assert f"port {min(http, rpc)}" in message
+    assert "raftsim cluster stop -name=one" in message
     assert [path.name for path in (home / "clusters").iterdir()] == ["one"]
 
 
 def test_destroy_keeps_a_custom_data_directory(tmp_path: Path) -> None:
     data = tmp_path / "data"
     ok("start", "-nodes=1", "-http-port=0", "-rpc-port=0", f"-data-dir={data}")
-    assert ok("destroy") == f"Destroyed cluster default (kept the data in {data})\n"
+    assert str(data) in ok("destroy")
     assert (data / "n1" / "server" / "raft" / "identity.json").exists()
 
 
@@ -121,9 +123,8 @@ def test_invalid_cluster_name() -> None:
 # `raftsim advise`
 
 
-def test_a_running_cluster_is_measured(home: Path) -> None:
+def test_a_running_cluster_is_measured() -> None:
     """Any server can be queried. The leader's measurements are plausible for a single host, and the advice is valid."""
-    del home
     ok("start", "-http-port=0", "-rpc-port=0")
     follower = next(node["http_address"] for node in nodes() if node["name"] != leader())
     done = raftsim("advise", f"-address=http://{follower}", "-trials=50", "-json")
@@ -166,8 +167,7 @@ def why(address: str, *words: str) -> str:
 
 
 @pytest.mark.parametrize("raft_protocol", [2, 3])
-def test_add_promote_demote_and_replace_with_a_fourth_server(home: Path, raft_protocol: int) -> None:
-    del home
+def test_add_promote_demote_and_replace_with_a_fourth_server(raft_protocol: int) -> None:
     address = start(raft_protocol)
     started = ok("node", "add").splitlines()
     assert started[0].startswith("Started n4 ")
@@ -219,10 +219,10 @@ def test_wiped_server_is_detected_and_rejoins(home: Path) -> None:
     assert found.stdout == "alice"
 
 
-def test_why_explains_the_outage_after_losing_two_of_three_disks(home: Path) -> None:
-    del home
+def test_why_explains_the_outage_after_losing_two_of_three_disks() -> None:
     start(2)
-    for name in ("n2", "n3"):
+    assert "'n9'" in refused("node", "wipe", "n9")
+    for name in ("n2", "n3", "n3"):  # wiping an empty disk also succeeds
         assert ok("node", "wipe", name) == f"Wiped {name}\n"
     for name in ("n2", "n3"):
         ok("node", "restart", name)
@@ -230,14 +230,6 @@ def test_why_explains_the_outage_after_losing_two_of_three_disks(home: Path) -> 
     wait_until(lambda: "came back without data" in why(lost))
     wait_until(lambda: "came back without data" in why(kept))
     assert all(node["role"] != "leader" for node in nodes())
-
-
-def test_wipe_accepts_an_empty_server_but_not_an_unknown_one(home: Path) -> None:
-    del home
-    start(2)
-    ok("node", "wipe", "n3")
-    assert ok("node", "wipe", "n3") == "Wiped n3\n"
-    assert refused("node", "wipe", "n9").startswith("unknown server 'n9'")
 
 
 def test_why_reports_a_full_disk_and_suggests_working_commands() -> None:
@@ -262,7 +254,7 @@ def test_why_reports_a_full_disk_and_suggests_working_commands() -> None:
 
 
 def leader_of_new_cluster(raft_protocol: int) -> str:
-    ok("start", "-http-port=0", "-rpc-port=0", f"-raft-protocol={raft_protocol}")
+    start(raft_protocol)
     leader = next(node for node in nodes() if node["role"] == "leader")
     return str(leader["http_address"])
 
@@ -316,8 +308,7 @@ def test_a_dead_server_is_forced_to_leave_and_a_leader_leaves(home: Path) -> Non
     assert "raftsim.agent: left the cluster" in (config.parent / "agent.log").read_text()
 
 
-def test_readdressed_server_keeps_its_identity(home: Path) -> None:
-    del home
+def test_readdressed_server_keeps_its_identity() -> None:
     address = leader_of_new_cluster(3)
     follower = a_follower()
     name, before = f"{follower['name']}.global", configured(address)

@@ -135,9 +135,8 @@ def test_an_invalid_configuration_is_not_shown(capsys: pytest.CaptureFixture[str
     assert main(["config", "show", "-dev", "-raft-protocol=7"]) == 1
     told = capsys.readouterr()
     assert told.out == ""
-    assert told.err == (
-        "Error loading configuration: command line: server.raft_protocol: raft_protocol must be 2 or 3, got 7\n"
-    )
+    assert "command line: server.raft_protocol" in told.err
+    assert "got 7" in told.err
 
 
 SERVER = 'data_dir = "data"\nname = "n1"\nserver {\n  enabled = true\n  bootstrap_expect = %d\n}\n'

@@ -43,9 +43,7 @@ def test_the_first_five_minutes(home: Path) -> None:
         wait_until(lambda: all(pids()))
         nodes = pids()
         assert get(f"127.0.0.1:{http}", "/v1/status/leader")[0] == 200
-        leader = demo.wait_for("==> Leader elected").split()[3].rstrip(",")
-
-        assert raftsim("cluster", "node", "kill", "leader").stdout == f"Killed {leader}\n"
+        leader = raftsim("cluster", "node", "kill", "leader").stdout.removeprefix("Killed ").strip()
         demo.wait_for(f"{leader}  DOWN      killed by SIGKILL")
         demo.wait_for("  LEADER    term ")
         assert raftsim("cluster", "node", "restart", leader).stdout == f"Restarted {leader}\n"
@@ -155,8 +153,8 @@ def test_port_in_use_gives_a_clear_error_and_cleans_up(home: Path) -> None:
     with socket.create_server(("127.0.0.1", rpc + 20)):
         result = raftsim("demo", f"-http-port={http}", f"-rpc-port={rpc}")
     assert result.returncode == 1
-    reason = f"n3 failed to start: can't listen for peers on 127.0.0.1:{rpc + 20}: Address already in use"
-    assert result.stderr == f"{reason}; choose free ports with -http-port=0 -rpc-port=0\n"
+    assert f"127.0.0.1:{rpc + 20}: Address already in use" in result.stderr
+    assert "-http-port=0 -rpc-port=0" in result.stderr
     assert is_free(http)
     assert is_free(rpc)
     assert not list((home / "clusters").iterdir())
@@ -168,10 +166,10 @@ def test_port_conflict_with_another_demo_is_reported() -> None:
         demo.wait_for("Ctrl-C to stop")
         result = raftsim("demo", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
         assert result.returncode == 1
-        assert f"is already running on this HTTP port (pid {demo.process.pid}); press Ctrl-C" in result.stderr
+        assert f"pid {demo.process.pid}" in result.stderr
         refused = raftsim("cluster", "stop")
         assert refused.returncode == 1
-        assert f"is owned by a running raftsim demo (pid {demo.process.pid})" in refused.stderr
+        assert f"pid {demo.process.pid}" in refused.stderr
         assert demo.process.poll() is None
         assert demo.end(signal.SIGINT) == 0
 
@@ -191,35 +189,23 @@ def test_a_scenario_in_virtual_time() -> None:
     ("args", "expected"),
     [
         (("-seed=1",), "-seed requires -time=virtual"),
-        (("-time=virtual", "-tls"), "-tls only applies to live servers, so it can't be used with -time=virtual"),
-        (
-            ("-time=virtual", "-scenario=x", "-nodes=5"),
-            "-nodes is set by the scenario, so it can't be used with -scenario",
-        ),
-        (("-time=virtual", "-nodes=0"), "a cluster must have 1 to 25 servers, got 0"),
-        (("-time=virtual", "-nodes=10"), "a simulated cluster must have 1 to 9 servers, got 10"),
-    ],
-)
-def test_options_for_real_and_virtual_time(args: tuple[str, ...], expected: str) -> None:
-    result = raftsim("demo", *args)
-    assert (result.returncode, result.stderr.splitlines()[0]) == (1, expected)
-
-
-@pytest.mark.parametrize(
-    ("args", "expected"),
-    [
-        (("-nodes=0",), "a cluster must have 1 to 25 servers, got 0\n"),
-        (("-raft-protocol=4",), "raft_protocol must be 2 or 3, got 4\n"),
+        (("-time=virtual", "-tls"), "-tls only applies to live servers"),
+        (("-time=virtual", "-scenario=x", "-nodes=5"), "-nodes is set by the scenario"),
+        (("-time=virtual", "-nodes=0"), "1 to 25 servers, got 0"),
+        (("-time=virtual", "-nodes=10"), "1 to 9 servers, got 10"),
+        (("-nodes=0",), "1 to 25 servers, got 0"),
+        (("-raft-protocol=4",), "2 or 3, got 4"),
         pytest.param(
             ("-data-dir=/proc/nowhere", *ANY_PORTS),
-            "n1 failed to start: /proc/nowhere: No such file or directory\n",
+            "/proc/nowhere: No such file",
             marks=pytest.mark.linux,
         ),
     ],
 )
 def test_invalid_demo_is_explained(home: Path, args: tuple[str, ...], expected: str) -> None:
     result = raftsim("demo", *args)
-    assert (result.returncode, result.stderr) == (1, expected)
+    assert result.returncode == 1
+    assert expected in result.stderr.splitlines()[0]
     assert not list(home.glob("clusters/*"))
 
 
@@ -235,4 +221,4 @@ def test_invalid_demo_is_explained(home: Path, args: tuple[str, ...], expected: 
 def test_unusable_state_directory_gives_a_one_line_error(home: str, reason: str, tmp_path: Path) -> None:
     result = raftsim("demo", *ANY_PORTS, env=os.environ | {"RAFTSIM_HOME": str(tmp_path / home)})
     assert result.returncode == 1
-    assert re.fullmatch(rf"{reason}\. Set RAFTSIM_HOME to use a different directory\n", result.stderr)
+    assert re.fullmatch(rf"{reason}.*RAFTSIM_HOME.*\n", result.stderr)

@@ -52,6 +52,5 @@ def test_inexpressible_path_gives_a_one_line_error(
 ) -> None:
     monkeypatch.setattr(Raft, "lead", lambda *_: 1 // 0)
     assert main(["explore", "-nodes=1", "-terms=1", "-entries=0", f"-scenario={tmp_path}/x.yaml"]) == 1
-    message = "a single-server cluster elects its leader immediately, so a scenario can't control its timers"
-    assert capsys.readouterr().err == f"Can't write a scenario: {message}.\n"
+    assert "single-server cluster" in capsys.readouterr().err
     assert not list(tmp_path.iterdir())

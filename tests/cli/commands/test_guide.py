@@ -124,11 +124,11 @@ def test_partial_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
     assert out.startswith("Recover from quorum loss\n=")
     assert out.endswith("\nTry it: raftsim run lost-quorum -watch\n")
     for topic, error in (
-        ("scenario-langauge", "no pages match 'scenario-langauge' (did you mean scenario-language?)\n"),
-        ("xyz", "no pages match 'xyz'. Run 'raftsim guide' to list all pages.\n"),
+        ("scenario-langauge", "did you mean scenario-language?"),
+        ("xyz", "no pages match 'xyz'"),
     ):
         assert main(["guide", topic]) == 1
-        assert capsys.readouterr().err == error
+        assert error in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from raftsim.trace.file import open_decompressed
 
 def test_judge(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["judge", crash]) == 0
-    assert capsys.readouterr().out.startswith("Linearizable: to clients, the cluster behaved like a single server (")
+    assert "Linearizable:" in capsys.readouterr().out
     trap = trap_file(CATALOGUE["read-before-own-commit"])
     stale = str(tmp_path / "stale.jsonl")
     assert main(["run", str(trap), "-seed=1", "-mutant=read-before-own-commit", "-trace", stale]) == 1

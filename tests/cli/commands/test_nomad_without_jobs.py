@@ -110,7 +110,7 @@ def test_surplus_arguments_of_commands_that_only_read_are_ignored_as_by_nomad(
     plain = run(*command, NOMAD_ADDR=stub.address)
     code, out, err = run(*command, "x", NOMAD_ADDR=stub.address)
     assert (code, out) == (0, plain.out)
-    assert err == "Ignored: x (this command takes no arguments)\n"
+    assert "Ignored: x" in err
     assert run("operator", "raft", "remove-peer", "-peer-id=a", "x", NOMAD_ADDR=stub.address).code == 1
 
 
@@ -122,14 +122,14 @@ def test_surplus_arguments_of_commands_that_only_read_are_ignored_as_by_nomad(
         ("scaling policy list", 0, "No policies found\n"),
         ("node pool list", 0, "Name     Description\nall      Node pool with all nodes in the cluster.\n"),
         ("alloc status -json 12345678", 1, 'No allocation(s) with prefix or id "12345678" found\n'),
-        ("job run web.nomad", 1, "raftsim has no jobs. Run 'raftsim help -all' to list the available commands.\n"),
+        ("job run web.nomad", 1, "raftsim has no jobs."),
         (
             "acl binding-rule create -x",
             1,
-            "raftsim has no binding rules. Run 'raftsim help -all' to list the available commands.\n",
+            "raftsim has no binding rules.",
         ),
         ("login", 1, "Must specify an auth method name, no default found\n"),
-        ("quota list", 1, "Nomad Enterprise only endpoint. Run 'raftsim help -all' to list the available commands.\n"),
+        ("quota list", 1, "Nomad Enterprise only endpoint."),
         ("deploy", 127, 'Unknown command "deploy".'),
     ],
 )

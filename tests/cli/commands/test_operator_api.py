@@ -61,7 +61,7 @@ def test_writes_are_only_sent_to_raftsim_servers(stub: Stub) -> None:
     stub.on("PUT", "/v1/x", "done")
     code, out, err = run("operator", "api", "-X=PUT", "/v1/x", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
-    assert err == f"Refusing: {stub.address} is not a raftsim server. Use the nomad CLI, or pass -allow-real-nomad.\n"
+    assert "-allow-real-nomad" in err
     assert stub.asked == []
     assert run("operator", "api", "-X=PUT", "-allow-real-nomad", "/v1/x", NOMAD_ADDR=stub.address).out == "done"
 

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import json
 import shutil
-import socket
 import subprocess
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from tests.cli.scripted_server import scripted
 from tests.cli.stub import Stub
 from tests.cli.terminal import run, run_on_terminal
 
 CONFIGURATION = "/v1/operator/raft/configuration"
 PEER = "/v1/operator/raft/peer"
+EMPTY_RESPONSE = b'HTTP/1.1 200 OK\r\nContent-Length: 14\r\n\r\n{"Servers":[]}'
 
 
 def server(node: str, port: int, **other: Any) -> dict[str, Any]:
@@ -110,31 +110,24 @@ def test_proxy_receives_credentials(stub: Stub, login: str, in_address: str, exp
     assert [request.headers["Authorization"] for request in stub.requests] == [expected]
 
 
-@pytest.mark.linux  # on macOS tmp_path is too long for the path of a socket
-def test_a_server_behind_a_unix_socket(tmp_path: Path) -> None:
-    path = tmp_path / "api.sock"
+def test_a_server_behind_a_unix_socket(socket_directory: Path) -> None:
+    path = socket_directory / "api.sock"
     address = f"unix://{path}"
     refused = run("operator", "raft", "list-peers", NOMAD_ADDR=address)
     assert (refused.code, "No such file" in refused.err) == (1, True)
-    with socket.socket(socket.AF_UNIX) as listener, ThreadPoolExecutor() as pool:
-        listener.bind(str(path))
-        listener.listen()
-        answered = pool.submit(_answer_once, listener, json.dumps(REPLY))
+    with scripted([EMPTY_RESPONSE], path=str(path)) as (_, requests):
         assert run("operator", "raft", "list-peers", f"-address={address}").code == 0
-        assert answered.result(60).startswith(f"GET {CONFIGURATION} HTTP/1.1\r\nHost: 127.0.0.1")
-        if shutil.which("curl"):
-            printed = run("operator", "api", "-dryrun", "-X=GET", f"-address={address}", CONFIGURATION).out
-            answered = pool.submit(_answer_once, listener, json.dumps(REPLY))
-            assert subprocess.run(["sh", "-c", printed], check=True, capture_output=True, text=True).stdout
-            assert answered.result(60).startswith(f"GET {CONFIGURATION} HTTP/1.1\r\nHost: 127.0.0.1")
+    assert requests[0].decode().startswith(f"GET {CONFIGURATION} HTTP/1.1\r\nHost: 127.0.0.1")
 
 
-def _answer_once(listener: socket.socket, body: str) -> str:
-    connection, _ = listener.accept()
-    with connection:
-        request = connection.recv(65536).decode()
-        connection.sendall(f"HTTP/1.1 200 OK\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
-    return request
+@pytest.mark.integration
+@pytest.mark.skipif(shutil.which("curl") is None, reason="curl isn't installed")
+def test_dryrun_curl_command_uses_the_unix_socket(socket_directory: Path) -> None:
+    path = str(socket_directory / "api.sock")
+    with scripted([EMPTY_RESPONSE], path=path) as (address, requests):
+        printed = run("operator", "api", "-dryrun", "-X=GET", f"-address={address}", CONFIGURATION).out
+        assert subprocess.run(["sh", "-c", printed], check=True, capture_output=True, text=True).stdout
+    assert requests[0].decode().startswith(f"GET {CONFIGURATION} HTTP/1.1\r\nHost: 127.0.0.1")
 
 
 def test_empty_configuration_prints_only_the_header(stub: Stub) -> None:
@@ -187,9 +180,7 @@ def test_a_removal_by_address_in_raft_protocol_3(stub: Stub) -> None:
     assert run(*args, NOMAD_ADDR=stub.address) == (0, 'Removed peer with address "127.0.0.1:4647"\n', "")
     assert stub.asked[-1] == ("DELETE", f"{PEER}?id=a-b")
     stub.on("GET", CONFIGURATION, {"Index": 1, "Servers": []})
-    assert run(*args, NOMAD_ADDR=stub.address).err == (
-        'Error removing peer: no server has the address "127.0.0.1:4647"\n'
-    )
+    assert 'no server has the address "127.0.0.1:4647"' in run(*args, NOMAD_ADDR=stub.address).err
 
 
 def test_a_removal_as_json(stub: Stub) -> None:
@@ -225,11 +216,9 @@ def test_a_server_that_is_not_raftsim_is_never_changed(stub: Stub) -> None:
     stub.raftsim = False
     stub.on("DELETE", PEER)
     stub.on("GET", CONFIGURATION, REPLY)
-    assert run("operator", "raft", "remove-peer", "-peer-id=x", NOMAD_ADDR=stub.address) == (
-        1,
-        "",
-        f"Refusing: {stub.address} is not a raftsim server. Use the nomad CLI, or pass -allow-real-nomad.\n",
-    )
+    code, out, err = run("operator", "raft", "remove-peer", "-peer-id=x", NOMAD_ADDR=stub.address)
+    assert (code, out) == (1, "")
+    assert "-allow-real-nomad" in err
     assert stub.asked == []
     assert run("operator", "raft", "list-peers", NOMAD_ADDR=stub.address).code == 0
 

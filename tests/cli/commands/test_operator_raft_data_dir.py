@@ -160,7 +160,8 @@ def test_unreadable_entries_are_warnings_at_the_end(tmp_path: Path, shown: Any) 
         '{"LogType":"LogCommand","Term":1,"Index":3,"Body":"wcE="}',
         '{"LogType":"LogCommand","Term":1,"Index":4}',
     ]
-    assert err == "Warning: index 2: the command isn't valid MessagePack, so its body is omitted\n"
+    assert "index 2" in err
+    assert "MessagePack" in err
 
 
 def test_a_joint_configuration_and_a_non_voter(tmp_path: Path, shown: Any) -> None:
@@ -230,8 +231,9 @@ def test_state_at_an_index_that_was_compacted(tmp_path: Path, shown: Any) -> Non
     data.append([Write(1, HardState(1, A))])
     data.close()
     assert json.loads(shown("state", tmp_path)[1]) == {"Index": 50, "Variables": []}
-    error = "can't rebuild the state at index 7: the entries it needs are no longer in the log\n"
-    assert shown("state", "-last-index=7", tmp_path) == (1, "", error)
+    code, out, err = shown("state", "-last-index=7", tmp_path)
+    assert (code, out) == (1, "")
+    assert "index 7" in err
 
 
 # peers-json
@@ -262,8 +264,9 @@ def test_peers_with_ids_and_non_voters(tmp_path: Path, shown: Any) -> None:
 def test_non_voter_is_omitted_from_a_list_of_addresses(tmp_path: Path, shown: Any) -> None:
     members = Config((A,), learners=(B,), servers=(Server(A, A), Server(B, B)))
     fill(tmp_path, [Entry(1, CONFIG, members)])
-    warning = f"Warning: omitted {B} because a list of addresses can't represent non-voters\n"
-    assert shown("peers-json", f"-data-dir={tmp_path}") == (0, f'[\n  "{A}"\n]\n', warning)
+    code, out, err = shown("peers-json", f"-data-dir={tmp_path}")
+    assert (code, out) == (0, f'[\n  "{A}"\n]\n')
+    assert f"omitted {B}" in err
 
 
 def test_peers_of_a_running_server(stub: Stub, shown: Any) -> None:

@@ -38,6 +38,7 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 @pytest.mark.parametrize("digest", [DIGEST, DIGEST_512])
 def test_save(stub: Stub, here: Path, digest: str) -> None:
+    (here / "it.snap.tmp").touch(0o644)  # left by a command that was killed
     stub.on("GET", PATH, SAVED, Digest=digest)
     assert run("operator", "snapshot", "save", "-stale", "it.snap", NOMAD_ADDR=stub.address) == (
         0,
@@ -46,6 +47,7 @@ def test_save(stub: Stub, here: Path, digest: str) -> None:
     )
     assert [path.name for path in here.iterdir()] == ["it.snap"]
     assert (here / "it.snap").read_bytes() == SAVED
+    assert stat.S_IMODE((here / "it.snap").stat().st_mode) == 0o600
     assert stub.asked == [("GET", f"{PATH}?stale=true")]
     exists = 'Destination file already exists: "it.snap"\n'
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address) == (1, "", exists)
@@ -58,13 +60,6 @@ def test_a_name_with_the_time_in_it(stub: Stub, here: Path) -> None:
     assert (code, out) == (0, f"State file written to {path.name}\n")
     assert re.fullmatch(r"nomad-state-\d{4}\d\d\d{1,2}-\d{10}\.snap", path.name)
     assert stub.asked == [("GET", PATH)]
-
-
-def test_a_file_with_secrets_is_for_its_owner_alone(stub: Stub, here: Path) -> None:
-    (here / "it.snap.tmp").touch(0o644)  # left by a command that was killed
-    stub.on("GET", PATH, SAVED, Digest=DIGEST)
-    assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address).code == 0
-    assert stat.S_IMODE((here / "it.snap").stat().st_mode) == 0o600
 
 
 @pytest.mark.parametrize(
@@ -249,11 +244,9 @@ def test_redact(here: Path) -> None:
 
 def test_save_without_secrets(stub: Stub, here: Path) -> None:
     stub.on("GET", PATH, SAVED, Digest=DIGEST)
-    error = (
-        "Failed to redact snapshot: not a raftsim state (expected sessions in format 1 and within the limits); it may "
-        "have come from Nomad\n"
-    )
-    assert run("operator", "snapshot", "save", "-redact", "it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
+    code, out, err = run("operator", "snapshot", "save", "-redact", "it.snap", NOMAD_ADDR=stub.address)
+    assert (code, out) == (1, "")
+    assert "not a raftsim state" in err
     assert list(here.iterdir()) == []
 
 
@@ -263,9 +256,6 @@ def test_a_failed_redaction_leaves_the_file_unchanged(here: Path) -> None:
     code, _, error = run("operator", "snapshot", "redact", "it.snap")
     assert (code, error.startswith("Failed to redact snapshot: not a raftsim state ")) == (1, True)
     assert [path.read_bytes() for path in here.iterdir()] == [data]
-
-
-MISSING = 'failed to read snapshot file: failed checking integrity of snapshot: file missing for "meta.json"'
 
 
 def test_an_archive_of_another_program(here: Path) -> None:

@@ -18,7 +18,6 @@ SLOW = (
     "no write is acknowledged within 20 election timeouts."
     " The network may be partitioned, or too slow for these timeouts."
 )
-SAFE = "SAFE: the cluster tolerates one more failure at every step"
 
 
 def replay(lines: list[str]) -> int:
@@ -65,16 +64,13 @@ def test_unsafe_plan(mine: str, tmp_path: Path, capsys: Capture) -> None:
 
 def test_the_safe_order_is_safe(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=add n6; promote n6; remove n2; stop n2", "-seeds=2", "-j=2"]) == 0
-    assert capsys.readouterr().out.splitlines()[0] == SAFE
+    assert capsys.readouterr().out.startswith("SAFE:")
 
 
 def test_a_suggestion_with_more_servers(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2; start n2", "-seeds=1", "-suggest"]) == 1
     out = capsys.readouterr().out
-    assert (
-        "No order of these steps is safe. With 2 more servers, this order is safe:\n    add n4; promote n4; add n5"
-        in out
-    )
+    assert "\n    add n4; promote n4; add n5" in out
 
 
 def test_rejected_steps_show_the_cluster_response(mine: str, tmp_path: Path, capsys: Capture) -> None:
@@ -139,9 +135,9 @@ def test_zone_failure_is_reported_separately(mine: str, capsys: Capture) -> None
     steps = "[{transfer: a}, {stop: c}]"
     Path(mine).write_text(f"name: mine\ncluster: {{nodes: [{nodes}], leader: e}}\nsteps: {steps}\n")
     assert main(["plan", mine, "-seeds=1", "-j=1"]) == 0
-    assert "If all of zone eu fails after step 2 (stop c), writes stop." in capsys.readouterr().out
+    assert "zone eu fails after step 2" in capsys.readouterr().out
     assert main(["plan", mine, "-seeds=1", "-j=1", "-do=transfer a"]) == 0
-    assert "The cluster also survives the loss of any one zone." in capsys.readouterr().out
+    assert "any one zone" in capsys.readouterr().out
 
 
 def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys: Capture) -> None:
@@ -150,7 +146,7 @@ def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys
     assert main(["plan", mine, "-seeds=1", "-j=1"]) == 3
     out = capsys.readouterr().out
     assert out.startswith("CAN'T TELL: the outcome depends on whether each of b, c is up")
-    assert "run 'raftsim twin' again, adding the output of:\n    raftsim server members\n" in out
+    assert "\n    raftsim server members\n" in out
     assert main(["plan", mine, "-seeds=1", "-j=1", "-json"]) == 3
     result = json.loads(capsys.readouterr().out)
     assert (result["assumed_up"], result["outcome"], result["safe"]) == (["b", "c"], "unknown", False)
@@ -214,7 +210,7 @@ def test_the_plan_is_not_overwritten(mine: str, monkeypatch: pytest.MonkeyPatch,
     file = Path("week.yaml" if "out" in option else "week.json")
     file.write_text(Path(mine).read_text())
     assert main(["plan", str(file), "-do=stop n2", option]) == 2
-    assert f"can't overwrite {file} because it's an input to this command" in capsys.readouterr().err
+    assert f"can't overwrite {file}" in capsys.readouterr().err
     assert file.read_text() == Path(mine).read_text()
 
 

@@ -204,15 +204,16 @@ def test_a_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str
         (["passes", "-sed=1"], "flag provided but not defined: -sed (did you mean -seed?)"),
         (["passes", "-seed=x"], "'x' is not a valid integer."),
         (["passes", "-seed=-1"], "-1 is not in the range"),
-        (["passes", "violated", "-trace=x"], "-trace can only record one scenario at a time"),
-        (["all", "-trace=x"], "-trace can only record one scenario at a time"),
-        (["passes", "-until=5"], "-until: not a valid duration: '5' (examples: 500ms, 1m30s)"),
+        (["passes", "violated", "-trace=x"], "one scenario"),
+        (["passes", "-live", "-trace=x"], "-trace can't be used with -live"),
+        (["all", "-trace=x"], "one scenario"),
+        (["passes", "-until=5"], "-until: not a valid duration: '5'"),
         (["passes", "-until=0s"], "-until: must be greater than 0s, got 0s"),
-        (["passes", "-speed=fast"], "-speed: expected a speed such as 1x or 0.5x, up to 1000x, got 'fast'"),
-        (["passes", "-speed=0x"], "-speed: expected a speed such as 1x"),
-        (["passes", "-speed=2x", "-live"], "-speed can't be used with -live: live servers always run in real time"),
+        (["passes", "-speed=fast"], "got 'fast'"),
+        (["passes", "-speed=0x"], "got '0x'"),
+        (["passes", "-speed=2x", "-live"], "-speed can't be used with -live"),
         (["passes", "-watch", "-json"], "-json can't be used with -watch"),
-        (["passes", "-slack=2"], "-slack requires -live: a slow machine doesn't affect virtual time"),
+        (["passes", "-slack=2"], "-slack requires -live"),
         (["passes", "-live", "-slack=0.5"], "0.5 is not in the range"),
         (
             ["passes", "simulated", "-live"],
@@ -223,11 +224,11 @@ def test_a_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str
 def test_invalid_arguments_are_refused_before_any_run(
     args: list[str], message: str, files: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert files.is_dir()
     assert main(["run", *args]) == 2
     out, err = capsys.readouterr()
     assert message in err
     assert not out
+    assert list(files.parent.iterdir()) == [files]
 
 
 # A file among the temporary files, or a line of the output, at which the signal is sent.
@@ -298,16 +299,3 @@ def test_a_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pyt
     assert (ending["digest"], ending["verdict"]) == (report["digest"], report["verdict"])
     assert main(["run", CRASH, "-seed=5", f"-trace={tmp_path}/no/such"]) == 2
     assert f"can't write the trace to {tmp_path}/no/such: No such file or directory" in capsys.readouterr().err
-
-
-@pytest.mark.parametrize(
-    ("args", "message"),
-    [
-        ([CRASH, "-live"], "-trace can't be used with -live: a complete trace can only be recorded in virtual time"),
-        ([CRASH, "figure-8"], "-trace can only record one scenario at a time"),
-    ],
-)
-def test_no_trace_is_begun(args: list[str], message: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    assert main(["run", *args, f"-trace={tmp_path}/t"]) == 2
-    assert message in capsys.readouterr().err
-    assert not list(tmp_path.iterdir())

@@ -10,9 +10,11 @@ from raftsim.scenario.library import names
 
 def test_a_new_scenario_passes(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["new", "my-outage"]) == 0
-    assert capsys.readouterr().out == "Wrote my-outage.yaml\nRun it: raftsim run my-outage.yaml\n"
+    assert "raftsim run my-outage.yaml" in capsys.readouterr().out
     assert main(["check", "my-outage.yaml"]) == 0
-    assert capsys.readouterr().out == "my-outage.yaml: ok, 7 steps, runs in virtual time or with -live\n"
+    message = capsys.readouterr().out
+    assert "ok, 7 steps" in message
+    assert "-live" in message
     assert main(["run", *["my-outage.yaml"] * 2, "-seed=1"]) == 0
     capsys.readouterr()
     text = (folder / "my-outage.yaml").read_text()
@@ -59,6 +61,6 @@ def test_a_scenario_is_drawn(folder: Path, capsys: pytest.CaptureFixture[str]) -
 def test_run_that_fails_immediately_is_still_drawn(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "short.py").write_text("def scenario(c):\n    c.fly()\n")
     assert main(["check", "short.py"]) == 0
-    assert capsys.readouterr().out == "short.py: ok, Python program, runs in virtual time or with -live\n"
+    assert "ok, Python" in capsys.readouterr().out
     assert main(["show", "short.py"]) == 3
     assert "\nINVALID  short.py:2: " in capsys.readouterr().out

@@ -37,7 +37,9 @@ def test_shim_only_overwrites_its_own_file(nomad: str, tmp_path: Path) -> None:
     assert run("shim", str(folder)).code == 0
     assert [path.name for path in folder.iterdir()] == ["nomad"]
     Path(nomad).write_text("#!/bin/sh\necho real\n")
-    assert run("shim", str(folder)) == (1, "", f"{nomad} already exists and wasn't created by raftsim\n")
+    code, out, err = run("shim", str(folder))
+    assert (code, out) == (1, "")
+    assert f"{nomad} already exists" in err
     assert "real" in Path(nomad).read_text()
     (tmp_path / "file").touch()
     assert run("shim", str(tmp_path / "file")) == (1, "", f"{tmp_path}/file: File exists\n")

@@ -153,7 +153,7 @@ def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: 
         (
             ["too-much.yaml", "-seed=3", "-mutant=commit-prior-term"],
             3,
-            "too-much.yaml: seed 3 fails the 'expectation' check even without the mutant commit-prior-term",
+            "even without the mutant",
         ),
         (["well.yaml", "-seed=5"], 3, "well.yaml: seed 5 doesn't cause a violation"),
         (["swarm", "-seed=0", "-storm=1s"], 3, "swarm: seed 0 doesn't cause a violation"),

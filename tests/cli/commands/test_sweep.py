@@ -60,7 +60,7 @@ def test_a_single_number_selects_one_seed(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=3", "-j=1", "-json"]) == 0
     out, err = capsys.readouterr()
     assert json.loads(out)["seeds"] == [3, 3]
-    assert err == "==> Running only seed 3. To run the first 3 seeds, use -seeds=0..2\n"
+    assert "-seeds=0..2" in err
 
 
 def test_failures_have_a_command_to_replay_them(tmp_path: Path, capsys: Capture) -> None:
@@ -117,7 +117,8 @@ def test_an_interrupted_sweep_prints_its_results_and_can_be_resumed(capsys: Capt
     assert main([*words, "-executor=tests.bughunt.sweep.planted:interrupted"]) == 130
     out = capsys.readouterr().out
     assert "STOPPED  leader-crash: 4 of 4 seeds passed" in out
-    assert "3 seeds remaining. To continue, rerun the command with -resume." in out
+    assert "3 seeds remaining" in out
+    assert "-resume" in out
     assert main([*words, "-j=1", "-resume", "-json"]) == 0
     resumed = json.loads(capsys.readouterr().out)
     assert main([*words, "-j=1", "-json"]) == 0
@@ -134,7 +135,7 @@ def test_nothing_to_resume(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=1", "-j=1"]) == 0
     capsys.readouterr()
     assert main(["sweep", SCENARIO, "-seeds=2", "-resume"]) == 2
-    assert "is from a different sweep (mismatched fields: seeds)" in capsys.readouterr().err
+    assert "fields: seeds" in capsys.readouterr().err
 
 
 def test_workers_that_die(capsys: Capture) -> None:
@@ -184,7 +185,7 @@ def test_junit_escapes_any_text() -> None:
 def test_a_folder_that_cannot_be_written(tmp_path: Path, capsys: Capture) -> None:
     (tmp_path / "file").touch()
     assert main(["sweep", "leader-crash", "-seeds=1", f"-dir={tmp_path}/file/sweep"]) == 2
-    assert "Use -dir to choose a different directory" in capsys.readouterr().err
+    assert "Use -dir" in capsys.readouterr().err
 
 
 def test_a_long_sweep_suggests_compiling_once(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:

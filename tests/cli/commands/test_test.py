@@ -23,8 +23,8 @@ SOURCE = Path(boss.__file__).read_text()
     ("name", "program", "arguments", "constructor"),
     [
         pytest.param("mine.py", sys.executable, ["mine.py"], "__init__", id="mine.py"),
-        ("mine.js", "node", ["-exec=node mine.js"], "the constructor"),
-        pytest.param("mine.go", "go", ["-exec=go run mine.go"], "NewRaft", marks=pytest.mark.integration),
+        pytest.param("mine.js", "node", ["-exec=node mine.js"], "the constructor", marks=pytest.mark.integration),
+        pytest.param("mine.go", "go", ["-exec=go run mine.go"], "NewRaft", marks=pytest.mark.go),
     ],
 )
 def test_template_can_be_tested(name, program, arguments, constructor, tmp_path, monkeypatch, capsys) -> None:

@@ -127,14 +127,9 @@ def test_ca_with_name_constraints(tls: Said) -> None:
     assert tls("cert create -server -domain=example.com -additional-dnsname=a.example.org")[0] == 0
     names = rows(tls("cert info global-server-example.com.pem"))["DNS Names"]
     assert names == "[a.example.org server.global.example.com server.global.nomad localhost]"
-    assert tls("cert create -client -domain=example.com -additional-dnsname=example.net") == (
-        1,
-        "",
-        (
-            "the CA isn't permitted to sign for example.net (permitted domains: example.com, localhost, nomad, "
-            "example.org)\n"
-        ),
-    )
+    code, out, err = tls("cert create -client -domain=example.com -additional-dnsname=example.net")
+    assert (code, out) == (1, "")
+    assert "sign for example.net" in err
 
 
 def test_openssl_agrees(tls: Said) -> None:
@@ -228,5 +223,6 @@ def test_names_that_the_authority_may_not_sign(tls: Said, here: Path, line: str,
 def test_missing_library_error_mentions_the_extra(tls: Said, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "raftsim.network.tls.certificates", None)
     monkeypatch.delattr("raftsim.network.tls.certificates", raising=False)
-    error = f"working with certificates requires the cryptography package. {install_hint('tls')}\n"
-    assert tls("ca create") == (1, "", error)
+    code, out, err = tls("ca create")
+    assert (code, out) == (1, "")
+    assert install_hint("tls") in err

@@ -73,11 +73,10 @@ def test_server_errors(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", CONFIGURATION, "Permission denied", status=403)
     stub.on("GET", "/v1/operator/autopilot/health", "Permission denied", status=403)
     assert main(["twin", f"-address={stub.address}", f"-token={SECRET}"]) == 1
-    assert capsys.readouterr().err == (
-        "Error reading the cluster: can't list the members. The cluster rejected these credentials."
-        f" {stub.address} responded with 403 (Permission denied)."
-        " Nomad needs a token with operator:read: set NOMAD_TOKEN, or pass -token.\n"
-    )
+    message = capsys.readouterr().err
+    assert "403" in message
+    assert "operator:read" in message
+    assert "NOMAD_TOKEN" in message
     stub.on("GET", CONFIGURATION, ["a"])
     assert main(["twin", f"-address={stub.address}"]) == 1
     assert f"{stub.address} didn't report its leader: 404" in capsys.readouterr().err

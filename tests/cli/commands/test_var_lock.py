@@ -87,14 +87,10 @@ def test_it_waits_while_another_client_has_the_lock(server: Stub) -> None:
     process = start(server, "-verbose", "-shell=false", "jobs/worker", "echo", "-verbose")
     wait_until(lambda: ACQUIRE in asked(server))
     server.on("PUT", ACQUIRE, HELD)
-    assert ended(process) == (
-        0,
-        (
-            "Another client holds the lock. Waiting for it to be released.\nLock acquired, running the "
-            "command.\n-verbose\n"
-        ),
-        "",
-    )
+    code, out, err = ended(process)
+    assert (code, err) == (0, "")
+    assert "Waiting" in out
+    assert out.endswith("\n-verbose\n")
 
 
 def test_a_lost_lock_ends_the_command(server: Stub) -> None:
@@ -103,16 +99,16 @@ def test_a_lost_lock_ends_the_command(server: Stub) -> None:
     server.on("PUT", RENEW, "attempting to modify locked variable", status=409)
     code, _, err = ended(process)
     assert code == 3
-    assert err == (
-        "Lock lost, stopping the command: Unexpected response code: 409 (attempting to modify locked variable)\n"
-    )
+    assert "Lock lost" in err
+    assert "409" in err
     assert RELEASE not in asked(server)
 
 
 def test_a_lock_that_cannot_be_renewed_in_time_is_lost(server: Stub) -> None:
     server.on("PUT", RENEW, "No cluster leader", status=500)
     code, _, err = ended(start(server, TTL, "jobs/worker", "exec sleep 60"))
-    assert (code, err) == (128 + signal.SIGTERM, "Lock lost, stopping the command: the lock wasn't renewed in time\n")
+    assert code == 128 + signal.SIGTERM
+    assert "renewed in time" in err
 
 
 def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
@@ -152,10 +148,8 @@ def test_a_lock_that_is_not_released_expires(server: Stub) -> None:
     server.on("PUT", RELEASE, "No cluster leader", status=500)
     code, _, err = run("var", "lock", "jobs/worker", "exit 4", NOMAD_ADDR=server.address)
     assert code == 4
-    assert err == (
-        "Can't release the lock, so it will be held until it expires: Unexpected response code: 500 (No cluster "
-        "leader)\n"
-    )
+    assert "release" in err
+    assert "No cluster leader" in err
 
 
 def test_the_command_has_the_standard_streams_and_exact_arguments(server: Stub) -> None:

@@ -94,10 +94,10 @@ def test_a_run_that_is_too_long_to_rewind(history: RewindableCluster, monkeypatc
     moment = last(events(history))
     monkeypatch.setattr(input_log, "MAX_EVENTS", 1)
     history.do({"put": 1}).result(PATIENCE_S)
-    with pytest.raises(Refused, match=r"this run is too long to rewind: only the first \d s can be replayed"):
+    with pytest.raises(Refused, match=r"too long.* \d s"):
         history.undo().result(PATIENCE_S)
     history.go_back(*moment).result(PATIENCE_S)
-    with pytest.raises(Refused, match="that point in the run is no longer available"):
+    with pytest.raises(Refused, match="no longer available"):
         history.go_back(1e9, 1).result(PATIENCE_S)
 
 

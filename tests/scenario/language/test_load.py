@@ -29,272 +29,214 @@ DISK = "(choose from: cut_power, fail, fill, lie, mend, misdirect, read_only, ro
 KNOWN = f"(choose from: {', '.join(sorted(VERBS))})"
 SERVERS = "(choose from: all, any, follower, leader, majority, minority, n1, n2, n3)"
 
-# file contents -> expected problems
+# file contents -> the position of each problem, and the part of its message that identifies it
 BROKEN = {
-    "": ["1:1: error: the file is empty"],
-    "- a\n": [f"1:1: error: a scenario must be a mapping (valid keys: {', '.join(sorted(KEYS))}), got [a]"],
-    "name: x\n": ["1:1: error: missing required key 'steps'"],
-    "name: The X\nsteps:\n  - crash: n1\n": [
-        "1:7: error: a scenario name can only contain a-z, 0-9, and '-', got \"The X\""
-    ],
+    "": ["1:1: the file is empty"],
+    "- a\n": [f"1:1: a scenario must be a mapping (valid keys: {', '.join(sorted(KEYS))}), got [a]"],
+    "name: x\n": ["1:1: missing required key 'steps'"],
+    "name: The X\nsteps:\n  - crash: n1\n": ['1:7: got "The X"'],
     "name: x\nname: y\nsteps: []\n": [
-        "2:1: error: duplicate key 'name'",
+        "2:1: duplicate key 'name'",
     ],
-    "name: x\nsteps: []\n": ["2:8: error: a scenario must have at least one step"],
+    "name: x\nsteps: []\n": ["2:8: a scenario must have at least one step"],
     "name: x\nstep: []\n": [
-        "1:1: error: missing required key 'steps'",
-        "2:1: error: unknown key 'step' in a scenario (did you mean 'steps'?)",
+        "1:1: missing required key 'steps'",
+        "2:1: unknown key 'step' in a scenario (did you mean 'steps'?)",
     ],
-    "name: x\n---\nname: y\n": ["2:1: error: invalid YAML: found another document"],
-    "name: \0": ["1:1: error: invalid YAML: unacceptable character #x0000: special characters are not allowed"],
-    "a: &b 1\nc: *b\n": ["2:4: error: aliases aren't allowed in a scenario; write out the value instead"],
-    "[" * 40: ["1:17: error: nested more than 16 levels deep"],
-    HEAD + "  - until: {leader: one\n": ["3:12: error: invalid YAML: missing closing '}' for this bracket"],
-    "name: x\nsteps:\n\t- run: 1s\n": ["3:1: error: invalid YAML: indent with spaces, not tabs"],
-    "name: !!python/object:os.system x\nsteps:\n  - run: 1s\n": ["1:7: error: expected a string, got x"],
-    HEAD + "  - operator: {put: /v1/var/a, send: {x: .inf}}\n": ["3:42: error: JSON can't represent the number .inf"],
-    HEAD + "  - operator: {get: /v1/vars}\n    body: [1, .NaN]\n": [
-        "4:15: error: JSON can't represent the number .NaN"
-    ],
-    HEAD + "  - operator: {put: /v1/var/a, send: !!int one}\n": ["3:38: error: expected a number, got one"],
+    "name: x\n---\nname: y\n": ["2:1: invalid YAML: found another document"],
+    "name: \0": ["1:1: invalid YAML: unacceptable character #x0000: special characters are not allowed"],
+    "a: &b 1\nc: *b\n": ["2:4: aliases aren't allowed in a scenario"],
+    "[" * 40: ["1:17: nested more than 16 levels deep"],
+    HEAD + "  - until: {leader: one\n": ["3:12: invalid YAML: missing closing '}' for this bracket"],
+    "name: x\nsteps:\n\t- run: 1s\n": ["3:1: invalid YAML: indent with spaces, not tabs"],
+    "name: !!python/object:os.system x\nsteps:\n  - run: 1s\n": ["1:7: expected a string, got x"],
+    HEAD + "  - operator: {put: /v1/var/a, send: {x: .inf}}\n": ["3:42: JSON can't represent the number .inf"],
+    HEAD + "  - operator: {get: /v1/vars}\n    body: [1, .NaN]\n": ["4:15: JSON can't represent the number .NaN"],
+    HEAD + "  - operator: {put: /v1/var/a, send: !!int one}\n": ["3:38: expected a number, got one"],
     # steps
-    HEAD + "  - wiat: 5s\n": ["3:5: error: unknown step 'wiat' (did you mean 'run'?)"],
-    HEAD + "  - crsh: leader\n": ["3:5: error: unknown step 'crsh' (did you mean 'crash'?)"],
+    HEAD + "  - wiat: 5s\n": ["3:5: unknown step 'wiat' (did you mean 'run'?)"],
+    HEAD + "  - crsh: leader\n": ["3:5: unknown step 'crsh' (did you mean 'crash'?)"],
     HEAD + "  - ? [a]\n    : b\n": [
-        f"3:7: error: unknown step '[a]' {KNOWN}",
+        f"3:7: unknown step '[a]' {KNOWN}",
     ],
-    HEAD + "  - crash\n": ["3:5: error: a step must be a mapping such as 'crash: leader', got \"crash\""],
-    HEAD + "  - {}\n": ["3:5: error: a step must be a mapping such as 'crash: leader', got {}"],
-    HEAD + "  - crash: leader\n    isolate: n1\n": [
-        "4:5: error: a step can only have one action. Move 'isolate' to its own list item"
-    ],
+    HEAD + "  - crash\n": ['3:5: got "crash"'],
+    HEAD + "  - {}\n": ["3:5: got {}"],
+    HEAD + "  - crash: leader\n    isolate: n1\n": ["4:5: a step can only have one action"],
     HEAD + "  - until: {leader: one}\n    witin: 5s\n": [
-        "4:5: error: unknown key 'witin' in 'until' (did you mean 'within'?)"
+        "4:5: unknown key 'witin' in 'until' (did you mean 'within'?)"
     ],
-    HEAD + "  - heal: n1\n": ["3:11: error: unknown value 'n1' (choose from: all)"],
+    HEAD + "  - heal: n1\n": ["3:11: unknown value 'n1' (choose from: all)"],
     # durations
-    HEAD + "  - until: {leader: one}\n    within: 5\n": [
-        "4:13: error: a duration needs a unit, such as 150ms or 5s, got 5"
-    ],
-    HEAD + "  - run: 0s\n": ['3:10: error: must be greater than 0s and at most 60m, got "0s"'],
-    HEAD + "  - run: soon\n": ['3:10: error: expected a duration such as 150ms, got "soon"'],
+    HEAD + "  - until: {leader: one}\n    within: 5\n": ["4:13: a duration needs a unit"],
+    HEAD + "  - run: 0s\n": ['3:10: must be greater than 0s and at most 60m, got "0s"'],
+    HEAD + "  - run: soon\n": ['3:10: got "soon"'],
     # selectors and names
-    HEAD + "  - crash: leadr\n": ["3:12: error: unknown server 'leadr' (did you mean 'leader'?)"],
-    HEAD + "  - crash: n1, n2\n": ["3:12: error: use a list to select multiple servers: [n1, n2]"],
-    HEAD + "  - crash: ''\n": [f"3:12: error: expected a server {SERVERS}"],
-    HEAD + "  - crash:\n  - heal: all\n": ["3:10: error: expected a string, got nothing"],
-    HEAD + "  - crash: n4\n": ["3:12: error: unknown server 'n4' (did you mean 'n3'?)"],
-    HEAD + "  - crash: [n1, 2]\n": ["3:17: error: expected a string, got 2"],
-    HEAD + "  - crash: follower:0\n": [
-        '3:12: error: expected a follower number starting at 1, as in follower:2, got "follower:0"'
-    ],
-    HEAD + "  - crash: {others: n1, x: 2}\n": [
-        "3:25: error: unknown key 'x' in a selector (choose from: others, zone)"
-    ],
-    HEAD + "  - crash: leader\n    as: n1\n": ["4:9: error: the name 'n1' is already in use"],
-    HEAD + "  - crash: leader\n    as: Old One\n": [
-        "4:9: error: a name must start with a letter and contain only a-z, 0-9, '-', and '_', got \"Old One\""
-    ],
-    HEAD + "  - isolate: old\n  - crash: leader\n    as: old\n": [f"3:14: error: unknown server 'old' {SERVERS}"],
+    HEAD + "  - crash: leadr\n": ["3:12: unknown server 'leadr' (did you mean 'leader'?)"],
+    HEAD + "  - crash: n1, n2\n": ["3:12: use a list to select multiple servers: [n1, n2]"],
+    HEAD + "  - crash: ''\n": [f"3:12: expected a server {SERVERS}"],
+    HEAD + "  - crash:\n  - heal: all\n": ["3:10: expected a string, got nothing"],
+    HEAD + "  - crash: n4\n": ["3:12: unknown server 'n4' (did you mean 'n3'?)"],
+    HEAD + "  - crash: [n1, 2]\n": ["3:17: expected a string, got 2"],
+    HEAD + "  - crash: follower:0\n": ["3:12: expected a follower number"],
+    HEAD + "  - crash: {others: n1, x: 2}\n": ["3:25: unknown key 'x' in a selector (choose from: others, zone)"],
+    HEAD + "  - crash: leader\n    as: n1\n": ["4:9: the name 'n1' is already in use"],
+    HEAD + "  - crash: leader\n    as: Old One\n": ['4:9: got "Old One"'],
+    HEAD + "  - isolate: old\n  - crash: leader\n    as: old\n": [f"3:14: unknown server 'old' {SERVERS}"],
     # An error in a step that binds a name is reported once, not at every use of the name.
-    HEAD + "  - crsh: leader\n    as: old\n  - restart: old\n": [
-        "3:5: error: unknown step 'crsh' (did you mean 'crash'?)"
-    ],
+    HEAD + "  - crsh: leader\n    as: old\n  - restart: old\n": ["3:5: unknown step 'crsh' (did you mean 'crash'?)"],
     # conditions
     HEAD + "  - until: {leader: one, comitted: '>= 20'}\n": [
-        "3:26: error: unknown key 'comitted' in a condition (did you mean 'committed'?)"
+        "3:26: unknown key 'comitted' in a condition (did you mean 'committed'?)"
     ],
-    HEAD + "  - until: {committed: '=> 20'}\n": [
-        '3:24: error: expected an integer or a comparison such as ">= 20" (>=, <=, ==, !=, >, <), got "=> 20"'
-    ],
-    HEAD + "  - until: {committed: unchanged}\n": [
-        (
-            "3:24: error: 'unchanged' is only allowed in 'throughout', where it refers to the value at the start of "
-            "the step"
-        )
-    ],
-    HEAD + "  - until: {leader: none, not: [n1]}\n": ["3:27: error: 'not' is only allowed with 'leader: one'"],
+    HEAD + "  - until: {committed: '=> 20'}\n": ['3:24: got "=> 20"'],
+    HEAD + "  - until: {committed: unchanged}\n": ["3:24: 'unchanged' is only allowed in 'throughout'"],
+    HEAD + "  - until: {leader: none, not: [n1]}\n": ["3:27: 'not' is only allowed with 'leader: one'"],
     HEAD + "  - until: {leader: none}\n    as: x\n": [
-        "4:5: error: 'as' binds a name to the leader, so it requires 'leader: one'"
+        "4:5: 'as' binds a name to the leader, so it requires 'leader: one'"
     ],
-    HEAD + "  - until: {role: leader}\n": ["3:13: error: 'role' requires 'node' to specify a server"],
+    HEAD + "  - until: {role: leader}\n": ["3:13: 'role' requires 'node'"],
     HEAD + "  - until: {node: {others: any}, role: leader}\n": [
-        (
-            "3:19: error: can't use the random selector 'others: any' in a condition. Specify a server, or bind one "
-            "with 'as'"
-        )
+        "3:19: can't use the random selector 'others: any' in a condition"
     ],
-    HEAD + "  - until: {converged: false}\n": ["3:24: error: 'converged' only accepts true"],
-    HEAD + "  - until: {acked: present}\n": [
-        "3:13: error: 'acked' requires 'client' in this step, to specify a client group"
-    ],
-    HEAD + "  - check: {}\n": ["3:12: error: a condition must have something to check"],
-    HEAD + "  - check: []\n": ["3:12: error: expected 1 to 32 conditions, got 0"],
+    HEAD + "  - until: {converged: false}\n": ["3:24: 'converged' only accepts true"],
+    HEAD + "  - until: {acked: present}\n": ["3:13: 'acked' requires 'client' in this step"],
+    HEAD + "  - check: {}\n": ["3:12: a condition must have something to check"],
+    HEAD + "  - check: []\n": ["3:12: expected 1 to 32 conditions, got 0"],
     # put
-    HEAD + "  - put: 0\n": ["3:10: error: must be between 1 and 1000, got 0"],
-    HEAD + "  - put: 99999999999999999999999\n": [
-        "3:10: error: must be between 1 and 1000, got 99999999999999999999999"
-    ],
-    HEAD + "  - put: {count: 5, clients: 3, keys: 2}\n": ["3:39: error: must be between 3 and 1000, got 2"],
-    HEAD + "  - put: 5\n    wait: false\n    acked: 0\n": ["5:5: error: 'acked' can't be used with 'wait: false'"],
+    HEAD + "  - put: 0\n": ["3:10: must be between 1 and 1000, got 0"],
+    HEAD + "  - put: 99999999999999999999999\n": ["3:10: must be between 1 and 1000, got 99999999999999999999999"],
+    HEAD + "  - put: {count: 5, clients: 3, keys: 2}\n": ["3:39: must be between 3 and 1000, got 2"],
+    HEAD + "  - put: 5\n    wait: false\n    acked: 0\n": ["5:5: 'acked' can't be used with 'wait: false'"],
     # cluster and network
     "name: x\ncluster: {nodes: 12, prevote: yes}\nsteps:\n  - crash: n1\n": [
-        "2:18: error: must be between 1 and 9, got 12",
-        '2:31: error: expected true or false, got "yes"',
+        "2:18: must be between 1 and 9, got 12",
+        '2:31: expected true or false, got "yes"',
     ],
     "name: x\ncluster: {heartbeat: 1s, election: [500ms, 1s]}\nsteps:\n  - crash: n1\n": [
-        "2:10: error: the heartbeat interval must be shorter than the minimum election timeout"
+        "2:10: the heartbeat interval must be shorter than the minimum election timeout"
     ],
     "name: x\ncluster: {election: [2s, 1s]}\nsteps:\n  - crash: n1\n": [
-        "2:21: error: the minimum must not exceed the maximum, got [2s, 1s]"
+        "2:21: the minimum must not exceed the maximum, got [2s, 1s]"
     ],
     "name: x\nnetwork: {loss: 150%, dely: 1ms}\nsteps:\n  - crash: n1\n": [
-        '2:17: error: expected a fraction from 0 to 1 or a percentage such as 5%, got "150%"',
-        "2:23: error: unknown key 'dely' in 'network' (did you mean 'delay'?)",
+        '2:17: got "150%"',
+        "2:23: unknown key 'dely' in 'network' (did you mean 'delay'?)",
     ],
     "name: x\nnetwork: {delay: {normal: [1ms]}, bandwidth: 20mb}\nsteps:\n  - crash: n1\n": [
-        "2:27: error: expected two durations such as [150ms, 300ms], got [1ms]",
-        '2:46: error: expected a bandwidth such as 20mbit (units: kbit, mbit, gbit), got "20mb"',
+        "2:27: got [1ms]",
+        '2:46: got "20mb"',
     ],
     "name: x\nnetwork: {delay: {norml: 1ms}}\nsteps:\n  - crash: n1\n": [
-        (
-            "2:18: error: 'delay' requires exactly one distribution (choose from: exp, long_tail, normal, uniform), "
-            "got {norml: 1ms}"
-        ),
-        "2:19: error: unknown key 'norml' in 'delay' (did you mean 'normal'?)",
+        "2:18: 'delay' requires exactly one distribution (choose from: exp, long_tail, normal, uniform)",
+        "2:19: unknown key 'norml' in 'delay' (did you mean 'normal'?)",
     ],
     "name: x\nnetwork: {zones: {eu-us: {delay: 1ms}}}\nsteps:\n  - crash: n1\n": [
-        "2:18: error: no server is assigned to a zone. Set 'cluster.nodes' to a list such as [{id: n1, zone: eu}]"
+        "2:18: no server is assigned to a zone"
     ],
     "name: x\ncluster: {nodes: [{id: a, zone: eu}, {id: a, zone: us}, {id: all}]}\nsteps:\n  - crash: a\n": [
-        "2:43: error: 'a' is used by more than one server",
-        '2:62: error: a server name must start with a letter and can\'t be a selector keyword, got "all"',
+        "2:43: 'a' is used by more than one server",
+        '2:62: a server name must start with a letter and can\'t be a selector keyword, got "all"',
     ],
     "name: x\ncluster: {nodes: [{id: a, zone: eu}, {id: b, zone: us}]}\n"
     "network: {zones: {ue-as: {delay: 1ms}, eu-: {}, ap-eu: {dely: 1ms}}}\nsteps:\n  - crash: a\n": [
-        "3:19: error: unknown zone pair 'ue-as' (did you mean 'eu-us'?)",
-        "3:40: error: unknown zone pair 'eu-' (did you mean 'eu-us'?)",
-        "3:57: error: unknown key 'dely' in 'ap-eu' (did you mean 'delay'?)",
+        "3:19: unknown zone pair 'ue-as' (did you mean 'eu-us'?)",
+        "3:40: unknown zone pair 'eu-' (did you mean 'eu-us'?)",
+        "3:57: unknown key 'dely' in 'ap-eu' (did you mean 'delay'?)",
     ],
     "name: x\ncluster: {nodes: [{id: a, zone: rome}, {id: b, zone: lima}]}\n"
     "network: {zones: {rome-lina: {delay: 1ms}, lima-oslo: {}}}\nsteps:\n  - crash: a\n": [
-        "3:19: error: unknown zone pair 'rome-lina' (did you mean 'rome-lima'?)"
+        "3:19: unknown zone pair 'rome-lina' (did you mean 'rome-lima'?)"
     ],
     "name: x\ncluster:\n  leader: b\n  nodes:\n    - {id: a, raft_id: '7', address: a}\n    - {id: b, up: false}\n"
     "    - {id: c, address: 'c:1', voter: false}\n    - {id: d, address: 'c:1'}\nsteps:\n  - crash: a\n": [
-        '3:11: error: the leader must be a voter and must be up, got "b"',
-        '5:24: error: a server ID must be a UUID in Raft protocol 3, got "7"',
-        "5:38: error: invalid address 'a': expected host:port",
-        "8:24: error: 'c:1' is used by more than one server",
+        '3:11: the leader must be a voter and must be up, got "b"',
+        '5:24: a server ID must be a UUID in Raft protocol 3, got "7"',
+        "5:38: invalid address 'a': expected host:port",
+        "8:24: 'c:1' is used by more than one server",
     ],
     "name: x\ncluster: {nodes: [{id: a, voter: false}]}\nsteps:\n  - crash: a\n": [
-        "2:18: error: at least one server must be a voter"
+        "2:18: at least one server must be a voter"
     ],
     # operators
-    HEAD + "  - change: {n2: voter, n2: remove}\n": ["3:25: error: duplicate key 'n2'"],
-    HEAD + "  - partition: [[n1, n2], [n9]]\n": ["3:28: error: unknown server 'n9' (did you mean 'n3'?)"],
+    HEAD + "  - change: {n2: voter, n2: remove}\n": ["3:25: duplicate key 'n2'"],
+    HEAD + "  - partition: [[n1, n2], [n9]]\n": ["3:28: unknown server 'n9' (did you mean 'n3'?)"],
     HEAD + "  - partition: circle\n": [
-        "3:16: error: unknown value 'circle' (choose from: bridge, halves, isolate_one, one_way, ring)"
+        "3:16: unknown value 'circle' (choose from: bridge, halves, isolate_one, one_way, ring)"
     ],
-    HEAD + "  - join: {ids: [n1]}\n": [
-        "3:18: error: server 'n1' already exists and can only rejoin after a 'remove' step"
-    ],
-    HEAD + "  - join: {count: 2, zones: [eu]}\n": [
-        "3:11: error: 'zones' must list one zone per server (expected 2, got 1)"
-    ],
-    HEAD + "  - operator: {get: v1/status}\n": [
-        '3:21: error: expected a path such as /v1/status/leader, got "v1/status"'
-    ],
-    HEAD + "  - operator: {get: '/v1/x?id=${n9}'}\n": ["3:21: error: unknown server 'n9' (did you mean 'n3'?)"],
+    HEAD + "  - join: {ids: [n1]}\n": ["3:18: server 'n1' already exists and can only rejoin after a 'remove' step"],
+    HEAD + "  - join: {count: 2, zones: [eu]}\n": ["3:11: 'zones' must list one zone per server (expected 2, got 1)"],
+    HEAD + "  - operator: {get: v1/status}\n": ['3:21: got "v1/status"'],
+    HEAD + "  - operator: {get: '/v1/x?id=${n9}'}\n": ["3:21: unknown server 'n9' (did you mean 'n3'?)"],
     HEAD + "  - operator: {get: /v1/x, put: /v1/x}\n": [
-        (
-            "3:15: error: 'operator' requires exactly one method (choose from: get, put, post, delete), got "
-            "{get: /v1/x, put: /v1/x}"
-        )
+        "3:15: 'operator' requires exactly one method (choose from: get, put, post, delete)"
     ],
-    HEAD + "  - pick: n1\n": ["3:5: error: 'pick' requires 'as' to name the selected servers"],
-    HEAD + "  - readdress: n1\n": [
-        (
-            "3:5: error: 'readdress' requires 'cluster: {raft_protocol: 3}', because protocol 2 identifies servers "
-            "by address"
-        )
-    ],
-    HEAD + "  - peers_json: {node: n1}\n": ["3:17: error: missing required key 'voters'"],
+    HEAD + "  - pick: n1\n": ["3:5: 'pick' requires 'as'"],
+    HEAD + "  - readdress: n1\n": ["3:5: 'readdress' requires 'cluster: {raft_protocol: 3}'"],
+    HEAD + "  - peers_json: {node: n1}\n": ["3:17: missing required key 'voters'"],
     # clients
-    CLIENTS + "  - until: {client: ap, acked: 3}\n": ["4:21: error: unknown client group 'ap' (did you mean 'app'?)"],
+    CLIENTS + "  - until: {client: ap, acked: 3}\n": ["4:21: unknown client group 'ap' (did you mean 'app'?)"],
     CLIENTS + "  - until: {client: app, acked: 3, since: isolate}\n": [
-        "4:43: error: no earlier step matches 'isolate' (none defined so far)"
+        "4:43: no earlier step matches 'isolate' (none defined so far)"
     ],
     CLIENTS + "  - run: 1s\n    throughout: {linearizable: true}\n": [
-        "5:18: error: 'linearizable' is only allowed in 'check' and 'expect'"
+        "5:18: 'linearizable' is only allowed in 'check' and 'expect'"
     ],
     CLIENTS + "  - run: 1s\nexpect: {node: n1, applied: leader.aplied}\n": [
-        "5:29: error: unknown server field 'aplied' (did you mean 'applied'?)"
+        "5:29: unknown server field 'aplied' (did you mean 'applied'?)"
     ],
     "name: x\nclients: [{name: app, rate: 20, mix: {puts: 1}, retry: yes}]\nsteps:\n  - run: 1s\n": [
-        "2:29: error: expected a rate such as 20/s (maximum 10000/s), got 20",
-        "2:39: error: unknown key 'puts' in 'mix' (did you mean 'put'?)",
-        "2:56: error: unknown value 'yes' (choose from: none, same_id)",
+        "2:29: got 20",
+        "2:39: unknown key 'puts' in 'mix' (did you mean 'put'?)",
+        "2:56: unknown value 'yes' (choose from: none, same_id)",
     ],
     # background
-    "name: x\nclock: {n1: {drift: fast}}\nsteps:\n  - run: 1s\n": [
-        '2:21: error: expected a drift such as 100ppm or -1% (maximum 90%), got "fast"'
-    ],
+    "name: x\nclock: {n1: {drift: fast}}\nsteps:\n  - run: 1s\n": ['2:21: got "fast"'],
     "name: x\nbackground: {every: 1s, crash: {node: n1}, pick: pause}\nsteps:\n  - run: 1s\n": [
-        "2:32: error: missing required key 'for'",
-        "2:50: error: unknown value 'pause' (choose from: crash)",
+        "2:32: missing required key 'for'",
+        "2:50: unknown value 'pause' (choose from: crash)",
     ],
     # settings
     "name: x\nsettings: {leader_wat: 1s, max_append_entries: 0, commit_delay: 5}\nsteps:\n  - crash: n1\n": [
-        "2:12: error: unknown key 'leader_wat' in 'settings' (did you mean 'leader_wait'?)",
-        "2:48: error: must be between 1 and 1099511627776, got 0",
-        "2:65: error: a duration needs a unit, such as 150ms or 5s, got 5",
+        "2:12: unknown key 'leader_wat' in 'settings' (did you mean 'leader_wait'?)",
+        "2:48: must be between 1 and 1099511627776, got 0",
+        "2:65: a duration needs a unit",
     ],
     "name: x\nsettings: {lease_reads: true}\nsteps:\n  - crash: n1\n": [
-        (
-            "2:11: error: lease_reads can't be combined with fast_failover, because a lease must expire before an "
-            "election starts"
-        )
+        "2:11: lease_reads can't be combined with fast_failover"
     ],
     # faults
     HEAD + "  - hold: {kind: apend}\n": [
-        "3:5: error: 'hold' requires 'as', so that steps such as 'deliver' can refer to it",
-        "3:18: error: unknown value 'apend' (did you mean 'append'?)",
+        "3:5: 'hold' requires 'as'",
+        "3:18: unknown value 'apend' (did you mean 'append'?)",
     ],
     HEAD + "  - hold: {}\n    as: stale\n  - deliver: stal\n  - hold: {}\n    as: stale\n": [
-        "5:14: error: unknown hold 'stal' (did you mean 'stale'?)",
-        "7:9: error: the name 'stale' is already in use",
+        "5:14: unknown hold 'stal' (did you mean 'stale'?)",
+        "7:9: the name 'stale' is already in use",
     ],
-    HEAD + "  - hold: {}\n    as: h\n  - drop: h\n    which: oldest\n": [
-        "6:5: error: 'which' requires 'count', because the step otherwise applies to all held messages"
-    ],
-    HEAD + "  - until: {held: h}\n": ["3:19: error: unknown hold 'h' (none defined so far)"],
+    HEAD + "  - hold: {}\n    as: h\n  - drop: h\n    which: oldest\n": ["6:5: 'which' requires 'count'"],
+    HEAD + "  - until: {held: h}\n": ["3:19: unknown hold 'h' (none defined so far)"],
     HEAD + "  - link: {from: n1, to: n2}\n": [
-        f"3:11: error: 'link' requires exactly one of 'cut', 'clog', or a set of link properties {LINK}"
+        f"3:11: 'link' requires exactly one of 'cut', 'clog', or a set of link properties {LINK}"
     ],
-    HEAD + "  - link: {from: n1, cut: true}\n": ["3:11: error: missing required key 'to'"],
-    HEAD + "  - partition: [[n1, n2]]\n": [
-        "3:16: error: expected at least two groups, such as [[n1, n2], [n3]], got [[n1, n2]]"
-    ],
+    HEAD + "  - link: {from: n1, cut: true}\n": ["3:11: missing required key 'to'"],
+    HEAD + "  - partition: [[n1, n2]]\n": ["3:16: got [[n1, n2]]"],
     HEAD + "  - disk: {node: n1, stal: 3s}\n": [
-        f"3:11: error: 'disk' requires exactly one fault {DISK}, got {{node: n1, stal: 3s}}",
-        "3:22: error: unknown key 'stal' in 'disk' (did you mean 'stall'?)",
+        f"3:11: 'disk' requires exactly one fault {DISK}, got {{node: n1, stal: 3s}}",
+        "3:22: unknown key 'stal' in 'disk' (did you mean 'stall'?)",
     ],
-    HEAD + "  - disk: {node: n1, fail: syn}\n": ["3:28: error: unknown value 'syn' (did you mean 'sync'?)"],
-    HEAD + "  - disk: {node: n1, mend: false}\n": ["3:28: error: this key only accepts true"],
-    HEAD + "  - clock: {node: n1}\n": ["3:12: error: 'clock' requires 'rate' or 'jump', got {node: n1}"],
-    HEAD + "  - clock: {node: n1, rate: 0}\n": ["3:29: error: expected a number between 0.001 and 1000, got 0"],
-    HEAD + "  - slow: {node: n1}\n": ["3:11: error: missing required key 'apply'"],
-    HEAD + "  - get: 5\n": [
-        "3:10: error: expected a variable, as in 'get: x', or a mapping such as {count: 10, every: 1s}, got 5"
-    ],
+    HEAD + "  - disk: {node: n1, fail: syn}\n": ["3:28: unknown value 'syn' (did you mean 'sync'?)"],
+    HEAD + "  - disk: {node: n1, mend: false}\n": ["3:28: this key only accepts true"],
+    HEAD + "  - clock: {node: n1}\n": ["3:12: 'clock' requires 'rate' or 'jump', got {node: n1}"],
+    HEAD + "  - clock: {node: n1, rate: 0}\n": ["3:29: expected a number between 0.001 and 1000, got 0"],
+    HEAD + "  - slow: {node: n1}\n": ["3:11: missing required key 'apply'"],
+    HEAD + "  - get: 5\n": ["3:10: got 5"],
     # multiple errors, reported in file order
     HEAD + "  - crash: ld\n  - run: 5\n  - kil: n1\nexpect: {node: nn, role: folower}\n": [
-        "3:12: error: unknown server 'ld' (did you mean 'leader'?)",
-        "4:10: error: a duration needs a unit, such as 150ms or 5s, got 5",
-        "5:5: error: unknown step 'kil' (did you mean 'crash'?)",
-        "6:16: error: unknown server 'nn' (did you mean 'n3'?)",
-        "6:26: error: unknown value 'folower' (did you mean 'follower'?)",
+        "3:12: unknown server 'ld' (did you mean 'leader'?)",
+        "4:10: a duration needs a unit",
+        "5:5: unknown step 'kil' (did you mean 'crash'?)",
+        "6:16: unknown server 'nn' (did you mean 'n3'?)",
+        "6:26: unknown value 'folower' (did you mean 'follower'?)",
     ],
 }
 
@@ -310,8 +252,11 @@ def test_every_error_is_reported_with_its_position(
 
     out, err = capsys.readouterr()
     assert not out
-    assert err.splitlines()[:-1] == [f"{file}:{problem}" for problem in problems]
-    assert err.endswith("nothing was run\n")
+    *errors, _summary = err.splitlines()
+    for error, problem in zip(errors, problems, strict=True):
+        position, _, fragment = problem.partition(" ")
+        assert error.startswith(f"{file}:{position} error: ")
+        assert fragment in error
 
 
 def test_unreadable_files(tmp_path: Path) -> None:

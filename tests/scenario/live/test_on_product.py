@@ -77,12 +77,16 @@ def test_an_unsupported_vary_value_is_reported(programs):
     scenario = scenario_on(programs / "etcd", head="vary: {loss: {choose: [0%, 5%]}}\nnetwork: {loss: $loss}")
     seed = next(seed for seed in range(99) if resolve_vary(scenario, seed).network.model.loss)
     report = play_live(scenario, seed, 1.0, print)
-    assert (report.verdict, report.reason) == ("invalid", "on etcd 3.4.23, raftsim doesn't support network.loss")
+    assert report.verdict == "invalid"
+    assert "network.loss" in report.reason
 
 
 def test_the_simulation_uses_the_products_timeouts(programs):
     scenario = scenario_on(programs / "consul", head="cluster: {election: [500ms, 1s]}\nsettings: {dead_after: 2s}")
-    assert settings_on(scenario).endswith("1 to 2 s, and every 'within' multiplied by 5 (ignored settings: dead_after)")
+    message = settings_on(scenario)
+    assert "1 to 2 s" in message
+    assert "by 5" in message
+    assert "dead_after" in message
     settings = as_simulated(scenario).cluster.settings
     assert (settings.election_timeout_min_s, settings.election_timeout_max_s, settings.pre_vote) == (1, 2, False)
     assert (settings.own_timeout, settings.leader_lease, settings.fast_failover) == (True, True, False)

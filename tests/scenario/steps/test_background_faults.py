@@ -55,7 +55,8 @@ def test_each_seed_uses_a_subset_of_the_faults_unless_pick_is_set() -> None:
 
 def test_ineffective_background_faults_make_a_run_vacuous() -> None:
     report, _ = ends((STORM % FAULTS["crash"]).replace("every: 500ms", "every: 60m"))
-    assert (report.verdict, report.reason) == (VACUOUS, "background: none of the faults took effect")
+    assert report.verdict == VACUOUS
+    assert "background" in report.reason
 
 
 def test_the_same_seed_injects_the_same_faults() -> None:

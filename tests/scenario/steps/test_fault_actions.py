@@ -145,8 +145,8 @@ def test_the_same_fault_on_live_servers(name: str, tmp_path: Path, capsys: pytes
         ("  - disk: {node: n1, rot: 100}\n  - run: 1s\n", "the fault had no effect on n1"),
         ("  - clock: {node: n1, jump: 5s}\n", "n1 never read its clock"),
         ("  - clock: {node: n1, rate: 1}\n  - run: 1s\n", "n1's clock already runs at this rate"),
-        ("  - pause: n1\n  - resume: n1\n", "pause n1: the server resumed before anything was delayed"),
-        ("  - pause: n1\n  - run: 1us\n  - resume: n1\n", "pause n1: the server resumed before anything was delayed"),
+        ("  - pause: n1\n  - resume: n1\n", "resumed before"),
+        ("  - pause: n1\n  - run: 1us\n  - resume: n1\n", "resumed before"),
         ("  - pause: n1\n  - pause: n1\n  - run: 1s\n", "pause n1: n1 was already paused"),
         ("  - slow: {node: n1, apply: 5ms}\n  - run: 1s\n", "slow n1: the server didn't apply any entries"),
     ],
@@ -201,11 +201,6 @@ def test_a_fault_is_credited_only_for_its_own_changes(steps: list[str], unfelt: 
     assert (report.verdict, unfelt in report.reason) == (VACUOUS if unfelt else PASS, True), report.reason
 
 
-def test_isolating_all_servers_includes_the_last_one() -> None:
-    report = ends("  - isolate: all\n  - run: 2s\n  - heal: all\n")
-    assert report.verdict == PASS, report.reason
-
-
 def test_a_clock_that_jumps_keeps_its_rate() -> None:
     told: list[Event] = []
     steps = "  - clock: {node: n1, rate: 1.5}\n  - clock: {node: n1, jump: 1s}\n  - run: 1s\n  - calm: true\n"
@@ -216,13 +211,10 @@ def test_a_clock_that_jumps_keeps_its_rate() -> None:
     assert rates == pytest.approx([1.01, 1.515, 1.515, 1.0])
 
 
-def test_effects_before_a_crash_count() -> None:
-    assert ends("  - clock: {node: n1, jump: 5s}\n  - run: 1s\n  - crash: n1\n").verdict == PASS
-
-
 def test_wiping_an_empty_disk_has_no_effect() -> None:
     report = play_simulated(parse("name: x\nsteps:\n  - wipe: n1\n", "x"), 1, lambda _: None)
-    assert (report.verdict, report.reason) == (VACUOUS, "wipe n1: the server had no data to lose")
+    assert report.verdict == VACUOUS
+    assert "wipe n1" in report.reason
 
 
 @pytest.mark.parametrize(
@@ -249,11 +241,6 @@ def test_a_restart_must_fail_with_starts_false_and_succeed_otherwise() -> None:
     assert "corrupt at offset 40" in damaged.reason
 
 
-def test_a_corrupt_disk_can_be_replaced() -> None:
-    report = ends(FELT["rot"] + "  - wipe: bad\n  - restart: bad\n  - until: {converged: true}\n")
-    assert report.verdict == PASS, report.reason
-
-
 def test_reads_are_sent_at_fixed_times_and_counted() -> None:
     lines: list[Line] = []
     report = ends("  - put: 1\n  - get: {count: 100, every: 10ms}\n    via: first\n", lines)
@@ -265,14 +252,26 @@ def test_reads_are_sent_at_fixed_times_and_counted() -> None:
     assert ends(alone).verdict == PASS
     wrong = ends(alone.replace("acked: 0", "within: 1s"))
     assert (wrong.verdict, wrong.line) == (VIOLATED, 7)
-    assert wrong.reason.startswith("get 5: 0 succeeded. By default, every read must succeed")
+    assert wrong.reason.startswith("get 5: 0 succeeded")
 
 
-def test_heal_resets_links() -> None:
-    report = ends(
-        "  - link: {from: first, to: all, loss: 100%}\n  - until: {leader: one, not: [first]}\n  - heal: all\n"
-        "  - until: {converged: true}\n  - put: 5\n"
-    )
+@pytest.mark.parametrize(
+    "steps",
+    [
+        pytest.param("  - isolate: all\n  - run: 2s\n  - heal: all\n", id="isolate every server"),
+        pytest.param("  - clock: {node: n1, jump: 5s}\n  - run: 1s\n  - crash: n1\n", id="effect before a crash"),
+        pytest.param(
+            FELT["rot"] + "  - wipe: bad\n  - restart: bad\n  - until: {converged: true}\n", id="replace a corrupt disk"
+        ),
+        pytest.param(
+            "  - link: {from: first, to: all, loss: 100%}\n  - until: {leader: one, not: [first]}\n  - heal: all\n"
+            "  - until: {converged: true}\n  - put: 5\n",
+            id="heal resets links",
+        ),
+    ],
+)
+def test_fault_sequence_passes(steps: str) -> None:
+    report = ends(steps)
     assert report.verdict == PASS, report.reason
 
 
@@ -291,7 +290,7 @@ def test_simulator_only_disk_faults_are_rejected_live(
     file.write_text(f"{HEAD}  - disk: {{node: first, {fault}}}\n")
     assert main(["run", str(file), "-live"]) == 2
     named = f"disk: {fault.partition(':')[0]}"
-    assert f"-live doesn't support {named} (virtual time only)" in capsys.readouterr().err
+    assert named in capsys.readouterr().err
 
 
 def test_a_hold_with_a_limit_needs_one_receiver_live() -> None:

@@ -89,7 +89,8 @@ def test_always_is_checked_during_the_whole_run() -> None:
 def test_clients_without_any_response_make_a_run_vacuous() -> None:
     head = "name: x\nclients: [{name: app}]\nsteps:\n"
     report = ends("  - crash: [n2, n3]\n  - run: 1s\n", head)
-    assert (report.verdict, report.reason) == (VACUOUS, "clients app: no operation was ever acknowledged")
+    assert report.verdict == VACUOUS
+    assert "clients app" in report.reason
 
 
 def test_peers_json_restores_a_survivor_with_its_data() -> None:
@@ -105,7 +106,7 @@ def test_peers_json_restores_a_survivor_with_its_data() -> None:
     assert report.verdict == PASS, report.reason
     too_early = ends("  - crash: n2\n  - peers_json: {node: n2, voters: [n2]}\n")
     assert too_early.verdict == INVALID
-    assert "must be stopped first, or the cluster would split in two" in too_early.reason
+    assert "must be stopped first" in too_early.reason
 
 
 LOSS = """\

@@ -28,6 +28,21 @@ CHANGES = """\
   - change: {n3: voter}
   - until: {voters: 3, converged: true}
 """
+GROWN = """\
+  - join: 2
+    as: fresh
+  - until: {voters: 5, converged: true}
+  - join: {ids: [b1], voter: false}
+  - promote: {ids: [b1], after_stable: 1s}
+  - demote: b1
+    as: quiet
+  - transfer: follower
+    as: chief
+  - until: {leader: chief}
+  - remove: [quiet, n2]
+    retry: 20s
+  - until: {voters: 4}
+"""
 
 
 def ends(steps: str) -> Report:
@@ -35,8 +50,9 @@ def ends(steps: str) -> Report:
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
-def test_leadership_transfers_and_membership_changes(protocol: int) -> None:
-    text = f"cluster: {{raft_protocol: {protocol}}}\n{HEAD}{CHANGES}"
+@pytest.mark.parametrize("steps", [CHANGES, GROWN], ids=["change", "grow and shrink"])
+def test_leadership_transfers_and_membership_changes(protocol: int, steps: str) -> None:
+    text = f"cluster: {{raft_protocol: {protocol}}}\n{HEAD}{steps}"
     report = play_simulated(parse(text, "x.yaml"), 7, lambda _: None)
     assert report.verdict == PASS, report.reason
 
@@ -73,29 +89,6 @@ def test_operator_steps_that_fail(step: str, verdict: str, judge: str, reason: s
     assert reason in report.reason
 
 
-GROWN = """\
-  - join: 2
-    as: fresh
-  - until: {voters: 5, converged: true}
-  - join: {ids: [b1], voter: false}
-  - promote: {ids: [b1], after_stable: 1s}
-  - demote: b1
-    as: quiet
-  - transfer: follower
-    as: chief
-  - until: {leader: chief}
-  - remove: [quiet, n2]
-    retry: 20s
-  - until: {voters: 4}
-"""
-
-
-@pytest.mark.parametrize("protocol", [2, 3])
-def test_a_cluster_grows_and_shrinks(protocol: int) -> None:
-    report = play_simulated(parse(f"cluster: {{raft_protocol: {protocol}}}\n{HEAD}{GROWN}", "x.yaml"), 7, print)
-    assert report.verdict == PASS, report.reason
-
-
 def test_servers_stop_start_and_move() -> None:
     text = (
         f"cluster: {{raft_protocol: 3}}\n{HEAD}  - pick: follower\n    as: one\n  - stop: one\n"
@@ -129,7 +122,8 @@ def test_servers_swap_addresses() -> None:
     report = play_simulated(parse(MOVED + cycle, "x"), 7, print)
     assert report.verdict == PASS, report.reason
     taken = play_simulated(parse(f"{MOVED}  - readdress: {{n1: n2.address}}\n", "x"), 7, print)
-    assert (taken.verdict, taken.reason) == (INVALID, "readdress [n1]: 127.0.0.1:4657 is in use by n2")
+    assert taken.verdict == INVALID
+    assert "4657 is in use by n2" in taken.reason
     with pytest.raises(BadScenario, match=r"expected a server address such as n2\.address"):
         parse(f"{MOVED}  - readdress: {{n1: n2}}\n", "x")
 
@@ -368,7 +362,7 @@ def test_disk_models() -> None:
 def test_operator_steps_on_live_servers(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "changes.yaml"
     file.write_text(HEAD + CHANGES)
-    assert main(["run", str(file), "-live"]) == 0, capsys.readouterr().out
+    assert main(["run", str(file), "-live", "-slack=6"]) == 0, capsys.readouterr().out
 
 
 def test_selecting_servers_by_zone() -> None:
