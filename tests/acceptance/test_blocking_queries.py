@@ -13,7 +13,7 @@ import pytest
 from raftsim.local_cluster.cluster import LocalCluster
 
 pytestmark = pytest.mark.live
-PATIENCE_S = 60
+PATIENCE_S = 60  # shorter than `wait=5m`, so a query that misses a change fails the test
 
 
 def call(cluster: LocalCluster, name: str, method: str, target: str, body: object = None) -> tuple[int, int, Any]:
@@ -35,17 +35,15 @@ def test_readers_on_every_server_wake_and_nothing_wakes_for_a_neighbour(shared_c
     with ThreadPoolExecutor() as pool:
         targets = [f"/v1/var/a?index={first}", f"/v1/vars?prefix=a&index={first + 1}", f"/v1/var/a?stale&index={first}"]
         waiting = [
-            pool.submit(call, shared_cluster, name, "GET", f"{target}&wait=45s")
+            pool.submit(call, shared_cluster, name, "GET", f"{target}&wait=5m")
             for name in shared_cluster.nodes
             for target in targets
         ]
-        absent = pool.submit(call, shared_cluster, leader, "GET", f"/v1/var/z?index={first + 1}&wait=45s")
-        _, neighbour, _ = call(shared_cluster, leader, "PUT", "/v1/var/b", {"Items": {"k": "1"}})
-        assert neighbour == first + 1
-        began = time.monotonic()
+        absent = pool.submit(call, shared_cluster, leader, "GET", f"/v1/var/z?index={first + 1}&wait=5m")
+        _, unrelated, _ = call(shared_cluster, leader, "PUT", "/v1/var/b", {"Items": {"k": "1"}})
+        assert unrelated == first + 1
         _, second, _ = call(shared_cluster, leader, "PUT", "/v1/var/a", {"Items": {"k": "2"}})
         answers = [future.result() for future in waiting]
-        assert time.monotonic() - began < 40  # the change ended the query, not its timeout
         assert {(status, index) for status, index, _ in answers} == {(200, second)}
         assert {body["Items"]["k"] for _, _, body in answers if isinstance(body, dict)} == {"2"}
         assert absent.result() == (404, second, "variable not found")
@@ -58,5 +56,5 @@ def test_when_the_wait_is_over_the_answer_is_what_there_is(shared_cluster: Local
     assert call(shared_cluster, follower, "GET", f"/v1/var/a?index={index}&wait=300ms") == (200, index, written)
     assert time.monotonic() - began >= 0.3
     assert call(shared_cluster, follower, "DELETE", "/v1/var/a")[0] == 204
-    status, removed, _ = call(shared_cluster, follower, "GET", f"/v1/var/a?index={index}&wait=45s")
+    status, removed, _ = call(shared_cluster, follower, "GET", f"/v1/var/a?index={index}&wait=5m")
     assert (status, removed) == (404, index + 1)

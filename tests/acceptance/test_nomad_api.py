@@ -65,6 +65,7 @@ def test_agent_join(start: Callable[..., ShimServer]) -> None:
 def test_agent_force_leave(client: Client) -> None:
     client.agent.force_leave("nope")
     client.agent.force_leave("nope", prune=True)
+    assert [member.status for member in client.agent.members().members or []] == ["alive"]
 
 
 def test_agent_force_leave_with_prune_forgets_a_stopped_server(start: Callable[..., ShimServer]) -> None:

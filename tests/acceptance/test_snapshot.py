@@ -13,6 +13,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.server.storage.snapshot_archive import META, STATE, SUMS
+from tests.agent.processes import wait_until
 from tests.server.storage.craft import members, meta, packed, sums
 
 pytestmark = pytest.mark.live
@@ -140,5 +141,4 @@ def test_three_servers(new_cluster: Callable[..., LocalCluster]) -> None:
     assert ask(follower, "GET", "/v1/operator/raft/configuration")[2] == before
     assert {server.term for server in cluster.status()} == {term}
 
-    own = {address: saved(address, "?stale") for address in (leader, follower, other)}
-    assert len({sha256(members(archive)[STATE]).digest() for archive in own.values()}) == 1
+    wait_until(lambda: len({members(saved(address, "?stale"))[STATE] for address in (leader, follower, other)}) == 1)

@@ -29,19 +29,12 @@ CALM_BOUND_S = 60.0  # generous: this machine may be busy
 NewCluster = Callable[..., LocalCluster]
 
 
-@pytest.mark.timeout(240)
-async def test_a_short_storm(new_cluster: NewCluster, tmp_path: Path) -> None:
-    await storm(new_cluster(SERVERS, faults=True), tmp_path, for_s=6, seed=1)
-
-
-@pytest.mark.soak
-@pytest.mark.timeout(2_400)
-async def test_ten_minutes(new_cluster: NewCluster, tmp_path: Path) -> None:
-    await storm(new_cluster(SERVERS, faults=True), tmp_path, for_s=600, seed=2)
-
-
-async def storm(cluster: LocalCluster, directory: Path, for_s: float, seed: int) -> None:
-    """Run clients and faults for `for_s` seconds, repair the cluster, read every key and check the history."""
+@pytest.mark.parametrize(
+    ("for_s", "seed"), [(6, 1), pytest.param(600, 2, marks=[pytest.mark.soak, pytest.mark.timeout(2_400)])]
+)
+async def test_a_short_storm(new_cluster: NewCluster, tmp_path: Path, for_s: float, seed: int) -> None:
+    """Run clients and faults for `for_s` seconds, repair the cluster, read every key, and check the history."""
+    cluster = new_cluster(SERVERS, faults=True)
     addresses = [node.plan.rpc_address for node in cluster.nodes.values()]
     nemesis = Nemesis(cluster, Random(f"{seed}/nemesis"), 0.5, 3.0)
     until = time.monotonic() + for_s
@@ -69,8 +62,8 @@ async def storm(cluster: LocalCluster, directory: Path, for_s: float, seed: int)
     print(json.dumps(report | verdicts))  # noqa: T201 - the result of a soak test
     if problems:
         lines = [f"{operation} index {operation.index}\n" for operation in history]
-        (directory / "history.txt").write_text("".join(lines))
-    assert problems == [], f"see {directory / 'history.txt'}"
+        (tmp_path / "history.txt").write_text("".join(lines))
+    assert problems == [], f"see {tmp_path / 'history.txt'}"
     assert_not_vacuous(outcomes, nemesis)
 
 

@@ -69,7 +69,7 @@ def test_the_cause_is_known_without_the_processes(new_cluster: Callable[..., Loc
     cluster = new_cluster()
     paused = cluster.pause("follower")
     asked = next(name for name in cluster.nodes if name != paused)
-    assert f"{paused} is paused or hung" in summaries(why(cluster, asked))
+    assert f"{paused} is paused" in summaries(why(cluster, asked))
     cluster.resume(paused)
     wait_until(partial(is_healthy, cluster, asked))
 

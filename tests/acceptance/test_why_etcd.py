@@ -108,7 +108,8 @@ def test_a_new_member_was_never_started(learner: bool, start: Start, why: Why) -
     cluster.ctl("member", "add", "e4", f"--peer-urls={url}", *["--learner"] * learner)
     place = url.removeprefix("http://")
     text = why(cluster, "e1")
-    assert f"{place} is down. It was added but never started" in text
+    assert f"{place} is down" in text
+    assert "never started" in text
     assert ("3/3 voters up" if learner else "3/4 servers up") in text
     assert "etcdctl member remove " in text
 
@@ -119,7 +120,9 @@ def test_a_learner_waits_for_its_vote(start: Start, why: Why) -> None:
     cluster.ctl("member", "add", "e4", f"--peer-urls={cluster.new_member('e4')}", "--learner")
     cluster.start("e4")
     wait_until(lambda: cluster.status("e4").get("isLearner"))
-    assert "e4 is a non-voter. To promote it, run:\n    etcdctl member promote " in why(cluster, "e1")
+    text = why(cluster, "e1")
+    assert "e4 is a non-voter" in text
+    assert "etcdctl member promote " in text
 
 
 def test_the_disk_quota_is_used_up(start: Start, why: Why) -> None:

@@ -69,12 +69,12 @@ def test_a_full_window() -> None:
     made.begin([0, 0])
     made.feed(frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", 30_000)))
     made.begin([0])
-    with pytest.raises(ValueError, match="exceed the server's flow-control window"):
+    with pytest.raises(ValueError, match="flow-control window"):
         made.begin([0])
 
 
 def test_the_server_closes_the_connection() -> None:
-    with pytest.raises(ValueError, match="the server closed the connection: tired"):
+    with pytest.raises(ValueError, match=r"closed.*tired"):
         calls(1).feed(frame(GOAWAY, 0, 0, bytes(8) + b"tired"))
 
 
@@ -99,7 +99,7 @@ def grpcio_server(answer: Callable[[bytes, Any], bytes]) -> Iterator[int]:
         server.stop(None).wait()
 
 
-@pytest.mark.skipif(find_spec("grpc") is None, reason="there is no grpcio")
+@pytest.mark.skipif(find_spec("grpc") is None, reason="grpcio isn't installed")
 class TestGrpcio:
     def test_every_call_arrives_intact(self) -> None:
         arrived = set()

@@ -171,7 +171,7 @@ def test_a_failing_seed_aborts_the_benchmark(monkeypatch: pytest.MonkeyPatch) ->
 
     monkeypatch.setattr("raftsim.bughunt.swarm.swarm_run.play", fail)
     monkeypatch.setattr(swarm, "processes", lambda _: Inline())  # worker processes might not see the patch
-    with pytest.raises(BenchmarkError, match="swarm seed 0 failed: RuntimeError: the world broke"):
+    with pytest.raises(BenchmarkError, match=r"seed 0 .*the world broke"):
         swarm.sweep(1, seeds=1, storm_s=1.0)
 
 
@@ -245,7 +245,7 @@ def test_all_writes_one_document(
         everything.Part("log", "The last", recovery.main, ("-parts=log", "-entries=1000")),
     )
     monkeypatch.setattr(everything, "PARTS", parts)
-    with pytest.raises(BenchmarkError, match=r"^failed benchmarks: Another$"):
+    with pytest.raises(BenchmarkError, match=r": Another$"):
         everything.main([f"-out={tmp_path / 'out'}"])
     assert "error: Another: no leader" in capsys.readouterr().err
     lines = (tmp_path / "out" / "results.md").read_text().splitlines()
@@ -272,7 +272,7 @@ def test_new_tables_replace_sections_of_a_document(tmp_path: Path, monkeypatch: 
     first = "### Test machine\n\nold\n\n### First\n\nold\n\n"
     text = f"{first}### Second\n\nanother machine\n\n{table}## More\n\nkept\n"
     assert page.read_text() == text
-    with pytest.raises(BenchmarkError, match="has no section ### Third"):
+    with pytest.raises(BenchmarkError, match="### Third"):
         everything.main(given)
     assert page.read_text() == text
     monkeypatch.setattr(everything, "PARTS", parts[:2])

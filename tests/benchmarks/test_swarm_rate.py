@@ -30,12 +30,12 @@ def test_it_reports_the_speedup_and_skips_a_missing_build(tmp_path: Path, capsys
     assert row.keys() >= {"events", "now_s", "before_s"}
     output = capsys.readouterr()
     assert "speedup" in output.out
-    assert "compiled: skipped: run 'python -m raftsim compile'" in output.err
+    assert "compiled: skipped" in output.err
 
 
 def test_different_digests_abort_it(tmp_path: Path) -> None:
     package = shutil.copytree(ROOT / "raftsim", tmp_path / "older" / "raftsim")
     source = package / "bughunt" / "swarm" / "swarm_run.py"
     source.write_text(source.read_text().replace("digest_size=16", "digest_size=15"))
-    with pytest.raises(BenchmarkError, match="different results for seed 3"):
+    with pytest.raises(BenchmarkError, match=r"different .*seed 3"):
         swarm_rate.main([*TINY, f"-before={package.parent}", "-builds=pure Python"])

@@ -21,23 +21,20 @@ STORED = [
 ]
 
 
-def begins_with(new: object, old: object) -> bool:
+def starts_with(new: object, old: object) -> bool:
     """Whether `new` has the fields of `old`, and perhaps more at the end of a tuple."""
     if isinstance(new, tuple) and isinstance(old, tuple):
-        return len(new) >= len(old) and all(starmap(begins_with, zip(new, old, strict=False)))
+        return len(new) >= len(old) and all(starmap(starts_with, zip(new, old, strict=False)))
     return new == old
 
 
 @pytest.mark.parametrize(("name", "payload"), STORED)
 def test_a_message_of_an_earlier_release_is_read(name: str, payload: bytes) -> None:
-    """A new field needs a default in its `Form` (`later`), since earlier servers do not send it."""
-    assert recorded_name(type(decode(payload))) == name.split(maxsplit=1)[0]
-
-
-@pytest.mark.parametrize(("name", "payload"), STORED)
-def test_an_earlier_release_finds_the_fields_that_it_knows(name: str, payload: bytes) -> None:
-    again = encode(decode(payload))[HEADER_BYTES:]
-    assert begins_with(unpack(again), unpack(payload)), name
+    """A new field must come last, and needs a default in its `Form` (`later`) because older servers don't send it."""
+    message = decode(payload)
+    assert recorded_name(type(message)) == name.split(maxsplit=1)[0]
+    reencoded = encode(message)[HEADER_BYTES:]
+    assert starts_with(unpack(reencoded), unpack(payload)), name
 
 
 def test_an_autopilot_change_keeps_its_recorded_type() -> None:

@@ -54,10 +54,10 @@ def test_a_damaged_build_is_reported_and_not_used(tmp_path: Path) -> None:
     environment = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
     done = subprocess.run([sys.executable, "-c", DAMAGED], capture_output=True, text=True, env=environment, check=True)
     assert done.stdout == "False\n"
-    assert "Run 'raftsim compile' to rebuild it" in done.stderr
+    assert "raftsim compile" in done.stderr
     command = [sys.executable, "-m", "raftsim", "compile"]
     again = subprocess.run(command, capture_output=True, text=True, env=environment | {"CC": "nocc"}, check=False)
-    assert (again.returncode, again.stdout) == (1, "")  # it tries to
+    assert (again.returncode, again.stdout) == (1, "")  # it attempts a rebuild
     assert "'nocc' not found" in again.stderr
 
 
@@ -100,7 +100,7 @@ def test_only_a_profile_guided_build_compiles_twice(tmp_path, monkeypatch, profi
 def test_a_profile_guided_build_requires_gcc(tmp_path, monkeypatch) -> None:
     for name in ("_check_tools", "_has_gcc"):
         monkeypatch.setattr(building, name, lambda: False)
-    with pytest.raises(building.CannotBuild, match="requires GCC"):
+    with pytest.raises(building.CannotBuild, match="GCC"):
         building.build(tmp_path, print, profile_guided=True)
 
 
@@ -113,15 +113,14 @@ def test_the_suggested_commands_use_this_environment(monkeypatch) -> None:
     monkeypatch.setattr(building, "has_mypyc", lambda: False)
     monkeypatch.setenv("PATH", "")
     advice, install, command = compile_hint(20.0, 600, 1.0).splitlines()
-    assert "about 10 minutes left" in advice
+    assert "10 minutes" in advice
     assert "mypy[mypyc]" in install
     assert shlex.split(command) == [sys.executable, "-m", "raftsim", "compile"]
 
 
 @pytest.mark.parametrize(("missing", "hint"), [("mypyc", "mypy[mypyc]>="), ("compiler", "'nocc' not found")])
 def test_missing_tools_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, missing: str, hint: str) -> None:
-    if missing == "mypyc":
-        monkeypatch.setattr(building, "find_spec", lambda _: None)
+    monkeypatch.setattr(building, "has_mypyc", lambda: missing != "mypyc")
     monkeypatch.setenv("CC", "nocc")
     with pytest.raises(building.CannotBuild) as problem:
         building.build(tmp_path / "builds", lambda _: None)

@@ -15,6 +15,7 @@ import pytest
 
 from benchmarks.compiled_form import CompiledForm
 from raftsim.cli.compiled_form import builds_folder
+from raftsim.compiled import build as building
 from tests.cli.terminal import environment
 
 pytestmark = [pytest.mark.timeout(1800)]
@@ -52,10 +53,12 @@ STORM = "1s"
 
 @pytest.fixture(scope="module")
 def home() -> Path:
-    """The state folder with the compiled form."""
+    """Return the state directory, which contains the compiled build."""
+    try:
+        building._check_tools()
+    except building.CannotBuild as missing:
+        pytest.skip(str(missing))
     done = subprocess.run([sys.executable, "-m", "raftsim", "compile"], capture_output=True, text=True, check=False)
-    if done.returncode and " missing " in done.stderr:
-        pytest.skip(done.stderr)  # such as the C compiler
     assert done.returncode == 0, done.stderr
     return builds_folder().parent
 

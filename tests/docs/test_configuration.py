@@ -52,12 +52,14 @@ def test_every_key_is_there() -> None:
     assert list(KEYS.column("Description")) == list(config_schema.KEYS)
 
 
-@pytest.mark.parametrize(("key", "text"), KEYS.column("Default").items())
+@pytest.mark.parametrize(
+    ("key", "text"), [(key, text) for key, text in KEYS.column("Default").items() if text not in RELATIVE]
+)
 def test_default(key: str, text: str) -> None:
     default = config_schema.KEYS[key].default
     if text in NO_VALUE:
         assert default in (None, ())
-    elif text not in RELATIVE:
+    else:
         assert default == written(text)
 
 

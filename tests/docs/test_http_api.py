@@ -78,9 +78,7 @@ def test_every_header_that_is_sent_is_there() -> None:
         for source in SOURCES
         for name in re.findall(r'(?:"|\\n)((?:X-|Raftsim)[\w-]*)(?:"|: )', source.read_text())
     }
-    assert set(table(PAGE, "Headers").column("Description")) == {name for name in literals if name != "Raftsim"} | {
-        "Raftsim"
-    }
+    assert set(table(PAGE, "Headers").column("Description")) == literals | {"Raftsim"}
 
 
 def test_every_outcome_is_there_in_its_words() -> None:

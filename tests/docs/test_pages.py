@@ -19,8 +19,6 @@ NOTHING_TO_RUN = {
     "reference/scenarios.md",
     "benchmarks.md",
 }
-LIVE = [page for page in PAGES if is_live(page)]
-QUIET = [page for page in PAGES if page not in LIVE]
 
 
 def play(page: Path, directory: Path) -> None:
@@ -30,13 +28,9 @@ def play(page: Path, directory: Path) -> None:
     assert not found, "\n\n".join(map(str, found))
 
 
-@pytest.mark.live
-@pytest.mark.parametrize("page", LIVE, ids=name_of)
-def test_page_with_servers(page: Path, tmp_path: Path) -> None:
-    play(page, tmp_path)
-
-
-@pytest.mark.parametrize("page", QUIET, ids=name_of)
+@pytest.mark.parametrize(
+    "page", [pytest.param(page, marks=[pytest.mark.live] if is_live(page) else []) for page in PAGES], ids=name_of
+)
 def test_page(page: Path, tmp_path: Path) -> None:
     play(page, tmp_path)
 

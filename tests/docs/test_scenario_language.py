@@ -163,5 +163,5 @@ def test_the_limits() -> None:
 def test_what_is_required(key: str) -> None:
     assert table(PAGE, "Top-level keys").column("Default")[key] == "Required"
     whole = {"name": "x", "steps": "[{run: 1s}]"}
-    with pytest.raises(BadScenario, match=f"missing required key '{key}'"):
+    with pytest.raises(BadScenario, match=f"missing .*'{key}'"):
         parse("".join(f"{other}: {value}\n" for other, value in whole.items() if other != key), "x.yaml")

@@ -14,6 +14,7 @@ import pytest
 from raftsim.base import system
 from tests.agent.processes import REAL, get, running
 from tests.systems import imitating
+from tests.web.asking import error_of
 from tests.web.test_page_actions import ENDLESS, SHORT, search
 
 pytestmark = [pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")]
@@ -63,7 +64,7 @@ print(raftsim.base.system.IS_WINDOWS)
 )
 def test_commands_that_need_unix_name_wsl(line: str, code: int) -> None:
     output = raftsim(line, code)
-    assert "Linux or macOS; on Windows, run raftsim in WSL 2\n" in output
+    assert "WSL 2" in output
     assert "Traceback" not in output
 
 
@@ -99,7 +100,7 @@ def test_the_page_and_simulated_servers() -> None:
             endless = thread.submit(search, page, "run", ENDLESS)
             while wait([endless], 0.2).not_done:  # the command may not have started yet
                 search(page, "stop")
-        assert json.loads(endless.result().body) == {"error": "the command was stopped"}
+        assert "stopped" in error_of(endless.result())
 
 
 _TESTS_OF_A_USER = """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from contextlib import closing
 from email.message import Message
 from http.client import HTTPConnection
@@ -22,3 +23,9 @@ def ask(address: str, path: str, method: str = "GET", body: str | None = None, *
         connection.request(method, path, body, headers={"Connection": "close", **headers})
         with connection.getresponse() as answer:
             return Answer(answer.status, answer.headers, answer.read())
+
+
+def error_of(answer: Answer) -> str:
+    """Return the error message of a failed action. The server reports it as JSON, with status 200."""
+    assert answer.status == 200
+    return json.loads(answer.body)["error"]

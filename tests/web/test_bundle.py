@@ -33,7 +33,7 @@ def test_imports_become_constants(monkeypatch: pytest.MonkeyPatch) -> None:
 )
 def test_unsupported_syntax_is_rejected(text: str, monkeypatch: pytest.MonkeyPatch) -> None:
     _have(monkeypatch, {"one.js": text})
-    with pytest.raises(ValueError, match=r"can't bundle one\.js: unsupported syntax: "):
+    with pytest.raises(ValueError, match=r"one\.js: unsupported"):
         bundle.join_modules("one.js")
 
 

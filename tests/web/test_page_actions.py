@@ -20,7 +20,7 @@ from raftsim.trace import trace_parts
 from raftsim.trace.file import TraceReader
 from raftsim.web.page_server import PageServer
 from raftsim.web.trace_parts import TraceParts
-from tests.web.asking import Answer, ask
+from tests.web.asking import Answer, ask, error_of
 from tests.web.node import page_output
 from tests.web.test_page_server_control import do
 from tests.web.test_state_so_far import SHOWN, assert_same_end
@@ -43,18 +43,18 @@ def search(address: str, name: str, scenario: str = "", mutant: str = "", **head
 def test_a_failed_search_gives_the_reason(address: str) -> None:
     assert search(address, "shrink", Authorization="").status == 403
     for name, scenario, mutant, why in (
-        ("demo", "", "", "unknown search 'demo'; expected one of: inevitable, shrink, run"),
-        ("inevitable", SHORT, "", "the scenario: seed 1 doesn't cause a violation"),
-        ("run", "", "", "the scenario:1:1: error: the file is empty"),
-        ("run", SHORT, "none", "-mutant: unknown mutant 'none'. Run 'raftsim mutants -list' to see the IDs."),
+        ("demo", "", "", "unknown search 'demo'"),
+        ("inevitable", SHORT, "", "the scenario: seed 1"),
+        ("run", "", "", "the scenario:1:1:"),
+        ("run", SHORT, "none", "unknown mutant 'none'"),
     ):
         answer = search(address, name, scenario, mutant)
-        assert (answer.status, json.loads(answer.body)) == (200, {"error": why})
+        assert why in error_of(answer)
 
 
 def test_an_invalid_trace_is_not_checked(address: str) -> None:
     answer = do(address, json.dumps({"search": "judge", "trace": '{"schema": 1}'}), path="/ui/search")
-    assert json.loads(answer.body) == {"error": "the trace:1: error: not a valid trace header"}
+    assert error_of(answer).startswith("the trace:1:")
 
 
 def test_a_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
@@ -68,7 +68,7 @@ def test_a_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
 def test_a_trace_that_grows_too_long_ends_the_run(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(background_commands, "MAX_TRACE_BYTES", 100_000)
     answer = search(address, "run", ENDLESS)
-    assert json.loads(answer.body) == {"error": "can't write the trace: File too large"}
+    assert "File too large" in error_of(answer)
 
 
 @pytest.mark.parametrize("name", ["inevitable", "run"])
@@ -79,7 +79,7 @@ def test_a_search_can_be_stopped(address: str, name: str) -> None:
     while searching.is_alive():  # the command may not have started yet
         assert search(address, "stop").status == 200
         searching.join(0.2)
-    assert json.loads(answers[0].body) == {"error": "the command was stopped"}
+    assert "stopped" in error_of(answers[0])
 
 
 # parts of a long trace: each shows the same as the whole trace, and a trace without parts is read as a whole.

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import time
 from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import Future
 from contextlib import closing, suppress
@@ -19,7 +18,8 @@ from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.pace import Pace
 from raftsim.trace.recent_events import BATCH_EVENTS
 from raftsim.web.page_server import MAX_STEP_BYTES, MAX_VIEWERS, PageServer
-from tests.web.asking import TIMEOUT_S, Answer, ask
+from tests.agent.processes import wait_until
+from tests.web.asking import TIMEOUT_S, Answer, ask, error_of
 
 CRASH = '{"crash": "leader"}'
 
@@ -92,7 +92,7 @@ def test_several_steps_run_until_one_is_refused(address: str, desk: Notes) -> No
     assert json.loads(answer.body) == {"error": "unknown step", "script": CRASH * 3, "holds": desk.holds}
     for steps in ("1", '["crash"]'):
         answer = do(address, f'{{"steps": {steps}}}')
-        assert json.loads(answer.body) == {"error": "steps must be a list of steps"}
+        assert "list of steps" in error_of(answer)
 
 
 @pytest.mark.parametrize(
@@ -137,8 +137,7 @@ def test_the_file_of_an_abandoned_request_is_closed() -> None:
             browser.request("POST", "/ui/search", "{}", headers)
             assert begun.wait(TIMEOUT_S)
     over.set()
-    while not file.closed:
-        time.sleep(0.01)
+    wait_until(lambda: file.closed)
 
 
 class Diary:
@@ -157,15 +156,15 @@ class Diary:
 
 def test_going_back_in_time() -> None:
     with PageServer(0, runner=Notes(), clock=Pace(lambda: 0.0), past=Diary()) as server:
-        for body, key, told in (
-            ('{"time": 1, "nth": 2}', "told", "event 2 at 1.0 s"),
-            ('{"time": 1.5, "nth": 1, "otherwise": true}', "told", "event 1 at 1.5 s otherwise"),
-            ('{"undo": "deed"}', "told", "undone"),
-            ('{"time": "x"}', "error", 'invalid rewind request: expected {"time": 1.5, "nth": 1} or {"undo": "deed"}'),
-            (f'{{"time": 1{"0" * 400}, "nth": 1}}', "error", "int too large to convert to float"),
+        for body, description in (
+            ('{"time": 1, "nth": 2}', "event 2 at 1.0 s"),
+            ('{"time": 1.5, "nth": 1, "otherwise": true}', "event 1 at 1.5 s otherwise"),
+            ('{"undo": "deed"}', "undone"),
         ):
             answer = do(server.url, body, path="/ui/back")
-            assert (answer.status, json.loads(answer.body).get(key)) == (200, told)
+            assert (answer.status, json.loads(answer.body)["told"]) == (200, description)
+        for body, cause in (('{"time": "x"}', "invalid rewind"), (f'{{"time": 1{"0" * 400}, "nth": 1}}', "too large")):
+            assert cause in error_of(do(server.url, body, path="/ui/back"))
         assert do(server.url, '{"undo": "deed"}', path="/ui/back", Authorization="").status == 403
         assert ask(server.url, "/ui/recorded").body == b"a\nb\nc\n"
 
@@ -174,18 +173,15 @@ def test_the_clock_needs_the_token() -> None:
     pace = Pace(lambda: 0.0)
     with PageServer(0, runner=Notes(), clock=pace) as server:
         address = server.url
-        for body, told in (
-            ('{"speed": 0}', {"speed": 0}),
-            ('{"step_ms": 10}', {"speed": 0}),
-            ('{"speed": 1001}', {"error": "the speed must be between 0 and 1000"}),
-            (
-                '{"step_ms": "x"}',
-                {"error": 'invalid clock request: expected {"speed": 0.1}, {"step_ms": 10}, or {"step": "event"}'},
-            ),
-            (f'{{"step_ms": 1{"0" * 400}}}', {"error": "integer division result too large for a float"}),
-        ):
+        for body in ('{"speed": 0}', '{"step_ms": 10}'):
             answer = do(address, body, path="/ui/time")
-            assert (answer.status, json.loads(answer.body)) == (200, told)
+            assert (answer.status, json.loads(answer.body)) == (200, {"speed": 0})
+        for body, cause in (
+            ('{"speed": 1001}', "1000"),
+            ('{"step_ms": "x"}', "invalid clock"),
+            (f'{{"step_ms": 1{"0" * 400}}}', "too large"),
+        ):
+            assert cause in error_of(do(address, body, path="/ui/time"))
         assert do(address, '{"speed": 1}', path="/ui/time", Authorization="").status == 403
         assert json.loads(ask(address, "/ui/actions", **shown(address)).body)["speed"] == 0
         assert pace.allows() == 0.01

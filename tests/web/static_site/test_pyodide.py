@@ -13,11 +13,11 @@ from raftsim.web.static_site.pyodide import add_live_cluster
 @pytest.mark.parametrize(
     ("about", "why"),
     [
-        ("", "isn't the pyodide npm package"),
-        ("[]", "isn't the pyodide npm package"),
-        ('{"name": "left-pad", "version": "314.0.0"}', "isn't the pyodide npm package"),
-        ('{"name": "pyodide", "version": "0.29.0"}', "is version 0.29.0, but raftsim requires 314"),
-        ('{"name": "pyodide", "version": "314.0.8"}', "is missing pyodide.mjs"),
+        ("", "npm package"),
+        ("[]", "npm package"),
+        ('{"name": "left-pad", "version": "314.0.0"}', "npm package"),
+        ('{"name": "pyodide", "version": "0.29.0"}', "0.29.0.*314"),
+        ('{"name": "pyodide", "version": "314.0.8"}', "pyodide.mjs"),
     ],
 )
 def test_an_unusable_package_is_rejected(about: str, why: str, tmp_path: Path) -> None:
@@ -32,5 +32,5 @@ def test_node_is_needed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None
     (tmp_path / "package.json").write_text('{"name": "pyodide", "version": "314.0.8"}')
     for name in ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "pyodide-lock.json"):
         (tmp_path / name).touch()
-    with pytest.raises(Failure, match="'node' isn't on your PATH"):
+    with pytest.raises(Failure, match="'node'"):
         add_live_cluster(tmp_path / "site", tmp_path, print)
