@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 from pathlib import Path
 from typing import Any
 
@@ -245,12 +244,28 @@ def test_directory_files_are_read_in_order(tmp_path: Path) -> None:
     assert [file.name for file in files_of(tmp_path)] == ["1.json", "2.hcl", "3.yaml"]
 
 
+FRAGMENTS = st.sampled_from([*'{}[]:=",\n\t\\# .-*&!', "a", "b = 1\n", "c: 2\n", '"x"', "<<E\n", "${", "é", "1"])
+
+
+@st.composite
+def edited(draw: st.DrawFn, text: str) -> str:
+    """Replace a few characters of a valid file. Random text would almost always be rejected at its first token."""
+    start = draw(st.sampled_from(range(len(text))))
+    removed = draw(st.integers(0, 3))
+    return text[:start] + "".join(draw(st.lists(FRAGMENTS, max_size=2))) + text[start + removed :]
+
+
 @pytest.mark.parametrize("ending", ["hcl", "json", "toml", "yaml"])
-@given(text=st.lists(st.sampled_from([*'{}[]:=",\n# .-', "a", "b = 1\n", "c: 2\n", '"x"', "<<E\n", "${", "é", "1"])))
+@given(data=st.data())
 def test_arbitrary_input_is_parsed_or_rejected(
-    tmp_path_factory: pytest.TempPathFactory, ending: str, text: list[str]
+    tmp_path_factory: pytest.TempPathFactory, ending: str, data: st.DataObject
 ) -> None:
-    file = tmp_path_factory.getbasetemp() / f"nonsense.{ending}"
-    file.write_text("".join(text), encoding="utf-8")
-    with contextlib.suppress(Unreadable):
-        assert isinstance(read_document(file).values, dict)
+    for text in (data.draw(edited(FORMS[ending])), "".join(data.draw(st.lists(FRAGMENTS, min_size=1)))):
+        try:
+            document = read(tmp_path_factory.getbasetemp(), ending, text)
+        except Unreadable as error:
+            line_numbers = [error.line]
+        else:
+            assert isinstance(document.values, dict)
+            line_numbers = [document.line_of(key) for key in document.values]
+        assert all(number is None or 1 <= number <= text.count("\n") + 1 for number in line_numbers)

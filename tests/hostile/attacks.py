@@ -7,7 +7,7 @@ means that a server accepted an invalid request.
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from random import Random
 from typing import Any
@@ -17,7 +17,6 @@ from raftsim.network.wire.client_protocol import encode_hello as encode_client_h
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.network.wire.packing import pack
-from raftsim.server.peer_messages import PeerInfo
 
 MARK = "zq"  # part of every random name, so that none equals an existing name
 _ODD = ["%", "%zz", "%00", "%2f", "%C0%80", ";", "&", "=", "?", "..", ".", "//", "+", "é", "\x7f", "#", "a" * 300, "{}"]
@@ -80,14 +79,14 @@ def http_attack(rng: Random) -> Attack:
     return attack
 
 
-def frame_attack(rng: Random, cluster_id: str) -> Attack:
-    """A random attack on the RPC port."""
-    hello = _hello(rng, cluster_id)
+def frame_attack(rng: Random, peers: Sequence[Hello]) -> Attack:
+    """Return random input for the RPC port. `peers` are the handshakes that the servers accept."""
+    hello = _hello(rng, peers)
     kinds: list[Callable[[], bytes]] = [
         lambda: rng.randbytes(rng.randint(0, 200)),
         lambda: frame(rng.randbytes(rng.randint(0, 3000))),
         lambda: frame(pack(_value(rng, 4))),
-        lambda: rng.randint(0, 1 << 32 - 1).to_bytes(4, "big") + rng.randbytes(20),
+        lambda: rng.randbytes(24),
         lambda: _flipped(rng, hello),
         lambda: hello + frame(rng.randbytes(rng.randint(0, 300))),
         lambda: hello + b"".join(frame(pack([rng.randint(0, 40), *_value_list(rng)])) for _ in range(5)),
@@ -183,11 +182,10 @@ def _flipped(rng: Random, data: bytes) -> bytes:
     return bytes(flipped)
 
 
-def _hello(rng: Random, cluster_id: str) -> bytes:
+def _hello(rng: Random, peers: Sequence[Hello]) -> bytes:
     if rng.random() < 0.3:
-        return encode_client_hello(ClientHello(cluster_id))
-    port = rng.randint(1, 3)
-    return encode_hello(Hello(cluster_id, PeerInfo(f"127.0.0.1:{port}", f"{MARK}{port}", f"127.0.0.1:{port}", 2)))
+        return encode_client_hello(ClientHello(peers[0].cluster_id))
+    return encode_hello(rng.choice(peers))
 
 
 def _value(rng: Random, depth: int) -> Any:

@@ -16,7 +16,11 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
-from tests.hostile.attacks import DROP, HALF, RESET, Attack, frame_attack, http_attack
+from raftsim.network.wire.handshake import Hello, accept_hello, encode_hello
+from raftsim.server.history import History
+from raftsim.server.peer_messages import PeerInfo
+from tests.hostile.attacks import DROP, HALF, MARK, RESET, Attack, frame_attack, http_attack
+from tests.network.helpers import reserved_ports
 
 pytestmark = [pytest.mark.live, pytest.mark.linux]
 
@@ -40,27 +44,42 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
         cluster.destroy()
 
 
+@pytest.fixture
+def peer_addresses() -> Iterator[list[str]]:
+    """Reserve the addresses that the fake peers advertise, because the servers may dial them."""
+    with reserved_ports(3) as ports:
+        yield [f"127.0.0.1:{port}" for port in ports]
+
+
 @pytest.mark.timeout(230)
-async def test_an_attack_changes_nothing(cluster: LocalCluster) -> None:
-    await attack_and_look(cluster, requests=800, frames=400)
+async def test_an_attack_changes_nothing(cluster: LocalCluster, peer_addresses: list[str]) -> None:
+    await attack_and_look(cluster, peer_addresses, requests=800, frames=400)
 
 
 @pytest.mark.soak
 @pytest.mark.timeout(3600)
-async def test_a_long_attack_changes_nothing(cluster: LocalCluster) -> None:
-    await attack_and_look(cluster, requests=100_000, frames=100_000)
+async def test_a_long_attack_changes_nothing(cluster: LocalCluster, peer_addresses: list[str]) -> None:
+    await attack_and_look(cluster, peer_addresses, requests=100_000, frames=100_000)
 
 
-async def attack_and_look(cluster: LocalCluster, *, requests: int, frames: int) -> None:
+async def attack_and_look(cluster: LocalCluster, peer_addresses: list[str], *, requests: int, frames: int) -> None:
     before = await settled(cluster)
-    cluster_id = before["cluster_id"]
+    peers = [
+        Hello(
+            before["cluster_id"],
+            PeerInfo(address, f"{MARK}{number}", address, 2),
+            history=History(before["history_id"]),
+        )
+        for number, address in enumerate(peer_addresses)
+    ]
     http = [node.plan.http_port for node in cluster.nodes.values()]
     rpc = [node.plan.rpc_port for node in cluster.nodes.values()]
+    await assert_handshake_succeeds(rpc[0], peers[0])
     async with writing(http[0]) as written, dawdling([*http, *rpc]):
         for part in (0.1, 0.9):
             sizes = memory(cluster)
             await under_attack(http, int(requests * part), http_attack, seed=part)
-            await under_attack(rpc, int(frames * part), lambda rng: frame_attack(rng, cluster_id), seed=part)
+            await under_attack(rpc, int(frames * part), lambda rng: frame_attack(rng, peers), seed=part)
         for port in (*http, *rpc):
             await crowd(port)
         enough = len(written) + 10
@@ -77,6 +96,13 @@ async def attack_and_look(cluster: LocalCluster, *, requests: int, frames: int) 
         log = node.log_path.read_text()
         assert "Traceback" not in log
         assert "[ERROR]" not in log
+
+
+async def assert_handshake_succeeds(port: int, hello: Hello) -> None:
+    """Check that the server accepts `hello`. Otherwise, the frames that follow it would never reach a decoder."""
+    response = await strike(port, Attack([encode_hello(hello)], HALF))
+    size = int.from_bytes(response[:4], "big")
+    accept_hello(response[4 : 4 + size], hello)  # Both sides of a connection apply the same checks.
 
 
 async def under_attack(ports: list[int], count: int, draw: Callable[[Random], Attack], *, seed: float) -> None:

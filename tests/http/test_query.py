@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from urllib.parse import unquote_to_bytes
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -35,11 +37,17 @@ def test_parse_query(text: str, pairs: dict[str, list[str]]) -> None:
     assert query.first("absent") == ""
 
 
-@given(st.text(max_size=50))
+ESCAPES = st.integers(0, 255).map("%{:02x}".format)
+# aiohttp represents a byte that isn't valid UTF-8 as a lone surrogate.
+LITERALS = st.sampled_from("a+=é\udcc3\udcff") | st.characters(codec="utf-8", exclude_characters="%&;")
+
+
+@given(st.lists(st.tuples(ESCAPES, st.lists(LITERALS, max_size=2).map("".join)).map("".join), min_size=1).map("".join))
 def test_every_unescaped_text_can_be_encoded(text: str) -> None:
-    (unescape(text) or "").encode()
-    for key, values in parse_query(text).items():
-        "".join([key, *values]).encode()
+    raw = text.encode(errors="surrogateescape")
+    assert unescape(text) == unquote_to_bytes(raw).decode(errors="replace")
+    value = unquote_to_bytes(raw.replace(b"+", b" ")).decode(errors="replace")
+    assert parse_query(f"valid={text}&truncated={text}%4") == {"valid": [value]}
 
 
 @given(st.text(max_size=20, alphabet=st.characters(exclude_categories=["Cs"])))
