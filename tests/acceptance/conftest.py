@@ -20,8 +20,8 @@ def clusters_in(directory: Path) -> Iterator[Callable[..., LocalCluster]]:
     """Yields a function that starts clusters. Their processes end with the block, or at the latest with pytest."""
     clusters: list[LocalCluster] = []
 
-    def start(nodes: int = 3, raft_protocol: int = 2, **wishes: Any) -> LocalCluster:
-        spec = ClusterSpec(nodes, ANY_PORT, ANY_PORT, raft_protocol, **wishes)
+    def start(nodes: int = 3, raft_protocol: int = 2, **options: Any) -> LocalCluster:
+        spec = ClusterSpec(nodes, ANY_PORT, ANY_PORT, raft_protocol, **options)
         cluster = LocalCluster.create(directory / f"cluster-{len(clusters)}", spec, tied=True)
         clusters.append(cluster)
         cluster.start()

@@ -17,7 +17,7 @@ from raftsim.client.settings import ClientSettings
 from raftsim.server.requests import Command, Query
 from raftsim.sim.workload import Mix, Script
 
-# After `answer_timeout_s` without an answer the client leaves the server and repeats its requests at another one.
+# After `answer_timeout_s` without a response, the client disconnects and retries on another server.
 PATIENT = ClientSettings(timeout_s=30.0, answer_timeout_s=1.5)
 IMPATIENT = ClientSettings(timeout_s=1.0, answer_timeout_s=0.5)  # also sees refused and unknown outcomes
 

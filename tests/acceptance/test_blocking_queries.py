@@ -29,7 +29,7 @@ def call(cluster: LocalCluster, name: str, method: str, target: str, body: objec
         connection.close()
 
 
-def test_readers_on_every_server_wake_and_nothing_wakes_for_a_neighbour(shared_cluster: LocalCluster) -> None:
+def test_query_wakes_on_every_server_only_for_matching_writes(shared_cluster: LocalCluster) -> None:
     leader = shared_cluster.select("leader").plan.name
     _, first, _ = call(shared_cluster, leader, "PUT", "/v1/var/a", {"Items": {"k": "1"}})
     with ThreadPoolExecutor() as pool:
@@ -49,7 +49,7 @@ def test_readers_on_every_server_wake_and_nothing_wakes_for_a_neighbour(shared_c
         assert absent.result() == (404, second, "variable not found")
 
 
-def test_when_the_wait_is_over_the_answer_is_what_there_is(shared_cluster: LocalCluster) -> None:
+def test_expired_query_returns_current_value(shared_cluster: LocalCluster) -> None:
     follower = next(name for name in shared_cluster.nodes if name != shared_cluster.select("leader").plan.name)
     _, index, written = call(shared_cluster, follower, "PUT", "/v1/var/a", {"Items": {"k": "1"}})
     began = time.monotonic()

@@ -1,4 +1,4 @@
-"""Kills and freezes real servers under load. No acknowledged write may be lost, and no read may be stale."""
+"""Kill and pause live servers under load. No acknowledged write may be lost, and no read may be stale."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ async def new_leader(cluster: LocalCluster, old: NodeStatus) -> NodeStatus:
 
 
 @pytest.mark.parametrize("leaders", [3, pytest.param(10, marks=pytest.mark.soak)])
-async def test_leaders_killed_under_sixteen_writers(cluster: LocalCluster, leaders: int) -> None:
+async def test_acknowledged_writes_survive_leader_kills(cluster: LocalCluster, leaders: int) -> None:
     async with writers(addresses(cluster), count=16) as load:
         for _ in range(leaders):
             await until_acked(load, 50)
@@ -44,21 +44,21 @@ async def test_leaders_killed_under_sixteen_writers(cluster: LocalCluster, leade
     assert len(load.acked) > 50 * leaders
 
 
-async def test_a_frozen_leader_answers_no_stale_read_when_it_wakes(cluster: LocalCluster) -> None:
+async def test_resumed_leader_serves_no_stale_reads(cluster: LocalCluster) -> None:
     servers = addresses(cluster)
     async with writers(servers, count=8) as load:
         await until_acked(load, 50)
         assert await load.put(servers[0], "watched", "before")
-        frozen = leader_of(await asyncio.to_thread(cluster.status))
-        assert frozen is not None
-        await asyncio.to_thread(cluster.pause, frozen.name)
-        leader = await new_leader(cluster, frozen)
+        paused = leader_of(await asyncio.to_thread(cluster.status))
+        assert paused is not None
+        await asyncio.to_thread(cluster.pause, paused.name)
+        leader = await new_leader(cluster, paused)
         assert await load.put(leader.http_address, "watched", "after")
-        # The frozen server finds these reads in its sockets when it wakes, while it still considers itself the leader.
-        reads = [asyncio.create_task(load.get(frozen.http_address, "watched")) for _ in range(20)]
+        # The paused server receives these reads when it resumes, before it learns of the new leader.
+        reads = [asyncio.create_task(load.get(paused.http_address, "watched")) for _ in range(20)]
         for count in range(100):
             assert await load.put(leader.http_address, f"meanwhile/{count}", "written")
-        await asyncio.to_thread(cluster.resume, frozen.name)
+        await asyncio.to_thread(cluster.resume, paused.name)
         assert set(await asyncio.gather(*reads)) == {"after"}
         await until_acked(load, 50)
         load.stopping = True

@@ -1,4 +1,4 @@
-"""Many clients list many variables, and the leader stays. Once it was silent for longer than an election timeout."""
+"""Large concurrent list requests must not block the leader for longer than an election timeout."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def call(port: int, method: str, target: str, body: object = None) -> bytes:
         connection.close()
 
 
-def test_lists_do_not_stop_the_leader(new_cluster: Callable[..., LocalCluster]) -> None:
+def test_large_list_requests_do_not_trigger_election(new_cluster: Callable[..., LocalCluster]) -> None:
     cluster = new_cluster(3)
     asyncio.run(fill([node.plan.rpc_address for node in cluster.nodes.values()]))
     port = cluster.select("leader").plan.http_port

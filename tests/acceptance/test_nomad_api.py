@@ -68,7 +68,7 @@ def test_agent_force_leave(client: Client) -> None:
     assert [member.status for member in client.agent.members().members or []] == ["alive"]
 
 
-def test_agent_force_leave_with_prune_forgets_a_stopped_server(start: Callable[..., ShimServer]) -> None:
+def test_agent_force_leave_prunes_stopped_server(start: Callable[..., ShimServer]) -> None:
     single, other = start(), start(expect=0)
     agent = single.client().agent
     assert agent.join(other.serf) == (1, "")
@@ -158,7 +158,7 @@ def test_operator_snapshot(client: Client) -> None:
     client.variables.delete("snapshot/a")
 
 
-def test_variables_from_creation_to_deletion(client: Client) -> None:
+def test_variables_lifecycle(client: Client) -> None:
     variables = client.variables
     with pytest.raises(UnexpectedResponseError, match=r"400 \(variable missing required Items object\)"):
         variables.create(Variable(path="bad/var"))

@@ -63,7 +63,7 @@ def test_policies(client: Client) -> None:
     assert "test" not in [policy.name for policy in policies.list()[0]]
 
 
-def test_token_list_has_the_expiration_time(client: Client) -> None:
+def test_token_list_includes_expiration_time(client: Client) -> None:
     created, _ = client.acl_tokens.create(
         ACLToken(name="expires", type="client", policies=["foo1"], expiration_ttl=60 * MINUTE_NS)
     )
@@ -144,6 +144,6 @@ def test_roles(client: Client) -> None:
     assert created.id not in [role.id for role in roles.list()[0]]
 
 
-def test_autopilot_health_needs_a_token(server: ShimServer) -> None:
+def test_autopilot_health_requires_token(server: ShimServer) -> None:
     with pytest.raises(UnexpectedResponseError, match="403"):
         server.client().operator.autopilot_server_health()

@@ -1,4 +1,4 @@
-"""The command `nomad`, as it is installed, works on raftsim's servers as on those of Nomad 1.11.3."""
+"""The installed `nomad` CLI behaves the same against raftsim as against Nomad 1.11.3."""
 
 from __future__ import annotations
 
@@ -79,11 +79,11 @@ def nomad(cluster: LocalCluster, tmp_path: Path) -> Callable[[str], tuple[int, s
     return run
 
 
-def test_the_command_line(nomad: Callable[[str], tuple[int, str]]) -> None:
+def test_cli_output_and_exit_codes(nomad: Callable[[str], tuple[int, str]]) -> None:
     found = [(line, code, text, *nomad(f"nomad {line}")) for line, code, text in LINES]
     assert [row for row in found if row[1] != row[3] or not re.match(row[2], row[4])] == []
 
 
-def test_the_lines_of_the_readme(nomad: Callable[[str], tuple[int, str]]) -> None:
+def test_readme_commands_succeed(nomad: Callable[[str], tuple[int, str]]) -> None:
     assert len(README) == 2
     assert [answer for line in README if (answer := nomad(line))[0]] == []

@@ -43,7 +43,7 @@ def healthy(client: Client) -> OperatorHealthReply:
             time.sleep(0.1)
 
 
-def test_the_operator_s_surface(cluster: LocalCluster) -> None:
+def test_operator_api(cluster: LocalCluster) -> None:
     client = client_of(cluster)
     servers = client.operator.raft_get_configuration().servers
     assert servers is not None
@@ -71,7 +71,7 @@ def test_the_operator_s_surface(cluster: LocalCluster) -> None:
         client.operator.raft_remove_peer_by_id(leader.id)
 
 
-def test_one_server_and_its_numbers(shared_cluster: LocalCluster) -> None:
+def test_agent_api_and_metrics(shared_cluster: LocalCluster) -> None:
     client = client_of(shared_cluster, "n2")
     assert (client.agent.node_name(), client.agent.region(), client.agent.datacenter()) == (
         "n2.global",

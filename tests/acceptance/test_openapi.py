@@ -23,7 +23,7 @@ CHECKS = "status_code_conformance,content_type_conformance,response_headers_conf
 LAST = ("removePeer", "changeMembers", "cutLinks")  # run last: a removed or isolated server answers no other request
 STREAMS = ("monitor", "events", "raftEvents", "nodes")  # their responses never end, or come after the longest wait
 BREAKS = ("changeFaults",)  # a server with injected faults may answer no other request
-PLAY = 2  # random requests for each operation, besides those with the limits of every parameter
+EXAMPLES = 2  # random requests for each operation, besides those with the limits of every parameter
 
 
 @pytest.fixture
@@ -32,11 +32,11 @@ def document() -> Document:
     return found
 
 
-def test_it_is_valid(document: Document) -> None:
+def test_document_is_valid(document: Document) -> None:
     validate(document)
 
 
-def test_no_path_is_forgotten(document: Document) -> None:
+def test_every_route_is_documented(document: Document) -> None:
     paths = {re.sub(r"{\w+}", "", path) for path in document["paths"]}
     actions = {path for path in paths if path.startswith(("/v1/operator/raft/", "/v1/operator/keyring/"))}
     assert len(actions) == 6
@@ -46,13 +46,13 @@ def test_no_path_is_forgotten(document: Document) -> None:
     assert paths - actions == routed - undescribed
 
 
-def test_every_operation_has_a_name_of_its_own(document: Document) -> None:
+def test_operation_ids_are_unique(document: Document) -> None:
     names = [operation["operationId"] for path in document["paths"].values() for operation in path.values()]
     assert len(set(names)) == len(names)
 
 
 @pytest.mark.live
-def test_servers_answer_as_it_says(document: Document, cluster: LocalCluster, tmp_path: Path) -> None:
+def test_responses_conform_to_document(document: Document, cluster: LocalCluster, tmp_path: Path) -> None:
     [server, *_] = cluster.status()
     with urlopen(f"http://{server.http_address}/v1/raftsim/openapi.json", timeout=10) as answer:
         assert json.load(answer) == document
@@ -67,7 +67,7 @@ def test_servers_answer_as_it_says(document: Document, cluster: LocalCluster, tm
 def drive(directory: Path, address: str, *operations: str) -> None:
     """Call the operations of the document, with values from its schemas and from earlier responses."""
     options = [
-        f"--max-examples={PLAY}",
+        f"--max-examples={EXAMPLES}",
         f"--checks={CHECKS}",
         "--phases=coverage,fuzzing",
         "--mode=positive",

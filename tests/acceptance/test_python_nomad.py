@@ -26,7 +26,7 @@ def client(cluster: LocalCluster, name: str) -> nomad.Nomad:
     return nomad.Nomad(host="127.0.0.1", port=plan.http_port, timeout=10)
 
 
-def test_the_configuration_is_the_same_on_every_server(shared_cluster: LocalCluster) -> None:
+def test_configuration_is_the_same_on_every_server(shared_cluster: LocalCluster) -> None:
     rpc = {node.plan.rpc_address for node in shared_cluster.nodes.values()}
     answers = [client(shared_cluster, name).operator.get_configuration() for name in shared_cluster.nodes]
     assert answers[0] == answers[1] == answers[2]
@@ -36,14 +36,14 @@ def test_the_configuration_is_the_same_on_every_server(shared_cluster: LocalClus
     assert [server["Leader"] for server in answers[0]["Servers"]].count(True) == 1
 
 
-def test_status_names_the_leader_and_all_peers(shared_cluster: LocalCluster) -> None:
+def test_status_reports_leader_and_peers(shared_cluster: LocalCluster) -> None:
     leader = shared_cluster.select("leader").plan.rpc_address
     for name in shared_cluster.nodes:
         assert client(shared_cluster, name).status.leader.get_leader() == leader
         assert len(client(shared_cluster, name).status.peers.get_peers()) == 3
 
 
-def test_a_follower_is_removed_through_another_and_stays_away(cluster: LocalCluster) -> None:
+def test_remove_follower_through_another_follower(cluster: LocalCluster) -> None:
     leader = cluster.select("leader").plan.name
     gone, asked = [name for name in cluster.nodes if name != leader]
     before = client(cluster, asked).operator.get_configuration()
@@ -54,7 +54,7 @@ def test_a_follower_is_removed_through_another_and_stays_away(cluster: LocalClus
     assert cluster.select("leader").plan.name == leader
 
 
-def test_the_leader_itself_is_removed(cluster: LocalCluster) -> None:
+def test_remove_leader(cluster: LocalCluster) -> None:
     leader = cluster.select("leader").plan
     asked = next(name for name in cluster.nodes if name != leader.name)
     assert client(cluster, asked).operator.delete_peer(leader.rpc_address)
@@ -63,12 +63,12 @@ def test_the_leader_itself_is_removed(cluster: LocalCluster) -> None:
     assert len(servers) == 2
 
 
-def test_removing_who_is_not_there_is_an_error(shared_cluster: LocalCluster) -> None:
+def test_removing_unknown_peer_fails(shared_cluster: LocalCluster) -> None:
     with pytest.raises(BaseNomadException, match="was not found in the Raft configuration"):
         client(shared_cluster, "n1").operator.delete_peer("127.0.0.1:1")
 
 
-def test_variables_are_written_read_listed_and_removed(shared_cluster: LocalCluster) -> None:
+def test_variables_lifecycle(shared_cluster: LocalCluster) -> None:
     first, second = client(shared_cluster, "n1"), client(shared_cluster, "n2")
     created = first.variable.create_variable("app/db", {"Items": {"user": "u", "password": "p"}})
     assert second.variable.get_variable("app/db")["Items"] == {"user": "u", "password": "p"}
@@ -81,7 +81,7 @@ def test_variables_are_written_read_listed_and_removed(shared_cluster: LocalClus
         second.variable.get_variable("app/db")
 
 
-def test_in_dialect_3_ids_are_uuids_and_protocols_strings(new_cluster: Callable[..., LocalCluster]) -> None:
+def test_protocol_3_uses_uuids_and_allows_removal_by_address(new_cluster: Callable[..., LocalCluster]) -> None:
     """A peer is still removed by its address: python-nomad sends nothing else."""
     cluster = new_cluster(raft_protocol=3)
     for server in client(cluster, "n1").operator.get_configuration()["Servers"]:
@@ -91,7 +91,7 @@ def test_in_dialect_3_ids_are_uuids_and_protocols_strings(new_cluster: Callable[
     assert client(cluster, "n1").operator.delete_peer(leader.rpc_address)
 
 
-def test_the_autopilot_is_configured_gives_a_vote_and_tells_of_a_server_that_is_gone(
+def test_autopilot_configuration_promotion_and_health(
     new_cluster: Callable[..., LocalCluster],
 ) -> None:
     cluster = new_cluster(autopilot=True)

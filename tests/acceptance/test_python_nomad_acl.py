@@ -42,7 +42,7 @@ def cluster(new_cluster: Callable[..., LocalCluster]) -> LocalCluster:
     return new_cluster(acl=True)
 
 
-def test_tokens_and_policies_through_any_server_for_any_server(cluster: LocalCluster) -> None:
+def test_tokens_and_policies_apply_on_every_server(cluster: LocalCluster) -> None:
     leader = cluster.select("leader").plan.name
     follower, other = [name for name in cluster.nodes if name != leader]
     with pytest.raises(URLNotAuthorizedNomadException):
@@ -61,7 +61,7 @@ def test_tokens_and_policies_through_any_server_for_any_server(cluster: LocalClu
 
     made = acl.create_token({"Name": "t", "Type": "client", "Policies": ["app"]})
     accessor = made["AccessorID"]
-    # Every server accepts the new token at once, and exactly for the operations that its policy allows.
+    # Every server accepts the new token immediately, but only for the operations that its policy allows.
     for name in cluster.nodes:
         mine = client(cluster, name, made["SecretID"])
         assert mine.acl.get_self_token()["AccessorID"] == accessor
@@ -91,7 +91,7 @@ def test_tokens_and_policies_through_any_server_for_any_server(cluster: LocalClu
     assert acl.delete_policy("app")
 
 
-def test_tokens_outlive_a_leader_and_secrets_are_in_no_log(cluster: LocalCluster) -> None:
+def test_tokens_survive_failover_and_secrets_are_not_logged(cluster: LocalCluster) -> None:
     leader = cluster.select("leader").plan.name
     asked = next(name for name in cluster.nodes if name != leader)
     env: dict[str, Any] = {"NOMAD_ADDR": address(cluster, asked)}
@@ -109,7 +109,7 @@ def test_tokens_outlive_a_leader_and_secrets_are_in_no_log(cluster: LocalCluster
     assert secret not in run("operator", "raft", "state", cluster.nodes[asked].plan.data_dir).out
 
 
-def test_a_lost_token_is_made_anew_on_the_server_with_the_file(cluster: LocalCluster) -> None:
+def test_bootstrap_reset_works_only_on_server_with_reset_file(cluster: LocalCluster) -> None:
     lost = client(cluster, "n1").acl.generate_bootstrap()
     file = Path(cluster.nodes["n2"].plan.data_dir) / "server" / "acl-bootstrap-reset"
     file.write_text(str(lost["CreateIndex"]))
@@ -121,7 +121,7 @@ def test_a_lost_token_is_made_anew_on_the_server_with_the_file(cluster: LocalClu
         client(cluster, "n2").acl.generate_bootstrap()
 
 
-async def test_the_client_protocol_which_has_no_tokens_is_not_served(cluster: LocalCluster) -> None:
+async def test_client_protocol_is_rejected_with_acls(cluster: LocalCluster) -> None:
     async with Client([cluster.nodes["n1"].plan.rpc_address], timeout_s=0.1) as mine:
         with pytest.raises(Refused, match="ACLs are enabled"):
             await mine.get("app/x")

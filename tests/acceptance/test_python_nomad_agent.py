@@ -21,7 +21,7 @@ def statuses(cluster: LocalCluster, asked: str) -> dict[str, str]:
     return {member["Name"]: member["Status"] for member in client(cluster, asked).agent.get_members()["Members"]}
 
 
-async def seen(wanted: Callable[[], Mapping[str, str]], expected: Mapping[str, str]) -> None:
+async def wait_for_statuses(wanted: Callable[[], Mapping[str, str]], expected: Mapping[str, str]) -> None:
     found: Mapping[str, str] = {}
     try:
         async with asyncio.timeout(BOUND_S):
@@ -34,7 +34,7 @@ async def seen(wanted: Callable[[], Mapping[str, str]], expected: Mapping[str, s
         pytest.fail(f"expected {expected}, the last seen was {found}")
 
 
-def test_an_agent_knows_itself_its_region_and_that_there_are_no_client_nodes(shared_cluster: LocalCluster) -> None:
+def test_agent_self_regions_and_nodes(shared_cluster: LocalCluster) -> None:
     for name, node in shared_cluster.nodes.items():
         about = client(shared_cluster, name).agent.get_agent()
         assert about["member"]["Name"] == f"{name}.global"
@@ -49,36 +49,36 @@ def test_an_agent_knows_itself_its_region_and_that_there_are_no_client_nodes(sha
         client(shared_cluster, "n1").agent.get_servers()
 
 
-async def test_metrics_have_the_numbers_of_raft(shared_cluster: LocalCluster) -> None:
+async def test_metrics_include_raft_gauges(shared_cluster: LocalCluster) -> None:
     leader = client(shared_cluster, shared_cluster.select("leader").plan.name)
     leader.variable.create_variable("app/db", {"Items": {"user": "u"}})
-    told: dict[str, dict[str, Any]] = {}
+    metrics: dict[str, dict[str, Any]] = {}
     async with asyncio.timeout(BOUND_S):
-        while "nomad.raft.leader.lastContact" not in told:
+        while "nomad.raft.leader.lastContact" not in metrics:
             await asyncio.sleep(0.05)
             found = await asyncio.to_thread(leader.metrics.get_metrics)
-            told = {number["Name"]: number for kind in ("Counters", "Gauges", "Samples") for number in found[kind]}
-    assert told["nomad.raft.lastIndex"]["Value"] >= told["nomad.raft.appliedIndex"]["Value"] > 0
-    assert told["nomad.raft.peers"]["Value"] == 3
-    assert told["nomad.nomad.agent.http.connections"]["Value"] >= 1
+            metrics = {number["Name"]: number for kind in ("Counters", "Gauges", "Samples") for number in found[kind]}
+    assert metrics["nomad.raft.lastIndex"]["Value"] >= metrics["nomad.raft.appliedIndex"]["Value"] > 0
+    assert metrics["nomad.raft.peers"]["Value"] == 3
+    assert metrics["nomad.nomad.agent.http.connections"]["Value"] >= 1
 
 
-async def test_members_fail_when_killed_or_paused_and_are_alive_again_afterwards(cluster: LocalCluster) -> None:
+async def test_member_status_tracks_failure_and_recovery(cluster: LocalCluster) -> None:
     alive = {f"{name}.global": "alive" for name in cluster.nodes}
     leader = cluster.select("leader").plan.name
     asked, broken = [name for name in cluster.nodes if name != leader]  # followers exchange no other messages
-    for breaks, mends in ((cluster.kill, cluster.restart), (cluster.pause, cluster.resume)):
-        await seen(lambda: statuses(cluster, asked), alive)
-        breaks(broken)
-        await seen(lambda: statuses(cluster, asked), {**alive, f"{broken}.global": "failed"})
-        mends(broken)
-        await seen(lambda: statuses(cluster, asked), alive)
+    for inject, repair in ((cluster.kill, cluster.restart), (cluster.pause, cluster.resume)):
+        await wait_for_statuses(lambda: statuses(cluster, asked), alive)
+        inject(broken)
+        await wait_for_statuses(lambda: statuses(cluster, asked), {**alive, f"{broken}.global": "failed"})
+        repair(broken)
+        await wait_for_statuses(lambda: statuses(cluster, asked), alive)
 
 
-async def test_a_dead_member_that_is_removed_has_left(cluster: LocalCluster) -> None:
+async def test_removed_dead_member_has_status_left(cluster: LocalCluster) -> None:
     leader = cluster.select("leader").plan.name
     gone, asked = [name for name in cluster.nodes if name != leader]
     cluster.kill(gone)
     assert client(cluster, asked).operator.delete_peer(cluster.nodes[gone].plan.rpc_address)
     wanted = {f"{name}.global": "left" if name == gone else "alive" for name in cluster.nodes}
-    await seen(lambda: statuses(cluster, asked), wanted)
+    await wait_for_statuses(lambda: statuses(cluster, asked), wanted)

@@ -48,7 +48,7 @@ def test_every_server_streams_the_same_events(shared_cluster: LocalCluster) -> N
     assert put["Events"][0]["Payload"]["Metadata"]["Path"] == put["Events"][0]["Key"] == "app/db"
 
 
-def test_the_log_of_a_server_is_followed_until_ctrl_c(shared_cluster: LocalCluster) -> None:
+def test_monitor_streams_logs_until_interrupted(shared_cluster: LocalCluster) -> None:
     plan = shared_cluster.select("leader").plan
     env = os.environ | {"NOMAD_ADDR": f"http://127.0.0.1:{plan.http_port}"}
     with running("monitor", "-log-level=debug", env=env) as monitor:
@@ -58,7 +58,7 @@ def test_the_log_of_a_server_is_followed_until_ctrl_c(shared_cluster: LocalClust
         assert monitor.end(signal.SIGINT) == 130
 
 
-def test_a_log_ends_when_its_server_stops(cluster: LocalCluster) -> None:
+def test_monitor_exits_when_server_stops(cluster: LocalCluster) -> None:
     plan = cluster.select("leader").plan
     env = os.environ | {"NOMAD_ADDR": f"http://127.0.0.1:{plan.http_port}"}
     with running("monitor", "-log-level=debug", env=env) as monitor:

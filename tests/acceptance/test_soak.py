@@ -1,4 +1,4 @@
-"""Kill -9, SIGSTOP and partitions by turns, under 32 clients with sessions. Checkers then read the clients' history."""
+"""Kill, pause, and partition servers under load from 32 clients with sessions, then check the client history."""
 
 from __future__ import annotations
 
@@ -32,7 +32,9 @@ NewCluster = Callable[..., LocalCluster]
 @pytest.mark.parametrize(
     ("for_s", "seed"), [(6, 1), pytest.param(600, 2, marks=[pytest.mark.soak, pytest.mark.timeout(2_400)])]
 )
-async def test_a_short_storm(new_cluster: NewCluster, tmp_path: Path, for_s: float, seed: int) -> None:
+async def test_history_is_linearizable_under_faults(
+    new_cluster: NewCluster, tmp_path: Path, for_s: float, seed: int
+) -> None:
     """Run clients and faults for `for_s` seconds, repair the cluster, read every key, and check the history."""
     cluster = new_cluster(SERVERS, faults=True)
     addresses = [node.plan.rpc_address for node in cluster.nodes.values()]

@@ -39,7 +39,7 @@ def is_healthy(cluster: LocalCluster, name: str) -> bool:
 
 
 @pytest.mark.parametrize("calls", [30, pytest.param(100, marks=pytest.mark.soak)])
-async def test_no_alarm_under_load(cluster: LocalCluster, calls: int) -> None:
+async def test_no_false_alarms_under_load(cluster: LocalCluster, calls: int) -> None:
     async with writers([node.plan.http_address for node in cluster.nodes.values()], count=8) as load:
         await until_acked(load, 50)
         found = [await asyncio.to_thread(why, cluster, ("n1", "n2", "n3")[call % 3]) for call in range(calls)]
@@ -47,7 +47,7 @@ async def test_no_alarm_under_load(cluster: LocalCluster, calls: int) -> None:
     assert [summaries(diagnosis) for diagnosis in found if diagnosis.health is not Health.HEALTHY] == []
 
 
-def test_a_broken_server_is_named(new_cluster: Callable[..., LocalCluster]) -> None:
+def test_faulty_server_is_identified(new_cluster: Callable[..., LocalCluster]) -> None:
     cluster = new_cluster(faults=True)
     faults: list[tuple[Callable[[str], str], Callable[[str], object]]] = [
         (cluster.kill, cluster.restart),
@@ -65,7 +65,7 @@ def test_a_broken_server_is_named(new_cluster: Callable[..., LocalCluster]) -> N
             wait_until(partial(is_healthy, cluster, asked))
 
 
-def test_the_cause_is_known_without_the_processes(new_cluster: Callable[..., LocalCluster]) -> None:
+def test_cause_is_diagnosed_from_api_alone(new_cluster: Callable[..., LocalCluster]) -> None:
     cluster = new_cluster()
     paused = cluster.pause("follower")
     asked = next(name for name in cluster.nodes if name != paused)

@@ -1,4 +1,4 @@
-"""`raftsim why` and `raftsim twin` about broken clusters of real etcd servers."""
+"""Test `raftsim why` and `raftsim twin` on real etcd clusters with faults."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def why(capsys: pytest.CaptureFixture[str]) -> Why:
     return ask
 
 
-def test_a_healthy_cluster(start: Start, why: Why) -> None:
+def test_healthy_cluster(start: Start, why: Why) -> None:
     cluster = start()
     assert why(cluster, "e1") == f"Healthy: leader {cluster.leader}, 3/3 servers up, tolerates 1 failure\n"
     assert why(cluster, "e1", cluster.leader) == f"{cluster.leader} is the leader.\n"
@@ -52,7 +52,7 @@ def test_a_healthy_cluster(start: Start, why: Why) -> None:
 
 @pytest.mark.parametrize("fault", ["kill", "freeze"])
 @pytest.mark.parametrize("leads", [False, True])
-def test_one_member_is_broken(fault: str, leads: bool, start: Start, why: Why) -> None:
+def test_single_member_failure(fault: str, leads: bool, start: Start, why: Why) -> None:
     cluster = start()
     broken = next(name for name in cluster.peers if (name == cluster.leader) == leads)
     asked = next(name for name in cluster.peers if name != broken)
@@ -65,7 +65,7 @@ def test_one_member_is_broken(fault: str, leads: bool, start: Start, why: Why) -
     assert text.endswith(f"    etcdctl member remove {id}\n") == (fault == "kill")
 
 
-def test_a_follower_that_lost_its_data_ends(start: Start, why: Why) -> None:
+def test_wiped_follower_is_reported_down(start: Start, why: Why) -> None:
     """The leader believes that it has the entries which it once acknowledged."""
     cluster = start()
     broken = next(name for name in cluster.peers if name != cluster.leader)
@@ -76,7 +76,7 @@ def test_a_follower_that_lost_its_data_ends(start: Start, why: Why) -> None:
     assert text.startswith(f"Degraded: leader {cluster.leader}, 2/3 servers up, no fault tolerance\n\n{broken} is down")
 
 
-def test_a_leader_that_lost_its_data_gets_it_from_the_next_one(start: Start, why: Why) -> None:
+def test_wiped_leader_recovers_from_successor(start: Start, why: Why) -> None:
     cluster = start()
     lost = cluster.leader
     cluster.lose_data(lost)
@@ -86,7 +86,7 @@ def test_a_leader_that_lost_its_data_gets_it_from_the_next_one(start: Start, why
 
 
 @pytest.mark.parametrize("fault", ["kill", "freeze"])
-def test_two_of_three_are_broken(fault: str, start: Start, why: Why) -> None:
+def test_quorum_loss(fault: str, start: Start, why: Why) -> None:
     cluster = start()
     getattr(cluster, fault)("e1", "e2")
     text = why(cluster, "e3")
@@ -94,14 +94,14 @@ def test_two_of_three_are_broken(fault: str, start: Start, why: Why) -> None:
     assert ("snapshot restore FILE" in text) == (fault == "kill")
 
 
-def test_two_of_five_are_dead(start: Start, why: Why) -> None:
+def test_two_failures_in_five_member_cluster(start: Start, why: Why) -> None:
     cluster = start(5)
     cluster.kill("e1", "e2")
     assert re.match(r"Degraded: leader e[345], 3/5 servers up, no fault tolerance", why(cluster, "e3"))
 
 
 @pytest.mark.parametrize("learner", [False, True])
-def test_a_new_member_was_never_started(learner: bool, start: Start, why: Why) -> None:
+def test_added_member_never_started(learner: bool, start: Start, why: Why) -> None:
     cluster = start()
     time.sleep(RECONFIGURABLE_S)
     url = cluster.new_member("e4")
@@ -114,7 +114,7 @@ def test_a_new_member_was_never_started(learner: bool, start: Start, why: Why) -
     assert "etcdctl member remove " in text
 
 
-def test_a_learner_waits_for_its_vote(start: Start, why: Why) -> None:
+def test_learner_promotion_is_suggested(start: Start, why: Why) -> None:
     cluster = start()
     time.sleep(RECONFIGURABLE_S)
     cluster.ctl("member", "add", "e4", f"--peer-urls={cluster.new_member('e4')}", "--learner")
@@ -125,7 +125,7 @@ def test_a_learner_waits_for_its_vote(start: Start, why: Why) -> None:
     assert "etcdctl member promote " in text
 
 
-def test_the_disk_quota_is_used_up(start: Start, why: Why) -> None:
+def test_disk_quota_exceeded(start: Start, why: Why) -> None:
     cluster = start(quota_backend_bytes="65536")
 
     def is_full() -> bool:
@@ -136,7 +136,7 @@ def test_the_disk_quota_is_used_up(start: Start, why: Why) -> None:
     assert re.search(r"(?s)^Outage: .*\(NOSPACE\).*    etcdctl alarm disarm\n", why(cluster, "e1"))
 
 
-def test_tls_and_a_user(
+def test_twin_with_tls_and_authentication(
     start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)

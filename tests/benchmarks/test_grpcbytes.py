@@ -39,7 +39,7 @@ def calls(number: int) -> Calls:
     return made
 
 
-def test_outcomes() -> None:
+def test_call_outcomes() -> None:
     made = calls(3)
     trailers_only = frame(HEADERS, 4 | END_STREAM, 3, b"grpc-status: 14")
     assert made.feed(success(1) + trailers_only + frame(RST_STREAM, 0, 5, bytes(4))) == (
@@ -51,7 +51,7 @@ def test_outcomes() -> None:
 
 
 @given(st.lists(st.integers(0, 300), max_size=8))
-def test_responses_are_parsed_however_the_bytes_are_split(places: list[int]) -> None:
+def test_responses_parse_with_arbitrary_chunking(places: list[int]) -> None:
     stream = frame(SETTINGS, 0, 0) + b"".join(map(success, (1, 3, 5))) + frame(PING, 0, 0, b"12345678")
     edges = [0, *sorted(min(place, len(stream)) for place in places), len(stream)]
     made = calls(3)
@@ -64,7 +64,7 @@ def test_acknowledgments_are_not_acknowledged() -> None:
     assert calls(0).feed(frame(SETTINGS, ACK, 0) + frame(PING, ACK, 0, bytes(8))) == ([], b"")
 
 
-def test_a_full_window() -> None:
+def test_flow_control_window_is_enforced() -> None:
     made = Calls(ETCD_PUT, "localhost", [bytes(30_000)])
     made.begin([0, 0])
     made.feed(frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", 30_000)))
@@ -73,7 +73,7 @@ def test_a_full_window() -> None:
         made.begin([0])
 
 
-def test_the_server_closes_the_connection() -> None:
+def test_goaway_raises_with_reason() -> None:
     with pytest.raises(ValueError, match=r"closed.*tired"):
         calls(1).feed(frame(GOAWAY, 0, 0, bytes(8) + b"tired"))
 
@@ -114,7 +114,7 @@ class TestGrpcio:
         assert result.errors == 0
         assert arrived == set(MESSAGES)  # on two connections
 
-    def test_an_error_status_does_not_count_as_a_write(self) -> None:
+    def test_error_status_is_not_counted_as_write(self) -> None:
         code = importlib.import_module("grpc").StatusCode.UNAVAILABLE
 
         def answer(_: bytes, context: Any) -> bytes:

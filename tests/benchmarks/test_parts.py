@@ -27,7 +27,7 @@ READ_SIZES = st.lists(st.integers(1, 8) | st.integers(1, 300), min_size=1, max_s
 
 
 @given(BODIES, READ_SIZES)
-def test_messages_are_parsed_however_the_bytes_are_split(bodies: list[bytes], read_sizes: list[int]) -> None:
+def test_messages_parse_with_arbitrary_chunking(bodies: list[bytes], read_sizes: list[int]) -> None:
     stream = b"".join(http_request("PUT", f"/{number}", 80, body) for number, body in enumerate(bodies))
     offsets = itertools.accumulate(itertools.cycle(read_sizes), initial=0)
     edges = [*itertools.takewhile(lambda offset: offset < len(stream), offsets), len(stream)]
@@ -36,7 +36,7 @@ def test_messages_are_parsed_however_the_bytes_are_split(bodies: list[bytes], re
     assert found == [(f"PUT /{number} HTTP/1.1".encode(), body) for number, body in enumerate(bodies)]
 
 
-def test_a_message_without_a_length_has_no_body() -> None:
+def test_message_without_a_length_has_no_body() -> None:
     assert list(MessageReader().feed(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")) == [(b"GET / HTTP/1.1", b"")]
 
 
@@ -79,7 +79,7 @@ def answering(status: bytes) -> Iterator[int]:
         thread.join()
 
 
-def test_the_load_is_measured() -> None:
+def test_load_reports_throughput_and_latency() -> None:
     with answering(b"200 OK") as port:
         result = generate(port, [http_request("PUT", "/", port, b"x")] * 3, seconds=0.2)
     assert result.per_s > 0
@@ -87,7 +87,7 @@ def test_the_load_is_measured() -> None:
     assert result.errors == 0
 
 
-def test_failures_do_not_count_as_writes() -> None:
+def test_failures_are_not_counted_as_writes() -> None:
     with (
         answering(b"503 Service Unavailable") as port,
         pytest.raises(BenchmarkError, match=r"no write succeeded, [1-9]"),
@@ -95,7 +95,7 @@ def test_failures_do_not_count_as_writes() -> None:
         generate(port, [http_request("PUT", "/", port, b"x")], seconds=0.2)
 
 
-def test_an_unresponsive_server(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unresponsive_server(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(load, "FIRST_ANSWER_S", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as listener:
         spec = load.Spec(listener.getsockname()[1], ["x", "x"], 0.1, 0.1)
@@ -103,7 +103,7 @@ def test_an_unresponsive_server(monkeypatch: pytest.MonkeyPatch) -> None:
             asyncio.run(load._Run(spec).go())
 
 
-def test_an_unreachable_server() -> None:
+def test_unreachable_server() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
     with pytest.raises(BenchmarkError, match="refused"):
@@ -131,7 +131,7 @@ def test_invalid_options(option: str, capsys: pytest.CaptureFixture[str]) -> Non
     assert option.split("=", maxsplit=1)[0] in capsys.readouterr().err
 
 
-def test_a_missing_system_is_skipped_with_a_message(
+def test_missing_system_is_skipped_with_a_message(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("PATH", "")
@@ -140,11 +140,11 @@ def test_a_missing_system_is_skipped_with_a_message(
     assert "etcd JSON: skipped" in capsys.readouterr().err
 
 
-def test_a_table_is_markdown() -> None:
+def test_table_renders_as_markdown() -> None:
     assert table([["a", "bb"], ["ccc", "d"]]) == "| a   | bb |\n| --- | -- |\n| ccc | d  |"
 
 
-def test_a_failed_load_is_recorded_and_the_others_continue(
+def test_failed_load_is_recorded_and_the_others_continue(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     class Cluster:

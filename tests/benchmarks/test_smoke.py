@@ -131,11 +131,11 @@ def test_settings_reach_the_agents(tmp_path: Path) -> None:
     assert config.settings.election_timeout_min_s == 1.0
 
 
-def test_an_unknown_setting_is_reported() -> None:
+def test_unknown_setting_is_reported() -> None:
     assert "raftsim.nonsense: unknown key" in str(Raftsim(extra=(("nonsense", 1),)).missing())
 
 
-def test_growth(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_throughput_by_cluster_size(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "found.json"
     given = ["-systems=raftsim client", "-servers=1,2", "-clients=2", "-seconds=0.2", "-rounds=1"]
     throughput.main([*given, f"-json={file}"])
@@ -165,7 +165,7 @@ def test_simulation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pyt
     assert all(f"| {head}" in shown for head in ("standard load", "idle servers", "invariant", "swarm in pure Python"))
 
 
-def test_a_failing_seed_aborts_the_benchmark(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failing_seed_aborts_the_benchmark(monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object, **__: object) -> None:
         raise RuntimeError("the world broke")
 
@@ -288,7 +288,7 @@ def test_all_passes_valid_options(part: everything.Part) -> None:
     assert end.value.code == 0
 
 
-def test_the_recovered_log_holds_every_entry(tmp_path: Path) -> None:
+def test_recovered_log_contains_every_entry(tmp_path: Path) -> None:
     local = LocalCluster.create(tmp_path / "cluster", replace(DEFAULTS, nodes=1), tied=True)
     (node,) = local.nodes.values()
     recovery._write_log(node.directory / "agent.json", 1500)

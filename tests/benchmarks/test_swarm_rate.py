@@ -22,7 +22,7 @@ def without_a_build(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
 
 
-def test_it_reports_the_speedup_and_skips_a_missing_build(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_reports_speedup_and_skips_missing_build(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "rows.json"
     swarm_rate.main([*TINY, f"-before={ROOT}", f"-json={file}"])
     (row,) = json.loads(file.read_text())["rows"]
@@ -33,7 +33,7 @@ def test_it_reports_the_speedup_and_skips_a_missing_build(tmp_path: Path, capsys
     assert "compiled: skipped" in output.err
 
 
-def test_different_digests_abort_it(tmp_path: Path) -> None:
+def test_digest_mismatch_aborts_benchmark(tmp_path: Path) -> None:
     package = shutil.copytree(ROOT / "raftsim", tmp_path / "older" / "raftsim")
     source = package / "bughunt" / "swarm" / "swarm_run.py"
     source.write_text(source.read_text().replace("digest_size=16", "digest_size=15"))

@@ -1,6 +1,6 @@
 """Commands with their options, and routes with their parameters.
 
-`python -m tests.compatibility.interface FOLDER` writes those of this version, as make.sh does for a release.
+`python -m tests.compatibility.interface DIRECTORY` records this version's interface, as make.sh does for a release.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ def routes() -> Interface:
 
 
 def _parameters(item: Mapping[str, Any], method: str) -> list[Mapping[str, str]]:
-    """Those of a method. A POST without parameters has those of PUT: the file describes both once."""
+    """Return a method's parameters. A POST without any uses PUT's, because the file describes them only once."""
     own = item[method].get("parameters") or (item.get("put", {}).get("parameters", []) if method == "post" else [])
     return [*item.get("parameters", []), *own]
 

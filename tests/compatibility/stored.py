@@ -45,7 +45,7 @@ def extract(archive: tarfile.TarFile, directory: Path) -> None:
 
 
 def unpack_home(release: Path, directory: Path) -> Path:
-    """Unpack the state folder (RAFTSIM_HOME) of a release, and write its new path into its files."""
+    """Unpack a release's state directory (RAFTSIM_HOME), and update the paths in its files."""
     with tarfile.open(release / "home.tar.xz") as archive:
         extract(archive, directory)
     home = directory / "home"

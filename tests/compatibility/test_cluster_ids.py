@@ -34,7 +34,7 @@ def legacy_id(site: Site) -> str:
     return legacy_cluster_id(Server(address, address) for address in site.machines.rpc[:3])
 
 
-def test_an_existing_cluster_keeps_its_id_through_an_upgrade_and_a_wipe(site: Site, old: Path) -> None:
+def test_existing_cluster_keeps_its_id_through_an_upgrade_and_a_wipe(site: Site, old: Path) -> None:
     site.start(*INITIAL, source=old)
     assert site.cluster_id(*INITIAL) == legacy_id(site)
     for number in INITIAL:
@@ -49,14 +49,14 @@ def test_an_existing_cluster_keeps_its_id_through_an_upgrade_and_a_wipe(site: Si
 
 
 @pytest.mark.parametrize("old_numbers", [(1,), (2, 3)], ids=["one old server", "two old servers"])
-def test_a_mixed_bootstrap_uses_the_legacy_id(site: Site, old: Path, old_numbers: tuple[int, ...]) -> None:
+def test_mixed_bootstrap_uses_the_legacy_id(site: Site, old: Path, old_numbers: tuple[int, ...]) -> None:
     site.start(*(number for number in INITIAL if number not in old_numbers))
     site.start(*old_numbers, source=old)
     assert site.cluster_id(*INITIAL) == legacy_id(site)
     site.write("mixed")
 
 
-def test_a_server_of_a_new_cluster_can_be_downgraded(site: Site, old: Path) -> None:
+def test_server_in_new_cluster_can_be_downgraded(site: Site, old: Path) -> None:
     site.start(*INITIAL)
     cluster_id = site.cluster_id(*INITIAL)
     site.kill(3)
@@ -65,7 +65,7 @@ def test_a_server_of_a_new_cluster_can_be_downgraded(site: Site, old: Path) -> N
     site.write("downgraded")
 
 
-def test_stale_data_of_an_earlier_release_is_rejected(site: Site, old: Path) -> None:
+def test_stale_data_from_earlier_release_is_rejected(site: Site, old: Path) -> None:
     site.start(*INITIAL, source=old)
     rebuild_with_stale_n3(site)
     site.agents[3].wait_for("data from an earlier cluster")

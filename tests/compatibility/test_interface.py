@@ -24,13 +24,13 @@ def missing(was: Interface, now: Interface) -> list[str]:
 
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
-def test_commands_and_routes_are_kept(release: Path) -> None:
+def test_commands_and_routes_are_backward_compatible(release: Path) -> None:
     assert not missing(read(release / "commands.json"), commands())
     assert not missing(read(release / "routes.json"), routes())
 
 
 @pytest.mark.parametrize("module", DOCUMENTED)
-def test_python_names_are_kept_with_their_arguments(module: str) -> None:
+def test_python_api_is_backward_compatible(module: str) -> None:
     found = import_module(module)
     for name, call in DOCUMENTED[module].items():
         documented = attrgetter(name)(found)
@@ -39,7 +39,7 @@ def test_python_names_are_kept_with_their_arguments(module: str) -> None:
             inspect.signature(documented).bind(*args, **kwargs)
 
 
-def test_import_star_of_the_testing_package_needs_no_hypothesis(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_testing_star_import_works_without_hypothesis(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "hypothesis", None)
     monkeypatch.delitem(sys.modules, "raftsim.testing.strategies", raising=False)
     found: dict[str, object] = {}

@@ -29,7 +29,7 @@ def starts_with(new: object, old: object) -> bool:
 
 
 @pytest.mark.parametrize(("name", "payload"), STORED)
-def test_a_message_of_an_earlier_release_is_read(name: str, payload: bytes) -> None:
+def test_stored_message_round_trip(name: str, payload: bytes) -> None:
     """A new field must come last, and needs a default in its `Form` (`later`) because older servers don't send it."""
     message = decode(payload)
     assert recorded_name(type(message)) == name.split(maxsplit=1)[0]
@@ -37,7 +37,7 @@ def test_a_message_of_an_earlier_release_is_read(name: str, payload: bytes) -> N
     assert starts_with(unpack(reencoded), unpack(payload)), name
 
 
-def test_an_autopilot_change_keeps_its_recorded_type() -> None:
+def test_autopilot_change_keeps_its_recorded_type() -> None:
     """The stored traces don't include this event, so nothing else would notice if its class were renamed."""
     change = PlannedChange(id="n4", op="voter", reason="", held_back="")
     assert plain(change) == {"type": "Wish", "id": "n4", "op": "voter", "reason": "", "held_back": ""}

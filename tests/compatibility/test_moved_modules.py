@@ -24,7 +24,7 @@ def _moved(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
 
 @pytest.mark.usefixtures("_moved")
 @pytest.mark.parametrize("name", ["raftsim.gone.deep.locks", "raftsim.machine.latches"])
-def test_an_old_name_gives_the_same_module(name: str) -> None:
+def test_old_name_imports_same_module(name: str) -> None:
     spec = raftsim.machine.locks.__spec__
     assert import_module(name) is raftsim.machine.locks
     assert raftsim.machine.locks.__spec__ is spec

@@ -25,6 +25,6 @@ CHANGED = [page for page in sorted(HERE.glob("*/programs/*.md")) if not programs
 
 @pytest.mark.live
 @pytest.mark.parametrize("page", CHANGED, ids=lambda page: f"{page.parts[-3]}-{page.stem}")
-def test_programs_of_an_earlier_release(page: Path, tmp_path: Path) -> None:
+def test_programs_from_earlier_release_still_run(page: Path, tmp_path: Path) -> None:
     found = differences(page, tmp_path)
     assert not found, "\n\n".join(map(str, found))

@@ -73,7 +73,7 @@ def records_of(trace: Path) -> list[Record]:
 
 
 @for_commits(COMMITS)
-def test_each_server_has_the_same_state_and_log(cluster_dir: Path, tmp_path: Path) -> None:
+def test_stored_state_and_log_are_unchanged(cluster_dir: Path, tmp_path: Path) -> None:
     stored = read(tmp_path / "servers.json")
     for name in SERVERS:
         data_dir = cluster_dir / name / "data"
@@ -83,15 +83,15 @@ def test_each_server_has_the_same_state_and_log(cluster_dir: Path, tmp_path: Pat
 
 
 @for_commits(SINCE_F72E7D9F)
-def test_the_durable_end_is_read(cluster_dir: Path) -> None:
-    """An unreadable file counts as absent, so opening the log wouldn't show a change of its format."""
+def test_durable_end_is_read(cluster_dir: Path) -> None:
+    """An unreadable file is treated as missing, so opening the log wouldn't reveal a format change."""
     end = durable_end.read(OsDirectory(cluster_dir / "n1/data/server/raft/wal"))
     assert end.number == 1
     assert 0 < end.offset <= end.size
 
 
 @for_commits(SINCE_71616699)
-def test_the_log_has_a_rolled_back_configuration(cluster_dir: Path) -> None:
+def test_log_has_a_rolled_back_configuration(cluster_dir: Path) -> None:
     configurations = [
         entry["Body"] for entry in log_of(cluster_dir / "n1/data") if entry["LogType"] == "LogConfiguration"
     ]
@@ -100,7 +100,7 @@ def test_the_log_has_a_rolled_back_configuration(cluster_dir: Path) -> None:
 
 
 @for_commits(SINCE_71616699)
-def test_the_product_keys_in_cluster_json_are_read(commit: Path) -> None:
+def test_product_keys_in_cluster_json_are_read(commit: Path) -> None:
     plan = load_plan(commit / "product")
     stored_nodes = read(commit / "product" / "cluster.json")["nodes"]
     assert (plan.spec.program, plan.spec.pre_vote) == ("/usr/local/bin/nomad", False)
@@ -118,7 +118,7 @@ def test_both_archive_versions_are_stored(directory: str, version: int) -> None:
 
 
 @for_commits(COMMITS)
-def test_an_archive_has_the_same_state(commit: Path) -> None:
+def test_archive_state_is_unchanged(commit: Path) -> None:
     found = json.loads(raftsim("operator", "snapshot", "state", commit / "backup.snap"))
     assert has_all_of(found, read(commit / "backup.json"))
 
@@ -135,7 +135,7 @@ def running_cluster(commit: Path, cluster_dir: Path, monkeypatch: pytest.MonkeyP
 
 @pytest.mark.live
 @for_commits(COMMITS)
-def test_a_stored_cluster_starts_and_restores_its_backup(commit: Path, running_cluster: Path, tmp_path: Path) -> None:
+def test_stored_cluster_starts_and_restores_its_backup(commit: Path, running_cluster: Path, tmp_path: Path) -> None:
     def api(path: str) -> Any:
         return json.loads(raftsim("operator", "api", path))
 
@@ -169,13 +169,13 @@ TRACES = sorted(COMMIT_INPUTS.glob("*/*.jsonl.gz"))
 
 
 @pytest.mark.parametrize("trace", TRACES, ids=lambda path: f"{path.parent.name}-{path.name}")
-def test_a_trace_is_read_and_explained(trace: Path) -> None:
+def test_trace_is_read_and_explained(trace: Path) -> None:
     assert records_of(trace)
     assert "term 1" in raftsim("explain", trace)
 
 
 @for_commits(COMMITS)
-def test_a_trace_is_checked_and_replayed(commit: Path) -> None:
+def test_trace_is_checked_and_replayed(commit: Path) -> None:
     """A later version may send other messages, so the replay may differ."""
     trace = commit / "failover.jsonl.gz"
     raftsim("judge", trace)
@@ -183,7 +183,7 @@ def test_a_trace_is_checked_and_replayed(commit: Path) -> None:
 
 
 @for_commits(COMMITS)
-def test_the_parts_of_a_trace_cover_all_its_events(commit: Path) -> None:
+def test_trace_parts_cover_all_events(commit: Path) -> None:
     trace = commit / "failover.jsonl.gz"
     parts = TraceParts(trace)
     starts = [before for before, _ in parts.overview["parts"]]
@@ -203,7 +203,7 @@ def test_captions_in_a_trace_are_shown(commit: Path) -> None:
 
 
 @for_commits(SINCE_F72E7D9F)
-def test_a_trace_with_read_entries_is_checked(commit: Path) -> None:
+def test_trace_with_read_entries_is_checked(commit: Path) -> None:
     """Only traces of `raftsim test` have log entries of kind 4."""
     trace = commit / "user-raft.jsonl.gz"
     assert READ in {kind for record in records_of(trace) for kind in entry_kinds(record.fields)}
@@ -222,7 +222,7 @@ def entry_kinds(plain: Any) -> Iterator[int]:
 
 
 @for_commits(COMMITS)
-def test_a_plan_result_keeps_its_keys(commit: Path) -> None:
+def test_plan_result_keeps_its_keys(commit: Path) -> None:
     """raftsim never reads a `raftsim.plan/1` document, but other programs do."""
     found = json.loads(raftsim("plan", COMMIT_INPUTS / "plan.yaml", *PLAN_OPTIONS))
     stored = read(commit / "plan.json")

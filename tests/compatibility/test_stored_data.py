@@ -35,21 +35,21 @@ def home(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path
 
 
 @pytest.mark.parametrize("name", ["everything.jsonl.gz", "retried.jsonl.gz"])
-def test_a_trace_can_be_replayed(release: Path, name: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_trace_can_be_replayed(release: Path, name: str, capsys: pytest.CaptureFixture[str]) -> None:
     """In a later version servers may send other messages. Then the command shows the first difference."""
     assert main(["replay", str(release / name)]) in (SAME, DIFFERENT)
     assert capsys.readouterr().out.startswith(("SAME ", "DIFFERS "))
 
 
 @pytest.mark.parametrize("name", ["everything.jsonl.gz", "retried.jsonl.gz", "rare.jsonl", "live.jsonl.gz"])
-def test_a_trace_can_be_explained_and_exported(release: Path, name: str) -> None:
+def test_trace_can_be_explained_and_exported(release: Path, name: str) -> None:
     assert "is the leader in term 1" in raftsim("explain", release / name)
     for form in ("shiviz", "perfetto"):
         assert raftsim("export", form, release / name)
     raftsim("diff", release / name, release / name)
 
 
-def test_the_history_of_a_trace_is_checked(release: Path) -> None:
+def test_trace_history_is_checked(release: Path) -> None:
     found = json.loads(raftsim("judge", "-json", release / "retried.jsonl.gz", code=1))
     assert (found["verdict"], len(found["operations"])) == ("violated", 4)
 
@@ -59,7 +59,7 @@ BY_CHANCE = 'acked: ">= 2"'
 
 
 @pytest.mark.parametrize("number", [0, 1])
-def test_a_scenario_has_the_same_result(
+def test_scenario_result_is_unchanged(
     release: Path, number: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The verdict and the faults that had an effect; the single events may differ between versions.
@@ -79,7 +79,7 @@ def test_a_scenario_has_the_same_result(
     assert [fault["fault"] for fault in found["faults"]] == [fault["fault"] for fault in was["faults"]]
 
 
-def test_a_report_has_the_same_keys(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_report_keys_are_preserved(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(release)
     raftsim("run", "falling.py", "-seed=3", f"-report={tmp_path}/report.html")
     (found,), (was,) = (read(path / "report.json")["runs"] for path in (tmp_path, release))
@@ -88,7 +88,7 @@ def test_a_report_has_the_same_keys(release: Path, tmp_path: Path, monkeypatch: 
     assert found["facts"]["verdict"] == was["facts"]["verdict"]
 
 
-def test_an_interrupted_sweep_goes_on(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_interrupted_sweep_resumes(release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """`-resume` refuses the state of another version, whose runs may differ. So the test replaces the version."""
     copy(release, tmp_path, "everything.yaml")
     monkeypatch.chdir(tmp_path)
@@ -105,7 +105,7 @@ def test_an_interrupted_sweep_goes_on(release: Path, tmp_path: Path, monkeypatch
 
 
 @pytest.mark.parametrize("form", ["hcl", "json", "toml", "yaml"])
-def test_a_configuration_means_the_same(release: Path, form: str) -> None:
+def test_configuration_parses_to_same_settings(release: Path, form: str) -> None:
     """A later version may have more settings. Each one speaks its own peer protocol by default."""
     found = json.loads(raftsim("config", "show", "-json", f"-config={release}/config/agent.{form}"))
     was = read(release / "config" / "settings.json") | {"raftsim.peer_protocol": PEER_PROTOCOL}
@@ -115,14 +115,14 @@ def test_a_configuration_means_the_same(release: Path, form: str) -> None:
 # the data of servers
 
 
-def test_the_state_in_a_data_directory_is_the_same(release: Path, home: Path) -> None:
+def test_data_directory_state_is_unchanged(release: Path, home: Path) -> None:
     for name in ("n1", "n2", "n3"):
         found = json.loads(raftsim("operator", "raft", "state", home / "clusters" / "released" / name / "data"))
         assert found == read(release / "cluster.json")
     assert json.loads(raftsim("operator", "raft", "state", home / "agent")) == read(release / "agent.json")
 
 
-def test_an_archive_has_the_same_state(release: Path) -> None:
+def test_archive_state_is_unchanged(release: Path) -> None:
     found = json.loads(raftsim("operator", "snapshot", "state", release / "backup.snap"))
     assert found == read(release / "backup.json")
 
@@ -143,7 +143,7 @@ def cluster(release: Path, home: Path, monkeypatch: pytest.MonkeyPatch) -> Itera
 
 @pytest.mark.live
 @pytest.mark.usefixtures("cluster")
-def test_a_stored_cluster_starts_with_its_state(release: Path, tmp_path: Path) -> None:
+def test_stored_cluster_starts_with_its_state(release: Path, tmp_path: Path) -> None:
     members = json.loads(raftsim("operator", "api", "/v1/operator/raft/configuration"))
     assert _without(members["Servers"], "Leader") == _without(read(release / "members.json")["Servers"], "Leader")
     was = read(release / "backup.json")
@@ -155,14 +155,14 @@ def test_a_stored_cluster_starts_with_its_state(release: Path, tmp_path: Path) -
 
 @pytest.fixture
 def _peers_json(release: Path, home: Path) -> None:
-    """The stored peers.json, beside the data of the two servers in it."""
+    """Copy the stored peers.json into the data directories of the two servers that it lists."""
     for name in ("n1", "n2"):
         copy(release, home / "clusters" / "released" / name / "data" / "server" / "raft", "peers.json")
 
 
 @pytest.mark.live
 @pytest.mark.usefixtures("_peers_json", "cluster")
-def test_a_stored_peers_json_is_applied(release: Path) -> None:
+def test_stored_peers_json_is_applied(release: Path) -> None:
     members = json.loads(raftsim("operator", "api", "/v1/operator/raft/configuration"))
     assert [server["Address"] for server in members["Servers"]] == read(release / "peers.json")
     assert raftsim("var", "get", "-item=number", "app/1") == "21"
@@ -183,7 +183,7 @@ def _without(objects: list[dict[str, Any]], key: str) -> list[dict[str, Any]]:
 
 
 @pytest.mark.live
-def test_a_stored_agent_starts_with_its_state(release: Path, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stored_agent_starts_with_its_state(release: Path, home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """In raft protocol 3 a server has an id besides its address, so it can start on other ports."""
     where = ("-http-port=0", "-rpc-port=0", f"-data-dir={home}/agent")
     with running("agent", "-server", "-bootstrap-expect=1", "-raft-protocol=3", *where) as agent:

@@ -1,4 +1,4 @@
-"""The compiled form is used for the sources that it was made of, and only in processes that have none of them."""
+"""Test creating the compiled build, and that it's only used with matching sources that aren't imported yet."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from raftsim.cli.compiled_form import compile_hint
 from raftsim.compiled import build as building
 from raftsim.compiled import import_hook, modules
 
-DAMAGED = f"""
+LOAD_BUILD = f"""
 import sys
 from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.compiled.import_hook import is_used
@@ -25,13 +25,13 @@ print(is_used())
 """
 
 
-def test_a_process_with_the_sources_keeps_them(tmp_path: Path) -> None:
+def test_build_is_not_used_after_sources_are_imported(tmp_path: Path) -> None:
     (tmp_path / modules.fingerprint()).mkdir()
     importlib.import_module("raftsim.raft.raft")
     assert not import_hook.use_compiled(tmp_path)
 
 
-def test_a_build_belongs_to_its_sources(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_build_is_keyed_by_source_fingerprint(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert import_hook.existing_build(tmp_path / "none") is None
     assert import_hook.existing_build(tmp_path) is None
     (tmp_path / modules.fingerprint()).mkdir()
@@ -48,11 +48,13 @@ def test_a_build_belongs_to_its_sources(tmp_path: Path, monkeypatch: pytest.Monk
     assert len(found) == 4
 
 
-def test_a_damaged_build_is_reported_and_not_used(tmp_path: Path) -> None:
-    folder = tmp_path / "compiled" / modules.fingerprint()
-    folder.mkdir(parents=True)
+def test_corrupt_build_is_reported_and_ignored(tmp_path: Path) -> None:
+    directory = tmp_path / "compiled" / modules.fingerprint()
+    directory.mkdir(parents=True)
     environment = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
-    done = subprocess.run([sys.executable, "-c", DAMAGED], capture_output=True, text=True, env=environment, check=True)
+    done = subprocess.run(
+        [sys.executable, "-c", LOAD_BUILD], capture_output=True, text=True, env=environment, check=True
+    )
     assert done.stdout == "False\n"
     assert "raftsim compile" in done.stderr
     command = [sys.executable, "-m", "raftsim", "compile"]
@@ -67,7 +69,7 @@ def test_compiled_sources_use_the_standard_dataclass_decorator(tmp_path: Path) -
         assert "lazy_dataclass" not in (tmp_path / modules.PACKAGE / path).read_text(encoding="utf-8"), path
 
 
-def test_only_gcc_builds_with_counts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_clang_is_not_detected_as_gcc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Clang calls itself gcc on some systems."""
     found = {}
     for about in (
@@ -97,7 +99,7 @@ def test_only_a_profile_guided_build_compiles_twice(tmp_path, monkeypatch, profi
     assert (compiled, building.is_profile_guided(tmp_path)) == (passes, profile_guided)
 
 
-def test_a_profile_guided_build_requires_gcc(tmp_path, monkeypatch) -> None:
+def test_profile_guided_build_requires_gcc(tmp_path, monkeypatch) -> None:
     for name in ("_check_tools", "_has_gcc"):
         monkeypatch.setattr(building, name, lambda: False)
     with pytest.raises(building.CannotBuild, match="GCC"):
@@ -109,7 +111,7 @@ def test_compiling_is_not_suggested_without_a_long_remaining_time(progress) -> N
     assert compile_hint(*progress) == ""
 
 
-def test_the_suggested_commands_use_this_environment(monkeypatch) -> None:
+def test_suggested_commands_use_this_environment(monkeypatch) -> None:
     monkeypatch.setattr(building, "has_mypyc", lambda: False)
     monkeypatch.setenv("PATH", "")
     advice, install, command = compile_hint(20.0, 600, 1.0).splitlines()
@@ -119,7 +121,7 @@ def test_the_suggested_commands_use_this_environment(monkeypatch) -> None:
 
 
 @pytest.mark.parametrize(("missing", "hint"), [("mypyc", "mypy[mypyc]>="), ("compiler", "'nocc' not found")])
-def test_missing_tools_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, missing: str, hint: str) -> None:
+def test_missing_tools_are_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, missing: str, hint: str) -> None:
     monkeypatch.setattr(building, "has_mypyc", lambda: missing != "mypyc")
     monkeypatch.setenv("CC", "nocc")
     with pytest.raises(building.CannotBuild) as problem:
@@ -128,7 +130,7 @@ def test_missing_tools_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     assert not (tmp_path / "builds").exists()
 
 
-def test_without_mypyc_the_command_says_how_to_install_it(tmp_path: Path) -> None:
+def test_missing_mypyc_prints_install_hint(tmp_path: Path) -> None:
     program = "import sys; sys.modules['mypyc'] = None; from raftsim.cli.main import main; sys.exit(main(['compile']))"
     environment = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
     done = subprocess.run([sys.executable, "-c", program], env=environment, capture_output=True, text=True, check=False)

@@ -1,4 +1,4 @@
-"""The written `__init__` of a dataclass does the same as the one that Python makes."""
+"""A generated `__init__` behaves like the one that `dataclass` creates."""
 
 import sys
 from types import ModuleType
@@ -23,7 +23,7 @@ class Vote:
     def later(self) -> int:
         return self.term + 1
 '''
-LEFT = {
+UNSUPPORTED = {
     "frozen": "@dataclass(frozen=True)\nclass A:\n    x: int\n",
     "a base class": "@dataclass\nclass A(dict):\n    x: int = 1\n",
     "a check after the fields are set": "@dataclass\nclass A:\n    x: int\n    def __post_init__(self): ...\n",
@@ -40,7 +40,7 @@ def loaded(source: str, monkeypatch: pytest.MonkeyPatch) -> Any:
     return module
 
 
-def test_both_make_equal_objects(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_generated_init_matches_dataclass_init(monkeypatch: pytest.MonkeyPatch) -> None:
     pure, written = (loaded(source, monkeypatch).Vote for source in (HEAD + PLAIN, with_written_inits(HEAD + PLAIN)))
     assert "__init__" in with_written_inits(HEAD + PLAIN)
     for arguments in ({"term": 1}, {"term": 2, "src": "n2", "votes": [1], "names": set()}):
@@ -51,6 +51,6 @@ def test_both_make_equal_objects(monkeypatch: pytest.MonkeyPatch) -> None:
         written()
 
 
-@pytest.mark.parametrize("why", LEFT)
-def test_other_classes_stay_as_they_are(why: str) -> None:
-    assert with_written_inits(HEAD + LEFT[why]) == HEAD + LEFT[why]
+@pytest.mark.parametrize("why", UNSUPPORTED)
+def test_unsupported_classes_are_unchanged(why: str) -> None:
+    assert with_written_inits(HEAD + UNSUPPORTED[why]) == HEAD + UNSUPPORTED[why]

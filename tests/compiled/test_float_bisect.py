@@ -15,7 +15,7 @@ LONG_LISTS = st.lists(NUMBERS, min_size=float_bisect._END + 1)  # the search che
 
 
 @given(LONG_LISTS | st.lists(NUMBERS), NUMBERS)
-def test_it_finds_the_same_places(numbers: list[float], other: float) -> None:
+def test_matches_standard_bisect(numbers: list[float], other: float) -> None:
     numbers.sort()
     targets = [other, *numbers, *(nextafter(number, inf) for number in numbers)]
     for target in targets:

@@ -25,7 +25,7 @@ def float_repr() -> FloatRepr:
 
 
 @given(number=st.floats() | st.floats(1, 1e6))
-def test_any_float(float_repr: FloatRepr, number: float) -> None:
+def test_matches_builtin_repr(float_repr: FloatRepr, number: float) -> None:
     assert float_repr(number) == repr(number)
 
 
@@ -39,6 +39,6 @@ def test_timestamps_of_every_magnitude_and_their_neighbors(float_repr: FloatRepr
     assert [float_repr(number) for number in numbers] == [repr(number) for number in numbers]
 
 
-def test_a_tie_in_the_last_digit_rounds_to_even(float_repr: FloatRepr) -> None:
+def test_tie_in_the_last_digit_rounds_to_even(float_repr: FloatRepr) -> None:
     numbers = [(1 << 19) + numerator / (1 << 11) for numerator in range(1, 200, 2)]
     assert [float_repr(number) for number in numbers] == [repr(number) for number in numbers]

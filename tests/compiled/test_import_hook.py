@@ -1,4 +1,4 @@
-"""A compiled form that this environment cannot load does not stop a simulation."""
+"""Simulations still run if the compiled build can't be loaded."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ sys.exit(main(sys.argv[1:]))
         "mutants vote-forgotten -search -seeds=0..0 -storm=1s",
     ],
 )
-def test_a_build_of_another_environment_is_named_and_left_out(tmp_path: Path, command: str) -> None:
+def test_unloadable_build_is_reported_and_ignored(tmp_path: Path, command: str) -> None:
     """This also proves that the command tries the build, which it can't once it has imported a compiled module."""
     build = tmp_path / "compiled" / fingerprint()
     build.mkdir(parents=True)

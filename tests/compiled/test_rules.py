@@ -1,4 +1,4 @@
-"""The sources of the compiled form avoid everything that mypyc compiles to something else than Python does."""
+"""Compiled modules avoid constructs that behave differently under mypyc."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from raftsim.server.autopilot import PlannedChange
 from raftsim.server.pending_requests import Job
 from raftsim.sim.host import Host
 
-# Objects that are compared by identity. Compiled code makes a tuple anew whenever it is passed on.
+# Objects that are compared by identity. Compiled code copies a tuple whenever it's passed.
 IDENTITY = {
     "first is entry": Entry,
     "raft.hard is not raft.durable.written": HardState,
@@ -38,7 +38,7 @@ IDENTITY = {
 SIMPLE = (None, True, False)
 
 
-def faults(source: str) -> Iterator[str]:
+def unsupported_constructs(source: str) -> Iterator[str]:
     """The places in a source that behave differently when they are compiled."""
     for node in ast.walk(ast.parse(source)):
         text = ast.unparse(node)
@@ -77,12 +77,12 @@ def runtime_protocols() -> Iterator[str]:
 RUNTIME_PROTOCOLS = tuple(runtime_protocols())
 
 
-def test_compiled_modules_keep_the_rules() -> None:
-    found = {path: [*faults((SOURCES / path).read_text(encoding="utf-8"))] for path in compiled_files()}
+def test_compiled_modules_avoid_unsupported_constructs() -> None:
+    found = {path: [*unsupported_constructs((SOURCES / path).read_text(encoding="utf-8"))] for path in compiled_files()}
     assert {path: some for path, some in found.items() if some} == {}
 
 
-def test_objects_compared_by_identity_are_no_tuples() -> None:
+def test_types_compared_by_identity_are_not_tuples() -> None:
     assert not any(issubclass(kind, tuple) for kind in IDENTITY.values())
 
 
@@ -98,10 +98,10 @@ def test_objects_compared_by_identity_are_no_tuples() -> None:
         "class A:\n    def one(self): ...\n    two = one",
     ],
 )
-def test_each_rule_finds_its_fault(source: str) -> None:
-    assert len([*faults(source)]) == 1
+def test_unsupported_construct_is_detected(source: str) -> None:
+    assert len([*unsupported_constructs(source)]) == 1
 
 
 @pytest.mark.parametrize("source", ["found = one is None", "found = type(one) is int", "isinstance(machine, Machine)"])
 def test_ordinary_code_passes(source: str) -> None:
-    assert not [*faults(source)]
+    assert not [*unsupported_constructs(source)]

@@ -1,6 +1,6 @@
-"""The compiled form gives every scenario and 200 seeds of the swarm the digests of the sources.
+"""The compiled build and pure Python produce the same digests for every scenario and 200 swarm seeds.
 
-The first run builds it into the state folder, which takes minutes. Later runs use that build until the sources change.
+The first run compiles into the state directory, which takes minutes. Later runs reuse it until the sources change.
 """
 
 from __future__ import annotations
@@ -64,7 +64,7 @@ def home() -> Path:
 
 
 def raftsim(*args: str, home: Path) -> str:
-    """The output of a command in a process of its own: the servers that tests fork have imported the sources."""
+    """Run a command in a new process and return its output. A forked one would already have imported the sources."""
     return subprocess.run(
         [sys.executable, "-m", "raftsim", *args],
         check=True,
@@ -74,7 +74,7 @@ def raftsim(*args: str, home: Path) -> str:
     ).stdout
 
 
-def test_all_scenarios(home: Path, tmp_path: Path) -> None:
+def test_scenario_digests_match(home: Path, tmp_path: Path) -> None:
     def digests(home: Path) -> dict[str, str]:
         reports = map(json.loads, raftsim("run", "all", "-seed=7", "-json", home=home).splitlines())
         return {report["name"]: report["digest"] for report in reports}
@@ -83,7 +83,7 @@ def test_all_scenarios(home: Path, tmp_path: Path) -> None:
     assert digests(home) == digests(tmp_path)
 
 
-def test_the_swarm(home: Path, tmp_path: Path) -> None:
+def test_swarm_results_match(home: Path, tmp_path: Path) -> None:
     def results(home: Path, folder: Path) -> list[dict[str, Any]]:
         seeds = f"{SEEDS[0]}..{SEEDS[-1]}"
         raftsim("sweep", "swarm", f"-seeds={seeds}", f"-storm={STORM}", "-keep=all", f"-dir={folder}", home=home)
@@ -93,7 +93,7 @@ def test_the_swarm(home: Path, tmp_path: Path) -> None:
     assert results(home, tmp_path / "compiled") == results(tmp_path / "none", tmp_path / "sources")
 
 
-def test_a_simulation_that_is_dropped_is_freed(home: Path) -> None:
+def test_unreferenced_simulation_is_garbage_collected(home: Path) -> None:
     """The garbage collector does not visit some compiled objects."""
     command = [sys.executable, "-c", FREED]
     done = subprocess.run(command, capture_output=True, text=True, env=environment(RAFTSIM_HOME=str(home)), check=False)
@@ -101,7 +101,7 @@ def test_a_simulation_that_is_dropped_is_freed(home: Path) -> None:
 
 
 @pytest.mark.usefixtures("home")
-def test_the_benchmark_measures_it_too() -> None:
+def test_benchmark_measures_compiled_build() -> None:
     with CompiledForm() as compiled:
         row = compiled.measure(servers=3, judges=True, for_s=1.0)
     assert (row["servers"], row["judges"]) == (3, True)
@@ -109,7 +109,7 @@ def test_the_benchmark_measures_it_too() -> None:
 
 
 @pytest.mark.parametrize("bounds", [("-terms=2", "-crashes=0"), ("-terms=1", "-crashes=1", "-reachable")])
-def test_explorations(bounds: tuple[str, ...], home: Path, tmp_path: Path) -> None:
+def test_exploration_results_match(bounds: tuple[str, ...], home: Path, tmp_path: Path) -> None:
     def result(home: Path) -> dict[str, Any]:
         found = json.loads(raftsim("explore", "-entries=0", "-json", *bounds, home=home))
         return {key: value for key, value in found.items() if key != "Seconds"}

@@ -31,7 +31,7 @@ def definition(name: str, file: str = "raftsim/sim/host.py") -> str:
         "static int\nhost___Host_set_life(HostObject *self, PyObject *value, void *closure)\n{\n}\n",
     ],
 )
-def test_a_cold_function_is_marked(code: str) -> None:
+def test_cold_function_is_marked(code: str) -> None:
     hot = definition("turn")
     assert with_cold_marks(hot + code + hot, HOT) == f"{hot}UNOPTIMIZED {code}{hot}"
 
@@ -67,7 +67,7 @@ def test_merged_shims_define_no_function_twice(tmp_path: Path) -> None:
     assert {"PyInit_host", "PyInit_disk"} < set(names)
 
 
-def test_the_event_loop_is_hot_and_setup_is_not() -> None:
+def test_event_loop_is_hot_and_setup_is_not() -> None:
     hot_functions = find_hot_functions(Workload(seeds=1, storm_s=1.0, quiet_s=1.0, explored_states=10))
     assert hot_functions >= HOT
     assert ("raftsim/sim/world.py", "__init__") not in hot_functions

@@ -1,6 +1,6 @@
 """Compares the output of a command with the output on its page.
 
-Runs of spaces count as one space, because the width of a column depends on the port numbers. In a block marked
+Runs of spaces are collapsed, because column widths depend on the port numbers. In a block marked
 `varies`, a time, port, id or server name matches any other of its kind, and so does a term, or a position in a log. All
 other numbers and the digests of runs must be equal. Roles and truth values also match each other, but each must occur
 as often as on the page: the page shows one leader, so the output must have one leader.

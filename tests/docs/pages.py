@@ -30,7 +30,7 @@ INTERRUPT = "^C"
 
 @dataclass(slots=True)
 class Command:
-    """A command and its expected output, which begins at `line` of the page, counted from 1.
+    """A command and its expected output, which starts at `line` of the page, counted from 1.
 
     `text` is None for further output of a program that already runs in a terminal.
     """

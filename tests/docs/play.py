@@ -1,4 +1,4 @@
-"""Plays a page: runs its commands and compares their output. Each page has its own directory, home folder and ports.
+"""Run a page's commands and compare their output. Each page gets separate directories and ports.
 
 Pages show the default ports, 4646 and up. The player replaces them by free ports in commands and files, and puts the
 default ports back into the output.
@@ -34,7 +34,7 @@ _OFFSETS = sorted(step + kind for step in range(0, 50, 10) for kind in (0, 1))  
 _SHOWN_PORT = re.compile(
     "|".join(rf"\b(?<!10\.0\.0\.\d:){_FIRST + offset}\b" for offset in _OFFSETS)
 )  # of this machine
-_NOT_SHOWN = re.compile(r"[^\n]*\r\x1b\[K|\x1b\[[0-9;]*m|\r")  # erased lines, colours, carriage returns of HTTP
+_NOT_SHOWN = re.compile(r"[^\n]*\r\x1b\[K|\x1b\[[0-9;]*m|\r")  # erased lines, colors, carriage returns of HTTP
 _WRAPPER = """#!/bin/sh
 export COLUMNS=10000  # Pages show each message on one line, wherever a terminal would wrap it.
 case "$1 $2" in

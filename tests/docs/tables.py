@@ -27,7 +27,7 @@ class Table:
 
 
 def tables(page: Path, section: str) -> list[Table]:
-    """The tables directly under the heading `section`, without those of its subsections."""
+    """Return the tables directly under the heading `section`, excluding its subsections."""
     title = re.compile(rf"#+ {re.escape(section)}$")
     found: list[Table] = []
     inside = False
@@ -53,5 +53,5 @@ def table(page: Path, section: str) -> Table:
 
 
 def marked(cell: str) -> list[str]:
-    """The texts in backticks in a cell."""
+    """Return the code spans in a cell."""
     return re.findall(r"`([^`]+)`", cell)

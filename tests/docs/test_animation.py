@@ -18,7 +18,7 @@ def check(svg: str) -> None:
     assert len(svg.encode()) < 100_000
 
 
-def test_the_committed_animation() -> None:
+def test_committed_animation() -> None:
     check(FILE.read_text(encoding="utf-8"))
 
 

@@ -11,14 +11,14 @@ PACKAGE = ROOT / "raftsim"
 TEXT = (ROOT / "ARCHITECTURE.md").read_text()
 
 
-def test_every_file_that_it_names_exists():
+def test_referenced_files_exist():
     paths = set(re.findall(r"`(\w+/[\w/]*\w\.(?:py|js|json|md|toml))`", TEXT))
     examples = {path for path in paths if "openbao" in path}
     assert len(paths) > 40
     assert [path for path in paths - examples if not (PACKAGE / path).exists() and not (ROOT / path).exists()] == []
 
 
-def test_the_table_of_packages_has_the_layers_of_the_import_contract():
+def test_package_table_matches_import_layers():
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"]
     (layers,) = (contract["layers"] for contract in contracts if contract.get("exhaustive"))
     expected = [[name for name in layer.split(" | ") if (PACKAGE / name).is_dir()] for layer in layers]

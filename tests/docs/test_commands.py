@@ -14,11 +14,11 @@ from tests.docs.commands import PAGE, text
 from tests.docs.tables import table
 
 
-def test_the_page_is_made_from_the_help() -> None:
+def test_reference_matches_help() -> None:
     assert PAGE.read_text() == text(), "run python -m tests.docs.commands to regenerate the page"
 
 
-def test_the_exit_codes_are_those_of_the_command_line(capsys: pytest.CaptureFixture[str]) -> None:
+def test_exit_codes_match_cli(capsys: pytest.CaptureFixture[str]) -> None:
     documented = {int(code) for code in table(PAGE, "Exit codes").column("Description")}
     assert documented == {int(code) for code in re.findall(r"(\d+) [a-zC]", main.__doc__ or "")}
     assert main.main(["version"]) == 0
@@ -27,7 +27,7 @@ def test_the_exit_codes_are_those_of_the_command_line(capsys: pytest.CaptureFixt
     capsys.readouterr()
 
 
-def test_the_environment_is_what_the_commands_read(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_every_environment_variable_is_documented(monkeypatch: pytest.MonkeyPatch) -> None:
     sources = Path(raftsim.__path__[0]).rglob("*.py")
     read = {
         name

@@ -1,4 +1,4 @@
-"""Tests of file.py: it accepts permitted differences and finds all others."""
+"""Test that compare.py accepts the permitted differences and detects all others."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ PEERS = ["n1.global  leader    true", "n2.global  follower  true"]
         ([], "\n"),
     ],
 )
-def test_same(page: list[str], printed: str) -> None:
+def test_equivalent_output_matches(page: list[str], printed: str) -> None:
     assert agrees(page, printed, varies=False)
     assert agrees(page, printed, varies=True)
 
@@ -29,7 +29,7 @@ def test_same(page: list[str], printed: str) -> None:
     ("page", "printed"),
     [(["a"], "b"), (["a"], "a\nb"), (["a", "b"], "a"), ([], "a"), (["a … z"], "a z\nb"), (["a.c"], "abc")],
 )
-def test_different(page: list[str], printed: str) -> None:
+def test_different_output_does_not_match(page: list[str], printed: str) -> None:
     assert not agrees(page, printed, varies=False)
     assert not agrees(page, printed, varies=True)
 
@@ -45,7 +45,7 @@ def test_different(page: list[str], printed: str) -> None:
         (PEERS, "n1.global follower true\nn2.global leader true"),
     ],
 )
-def test_times_names_and_roles_may_vary_where_the_page_says_so(page: list[str], printed: str) -> None:
+def test_varies_option_ignores_times_names_and_roles(page: list[str], printed: str) -> None:
     assert not agrees(page, printed, varies=False)
     assert agrees(page, printed, varies=True)
 
@@ -60,7 +60,7 @@ def test_times_names_and_roles_may_vary_where_the_page_says_so(page: list[str], 
         "n1.global leader true\nn2.global learner true",
     ],
 )
-def test_there_are_as_many_leaders_as_the_page_says(printed: str) -> None:
+def test_role_counts_must_match(printed: str) -> None:
     assert not agrees(PEERS, printed, varies=True)
 
 
@@ -73,6 +73,6 @@ def test_there_are_as_many_leaders_as_the_page_says(printed: str) -> None:
         ("PASS  2 of 2", "PASS  1 of 2"),
     ],
 )
-def test_counts_and_digests_may_not_vary(page: str, printed: str) -> None:
+def test_counts_and_digests_must_match(page: str, printed: str) -> None:
     assert agrees([page], page, varies=True)
     assert not agrees([page], printed, varies=True)

@@ -48,7 +48,7 @@ def written(text: str) -> object:
     return int(word) if word.isdigit() else word
 
 
-def test_every_key_is_there() -> None:
+def test_every_key_is_documented() -> None:
     assert list(KEYS.column("Description")) == list(config_schema.KEYS)
 
 
@@ -63,7 +63,7 @@ def test_default(key: str, text: str) -> None:
         assert default == written(text)
 
 
-def test_defaults_are_those_of_what_is_configured() -> None:
+def test_schema_defaults_match_settings_classes() -> None:
     config = defaults()
     assert (config.settings, config.node_settings) == (Settings(), NodeSettings(autopilot=True))
     assert (config.http_limits, config.rpc_limits) == (HttpLimits(), RpcLimits())
@@ -71,7 +71,7 @@ def test_defaults_are_those_of_what_is_configured() -> None:
     assert config.server_dir == Path("/tmp/server")
 
 
-def test_what_a_reload_takes_over() -> None:
+def test_reloadable_keys_are_documented() -> None:
     page = PAGE.read_text()
     section = page[page.index("## Reload") : page.index("## Initial servers")]
     named = set(marked(section.partition("If any other key")[0]))
@@ -80,13 +80,13 @@ def test_what_a_reload_takes_over() -> None:
     assert {key for key in config_schema.KEYS if key.startswith("tls.")} - live == {"tls.http", "tls.rpc"}
 
 
-def test_addresses_are_by_default_the_bound_one() -> None:
+def test_addresses_default_to_bind_addr() -> None:
     config = load([], {"server.enabled": True, "data_dir": "/tmp", "bind_addr": "127.0.0.2"}, dev=False)
     assert config.http_bind[0] == config.rpc_bind[0] == "127.0.0.2"
     assert KEYS.column("Default")["addresses.http"] == KEYS.column("Default")["addresses.rpc"] == "Same as `bind_addr`"
 
 
-def test_what_is_called_unused_changes_nothing() -> None:
+def test_unused_keys_have_no_effect() -> None:
     unused = [key for key, text in KEYS.column("Default").items() if text == "Unused"]
     samples = {
         "advertise.serf": "127.0.0.9",
@@ -117,7 +117,7 @@ def test_range(key: str, text: str) -> None:
             check_value("test", key, of(value))
 
 
-def test_words_that_are_listed_are_those_that_are_taken() -> None:
+def test_documented_choices_match_accepted_values() -> None:
     assert tuple(marked(KEYS.column("Value")["log_level"])) == config_values.LOG_LEVELS
     assert tuple(marked(KEYS.column("Value")["tls.tls_min_version"])) == VERSIONS
     assert re.findall(r"^- `(TLS_\w+)`$", PAGE.read_text(), re.MULTILINE) == list(CIPHER_SUITES)
@@ -125,12 +125,12 @@ def test_words_that_are_listed_are_those_that_are_taken() -> None:
     assert KEYS.column("Value")["server.server_join.retry_join"] == f"Up to {config_values.MAX_SERVERS} addresses"
 
 
-def test_options_are_those_of_the_command() -> None:
+def test_documented_flags_match_agent_command() -> None:
     documented = {key: marked(text)[-1] for key, text in KEYS.column("Description").items() if " Flag: " in text}
     assert documented == {key: f"-{name.replace('_', '-')}" for name, key in OPTIONS.items()}
 
 
-def test_a_shortest_timeout_alone_doubles_the_longest(tmp_path: Path) -> None:
+def test_max_election_timeout_defaults_to_twice_min(tmp_path: Path) -> None:
     file = tmp_path / "agent.json"
     file.write_text('{"data_dir": "x", "server": {"enabled": true}, "raftsim": {"election_timeout_min": "2s"}}')
     assert load([file], {}, dev=False).settings.election_timeout_max_s == 4

@@ -32,7 +32,7 @@ DETAILS = {
 
 
 def errors() -> set[tuple[int, str]]:
-    """Pairs of status and error text. A row with several texts gives several pairs."""
+    """Return a (status, message) pair for each documented error message."""
     rows = table(PAGE, "Errors").rows
     return {
         (int(row[0].strip("`")), text)
@@ -43,7 +43,7 @@ def errors() -> set[tuple[int, str]]:
     }
 
 
-def test_every_endpoint_is_there_and_no_other() -> None:
+def test_documented_endpoints_match_routes() -> None:
     paths = set(table(PAGE, "Endpoints").column("Permission"))
     absent = {path.rstrip("/") for path, _ in absent_routes()} - {"/v1/nodes"}  # described together
     exact = {"/".join(segment or "" for segment in segments) for segments in routes._EXACT} - absent
@@ -53,7 +53,7 @@ def test_every_endpoint_is_there_and_no_other() -> None:
     assert all(any(path.startswith(f"{tree}/") for path in paths) for tree in trees)
 
 
-def test_what_each_endpoint_needs_is_there() -> None:
+def test_endpoint_permissions_are_documented() -> None:
     for path, permission in table(PAGE, "Endpoints").column("Permission").items():
         trees = [key for key in routes.ROUTES if key.endswith("/") and path.startswith(key)]
         need = routes.ROUTES[path if path in routes.ROUTES else max(trees, key=len)].requirement
@@ -62,7 +62,7 @@ def test_what_each_endpoint_needs_is_there() -> None:
             assert permission.partition(",")[0] == ("None" if need.allows is None else "Management"), path
 
 
-def test_every_parameter_that_is_read_is_there() -> None:
+def test_every_query_parameter_is_documented() -> None:
     read = set()
     for source in SOURCES:
         text = source.read_text()
@@ -72,7 +72,7 @@ def test_every_parameter_that_is_read_is_there() -> None:
     assert documented == read
 
 
-def test_every_header_that_is_sent_is_there() -> None:
+def test_every_header_is_documented() -> None:
     literals = {
         name
         for source in SOURCES
@@ -81,7 +81,7 @@ def test_every_header_that_is_sent_is_there() -> None:
     assert set(table(PAGE, "Headers").column("Description")) == literals | {"Raftsim"}
 
 
-def test_every_outcome_is_there_in_its_words() -> None:
+def test_every_error_response_is_documented() -> None:
     reasons = {value for name, value in vars(requests).items() if name.isupper() and isinstance(value, str)}
     documented = errors()
     for reason in sorted(reasons - {requests.OK, REFUSED, UNKNOWN}):
@@ -94,7 +94,7 @@ def test_every_outcome_is_there_in_its_words() -> None:
             assert (answer.status, answer.body.decode()) in documented
 
 
-def test_the_keys_of_a_status() -> None:
+def test_status_keys_are_documented() -> None:
     node = World(1, seed=1).hosts["n1"].node
     assert node is not None
     status = node.view.status()
@@ -103,6 +103,6 @@ def test_the_keys_of_a_status() -> None:
     assert list(why.column("Description")) == list(status["why"])
 
 
-async def test_the_parts_of_a_fault() -> None:
+async def test_fault_fields_are_documented() -> None:
     faults = table(PAGE, "Fault injection")
     assert list(faults.column("Contents")) == list(Faults()._parsers)

@@ -40,7 +40,7 @@ def test_links(page: Path) -> None:
             assert anchor in anchors(linked), target
 
 
-def test_the_index_has_every_page() -> None:
+def test_index_lists_every_page() -> None:
     """So each page is two clicks away from the README."""
     assert "(docs/README.md)" in (REPOSITORY / "README.md").read_text()
     index = (DOCS / "README.md").read_text()
@@ -49,5 +49,5 @@ def test_the_index_has_every_page() -> None:
 
 
 @pytest.mark.parametrize("page", PAGES, ids=name_of)
-def test_lines_of_prose_fit(page: Path) -> None:
+def test_prose_line_length(page: Path) -> None:
     assert [line for line in prose(page) if len(line) > MAX_COLUMNS and not line.startswith("|")] == []

@@ -1,4 +1,4 @@
-"""Tests of runner.py: it runs the commands of a page and reports output that differs."""
+"""Test that play.py runs a page's commands and reports mismatched output."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def play(tmp_path: Path, text: str) -> list[Difference]:
     return differences(page, directory)
 
 
-def test_a_page_is_one_story(tmp_path: Path) -> None:
+def test_blocks_share_shell_state(tmp_path: Path) -> None:
     page = """
 ```text file=note
 4646
@@ -42,7 +42,7 @@ $ echo $?
     assert play(tmp_path, page) == []
 
 
-def test_a_port_on_a_page_is_a_free_one(tmp_path: Path) -> None:
+def test_default_ports_are_mapped_to_free_ports(tmp_path: Path) -> None:
     page = """
 ```console
 $ echo $NOMAD_ADDR
@@ -56,12 +56,12 @@ in truth another
     assert play(tmp_path, page) == []
 
 
-def test_what_differs_is_found_with_its_line(tmp_path: Path) -> None:
+def test_mismatch_is_reported_with_line_number(tmp_path: Path) -> None:
     (found,) = play(tmp_path, "```console\n$ echo a\na\n$ echo b\nc\n```\n")
     assert (found.command.text, found.command.line, found.actual) == ("echo b", 5, ["b"])
 
 
-def test_a_terminal_goes_on_until_it_is_interrupted(tmp_path: Path) -> None:
+def test_terminal_runs_until_interrupted(tmp_path: Path) -> None:
     # A signal that arrives just before time.sleep() does not interrupt it, so the program sleeps in short pieces.
     page = """
 ```console terminal=1
@@ -85,10 +85,10 @@ IN_THE_BACKGROUND = "sleep 60 & until grep -q sleep /proc/$!/comm; do :; done"
 @pytest.mark.parametrize(
     "block", ["```console terminal=1\n$ sleep 60\n```\n", f"```console\n$ {IN_THE_BACKGROUND}\n```\n"]
 )
-def test_what_a_page_leaves_running_is_an_error(tmp_path: Path, block: str) -> None:
+def test_leaked_process_is_an_error(tmp_path: Path, block: str) -> None:
     with pytest.raises(AssertionError, match="the page does not stop"):
         play(tmp_path, block)
 
 
-def test_the_player_waits_much_longer_than_the_random_delay_of_a_drill() -> None:
+def test_command_timeout_exceeds_drill_warmup() -> None:
     assert 2 * max(WARMUP_S) <= COMMAND_TIMEOUT_S

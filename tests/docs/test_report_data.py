@@ -26,13 +26,13 @@ def parts(hint: Any) -> Iterator[type]:
         yield from parts(argument)
 
 
-def test_a_run() -> None:
+def test_run_sections_and_schema() -> None:
     assert list(document([broken()])["runs"][0]) == list(PARTS)
     assert f"`{SCHEMA}`" in PAGE.read_text()
 
 
 @pytest.mark.parametrize("part", TABLES)
-def test_every_key(part: str) -> None:
+def test_every_key_is_documented(part: str) -> None:
     """A row names one or more keys. If their values are objects, it also lists the keys of those objects."""
     hints = get_type_hints(TABLES[part])
     rows = [(marked(keys), marked(value)) for keys, value in table(PAGE, part).rows]

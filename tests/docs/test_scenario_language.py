@@ -43,7 +43,7 @@ TEXT = PAGE.read_text()
 UNWRAPPED = " ".join(TEXT.split())
 
 
-def test_the_keys_of_a_file() -> None:
+def test_file_keys() -> None:
     assert tuple(table(PAGE, "Top-level keys").column("Value")) == tuple(read_scenario.KEYS)
     cluster, nodes = tables(PAGE, "cluster")
     assert set(cluster.column("Value")) == set(read_cluster.KEYS)
@@ -52,12 +52,12 @@ def test_the_keys_of_a_file() -> None:
     assert tuple(table(PAGE, "disks").column("Value")) == tuple(read_disks.DISK_KEYS)
 
 
-def test_the_table_of_steps() -> None:
+def test_step_table() -> None:
     _, _, table = TEXT.partition(f"{step_rows.HEADING}\n")
     assert table.partition("\n\n")[0].splitlines() == step_rows.rows(), "run python -m tests.docs.refresh to update it"
 
 
-def test_the_faults() -> None:
+def test_faults() -> None:
     assert set(table(PAGE, "Message faults").column("Value")) == {"kind", "from", "to", "term", "index", "limit"}
     assert sorted(marked(table(PAGE, "Message faults").column("Value")["kind"])) == sorted(KINDS)
     disks = table(PAGE, "Disk faults")
@@ -67,37 +67,37 @@ def test_the_faults() -> None:
     assert f"in this table other than {', '.join(f'`{key}`' for key in others[:-1])}, and `{others[-1]}`" in UNWRAPPED
 
 
-def test_the_clients() -> None:
+def test_clients() -> None:
     rows = table(PAGE, "clients").column("Value")
     assert tuple(rows) == tuple(read_clients.KEYS)
     assert set(read_clients.MIX) <= set(marked(rows["mix"]))
     assert rows["count"].endswith(f" 1 to {read_clients.MAX_CLIENTS}")
 
 
-def test_the_background() -> None:
+def test_background() -> None:
     keys, faults = tables(PAGE, "background")
     assert (*keys.column("Value"), *read_background.MENU) == tuple(read_background.BACKGROUND_KEYS)
     needed = {fault: [] if needs is None else [needs[0]] for fault, needs in read_background.MENU.items()}
     assert {fault: marked(cell)[:1] for fault, cell in faults.column("Additional key").items()} == needed
 
 
-def test_the_settings() -> None:
+def test_settings() -> None:
     section = TEXT.partition("### settings")[2].partition("### needs and optional")[0]
     assert set(marked(section.partition("The available settings are")[2])) == set(SETTINGS)
 
 
-def test_the_selectors() -> None:
+def test_selectors() -> None:
     documented = set(table(PAGE, "Selectors").column("Selects"))
     assert set(selectors.WORDS) <= documented
     others = {"follower:2", "{others: X}", "{zone: eu}", "[X, Y]", "n1", "old", "old.0"}
     assert documented - set(selectors.WORDS) == others
 
 
-def test_the_shapes_of_partitions() -> None:
+def test_partition_shapes() -> None:
     assert tuple(tables(PAGE, "Link faults")[0].column("Description")) == tuple(SHAPES)
 
 
-def test_the_conditions() -> None:
+def test_conditions() -> None:
     rows = tables(PAGE, "Conditions")[0].rows
     assert {row[0].strip("`") for row in rows} == set(read_conditions.KEYS)
     trials = tables(PAGE, "Conditions")[1].column("Value")
@@ -106,14 +106,14 @@ def test_the_conditions() -> None:
     assert sorted(roles) == sorted(read_conditions.ROLES)
 
 
-def test_the_units() -> None:
+def test_units() -> None:
     cells = table(PAGE, "Units").column("Format")
     assert marked(cells["Duration"])[: len(reading.SECONDS)] == list(reading.SECONDS)
     assert f"at most {reading.MAX_DURATION_S / 60:g} minutes" in cells["Duration"]
     assert set(OPERATORS) <= set(marked(cells["Comparison"]))
 
 
-def test_the_verdicts_and_their_exit_codes() -> None:
+def test_verdicts_and_their_exit_codes() -> None:
     rows = [row for row in table(PAGE, "Verdicts and exit codes").rows if row[0]]
     assert {row[0].strip("`"): (row[1], int(row[2])) for row in rows} == {
         verdict: (LABELS[verdict], code) for verdict, code in EXIT_CODES.items()
@@ -121,11 +121,11 @@ def test_the_verdicts_and_their_exit_codes() -> None:
     assert "the order is " + ", ".join(f"`{verdict}`" for verdict in WORST_FIRST) in UNWRAPPED
 
 
-def test_the_json_record() -> None:
+def test_json_record() -> None:
     assert list(table(PAGE, "JSON output").column("Value")) == list(Report("", "", 0).plain())
 
 
-def test_the_defaults() -> None:
+def test_defaults() -> None:
     settings, network = ScenarioCluster().settings, NetworkModel()
     cells = {**tables(PAGE, "cluster")[0].column("Default"), **tables(PAGE, "network")[0].column("Default")}
     assert ScenarioCluster().nodes == int(cells["nodes"].strip("`"))
@@ -142,7 +142,7 @@ def test_the_defaults() -> None:
     assert [field.name for field in fields(NetworkModel)] == [name for name, *_ in read_network.LINK.values()]
 
 
-def test_the_limits() -> None:
+def test_limits() -> None:
     assert f"at most {load.MAX_BYTES >> 10} KiB" in UNWRAPPED
     assert f"nested more than {yaml_parser.MAX_DEPTH} levels deep" in UNWRAPPED
     assert f"1 to {read_steps.MAX_STEPS} [steps]" in UNWRAPPED
@@ -160,7 +160,7 @@ def test_the_limits() -> None:
 
 
 @pytest.mark.parametrize("key", ["name", "steps"])
-def test_what_is_required(key: str) -> None:
+def test_required_keys(key: str) -> None:
     assert table(PAGE, "Top-level keys").column("Default")[key] == "Required"
     whole = {"name": "x", "steps": "[{run: 1s}]"}
     with pytest.raises(BadScenario, match=f"missing .*'{key}'"):

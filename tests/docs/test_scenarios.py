@@ -12,5 +12,5 @@ def test_every_scenario_is_in_one_section() -> None:
     )
 
 
-def test_the_page_matches_the_scenario_files() -> None:
+def test_page_matches_the_scenario_files() -> None:
     assert PAGE.read_text() == text(), "run python -m tests.docs.scenarios to regenerate the page"

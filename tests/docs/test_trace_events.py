@@ -14,12 +14,12 @@ from tests.docs.tables import REFERENCE, marked, table, tables
 PAGE = REFERENCE / "trace-events.md"
 
 
-def test_the_kinds() -> None:
+def test_event_kinds() -> None:
     assert tuple(table(PAGE, "Server events").column("Fields")) == SERVER_EVENTS
     assert tuple(table(PAGE, "Simulator events").column("Fields")) == RUNTIME_EVENTS
 
 
-def test_the_file() -> None:
+def test_file_format() -> None:
     first, event, last = tables(PAGE, "File format")
     assert list(first.column("Value")) == list(_HEADER)
     assert first.column("Value")["schema"] == f"`{SCHEMA}`"
@@ -27,19 +27,19 @@ def test_the_file() -> None:
     assert list(last.column("Value")) == list(_ENDING)
 
 
-def test_why_messages_are_lost() -> None:
+def test_message_loss_reasons() -> None:
     cell = table(PAGE, "Simulator events").column("Description")["drop"]
     assert set(marked(cell)) == set(get_args(LossReason))
 
 
-def test_the_invariants() -> None:
+def test_invariants() -> None:
     expected = [
         (invariant.name, f"{invariant.description[0].upper()}{invariant.description[1:]}.") for invariant in INVARIANTS
     ]
     assert list(table(PAGE, "Invariants").column("Description").items()) == expected
 
 
-def test_the_objects() -> None:
+def test_objects() -> None:
     messages, objects = tables(PAGE, "Objects")
     described = {name: {"src", "dst", *marked(keys)} for name, keys in messages.column("Additional keys").items()}
     described |= {name: set(marked(keys)) for name, keys in objects.column("Keys").items()}

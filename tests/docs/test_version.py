@@ -11,17 +11,17 @@ from tests.docs.pages import PAGES, REPOSITORY, blocks
 SHOWN = re.compile(r"(?:raftsim v|(?:alive|failed) .*?(?<![\d.]))\d+\.\d+\.\d+(?!\.?\d)")
 
 
-def test_the_version_is_a_release_or_a_development_version() -> None:
+def test_version_is_a_release_or_a_development_version() -> None:
     """These are the only two forms that `semantic_version` translates."""
     assert re.fullmatch(r"\d+\.\d+\.\d+(\.dev[1-9]\d*)?", __version__)
 
 
-def test_no_example_has_to_change_with_the_version() -> None:
+def test_examples_do_not_hardcode_version() -> None:
     lines = [line for page in PAGES for block in blocks(page) for line in block.body]
     assert [line for line in lines if SHOWN.search(line)] == []
 
 
-def test_the_changelog_starts_with_this_version() -> None:
+def test_changelog_starts_with_this_version() -> None:
     release, _, development = __version__.partition(".dev")
     titles = re.findall(r"^## (.+)", (REPOSITORY / "CHANGELOG.md").read_text(), re.MULTILINE)
     assert titles[0] == (f"{release} (unreleased)" if development else release)

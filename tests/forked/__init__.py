@@ -1,7 +1,7 @@
-"""Runs `raftsim` as forks of one process that has imported it, which saves each command nine tenths of its start.
+"""Run `raftsim` by forking a process that has already imported it, which cuts startup time by 90%.
 
-`command()` begins a command line as `python -m raftsim` does. Arguments, environment, directory, standard streams,
-signals and exit code are those of a process of its own. Its pid and further file descriptors are not: tests that need
+`command()` replaces `python -m raftsim` in a command line. Arguments, environment, directory, standard streams,
+signals and exit code behave as in a separate process. The PID and other file descriptors don't, so tests that need
 those, or the start itself, run the real command.
 """
 

@@ -1,4 +1,4 @@
-"""Forked commands end and print as the real ones do."""
+"""Forked commands have the same output and exit codes as real ones."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests import forked
     ],
     ids=" ".join,
 )
-def test_a_command_ends_and_prints_as_the_real_one(args: tuple[str, ...], tmp_path: Path) -> None:
+def test_output_and_exit_code_match_real_command(args: tuple[str, ...], tmp_path: Path) -> None:
     def run(*command: str) -> tuple[int, str, str]:
         done = subprocess.run([*command, *args], capture_output=True, text=True, cwd=tmp_path, check=False)
         return done.returncode, done.stdout, done.stderr

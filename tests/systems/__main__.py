@@ -1,4 +1,4 @@
-"""Runs a command in the imitation of a system, with the limit of files and the temporary folder of a Mac."""
+"""Run a command under emulation of another system, with a Mac's open file limit and temporary directory."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The differences of macOS, in its imitation. CI also runs all quick tests in it."""
+"""Test macOS-specific behavior under emulation."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def printed(program: str) -> list[str]:
     "code",
     ["os.fdatasync", "open('/proc/self/stat')", "ctypes.CDLL(None).prctl", "socket.socket().bind(('127.0.0.2', 0))"],
 )
-def test_the_imitation_refuses_linux_to_raftsim_alone(code: str) -> None:
+def test_emulation_hides_linux_features_only_from_raftsim(code: str) -> None:
     program = f"""
 import ctypes, os, socket
 for __package__ in ("raftsim.agent", "tests.agent"):
@@ -39,7 +39,7 @@ for __package__ in ("raftsim.agent", "tests.agent"):
     assert printed(program) == ["fails", "works"]
 
 
-def test_the_imitation_survives_interpreter_optimizations() -> None:
+def test_emulation_survives_interpreter_optimizations() -> None:
     program = """
 import sys
 __package__ = "raftsim"
@@ -62,7 +62,7 @@ def control(fd, command):
 error = {error}
 system.fcntl = types.SimpleNamespace(fcntl=control, F_FULLFSYNC="F_FULLFSYNC")
 os.fsync = lambda fd: print("fsync")
-with tempfile.TemporaryDirectory() as folder:
+with tempfile.TemporaryDirectory() as directory:
     try:
         {write}
     except OSError as failed:
@@ -71,7 +71,7 @@ with tempfile.TemporaryDirectory() as folder:
 
 
 @pytest.mark.parametrize(
-    "write", ["publish(OsDirectory(Path(folder)), 'a', b'a')", "write_durably(Path(folder, 'a'), 'a')"]
+    "write", ["publish(OsDirectory(Path(directory)), 'a', b'a')", "write_durably(Path(directory, 'a'), 'a')"]
 )
 @pytest.mark.parametrize(
     ("error", "calls"),
@@ -81,11 +81,11 @@ with tempfile.TemporaryDirectory() as folder:
         ("errno.EIO", ["F_FULLFSYNC", "EIO"]),  # `fsync` might hide the loss
     ],
 )
-def test_a_file_and_its_name_leave_the_cache_of_the_disk(write: str, error: str, calls: list[str]) -> None:
+def test_file_and_directory_are_synced_with_fullfsync(write: str, error: str, calls: list[str]) -> None:
     assert printed(_SYNC.format(write=write, error=error)) == calls
 
 
-def test_open_files_and_memory() -> None:
+def test_open_file_limit_and_resident_memory() -> None:
     program = """
 import json, resource
 most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -98,7 +98,7 @@ print(json.dumps([limits, system.resident_memory()]))
     assert 1 << 20 < memory_bytes < 1 << 30
 
 
-def test_a_process_ends_with_its_parent() -> None:
+def test_process_exits_with_parent() -> None:
     imports = "import os, time; from raftsim.base import system"
     child = f"{imports}; system.die_with_parent(); print(os.getpid()); time.sleep(600)"
     parent = [sys.executable, "-c", f"import subprocess, sys; subprocess.run([sys.executable, '-uc', {child!r}])"]

@@ -1,4 +1,4 @@
-"""Commands in the imitation of Windows: simulations work as on Linux, and the others name WSL."""
+"""Under Windows emulation, simulations work as on Linux, and the other commands suggest WSL."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ MY_RAFT = str(Path(__file__).parents[1] / "grader" / "my_raft.py")
 
 
 @pytest.fixture(autouse=True)
-def _in_an_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def _in_empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setitem(ENVIRONMENT, "RAFTSIM_HOME", str(tmp_path / "state"))
 
@@ -62,7 +62,7 @@ print(raftsim.base.system.IS_WINDOWS)
         ("compile", 1),
     ],
 )
-def test_commands_that_need_unix_name_wsl(line: str, code: int) -> None:
+def test_unix_only_commands_suggest_wsl(line: str, code: int) -> None:
     output = raftsim(line, code)
     assert "WSL 2" in output
     assert "Traceback" not in output
@@ -72,24 +72,24 @@ def test_scenarios_traces_and_reports() -> None:
     for _ in range(2):  # the second time over the files of the first
         raftsim("run leader-crash -seed=1 -trace=run.jsonl -report=run.html")
         raftsim("site public")
-    subprocess.run([*REAL, "replay", "run.jsonl"], check=True)  # without the imitation
+    subprocess.run([*REAL, "replay", "run.jsonl"], check=True)  # without emulation
     assert Path("public/index.html").exists()
     raftsim("sweep leader-crash -seeds=8 -j=2 -keep=all -dir=sweep")
 
 
-def test_a_plan() -> None:
+def test_plan() -> None:
     Path("plan.yaml").write_text("name: plan\ncluster: {nodes: 3}\nsteps: [{transfer: n2}]\n")
     assert json.loads(raftsim("plan plan.yaml -seeds=1 -json"))
 
 
-def test_a_raft_is_judged_and_its_endless_loop_is_ended() -> None:
+def test_grader_runs_and_interrupts_infinite_loop() -> None:
     raftsim("test -new raft.go")
     raftsim(f"test {MY_RAFT} -only=elections -seeds=2")
     Path("loop.py").write_text(f"{Path(MY_RAFT).read_text()}\nRaft.timeout = lambda *_: any(0 for _ in iter(int, 1))\n")
     assert "didn't return within" in raftsim("test loop.py -only=elections -seed=1", code=1)
 
 
-def test_the_page_and_simulated_servers() -> None:
+def test_web_ui_and_virtual_demo() -> None:
     with running("demo", "-time=virtual", "-http-port=0", env=ENVIRONMENT) as demo:
         address = demo.wait_for("$env:NOMAD_ADDR='http://").split("'")[1].removeprefix("http://")
         assert get(address, "/v1/agent/self")[0] == get(address, "/v1/metrics")[0] == 200
@@ -117,7 +117,7 @@ def test_real(raftsim_cluster):
 """
 
 
-def test_the_fixtures() -> None:
+def test_pytest_fixtures() -> None:
     Path("test_mine.py").write_text(_TESTS_OF_A_USER)
     output = run(sys.executable, "-m", "pytest", "-p", "no:schemathesis", "-p", "no:asyncio", "test_mine.py", code=1)
     assert "1 passed" in output

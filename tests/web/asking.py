@@ -1,4 +1,4 @@
-"""HTTP requests to the server of the page."""
+"""Send HTTP requests to the web UI's server."""
 
 from __future__ import annotations
 

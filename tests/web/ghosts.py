@@ -1,4 +1,4 @@
-"""The state of every server as the checkers compute it, in the form of the page."""
+"""Record each server's state as the checkers compute it, in the web UI's format."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs scripts of the page in Node.js. Without Node.js these tests are skipped, except in CI."""
+"""Run the web UI's scripts in Node.js."""
 
 from __future__ import annotations
 
@@ -28,5 +28,5 @@ def node(*args: str) -> str:
 
 
 def page_output(command: str, trace: Path, *args: Path | str) -> Any:
-    """The output of the page's code for a trace. page_output.mjs lists the possible commands."""
+    """Return the web UI's output for a trace. page_output.mjs lists the commands."""
     return json.loads(node(str(SCRIPT), command, str(trace), *map(str, args)))

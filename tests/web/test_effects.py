@@ -1,4 +1,4 @@
-"""The page finds the right moment at which a request took effect. Compared with the answers."""
+"""Check the linearization points that the web UI computes against the responses."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def stormy(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def test_answers_match_the_state_at_their_moment_of_effect(stormy: Path) -> None:
+def test_responses_match_state_at_linearization_point(stormy: Path) -> None:
     records = runs.read(stormy)
     times, states = _history(records)
     seen: Counter[tuple[str, bool]] = Counter()
@@ -61,7 +61,7 @@ def test_answers_match_the_state_at_their_moment_of_effect(stormy: Path) -> None
             assert call["from"] <= effect <= call["to"]
             answer = records[call["to"] - 1].fields[1]["value"]
             variable = answer.get("value", answer)["variable"]  # a session wraps the answer
-            # Entries that were committed together took effect one after the other, at the same event.
+            # Entries that were committed together took effect in order, at the same event.
             possible = states[bisect_left(times, effect) - 1 : bisect_right(times, effect)]
             assert (variable["ModifyIndex"] if variable else 0) in [state[key] for state in possible], call
     assert seen["read", True] > 100

@@ -1,4 +1,4 @@
-"""The statistics of an interval are those of a report on the same run."""
+"""The web UI's interval statistics match the report for the same run."""
 
 from __future__ import annotations
 
@@ -25,14 +25,14 @@ def calm(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-def test_statistics_of_a_whole_run(trace: Path, calm: Path) -> None:
+def test_full_run_statistics_match_report(trace: Path, calm: Path) -> None:
     for path in (trace, calm):
-        told, clients = read_trace(str(path), None, decode_command)
+        summary, clients = read_trace(str(path), None, decode_command)
         assert clients is not None
         found = page_output("statistics", path)
-        assert found["elections"] == len(told.elections)
-        assert found["lost"] == told.traffic.lost
-        assert _by_type(found["sent"]) == _by_type(told.traffic.sent)
+        assert found["elections"] == len(summary.elections)
+        assert found["lost"] == summary.traffic.lost
+        assert _by_type(found["sent"]) == _by_type(summary.traffic.sent)
         waits = sorted(found["waits"], reverse=True)[:MAX_CLIENTS]
         assert waits == pytest.approx([client.longest_s for client in clients.clients])
         took = {function: (len(times), times[-1]) for function, times in found["took"].items()}
@@ -51,16 +51,16 @@ def _by_type(sent: Mapping[str, int]) -> Counter[str]:
 
 
 def test_time_without_a_leader(calm: Path) -> None:
-    told, _ = read_trace(str(calm), None, decode_command)
-    led = sorted((span.from_s, span.to_s or told.end_s) for span in told.roles if span.what == "leader")
+    summary, _ = read_trace(str(calm), None, decode_command)
+    led = sorted((span.from_s, span.to_s or summary.end_s) for span in summary.roles if span.what == "leader")
     without_s, until_s = 0.0, 0.0
     for from_s, to_s in led:
         without_s += max(0.0, from_s - until_s)
         until_s = max(until_s, to_s)
-    assert page_output("statistics", calm)["leaderless_s"] == pytest.approx(without_s + told.end_s - until_s)
+    assert page_output("statistics", calm)["leaderless_s"] == pytest.approx(without_s + summary.end_s - until_s)
 
 
-def test_statistics_of_parts_add_up(calm: Path) -> None:
+def test_interval_statistics_sum_to_total(calm: Path) -> None:
     whole, first, second = (
         page_output("statistics", calm, *part) for part in ((), ("0", "3.00001"), ("3.00001", "99"))
     )

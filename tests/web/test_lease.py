@@ -1,4 +1,4 @@
-"""The lease on the page never lasts longer than the real one, which raft/leases.py computes."""
+"""The lease that the web UI shows never outlasts the one that raft/leases.py computes."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ SETTINGS = Settings(lease_reads=True, fast_failover=False)
 BITS = 20  # precision of the binary search for the end of a lease
 
 
-def left(world: World, name: str) -> float:
+def remaining_lease_s(world: World, name: str) -> float:
     """The remaining time of this server's lease, by its own clock."""
     host = world.hosts[name]
     if host.node is None or host.node.raft.role != "leader":
@@ -35,7 +35,7 @@ def left(world: World, name: str) -> float:
     return found
 
 
-def test_a_lease_lasts_as_long_as_the_real_one(tmp_path: Path) -> None:
+def test_displayed_lease_never_outlasts_actual_lease(tmp_path: Path) -> None:
     path = tmp_path / "leases.jsonl"
     real: dict[float, dict[str, float]] = {}
     limits = NodeSettings(snapshot_threshold_entries=5, trailing_entries=2)
@@ -49,7 +49,7 @@ def test_a_lease_lasts_as_long_as_the_real_one(tmp_path: Path) -> None:
             while world.now < end:
                 world.step()
                 if world.events % 7 == 0:
-                    real[world.now] = {name: left(world, name) for name in world.names}
+                    real[world.now] = {name: remaining_lease_s(world, name) for name in world.names}
 
         def leader() -> str:
             assert world.run_until(lambda: world.leader() is not None, within_s=20)

@@ -45,7 +45,7 @@ def test_javascript_tests() -> None:
     node(*(f"--import={path}" for path in others), first)
 
 
-def test_the_web_ui_has_the_same_state_as_the_checkers(trace: Path, ghosts: Ghosts) -> None:
+def test_web_ui_state_matches_checkers(trace: Path, ghosts: Ghosts) -> None:
     """Visit the events in reverse order, so that the web UI has to rewind."""
     moments = sorted(ghosts.states, reverse=True)
     assert len(moments) > 50
@@ -62,7 +62,7 @@ def _like(found: dict[str, Any], expected: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-def test_every_event_has_the_same_sentence(trace: Path, troubled: Path) -> None:
+def test_event_descriptions_match_python(trace: Path, troubled: Path) -> None:
     for path in (trace, troubled):
         names = Names(runs.header().servers)
         records = runs.read(path)
@@ -71,7 +71,7 @@ def test_every_event_has_the_same_sentence(trace: Path, troubled: Path) -> None:
         assert page_output("sentences", path) == [sentence(record, names) for record in records]
 
 
-def test_every_command_has_the_same_description(tmp_path: Path) -> None:
+def test_command_descriptions_match_python(tmp_path: Path) -> None:
     path = tmp_path / "commands.jsonl"
     with TraceWriter(str(path), runs.header()) as trace:
         for number, data in enumerate(TOLD):
@@ -93,12 +93,12 @@ def test_every_loss_is_described_at_both_ends(tmp_path: Path) -> None:
         trace.end("pass", "")
     asked = "a vote request for term 2 (last entry 3, term 1)"
     ends = (f"n1 fails to deliver {asked} to n2", f"n2 doesn't receive {asked} from n1")
-    told = [f"{end}: {WORDS['loss'][reason]}" for reason in reasons for end in ends]
-    assert page_output("sentences", path) == told
-    assert [sentence(record, Names(servers)) for record in runs.read(path)] == told
+    descriptions = [f"{end}: {WORDS['loss'][reason]}" for reason in reasons for end in ends]
+    assert page_output("sentences", path) == descriptions
+    assert [sentence(record, Names(servers)) for record in runs.read(path)] == descriptions
 
 
-def test_the_event_list_shows_why_a_candidate_lost(tmp_path: Path) -> None:
+def test_event_list_shows_why_a_candidate_lost(tmp_path: Path) -> None:
     path, servers = tmp_path / "lost.jsonl", runs.header().servers
     refusals = [
         VoteReply(1, servers[name], servers["n1"], granted=False, pre=False, reason=reason)
@@ -111,11 +111,11 @@ def test_the_event_list_shows_why_a_candidate_lost(tmp_path: Path) -> None:
                 trace(Event(0.0, "n1", DELIVER, reply))
         trace(Event(0.0, "n1", ROLE, RoleChanged("follower", 2, None)))  # no longer the leader
         trace.end("pass", "")
-    told = [sentence(record, Names(servers)) for record in highlights(runs.read(path))]
-    assert page_output("story", path) == told
+    descriptions = [sentence(record, Names(servers)) for record in highlights(runs.read(path))]
+    assert page_output("story", path) == descriptions
     lost = "n1 is a follower in term 1, with no leader"
-    assert told[1] == f"{lost}: n2 has a newer log, n3 already voted for another candidate"
-    assert told[4] == "n1 is a follower in term 2, with no leader"
+    assert descriptions[1] == f"{lost}: n2 has a newer log, n3 already voted for another candidate"
+    assert descriptions[4] == "n1 is a follower in term 2, with no leader"
 
 
 SEPARATED = {
@@ -141,8 +141,8 @@ def test_isolated_servers(tmp_path: Path) -> None:
 def test_active_faults(troubled: Path, tmp_path: Path) -> None:
     """A trace that starts later describes the same faults."""
     faults = [record for record in runs.read(troubled) if record.kind == FAULT]
-    looks = page_output("faults", troubled, *(str(record.seq) for record in faults))
-    assert looks[9] == {
+    shown = page_output("faults", troubled, *(str(record.seq) for record in faults))
+    assert shown[9] == {
         "n1": ["disk hangs and is 50x slower", "clock runs at 2x speed"],
         "n2": ["clock is 500 ms ahead", "takes 50 ms to apply each entry"],
         "n3": [],
@@ -150,7 +150,7 @@ def test_active_faults(troubled: Path, tmp_path: Path) -> None:
         "The link from n3 to n1 drops 10% of messages and is limited to 200 kbit/s. "
         "The link from n3 to n2 holds all messages. The link from n1 to n3 is cut.",
     }
-    assert looks[-1] == {
+    assert shown[-1] == {
         "n1": ["clock is 7.70 s ahead"],
         "n2": ["clock is 500 ms ahead"],
         "n3": ["disk fails every sync with EIO"],
@@ -158,18 +158,18 @@ def test_active_faults(troubled: Path, tmp_path: Path) -> None:
         "The link from n3 to n1 drops 10% of messages and is limited to 200 kbit/s. "
         "The link from n1 to n3 is cut.",
     }
-    standing = ActiveFaults()
+    active = ActiveFaults()
     for record in faults:
-        standing.note(record.time, record.fields)
+        active.note(record.time, record.fields)
     later = tmp_path / "later.jsonl"
     with TraceWriter(str(later), runs.header()) as trace:
-        for words in standing.as_events(faults[-1].time):
+        for words in active.as_events(faults[-1].time):
             trace(Event(faults[-1].time, "", FAULT, words))
         trace.end("pass", "")
-    assert page_output("faults", later, "1000") == looks[-1:]
+    assert page_output("faults", later, "1000") == shown[-1:]
 
 
-def test_the_event_that_violated_an_invariant_is_found(tmp_path: Path) -> None:
+def test_violating_event_is_located(tmp_path: Path) -> None:
     path = tmp_path / "figure-8.jsonl"
     mutant = "commit-prior-term"
     report = play_traced(load(str(FIGURE_8)), 1, lambda _: None, str(path), player(mutant), mutant)
@@ -217,7 +217,7 @@ def test_invalid_traces_produce_clear_errors(trace: Path, tmp_path: Path) -> Non
         assert message in found
 
 
-def test_a_truncated_compressed_file(trace: Path, tmp_path: Path) -> None:
+def test_truncated_compressed_file(trace: Path, tmp_path: Path) -> None:
     path = tmp_path / "short.jsonl.gz"
     path.write_bytes(trace.read_bytes()[:-1000])
     (error,) = page_output("errors", path)
@@ -227,7 +227,7 @@ def test_a_truncated_compressed_file(trace: Path, tmp_path: Path) -> None:
 # The web UI finds the same first difference between two runs as `raftsim diff`.
 
 
-def test_the_first_difference_between_two_runs(trace: Path, tmp_path: Path) -> None:
+def test_first_difference_between_two_runs(trace: Path, tmp_path: Path) -> None:
     calm = tmp_path / "calm.jsonl"
     runs.calm(calm)
     lines = calm.read_text().splitlines()

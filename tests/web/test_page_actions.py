@@ -36,11 +36,11 @@ def address() -> Iterator[str]:
 
 
 def search(address: str, name: str, scenario: str = "", mutant: str = "", **headers: str) -> Answer:
-    wish = {"search": name, "scenario": scenario, "seed": "1", "mutant": mutant}
-    return do(address, json.dumps(wish), path="/ui/search", **headers)
+    request = {"search": name, "scenario": scenario, "seed": "1", "mutant": mutant}
+    return do(address, json.dumps(request), path="/ui/search", **headers)
 
 
-def test_a_failed_search_gives_the_reason(address: str) -> None:
+def test_failed_search_reports_cause(address: str) -> None:
     assert search(address, "shrink", Authorization="").status == 403
     for name, scenario, mutant, why in (
         ("demo", "", "", "unknown search 'demo'"),
@@ -52,12 +52,12 @@ def test_a_failed_search_gives_the_reason(address: str) -> None:
         assert why in error_of(answer)
 
 
-def test_an_invalid_trace_is_not_checked(address: str) -> None:
+def test_invalid_trace_is_not_checked(address: str) -> None:
     answer = do(address, json.dumps({"search": "judge", "trace": '{"schema": 1}'}), path="/ui/search")
     assert error_of(answer).startswith("the trace:1:")
 
 
-def test_a_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
+def test_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
     answer = search(address, "run", SHORT, "commit-prior-term")
     (tmp_path / "run.jsonl").write_bytes(answer.body)
     with TraceReader(str(tmp_path / "run.jsonl")) as trace:
@@ -65,14 +65,14 @@ def test_a_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
         assert (trace.header.mutant, trace.ending.verdict) == ("commit-prior-term", "pass")
 
 
-def test_a_trace_that_grows_too_long_ends_the_run(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_oversized_trace_aborts_run(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(background_commands, "MAX_TRACE_BYTES", 100_000)
     answer = search(address, "run", ENDLESS)
     assert "File too large" in error_of(answer)
 
 
 @pytest.mark.parametrize("name", ["inevitable", "run"])
-def test_a_search_can_be_stopped(address: str, name: str) -> None:
+def test_search_can_be_stopped(address: str, name: str) -> None:
     answers: list[Answer] = []
     searching = Thread(target=lambda: answers.append(search(address, name, ENDLESS)))
     searching.start()
@@ -85,10 +85,10 @@ def test_a_search_can_be_stopped(address: str, name: str) -> None:
 # parts of a long trace: each shows the same as the whole trace, and a trace without parts is read as a whole.
 
 SCENARIO = Path(__file__).parents[2] / "scenarios" / "leader-isolated.yaml"
-PART = 1000  # events; the page keeps the events of its runs in such portions
+PART = 1000  # events; the web UI stores events in chunks of this size
 
 
-def play(path: Path, monkeypatch: pytest.MonkeyPatch, long: int = 100) -> Path:
+def record(path: Path, monkeypatch: pytest.MonkeyPatch, long: int = 100) -> Path:
     monkeypatch.setattr(trace_parts, "LONG_EVENTS", long)
     monkeypatch.setattr(trace_parts, "PART_EVENTS", PART)
     play_traced(load(str(SCENARIO)), 7, lambda _: None, str(path))
@@ -96,8 +96,8 @@ def play(path: Path, monkeypatch: pytest.MonkeyPatch, long: int = 100) -> Path:
 
 
 @pytest.mark.parametrize("name", ["run.jsonl", "run.jsonl.gz"])
-def test_a_part_shows_the_same_as_the_whole_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
-    trace = play(tmp_path / name, monkeypatch)
+def test_part_state_matches_full_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
+    trace = record(tmp_path / name, monkeypatch)
     found = TraceParts.find(trace)
     assert found is not None
     events, places = found.overview["events"], [before for before, _ in found.overview["parts"]]
@@ -114,8 +114,8 @@ def test_a_part_shows_the_same_as_the_whole_run(tmp_path: Path, monkeypatch: pyt
             assert_same_end(shown["log"], expected["log"])
 
 
-def test_an_earlier_part_reports_how_the_run_ends(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    trace = play(tmp_path / "run.jsonl.gz", monkeypatch)
+def test_earlier_part_reports_final_verdict(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    trace = record(tmp_path / "run.jsonl.gz", monkeypatch)
     file = trace_parts.parts_file(trace)
     head, *lines = gzip.decompress(file.read_bytes()).splitlines()
     violated = json.dumps({**json.loads(head), "verdict": "violated", "reason": "invariant x"}).encode()
@@ -126,19 +126,19 @@ def test_an_earlier_part_reports_how_the_run_ends(tmp_path: Path, monkeypatch: p
     assert (end["events"], end["verdict"], end["reason"]) == (2 * PART, "violated", "later in this run: invariant x")
 
 
-def test_the_parts_index_must_match_the_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_parts_index_must_match_the_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """An index that's corrupt or belongs to another trace is ignored. Writing a short trace removes the index."""
-    trace = play(tmp_path / "run.jsonl.gz", monkeypatch)
+    trace = record(tmp_path / "run.jsonl.gz", monkeypatch)
     file = trace_parts.parts_file(trace)
     kept, other = file.read_bytes(), tmp_path / "other.jsonl"
     other.write_bytes(gzip.decompress(trace.read_bytes()))
     trace_parts.parts_file(other).write_bytes(kept)
     assert TraceParts.find(other) is None
-    for damaged in (b"", kept[:-9], gzip.compress(b"{}"), gzip.compress(b"[]\n[]"), b"no gzip"):
-        file.write_bytes(damaged)
+    for corrupt in (b"", kept[:-9], gzip.compress(b"{}"), gzip.compress(b"[]\n[]"), b"no gzip"):
+        file.write_bytes(corrupt)
         assert TraceParts.find(trace) is None
     file.write_bytes(kept[:-9])
-    play(trace, monkeypatch, long=1_000_000)
+    record(trace, monkeypatch, long=1_000_000)
     assert not file.exists()
     assert TraceParts.find(trace) is None
     with TraceReader(str(trace)) as reader:
@@ -149,17 +149,17 @@ def test_the_parts_index_must_match_the_trace(tmp_path: Path, monkeypatch: pytes
 @pytest.mark.parametrize(
     "own", [b"my notes", gzip.compress(b"my notes"), gzip.compress(b"{}")], ids=["text", "gzip", "json"]
 )
-def test_an_unrelated_file_with_the_index_name_is_kept(
+def test_unrelated_file_with_the_index_name_is_kept(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, own: bytes, long: int
 ) -> None:
     file = trace_parts.parts_file(tmp_path / "run.jsonl")
     file.write_bytes(own)
-    trace = play(tmp_path / "run.jsonl", monkeypatch, long)
+    trace = record(tmp_path / "run.jsonl", monkeypatch, long)
     assert file.read_bytes() == own
     assert TraceParts.find(trace) is None
 
 
-def test_many_parts_are_thinned_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_part_count_is_bounded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(trace_parts, "MAX_PARTS", 4)
     monkeypatch.setattr(trace_parts, "LONG_EVENTS", 1)
     monkeypatch.setattr(trace_parts, "PART_EVENTS", 10)
@@ -172,8 +172,8 @@ def test_many_parts_are_thinned_out(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     assert len({after - before for before, after in pairwise(places)}) == 1
 
 
-def test_the_ui_server_sends_parts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    trace = play(tmp_path / "run.jsonl", monkeypatch)
+def test_ui_server_sends_parts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    trace = record(tmp_path / "run.jsonl", monkeypatch)
     with PageServer(0, trace) as server:
         assert json.loads(ask(server.url, "/ui/parts").body)["events"] > PART
         assert ask(server.url, "/ui/parts?around=1").body.startswith(b'{"schema":"raftsim.trace/2"')

@@ -34,7 +34,7 @@ def address(trace: Path) -> Iterator[str]:
         assert server.stderr.read() == ""
 
 
-def test_every_file_of_the_page_is_served_and_nothing_else(address: str) -> None:
+def test_only_static_assets_are_served(address: str) -> None:
     for path in filter(Path.is_file, STATIC.rglob("*")):
         answer = ask(address, f"/ui/{path.relative_to(STATIC).as_posix()}")
         assert (answer.status, answer.body) == (200, path.read_bytes()), path.name
@@ -43,7 +43,7 @@ def test_every_file_of_the_page_is_served_and_nothing_else(address: str) -> None
         assert ask(address, path_of_none).status == 404
 
 
-def test_redirect_and_assets_of_the_page(address: str, trace: Path) -> None:
+def test_redirect_and_assets(address: str, trace: Path) -> None:
     assert urlsplit(address).path == "/ui/"
     root = ask(address, "/")
     assert (root.status, root.headers["Location"]) == (307, "/ui/")
@@ -58,7 +58,7 @@ def test_redirect_and_assets_of_the_page(address: str, trace: Path) -> None:
     assert (int(head.headers["Content-Length"]), head.body) == (trace.stat().st_size, b"")
 
 
-def test_the_browser_decompresses_a_trace(tmp_path: Path) -> None:
+def test_gzipped_trace_is_served_with_content_encoding(tmp_path: Path) -> None:
     packed = tmp_path / "run.jsonl.gz"
     packed.write_bytes(gzip.compress(b"{}"))
     with PageServer(0, packed) as server:
@@ -66,7 +66,7 @@ def test_the_browser_decompresses_a_trace(tmp_path: Path) -> None:
     assert (answer.headers["Content-Encoding"], answer.body) == ("gzip", packed.read_bytes())
 
 
-def test_a_browser_may_close_the_connection_at_any_time(address: str) -> None:
+def test_connection_reset_is_ignored(address: str) -> None:
     """The `address` fixture verifies on teardown that the server printed no errors."""
     place = urlsplit(address)
     many = f"GET /ui/page.js HTTP/1.1\r\nHost: {place.netloc}\r\n\r\n" * 100
@@ -81,7 +81,7 @@ def test_dns_rebinding_is_rejected(address: str) -> None:
     assert answer.status == 421
 
 
-def test_a_file_that_is_not_a_trace_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_trace_file_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "other.json").write_text("{}\n")
     for name, why in (
         ("none", ": can't read"),
@@ -117,7 +117,7 @@ FORWARDED = "localhost:8000"  # ssh -L 8000:127.0.0.1:4646, or the published por
         ("localhost:443", "https://localhost"),
     ],
 )
-def test_own_pages_and_other_programs(host: str, origin: str) -> None:
+def test_same_origin_and_non_browser_requests_are_allowed(host: str, origin: str) -> None:
     assert foreign_header(host, origin, 4646, ("raft.example",)) == ""
 
 
@@ -139,11 +139,11 @@ def test_own_pages_and_other_programs(host: str, origin: str) -> None:
         ("", "http://[", "Host: , Origin: http://["),
     ],
 )
-def test_pages_of_other_sites(host: str, origin: str, header: str) -> None:
+def test_foreign_host_or_origin_is_detected(host: str, origin: str, header: str) -> None:
     assert foreign_header(host, origin, 4646, ("raft.example",)) == header
 
 
-def test_an_allowed_site() -> None:
+def test_configured_origin_is_allowed() -> None:
     allowed = "https://board.example"
     assert foreign_header("127.0.0.1:4646", allowed, 4646, (), allowed) == ""
     assert foreign_header("board.example", "", 4646, (), allowed) == "", "a proxy passes the name on"

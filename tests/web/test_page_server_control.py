@@ -24,7 +24,7 @@ from tests.web.asking import TIMEOUT_S, Answer, ask, error_of
 CRASH = '{"crash": "leader"}'
 
 
-def told(answer: Callable[[], str]) -> Future[str]:
+def completed(answer: Callable[[], str]) -> Future[str]:
     """Return a completed future with the result of `answer`."""
     future: Future[str] = Future()
     try:
@@ -34,7 +34,7 @@ def told(answer: Callable[[], str]) -> Future[str]:
     return future
 
 
-class Notes:
+class FakeRunner:
     """A fake that only records the steps."""
 
     steps = ("crash",)
@@ -44,7 +44,7 @@ class Notes:
         self.holds = {"m1": {"kind": "vote"}}
 
     def do(self, step: dict[str, Any], **_: bool) -> Future[str]:
-        return told(lambda: self._note(step))
+        return completed(lambda: self._note(step))
 
     def _note(self, step: dict[str, Any]) -> str:
         if "crash" not in step:
@@ -54,42 +54,42 @@ class Notes:
 
 
 @pytest.fixture
-def desk() -> Notes:
-    return Notes()
+def runner() -> FakeRunner:
+    return FakeRunner()
 
 
 @pytest.fixture
-def address(desk: Notes) -> Iterator[str]:
-    with PageServer(0, runner=desk) as server:
+def address(runner: FakeRunner) -> Iterator[str]:
+    with PageServer(0, runner=runner) as server:
         yield server.url
 
 
-def shown(address: str) -> dict[str, str]:
+def authorization(address: str) -> dict[str, str]:
     """Return the Authorization header for the token in the URL."""
     return {"Authorization": f"Bearer {urlsplit(address).fragment.removeprefix('token=')}"}
 
 
 def do(address: str, body: str = CRASH, path: str = "/ui/do", **headers: str) -> Answer:
     """Send a step as the web UI does. Keyword arguments override headers, and an empty string removes one."""
-    usual = {**shown(address), "Origin": address.partition("/ui/")[0], "Content-Type": "application/json"}
+    usual = {**authorization(address), "Origin": address.partition("/ui/")[0], "Content-Type": "application/json"}
     return ask(address, path, "POST", body, **{name: text for name, text in (usual | headers).items() if text})
 
 
-def test_the_page_runs_steps_and_gets_results(address: str, desk: Notes) -> None:
+def test_step_returns_result(address: str, runner: FakeRunner) -> None:
     answer = do(address, **{"Sec-Fetch-Site": "same-origin"})
-    so_far = {"script": CRASH, "holds": desk.holds}
+    so_far = {"script": CRASH, "holds": runner.holds}
     assert (answer.status, json.loads(answer.body)) == (200, {"told": "n1 is gone", **so_far})
-    offered = ask(address, "/ui/actions", **shown(address))
+    offered = ask(address, "/ui/actions", **authorization(address))
     assert json.loads(offered.body) == {"steps": ["crash"], **so_far}
     refused = do(address, '{"fly": "n1"}')
     assert (refused.status, json.loads(refused.body)) == (200, {"error": "unknown step"})
 
 
-def test_several_steps_run_until_one_is_refused(address: str, desk: Notes) -> None:
+def test_batch_stops_at_first_rejected_step(address: str, runner: FakeRunner) -> None:
     answer = do(address, f'{{"steps": [{CRASH}, {CRASH}]}}')
-    assert json.loads(answer.body) == {"told": "n1 is gone, n1 is gone", "script": CRASH * 2, "holds": desk.holds}
+    assert json.loads(answer.body) == {"told": "n1 is gone, n1 is gone", "script": CRASH * 2, "holds": runner.holds}
     answer = do(address, f'{{"steps": [{CRASH}, {{"fly": "n1"}}, {CRASH}]}}')
-    assert json.loads(answer.body) == {"error": "unknown step", "script": CRASH * 3, "holds": desk.holds}
+    assert json.loads(answer.body) == {"error": "unknown step", "script": CRASH * 3, "holds": runner.holds}
     for steps in ("1", '["crash"]'):
         answer = do(address, f'{{"steps": {steps}}}')
         assert "list of steps" in error_of(answer)
@@ -107,23 +107,23 @@ def test_several_steps_run_until_one_is_refused(address: str, desk: Notes) -> No
         (415, {"Content-Type": "text/plain"}),  # a form on any site can send this type without permission
     ],
 )
-def test_other_sites_cannot_run_steps(address: str, desk: Notes, status: int, headers: dict[str, str]) -> None:
+def test_other_sites_cannot_run_steps(address: str, runner: FakeRunner, status: int, headers: dict[str, str]) -> None:
     assert do(address, **headers).status == status
-    assert desk.script == ""
+    assert runner.script == ""
 
 
-def test_without_the_token_no_actions_are_offered(address: str) -> None:
+def test_listing_actions_requires_token(address: str) -> None:
     assert ask(address, "/ui/actions").status == 403
 
 
-def test_invalid_steps(address: str, desk: Notes) -> None:
+def test_invalid_steps(address: str, runner: FakeRunner) -> None:
     for body in ("", "[]", "{", "[" * MAX_STEP_BYTES):
         assert do(address, body).status == 400
     assert do(address, " " * (MAX_STEP_BYTES + 1)).status == 413
-    assert desk.script == ""
+    assert runner.script == ""
 
 
-def test_the_file_of_an_abandoned_request_is_closed() -> None:
+def test_abandoned_request_closes_its_file() -> None:
     begun, over, file = Event(), Event(), TemporaryFile()  # noqa: SIM115
 
     def search(_: dict[str, Any]) -> IO[bytes]:
@@ -132,7 +132,7 @@ def test_the_file_of_an_abandoned_request_is_closed() -> None:
         return file
 
     with PageServer(0, search=search) as server:
-        headers = {**shown(server.url), "Content-Type": "application/json"}
+        headers = {**authorization(server.url), "Content-Type": "application/json"}
         with closing(HTTPConnection(urlsplit(server.url).netloc)) as browser:
             browser.request("POST", "/ui/search", "{}", headers)
             assert begun.wait(TIMEOUT_S)
@@ -140,22 +140,22 @@ def test_the_file_of_an_abandoned_request_is_closed() -> None:
     wait_until(lambda: file.closed)
 
 
-class Diary:
+class FakeHistory:
     """A fake history of a simulated cluster that only describes the requested moment."""
 
     def go_back(self, time: float, nth: int, *, otherwise: bool = False) -> Future[str]:
-        return told(lambda: f"event {nth} at {time} s{' otherwise' * otherwise}")
+        return completed(lambda: f"event {nth} at {time} s{' otherwise' * otherwise}")
 
     def undo(self) -> Future[str]:
-        return told(lambda: "undone")
+        return completed(lambda: "undone")
 
     def recorded(self) -> Iterator[list[str]]:
         yield ["a", "b"]
         yield ["c"]
 
 
-def test_going_back_in_time() -> None:
-    with PageServer(0, runner=Notes(), clock=Pace(lambda: 0.0), past=Diary()) as server:
+def test_rewind_and_undo() -> None:
+    with PageServer(0, runner=FakeRunner(), clock=Pace(lambda: 0.0), past=FakeHistory()) as server:
         for body, description in (
             ('{"time": 1, "nth": 2}', "event 2 at 1.0 s"),
             ('{"time": 1.5, "nth": 1, "otherwise": true}', "event 1 at 1.5 s otherwise"),
@@ -169,9 +169,9 @@ def test_going_back_in_time() -> None:
         assert ask(server.url, "/ui/recorded").body == b"a\nb\nc\n"
 
 
-def test_the_clock_needs_the_token() -> None:
+def test_clock_control() -> None:
     pace = Pace(lambda: 0.0)
-    with PageServer(0, runner=Notes(), clock=pace) as server:
+    with PageServer(0, runner=FakeRunner(), clock=pace) as server:
         address = server.url
         for body in ('{"speed": 0}', '{"step_ms": 10}'):
             answer = do(address, body, path="/ui/time")
@@ -183,7 +183,7 @@ def test_the_clock_needs_the_token() -> None:
         ):
             assert cause in error_of(do(address, body, path="/ui/time"))
         assert do(address, '{"speed": 1}', path="/ui/time", Authorization="").status == 403
-        assert json.loads(ask(address, "/ui/actions", **shown(address)).body)["speed"] == 0
+        assert json.loads(ask(address, "/ui/actions", **authorization(address)).body)["speed"] == 0
         assert pace.allows() == 0.01
 
 
@@ -235,7 +235,7 @@ def test_history_is_marked_as_past() -> None:
     assert sent == [b"event: past\n" + b"\n".join([b"data: old"] * BATCH_EVENTS), b"data:", b"data: new", b""]
 
 
-class Endless(Notes):
+class HangingRunner(FakeRunner):
     """A fake whose steps never end."""
 
     def __init__(self) -> None:
@@ -247,20 +247,20 @@ class Endless(Notes):
         return Future()
 
 
-def test_the_server_stops_while_a_page_follows_and_a_step_runs() -> None:
-    feed, desk = Feed(), Endless()
-    with PageServer(0, feed=feed, runner=desk) as server:
+def test_shutdown_with_open_stream_and_pending_step() -> None:
+    feed, runner = Feed(), HangingRunner()
+    with PageServer(0, feed=feed, runner=runner) as server:
         page = follow(server)
         assert page.readline() == b"data: first\n"
-        acting = Thread(target=_act_until_the_end, args=(server.url,))
+        acting = Thread(target=_send_step_until_shutdown, args=(server.url,))
         acting.start()
-        assert desk.begun.wait(TIMEOUT_S)
+        assert runner.begun.wait(TIMEOUT_S)
     page.close()
     acting.join(TIMEOUT_S)
     assert not acting.is_alive()
     assert feed.closed.acquire(timeout=TIMEOUT_S)
 
 
-def _act_until_the_end(address: str) -> None:
+def _send_step_until_shutdown(address: str) -> None:
     with suppress(OSError, HTTPException):  # there is no response
         do(address)

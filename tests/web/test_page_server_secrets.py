@@ -1,4 +1,4 @@
-"""The page of real servers with ACLs: its live feed needs no token, and has no secrets."""
+"""With ACLs enabled, the web UI's live feed is readable without a token and contains no secrets."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.web.browser import live
 pytestmark = pytest.mark.live
 
 
-def test_the_live_feed(tmp_path: Path) -> None:
+def test_live_feed_redacts_secrets(tmp_path: Path) -> None:
     spec = ClusterSpec(2, 0, 0, faults=True, acl=True)
     with live.running(tmp_path, spec) as cluster, live.page(cluster) as address:
         servers = HTTPConnection(cluster.plan.nodes[0].http_address, timeout=TIMEOUT_S)

@@ -1,4 +1,4 @@
-"""A page that joins late sees the same state of the cluster as a page that has read every event."""
+"""A browser that connects late shows the same cluster state as one that received every event."""
 
 from __future__ import annotations
 
@@ -21,16 +21,16 @@ SHOWN = ("up", "paused", "error", "term", "vote", "leader", "role", "voters", "c
 
 
 @pytest.mark.parametrize("name", TRACES)
-def test_late_and_early_pages_agree(tmp_path: Path, name: str) -> None:
+def test_checkpoint_state_matches_full_replay(tmp_path: Path, name: str) -> None:
     header, *lines = gzip.decompress((STORED / name).read_bytes()).decode().splitlines()
     events = [json.loads(line) for line in lines[:-1]]
     places = [*range(1, len(events), len(events) // 12), len(events)]
     early = page_output("states", STORED / name, *map(str, places))
-    so_far = StateCheckpoint()
+    checkpoint = StateCheckpoint()
     for number, event in enumerate(events, 1):
-        so_far.note(event["time"], event["node"], event["kind"], event["fields"])
+        checkpoint.note(event["time"], event["node"], event["kind"], event["fields"])
         if number in places:
-            servers = late(tmp_path, header, so_far, event["time"])["servers"]
+            servers = state_from_checkpoint(tmp_path, header, checkpoint, event["time"])["servers"]
             for server, expected in early[places.index(number)]["servers"].items():
                 assert {key: servers[server][key] for key in SHOWN} == {key: expected[key] for key in SHOWN}
                 for log in ("log", "disk"):  # of which the late page knows the end
@@ -42,13 +42,13 @@ def assert_same_end(log: dict[str, Any], other: dict[str, Any]) -> None:
     assert log["terms"] == other["terms"][log["base"] - other["base"] :]
 
 
-def late(folder: Path, header: str, so_far: StateCheckpoint, time: float) -> Any:
-    """The state that the page shows after the events of `so_far`."""
-    told = [
+def state_from_checkpoint(directory: Path, header: str, checkpoint: StateCheckpoint, time: float) -> Any:
+    """Return the state that the web UI shows after loading `checkpoint`."""
+    events = [
         {"time": time, "seq": seq, "node": node, "kind": kind, "cause": None, "fields": fields}
-        for seq, (node, kind, fields) in enumerate(so_far.as_events(time), 1)
+        for seq, (node, kind, fields) in enumerate(checkpoint.as_events(time), 1)
     ]
-    trace = folder / "late.jsonl"
-    ending = Ending(len(told), "", "stopped", "", {}).line()
-    trace.write_text("\n".join([header, *map(compact, told), ending]))
-    return page_output("states", trace, str(len(told)))[0]
+    trace = directory / "late.jsonl"
+    ending = Ending(len(events), "", "stopped", "", {}).line()
+    trace.write_text("\n".join([header, *map(compact, events), ending]))
+    return page_output("states", trace, str(len(events)))[0]

@@ -1,4 +1,4 @@
-"""Maintenances on real servers of Nomad, Consul, Vault and etcd, beside the forecast of `raftsim plan`."""
+"""Run maintenance plans on real Nomad, Consul, Vault, and etcd servers, and compare with `raftsim plan`."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ def steps_of(do: str, count: int) -> tuple[dict[str, Any], ...]:
 
 
 def forecast(folder: Path, do: str) -> dict[str, Any]:
-    """The answer of `raftsim plan -json` for the twin in this folder."""
+    """Return the output of `raftsim plan -json` for the model in this directory."""
     file, out = folder / "twin.yaml", folder / "replay.yaml"
     return json.loads(raftsim("plan", str(file), f"-do={do}", "-json", "-seeds=1", "-j=1", f"-out={out}"))
 
 
 def foretold(answer: dict[str, Any]) -> str:
-    """The verdict on the last step that was played."""
+    """Return the verdict for the last step that ran."""
     number, last = len(answer["steps"]) - 1, answer["steps"][-1]
     if last["pause_s"] is None:
         return f"writes stop at step {number}" if last["voters"] else f"step {number} is refused"
@@ -52,7 +52,7 @@ def foretold(answer: dict[str, Any]) -> str:
 
 
 def reality(servers: Any, steps: tuple[dict[str, Any], ...]) -> str:
-    """Take the steps; "" if writes go on after all of them."""
+    """Run the steps. Return "" if writes succeed after each one."""
     number = 0
     for step in steps:
         number += "run" not in step
@@ -119,7 +119,7 @@ def death(folder: Path, product: str) -> Iterator[Row]:
                 assert servers.writes()
             measured += pause_s
             servers.take({"start": leader})
-            servers.take({"promote": leader})  # the autopilot may have removed it meanwhile
+            servers.take({"promote": leader})  # the autopilot may already have removed it
     pause = forecast(folder, f"stop {other}")["steps"][0]["pause_with_failure_s"]
     real = f"pauses {', '.join(f'{one:.1f}' for one in measured)} s"
     yield Row("the leader dies", real, _range(pause), all(_holds(one, pause) for one in measured))
@@ -147,7 +147,7 @@ def drawn(product: str, seed: int) -> tuple[int, str]:
         new = [one for one in new if (verb, one) != ("promote", name)] + [name] * (verb == "add")
         if len(up) < 2:
             break
-    is_whole = len(steps) >= 3 and not steps[-1].startswith("wait")  # the last row of a plan begins before its waits
+    is_whole = len(steps) >= 3 and not steps[-1].startswith("wait")  # a plan's last row starts before its waits
     return (count, "; ".join(steps)) if is_whole else drawn(product, seed + 1000)
 
 

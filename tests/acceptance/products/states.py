@@ -1,4 +1,4 @@
-"""Real servers of Nomad, Consul and Vault in trouble, beside the answer of `raftsim why`."""
+"""Inject faults into real Nomad, Consul, and Vault servers, and check what `raftsim why` reports."""
 
 from __future__ import annotations
 
@@ -90,7 +90,7 @@ def leaders(folder: Path, product: str, fault: str) -> Iterator[Row]:
         leader, other, third = roles(servers)
         env = servers.environment(other)
         servers.signal(signal.SIGSTOP if fault == "frozen" else signal.SIGTERM, leader)
-        yield asked(f"leader {fault}, asked at once", "an election", _electing(leader), env)
+        yield asked(f"leader {fault}, queried immediately", "an election", _electing(leader), env)
         wait_until(lambda: servers.leader(other) in (other, third))
         yield asked(f"leader {fault}, just after the election", "a new leader", _electing(leader), env)
         assert servers.writes()
@@ -101,7 +101,7 @@ def majority(folder: Path, product: str) -> Iterator[Row]:
     with PRODUCTS[product](folder) as servers:
         servers.signal(signal.SIGKILL, "n1", "n2")
         right = r"^No leader: quorum lost \(1/3 servers up(?s:.*)bring back n1 or n2"
-        for case in ("two of 3 killed, asked at once", "two of 3 killed, later"):
+        for case in ("two of 3 killed, queried immediately", "two of 3 killed, later"):
             yield asked(
                 case, "1 runs", "^(No leader|Unknown)" if product == "vault" else right, servers.environment("n3")
             )

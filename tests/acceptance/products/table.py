@@ -1,4 +1,4 @@
-"""Runs the comparisons with real products, each in a network namespace of its own that has only loopback.
+"""Run the comparisons with real products, each in a separate network namespace that has only loopback.
 
 `python -m tests.acceptance.products.table PATTERN [AT_ONCE]` prints the table of the comparisons whose names match.
 """
@@ -24,7 +24,7 @@ from tests.http.acl.nomad import APART
 RANDOM = 15  # maintenances for each of Nomad and etcd
 _INSIDE, _ROW = "--inside", "row: "
 
-COMPARISONS: dict[str, Callable[[Path], Iterator[Row]]] = {  # each name begins with the program
+COMPARISONS: dict[str, Callable[[Path], Iterator[Row]]] = {  # each name starts with the program
     **{
         f"{product} {name}": partial(compare, product=product)
         for name, compare in {

@@ -1,4 +1,4 @@
-"""`raftsim why` and `raftsim plan` tell the truth about real servers."""
+"""Check `raftsim why` and `raftsim plan` against real servers."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ QUICK = "nomad why: majority"  # its answers do not depend on the load of the ma
     "name",
     [pytest.param(name, marks=pytest.mark.integration if name == QUICK else pytest.mark.soak) for name in COMPARISONS],
 )
-def test_every_row_is_right(name: str) -> None:
+def test_output_matches_real_servers(name: str) -> None:
     program, _, _ = name.partition(" ")
     if reason := obstacle(program) or (name.endswith("requests") and obstacle("strace")):
         pytest.skip(reason)

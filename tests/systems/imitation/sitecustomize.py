@@ -1,6 +1,6 @@
 """Makes Linux look like the system in IMITATED_SYSTEM. Python imports a module with this name at its start.
 
-Only the code in raftsim/ sees the other system. Tests and libraries go on seeing Linux, so a test may look into /proc.
+Only the code in raftsim/ sees the other system. Tests and libraries still see Linux, so a test may look into /proc.
 
 Both systems: `sys.platform`, the names that Python lacks there (by typeshed), and workers that start by `spawn`.
 macOS: no /proc and no prctl; F_FULLFSYNC; 127.0.0.1 as the only loopback address; at most 10,240 open
@@ -12,7 +12,7 @@ Not imitated: kqueue, the event loop of Windows, its line ends and backslashes, 
 of signals and errors, the 103 bytes that macOS allows for the path of a Unix socket, and all timing.
 """
 
-# ruff: noqa: INP001 - this folder is on the PYTHONPATH
+# ruff: noqa: INP001 - this directory is on the PYTHONPATH
 
 import builtins
 import errno
@@ -37,7 +37,7 @@ LINUX_ONLY = {
 UNIX_ONLY = {
     "os": "O_CLOEXEC O_DIRECTORY O_NOFOLLOW O_NONBLOCK WNOHANG chown fchmod fork geteuid getloadavg getpgid getuid"
     " killpg mkfifo nice pread pwrite register_at_fork set_blocking setsid statvfs sysconf uname"
-    " execv execve",  # these two exist, but end the process at once
+    " execv execve",  # these two exist, but exit the process immediately
     "signal": "ITIMER_REAL SIGALRM SIGCHLD SIGCONT SIGHUP SIGKILL SIGPIPE SIGQUIT SIGSTOP SIGUSR1 alarm setitimer",
     "select": "POLLIN POLLOUT poll",
     "selectors": "PollSelector",
@@ -52,12 +52,12 @@ MISSING = object()
 
 
 def package_of(frame):
-    """The top package of running code. The copies of raftsim with planted bugs have a number in their name."""
+    """Return the running code's top-level package. Mutant copies of raftsim have a number in their name."""
     return (frame.f_globals.get("__package__") or "").partition(".")[0].rstrip("_0123456789")
 
 
 def is_for_raftsim():
-    """Whether raftsim has caused the present call, directly or through the standard library."""
+    """Return whether the current call came from raftsim, directly or through the standard library."""
     frame = sys._getframe(1)
     while frame is not None:
         name = frame.f_globals.get("__name__") or ""

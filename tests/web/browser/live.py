@@ -28,7 +28,7 @@ def running(directory: Path, spec: ClusterSpec) -> Iterator[LocalCluster]:
 
 @contextmanager
 def page(cluster: LocalCluster) -> Iterator[str]:
-    """The URL of the page."""
+    """Serve the web UI and yield its URL."""
     with (
         closing(LiveInteractiveSteps(cluster)) as desk,
         MergedEvents(cluster) as events,

@@ -19,7 +19,7 @@ RUN = """async rules => {
   return (await axe.run(checked, {runOnly: rules, resultTypes: ["violations"]})).violations;
 }"""
 RULES = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"]
-COLOURS = ["color-contrast", "link-in-text-block"]  # the rules whose outcome depends on the colour scheme
+COLOR_RULES = ["color-contrast", "link-in-text-block"]  # the rules whose outcome depends on the color scheme
 
 
 @cache
@@ -28,7 +28,7 @@ def _axe() -> str:
 
 
 async def assert_accessible(page: Page, rules: Sequence[str] = RULES) -> None:
-    """axe finds no problem in the present state of the page. `rules`: names of rules, or of groups of them."""
+    """Assert that axe finds no problems. `rules` lists rules or groups of rules."""
     if not await page.evaluate("'axe' in window"):
         await page.evaluate(_axe())
     found = await page.evaluate(RUN, rules)
@@ -37,6 +37,6 @@ async def assert_accessible(page: Page, rules: Sequence[str] = RULES) -> None:
 
 
 async def assert_fits(page: Page) -> None:
-    """The page has no horizontal scroll bar."""
+    """Assert that there's no horizontal scroll bar."""
     wide, window = await page.evaluate("[document.documentElement.scrollWidth, innerWidth]")
     assert wide <= window, f"it is {wide} pixels wide in a window of {window}"

@@ -127,7 +127,7 @@ def live(page: Page) -> None:
             leader.click(button="right")
             page.get_by_role("button", name="Kill").press("x")
             expect(page.get_by_role("button", name=re.compile(r"^n\d, down"))).to_be_visible()
-            expect(leader).to_be_visible(timeout=30_000)  # the page shows the election in slow motion
+            expect(leader).to_be_visible(timeout=30_000)  # the web UI shows the election in slow motion
             expect(page.locator("#done")).to_contain_text("Killed")
             expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")
             page.screenshot(path=FOLDER / "live.png")

@@ -1,4 +1,4 @@
-"""The run of a program with simulated servers: its client is on the page, but is no server."""
+"""The web UI shows a program's client separately from the simulated servers."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
         yield server.url
 
 
-async def test_a_client_beside_the_servers(visit: Visit, address: str) -> None:
+async def test_client_is_shown_but_not_counted_as_server(visit: Visit, address: str) -> None:
     page = await visit(address)
     await page.locator("#story li", has_text="no response to POST").click()
     await expect(page.locator("#facts")).to_contain_text("3 servers")

@@ -51,7 +51,7 @@ COVERED = """longest => {
     ("count", "longest"),
     [(3, "2 pre-votes, needs 2"), (5, "2 pre-votes, needs 3"), (7, "3 pre-votes, needs 4"), (15, "14 votes")],
 )
-async def test_labels_are_free(visit: Visit, tmp_path: Path, count: int, longest: str) -> None:
+async def test_labels_do_not_overlap(visit: Visit, tmp_path: Path, count: int, longest: str) -> None:
     path = tmp_path / "run.jsonl"
     with TraceWriter(str(path), Header("none.yaml", "", 1, {}, __version__)) as trace:
         World(count, seed=1, observers=[trace]).run(2)

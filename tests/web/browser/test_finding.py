@@ -52,7 +52,7 @@ def alone(address: str) -> str:
     return address.removesuffix("&other")
 
 
-async def test_the_events_panel_lists_search_results(visit: Visit, alone: str) -> None:
+async def test_events_panel_lists_search_results(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=1", width=360, dark=True)
     await expect(page.locator("#player")).to_have_attribute("data-event", "1")
     await page.keyboard.press("/")
@@ -83,7 +83,7 @@ async def test_the_events_panel_lists_search_results(visit: Visit, alone: str) -
     await expect(page.locator("#told button")).not_to_have_count(4)
 
 
-async def test_the_url_keeps_the_visible_width(visit: Visit, alone: str) -> None:
+async def test_url_keeps_the_visible_width(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=400")
     await expect(page.locator("#player")).to_have_attribute("data-event", "400")
     await page.keyboard.press("-")
@@ -105,7 +105,7 @@ async def test_time_without_a_leader_and_lost_messages(visit: Visit, alone: str)
     await expect(judges).to_contain_text("No leader for 153 ms.")
 
 
-async def test_an_invariant_holds_once_there_is_something_to_check(visit: Visit, alone: str) -> None:
+async def test_invariant_holds_once_there_is_something_to_check(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=1")
     judges = page.locator("#invariants li")
     elections, snapshots = judges.filter(has_text="election safety"), judges.filter(has_text="equal snapshots")
@@ -134,7 +134,7 @@ async def test_clicking_an_entry_finds_its_events(visit: Visit, alone: str) -> N
     await expect(page.get_by_role("searchbox")).to_have_value("")
 
 
-async def test_statistics_of_an_interval(visit: Visit, alone: str) -> None:
+async def test_interval_statistics(visit: Visit, alone: str) -> None:
     page = await visit(f"{alone}#event=20")
     await expect(page.locator("#player")).to_have_attribute("data-event", "20")
     await page.keyboard.press("s")
@@ -202,12 +202,12 @@ async def test_bookmarking_while_the_trace_loads(visit: Visit, alone: str) -> No
     await page.close()  # with its script
 
 
-async def test_two_runs(visit: Visit, address: str) -> None:
+async def test_comparing_two_runs(visit: Visit, address: str) -> None:
     page = await visit(address, width=360)
     said, clock = page.locator("#pair-text"), page.locator("#clock")
     await expect(said).to_contain_text("A: figure-8, seed 1. B: figure-8, seed 2.")
     event, what = page.locator("#pair-events li").first, page.locator("#what")
-    async with asyncio.timeout(180):  # the page may still move to its first moment
+    async with asyncio.timeout(180):  # the web UI may still be seeking to its initial position
         while await what.inner_text() not in await event.inner_text():  # noqa: ASYNC110 - there is no event to wait for
             await asyncio.sleep(0.05)
     await assert_accessible(page)

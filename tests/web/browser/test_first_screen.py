@@ -56,7 +56,7 @@ async def test_status_actions_and_events_fit_without_scrolling(visit: Visit, add
 
 
 @pytest.mark.parametrize("servers", [3, 5])
-async def test_the_main_panels_still_fit_after_writes_and_faults(visit: Visit, servers: int) -> None:
+async def test_main_panels_still_fit_after_writes_and_faults(visit: Visit, servers: int) -> None:
     scenario = scenario_from_head({"name": "busy", "cluster": {"nodes": servers}}, "")
     # The cluster has its own event loop, so it can't start or stop in this test's thread.
     stack = ExitStack()
@@ -82,14 +82,14 @@ async def test_the_main_panels_still_fit_after_writes_and_faults(visit: Visit, s
         await asyncio.to_thread(stack.close)
 
 
-async def test_a_long_headline_does_not_move_the_buttons(visit: Visit, address: str) -> None:
+async def test_long_headline_does_not_move_the_buttons(visit: Visit, address: str) -> None:
     page = await visit(address, width=1280)
     await expect(page.locator("#headline")).to_contain_text("Leader")
     headline = "(!) No new leader yet: n3 (term 1) is isolated but doesn't know it (replay)"
     assert await page.evaluate(HEADER_GROWTH, headline) == 0
 
 
-async def test_a_zoomed_window_shows_the_result_of_an_action(visit: Visit, address: str) -> None:
+async def test_zoomed_window_shows_the_result_of_an_action(visit: Visit, address: str) -> None:
     page = await visit(address)
     await page.set_viewport_size({"width": 720, "height": 450})  # 1440x900 at 200%
     await page.get_by_role("button", name="Heal and restart all").click()
@@ -97,7 +97,7 @@ async def test_a_zoomed_window_shows_the_result_of_an_action(visit: Visit, addre
     await expect(page.locator("#done")).to_be_in_viewport(ratio=1)
 
 
-async def test_a_view_without_its_token_says_how_to_get_control(visit: Visit, address: str) -> None:
+async def test_read_only_view_explains_how_to_get_control(visit: Visit, address: str) -> None:
     page = await visit(address.partition("#")[0])
     notice = page.get_by_role("region", name="This view is read-only")
     await expect(notice).to_contain_text("open the full web UI link")
@@ -109,7 +109,7 @@ async def test_a_view_without_its_token_says_how_to_get_control(visit: Visit, ad
     await expect(notice).to_be_hidden()
 
 
-async def test_the_default_key_is_not_used_by_the_manual(visit: Visit, address: str) -> None:
+async def test_default_key_is_not_used_by_the_manual(visit: Visit, address: str) -> None:
     key = await (await visit(address)).locator("#variable").input_value()
     for page in (DOCS / "tutorial.md", DOCS.parent / "README.md"):
         assert key not in page.read_text()

@@ -21,7 +21,7 @@ from tests.web.browser.visit import Visit
 pytestmark = pytest.mark.live
 LEADER = re.compile("n[123], leader")
 # Presses a button and then the key that cancels the action. Returns the pending actions before and after.
-REGRET = """button => {
+CLICK_AND_UNDO = """button => {
   const due = document.querySelector("#due");
   button.click();
   const asked = due.textContent;
@@ -41,7 +41,7 @@ async def leader(page: Page, name: re.Pattern[str]) -> str:
     return (await page.get_by_role("button", name=name).get_attribute("aria-label") or "")[:2]
 
 
-async def press(page: Page, button: str, told: str | re.Pattern[str]) -> None:
+async def click_action(page: Page, button: str, told: str | re.Pattern[str]) -> None:
     await page.get_by_role("region", name="Actions").get_by_role("button", name=button, exact=True).click()
     await expect(page.locator("#done")).to_have_text(told)
 
@@ -56,10 +56,10 @@ async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, a
     await page.keyboard.press("m")
     await page.get_by_label("Message type").select_option("entries")
     await page.locator("#to").select_option(third)
-    await press(page, "Hold", f"Holding append messages to {third} as m1.")
+    await click_action(page, "Hold", f"Holding append messages to {third} as m1.")
     await page.get_by_label("Value").fill("alice")
-    await press(page, "Write", f"Wrote web/x = alice through {first}, and a majority committed it.")
-    await press(page, "Deliver m1", re.compile(r"Delivered [1-9]\d* messages? held as m1\."))
+    await click_action(page, "Write", f"Wrote web/x = alice through {first}, and a majority committed it.")
+    await click_action(page, "Deliver m1", re.compile(r"Delivered [1-9]\d* messages? held as m1\."))
     await page.keyboard.press("i")
     await expect(page.locator("#done")).to_have_text(f"Isolated {first}.")
     await expect(page.locator("#ring .cut")).to_have_count(2)
@@ -67,22 +67,22 @@ async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, a
     await page.keyboard.press("h")
     await expect(page.locator("#done")).to_have_text("Healed all links.")
     await expect(page.locator("#ring .cut")).to_have_count(0)
-    await press(page, "Make leader", f"Transferred leadership to {first}.")
-    cluster.kill(third)  # the page shows faults from other sources, too
+    await click_action(page, "Make leader", f"Transferred leadership to {first}.")
+    cluster.kill(third)  # the web UI also shows faults from other sources
     await expect(page.get_by_role("button", name=f"{third}, down")).to_be_visible()
     await page.keyboard.press(third[1])
-    await press(page, "Restart", f"Restarted {third}.")
+    await click_action(page, "Restart", f"Restarted {third}.")
 
     await page.keyboard.press(second[1])
     await page.keyboard.press(",")  # back in time
     await expect(page.get_by_text("You're viewing the past.")).to_be_visible()
     remove = page.get_by_role("region", name="Actions").get_by_role("button", name="Remove")
-    assert await remove.evaluate(REGRET) == [f"3{second}: Remove peer Undo", ""]
-    await press(page, "Remove peer", f"Removed {second}.")  # after three seconds in which it can be cancelled
+    assert await remove.evaluate(CLICK_AND_UNDO) == [f"3{second}: Remove peer Undo", ""]
+    await click_action(page, "Remove peer", f"Removed {second}.")  # after three seconds in which it can be cancelled
     await expect(page.locator("#clock")).to_have_text("now")
     await page.keyboard.press(third[1])
-    await press(page, "Read", f"Read web/x = alice through {third}.")
-    # The events of a server can reach the page later than its response.
+    await click_action(page, "Read", f"Read web/x = alice through {third}.")
+    # A server's events can reach the web UI later than its response.
     await expect(page.get_by_text("Requests so far: 2 ok, 0 refused, 0 unknown, 0 pending.")).to_be_visible()
     await page.get_by_role("button", name="Check the client history").click()
     await expect(page.locator("#seen")).to_contain_text("the cluster behaved like a single server (2 operations).")
@@ -116,14 +116,14 @@ async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
         other = "n2" if first == "n1" else "n1"
         await page.keyboard.press(first[1])
         await page.get_by_label("Value").fill("alice")
-        await press(page, "Write", f"Wrote web/x = alice through {first}, and a majority committed it.")
+        await click_action(page, "Write", f"Wrote web/x = alice through {first}, and a majority committed it.")
         await page.locator("#actions").get_by_text("Link faults").click()
-        await press(page, "Apply", f"Updated the link {first} -> {other}.")
+        await click_action(page, "Apply", f"Updated the link {first} -> {other}.")
         await page.keyboard.press(other[1])
-        await press(page, "Make leader", f"Transferred leadership to {other}.")
+        await click_action(page, "Make leader", f"Transferred leadership to {other}.")
         await page.keyboard.press(first[1])
         await page.locator("#actions summary", has_text="Disk and clock faults").click()
-        await press(page, "Speed up clock", f"Adjusted the clock on {first}.")
+        await click_action(page, "Speed up clock", f"Adjusted the clock on {first}.")
         fast = re.compile(f"{first}, .*clock runs at 2x speed")
         await expect(page.get_by_role("button", name=fast)).to_be_visible()
         await expect(page.locator("#flaws")).to_have_text(
@@ -132,7 +132,7 @@ async def test_servers_with_tls_and_acls(visit: Visit, tmp_path: Path) -> None:
         await visit.leave()
 
 
-async def test_without_the_token_there_are_no_buttons(visit: Visit, address: str) -> None:
+async def test_actions_are_hidden_without_token(visit: Visit, address: str) -> None:
     page = await visit(address.partition("#")[0], width=360)
     await expect(page.get_by_role("button", name=LEADER)).to_be_visible()
     await expect(page.get_by_role("region", name="Actions")).to_be_hidden()

@@ -28,7 +28,7 @@ def record(path: Path, row: dict[str, Any]) -> Path:
     return path
 
 
-async def test_the_headline_covers_the_same_cases_as_raftsim_why(visit: Visit, tmp_path: Path) -> None:
+async def test_headline_covers_the_same_cases_as_raftsim_why(visit: Visit, tmp_path: Path) -> None:
     rows = [*SITUATIONS, UNNOTICED]
     traces = [record(tmp_path / f"{number}.jsonl", row) for number, row in enumerate(rows)]
     with PageServer(0, traces[0]) as server:

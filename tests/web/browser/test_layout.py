@@ -58,7 +58,7 @@ async def test_long_names_and_values_are_not_clipped(visit: Visit, tmp_path: Pat
         await visit.leave()
 
 
-async def test_a_recorded_run_fits_on_the_first_screen_and_shows_its_values(visit: Visit, tmp_path: Path) -> None:
+async def test_recorded_run_fits_on_the_first_screen_and_shows_its_values(visit: Visit, tmp_path: Path) -> None:
     with PageServer(0, record(tmp_path / "run.jsonl", 5)) as server:
         page = await open_at_end(visit, server.url)
         for panel in ("#cluster", "#logs", "#timeline", "#story", "#causes"):
@@ -69,7 +69,7 @@ async def test_a_recorded_run_fits_on_the_first_screen_and_shows_its_values(visi
         await visit.leave()
 
 
-async def test_an_opened_file_does_not_inherit_the_position_in_the_url(visit: Visit, tmp_path: Path) -> None:
+async def test_opened_file_does_not_inherit_the_position_in_the_url(visit: Visit, tmp_path: Path) -> None:
     with PageServer(0, record(tmp_path / "first.jsonl", 1)) as server:
         page = await visit(f"{server.url}#event=3&server=n1")
         await expect(page.locator("#player")).to_have_attribute("data-event", "3")

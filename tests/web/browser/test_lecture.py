@@ -15,7 +15,7 @@ from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
 MAX_BYTES = 2_000_000
-# The centres of the servers, and whether the logs and the text fit.
+# The centers of the servers, and whether the logs and the text fit.
 SEEN = """async () => {
   await new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)));  // the page is drawn
   const middles = [...document.querySelectorAll(".server .shape")].map(shape => {
@@ -40,7 +40,7 @@ def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.mark.parametrize(("width", "height"), [(1920, 1080), (1024, 768)])
-async def test_every_stop_of_all_lectures(visit: Visit, file: Path, width: int, height: int) -> None:
+async def test_every_slide_is_readable(visit: Visit, file: Path, width: int, height: int) -> None:
     """The digits of the logs are readable at a third of the size, and no caption moves the servers."""
     page = await visit(file, width=width)
     await visit.reduce_motion(page)

@@ -16,7 +16,7 @@ from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
 pytestmark = pytest.mark.live
-# Counts the tones that the page plays from now on.
+# Counts the tones that the web UI plays from now on.
 COUNT_TONES = """() => {
   const make = AudioContext.prototype.createOscillator;
   AudioContext.prototype.createOscillator = function () {
@@ -32,7 +32,7 @@ def address(cluster: LocalCluster) -> Iterator[str]:
         yield server.url
 
 
-async def test_a_leader_is_killed_and_comes_back(visit: Visit, cluster: LocalCluster, address: str) -> None:
+async def test_leader_kill_and_restart(visit: Visit, cluster: LocalCluster, address: str) -> None:
     page = await visit(address)
     clock, live = page.locator("#clock"), page.get_by_role("button", name="Live")
     await expect(clock).to_have_text("now")
@@ -58,7 +58,7 @@ async def test_a_leader_is_killed_and_comes_back(visit: Visit, cluster: LocalClu
     await expect(page.get_by_role("button", name=f"{killed}, follower")).to_be_visible()
 
 
-async def test_a_paused_server(visit: Visit, cluster: LocalCluster, address: str) -> None:
+async def test_paused_server(visit: Visit, cluster: LocalCluster, address: str) -> None:
     page = await visit(address)
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
     paused = cluster.pause("n2")
@@ -78,7 +78,7 @@ async def test_history_stays_visible_after_the_cluster_exits(visit: Visit) -> No
         await expect(page.locator("#what")).to_have_text("n1 is paused")
 
 
-async def test_a_lost_connection_is_reported(visit: Visit) -> None:
+async def test_lost_connection_is_reported(visit: Visit) -> None:
     feed = [['{"schema":"raftsim.trace/2","version":"","file":"","scenario":"","seed":0,"servers":{},"mutant":""}']]
     with PageServer(0, feed=lambda: (lines for lines in feed)) as server:
         page = await visit(server.url)

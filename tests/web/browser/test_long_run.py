@@ -16,7 +16,7 @@ from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
 SCENARIO = Path(__file__).parents[3] / "scenarios" / "leader-isolated.yaml"
-# Presses a key until the page shows the beginning: it shows the part until it has read the whole run.
+# Presses Home and reports whether the web UI is at the start, which requires the full run to be loaded.
 HOME = """() => {
   document.body.dispatchEvent(new KeyboardEvent("keydown", {key: "Home", bubbles: true}));
   return document.querySelector("#player").dataset.event === "0";

@@ -36,7 +36,7 @@ async def result_of(page: Page, code: str, part: str = "elections") -> str:
     return await page.locator("#own-raft h3").inner_text()
 
 
-async def test_a_bug_is_found_and_its_run_shown(visit: Visit, site: str) -> None:
+async def test_bug_is_found_and_its_run_shown(visit: Visit, site: str) -> None:
     page = await visit(f"{site}/?write")
     editor = page.get_by_label("my_raft.py")
     await expect(editor).to_have_value(TEMPLATE)
@@ -51,7 +51,7 @@ async def test_a_bug_is_found_and_its_run_shown(visit: Visit, site: str) -> None
     assert await editor.evaluate(selected) == "self.node.save("
 
 
-async def test_the_ui_survives_code_that_fails_or_hangs(visit: Visit, site: str) -> None:
+async def test_ui_survives_code_that_fails_or_hangs(visit: Visit, site: str) -> None:
     page = await visit(f"{site}/?write", width=360, dark=True)
     assert "Couldn't run the test" in await result_of(page, "class Raft:\n    def")
     await expect(page.get_by_text("SyntaxError: ")).to_be_visible()
@@ -72,7 +72,7 @@ async def test_the_ui_survives_code_that_fails_or_hangs(visit: Visit, site: str)
     assert "Next: set an election timer" in await result_of(page, TEMPLATE)
 
 
-async def test_the_editor_indents_and_can_be_left_by_keyboard(visit: Visit, site: str, tmp_path: Path) -> None:
+async def test_editor_indents_and_can_be_left_by_keyboard(visit: Visit, site: str, tmp_path: Path) -> None:
     page = await visit(f"{site}/?write")
     editor = page.get_by_label("my_raft.py")
     await editor.fill("")

@@ -1,4 +1,4 @@
-"""The report of a planned maintenance in a browser."""
+"""Test a maintenance plan's report in a browser."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ async def opened(visit: Visit, tmp_path: Path, report: str, *, width: int = 1440
     return await visit(file, width=width, dark=dark)
 
 
-async def test_a_press_on_a_step_shows_the_moment_after_it(visit: Visit, tmp_path: Path, report: str) -> None:
+async def test_clicking_step_shows_resulting_state(visit: Visit, tmp_path: Path, report: str) -> None:
     found = await opened(visit, tmp_path, report)
     await expect(found.get_by_role("heading").first).to_have_text(f"✖ Not safe: {EVIL}")
     steps = found.get_by_role("list", name="The plan").get_by_role("button")
@@ -60,7 +60,7 @@ async def test_a_press_on_a_step_shows_the_moment_after_it(visit: Visit, tmp_pat
     await expect(steps.nth(1)).to_have_attribute("aria-current", "step")
 
 
-async def test_the_failure_is_one_click_away(visit: Visit, tmp_path: Path, report: str) -> None:
+async def test_plan_links_to_failing_run(visit: Visit, tmp_path: Path, report: str) -> None:
     found = await opened(visit, tmp_path, report)
     await found.get_by_role("link", name="The failure").click()
     await expect(found.locator("#headline")).to_contain_text("No leader")
@@ -70,8 +70,8 @@ async def test_the_failure_is_one_click_away(visit: Visit, tmp_path: Path, repor
     await expect(found.get_by_role("table", name="The plan")).to_contain_text("0 may fail")
 
 
-async def test_another_run_begins_at_its_own_moment(visit: Visit, tmp_path: Path, report: str) -> None:
-    """Even if the page writes the moment of the first run into the URL after the press on the link."""
+async def test_switching_runs_resets_position(visit: Visit, tmp_path: Path, report: str) -> None:
+    """The web UI may still write the first run's position into the URL after the link is clicked."""
     found = await opened(visit, tmp_path, report)
     await expect(found.locator("#headline")).to_contain_text("3/3 servers up")
     await found.evaluate("location.hash = 'play=2'; history.replaceState(null, '', '#play=2&event=1')")
@@ -79,7 +79,7 @@ async def test_another_run_begins_at_its_own_moment(visit: Visit, tmp_path: Path
 
 
 @pytest.mark.parametrize(("width", "dark"), [(1440, False), (1024, True), (390, False)])
-async def test_it_can_be_read(visit: Visit, tmp_path: Path, report: str, width: int, dark: bool) -> None:
+async def test_report_is_accessible_and_fits(visit: Visit, tmp_path: Path, report: str, width: int, dark: bool) -> None:
     found = await opened(visit, tmp_path, report, width=width, dark=dark)
     await expect(found.locator("#plan [aria-current=step]")).to_be_visible()
     await assert_fits(found)

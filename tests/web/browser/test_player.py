@@ -16,8 +16,8 @@ from raftsim.scenario.language.load import load
 from raftsim.scenario.record_replay import play_traced
 from raftsim.web.page_server import PageServer
 from tests.trace import runs
-from tests.web.browser.evil import EVIL, spoilt
-from tests.web.browser.look import COLOURS, assert_accessible, assert_fits
+from tests.web.browser.evil import EVIL, with_markup
+from tests.web.browser.look import COLOR_RULES, assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
@@ -39,15 +39,15 @@ def figure_8(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def entrance(figure_8: Path) -> Iterator[str]:
+def url_with_token(figure_8: Path) -> Iterator[str]:
     """The URL with the token for searches."""
     with served(figure_8) as server:
         yield server.url
 
 
 @pytest.fixture(scope="module")
-def address(entrance: str) -> str:
-    return entrance.partition("#")[0]
+def address(url_with_token: str) -> str:
+    return url_with_token.partition("#")[0]
 
 
 def lines_of(trace: Path) -> list[str]:
@@ -58,7 +58,7 @@ async def at_event(page: Page, number: int | str) -> None:
     await expect(page.locator("#player")).to_have_attribute("data-event", str(number))
 
 
-async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
+async def test_figure_8_shows_violation_and_causes(visit: Visit, address: str) -> None:
     page = await visit(address)
     await expect(page.get_by_role("alert")).to_contain_text(
         "commit quorum was violated at 302 ms: n1, the leader in term 3, committed index 3, whose entry is from term 1"
@@ -78,9 +78,9 @@ async def test_figure_8_explains_itself(visit: Visit, address: str) -> None:
     await expect(page.locator("#why .root")).to_have_text("a timer expired, or a connection opened or closed")
 
 
-async def test_finding_the_point_of_no_return(visit: Visit, entrance: str) -> None:
+async def test_finding_the_point_of_no_return(visit: Visit, url_with_token: str) -> None:
     """Once n5 crashes, n1 always wins the next election, and the bug makes it commit the entry."""
-    page = await visit(entrance)
+    page = await visit(url_with_token)
     await page.get_by_role("button", name="Find the point of no return").click()
     found = page.locator(".found")
     await expect(found.get_by_role("listitem")).to_have_text(
@@ -97,7 +97,7 @@ async def test_finding_the_point_of_no_return(visit: Visit, entrance: str) -> No
     await at_event(page, 192)
 
 
-async def test_a_shrunk_scenario_can_be_run(visit: Visit, figure_8: Path) -> None:
+async def test_shrunk_scenario_can_be_run(visit: Visit, figure_8: Path) -> None:
     run = BackgroundCommands()
     shrunk = {"scenario": FIGURE_8.read_text(), "steps": 3, "runs": 9}  # a real search takes many runs
     with PageServer(0, figure_8, search=lambda wish: shrunk if wish["search"] == "shrink" else run(wish)) as server:
@@ -108,7 +108,7 @@ async def test_a_shrunk_scenario_can_be_run(visit: Visit, figure_8: Path) -> Non
         await visit.leave()
 
 
-async def test_a_page_without_a_server_offers_the_scenario_and_a_command(
+async def test_page_without_a_server_offers_the_scenario_and_a_command(
     visit: Visit, address: str, tmp_path: Path
 ) -> None:
     """The reader of a report may not have the scenario file, or may have another version of it."""
@@ -122,9 +122,9 @@ async def test_a_page_without_a_server_offers_the_scenario_and_a_command(
     assert (tmp_path / "figure-8.yaml").read_text() == FIGURE_8.read_text()
 
 
-async def test_rerun_with_a_mutant(visit: Visit, entrance: str) -> None:
+async def test_rerun_with_a_mutant(visit: Visit, url_with_token: str) -> None:
     """Remove the bug from the run, then inject other bugs into the fixed run."""
-    page = await visit(entrance, width=360, dark=True)
+    page = await visit(url_with_token, width=360, dark=True)
     await page.get_by_role("navigation").get_by_role("button", name="Checks").click()
     rule, compared = page.get_by_label("What if Raft had a bug?"), page.locator("#pair-text")
     again = page.get_by_role("button", name="Rerun")
@@ -183,7 +183,7 @@ async def test_all_playback_controls(visit: Visit, address: str) -> None:
     await expect(page).to_have_url(f"{address}#event=304&server=n2")
 
 
-async def test_the_next_fault_says_what_happened(visit: Visit, tmp_path: Path) -> None:
+async def test_next_fault_shows_description(visit: Visit, tmp_path: Path) -> None:
     path = tmp_path / "isolated.jsonl"
     play_traced(load(str(FIGURE_8.with_name("leader-isolated.yaml"))), 3, lambda _: None, str(path))
     with served(path) as server:
@@ -208,7 +208,7 @@ async def test_no_animation_with_reduced_motion(visit: Visit, address: str) -> N
     await at_event(page, 304)
 
 
-async def assert_table_as_picture(page: Page) -> None:
+async def assert_table_matches_diagram(page: Page) -> None:
     await expect(page.get_by_role("table", name="Server status")).to_be_in_viewport()
     rows = [await row.locator("th, td").all_inner_texts() for row in await page.locator("#servers tr:has(td)").all()]
     pictures = [await found.get_attribute("aria-label") for found in await page.locator(".server").all()]
@@ -216,11 +216,11 @@ async def assert_table_as_picture(page: Page) -> None:
     assert [row[2] for row in rows] == await page.locator(".server .term").all_text_contents()
 
 
-async def test_the_table_matches_the_diagram(visit: Visit, address: str, tmp_path: Path) -> None:
+async def test_table_matches_the_diagram(visit: Visit, address: str, tmp_path: Path) -> None:
     page = await visit(f"{address}#event=150")
     await at_event(page, 150)
     await page.keyboard.press("Shift+T")
-    await assert_table_as_picture(page)
+    await assert_table_matches_diagram(page)
     troubled = tmp_path / "troubled.jsonl"
     runs.troubled(troubled)
     with served(troubled) as server:
@@ -230,12 +230,12 @@ async def test_the_table_matches_the_diagram(visit: Visit, address: str, tmp_pat
         await expect(page.locator(".badge:visible")).to_have_text(["2\N{MULTIPLICATION SIGN}", "+500 ms"])
         await expect(page.locator("#ring .flaw")).to_have_text(["300 ms", "10%, 200 kbit/s", "❚❚", "✕"])
         await expect(page.get_by_text("The link between n1 and n2 delays messages by 300 ms.")).to_be_visible()
-        await assert_table_as_picture(page)
+        await assert_table_matches_diagram(page)
         await page.keyboard.press("End")
         await expect(
             page.get_by_role("button", name="n3, pre-candidate, disk fails every sync with EIO")
         ).to_be_visible()
-        await assert_table_as_picture(page)
+        await assert_table_matches_diagram(page)
         await assert_accessible(page)
         await visit.leave()
 
@@ -243,7 +243,7 @@ async def test_the_table_matches_the_diagram(visit: Visit, address: str, tmp_pat
 async def assert_accessible_in_both_schemes(page: Page) -> None:
     await assert_accessible(page)
     await page.emulate_media(color_scheme="dark")
-    await assert_accessible(page, COLOURS)
+    await assert_accessible(page, COLOR_RULES)
     await page.emulate_media(color_scheme="light")
 
 
@@ -267,7 +267,7 @@ async def test_every_view_is_accessible(visit: Visit, address: str, width: int) 
     await assert_accessible_in_both_schemes(page)
 
 
-async def test_the_client_history_is_checked(visit: Visit, tmp_path: Path) -> None:
+async def test_client_history_is_checked(visit: Visit, tmp_path: Path) -> None:
     """A client misses its own write. Each operation links to its request, and the illegal one to its response."""
     path, bug = tmp_path / "stale.jsonl", "read-before-own-commit"
     play_traced(load(str(TRAPS / f"{bug}.yaml")), 1, lambda _: None, str(path), player(bug), bug)
@@ -286,9 +286,9 @@ async def test_the_client_history_is_checked(visit: Visit, tmp_path: Path) -> No
         await visit.leave()
 
 
-async def test_the_contents_of_a_trace_stay_text(visit: Visit, figure_8: Path, tmp_path: Path) -> None:
+async def test_trace_contents_are_escaped(visit: Visit, figure_8: Path, tmp_path: Path) -> None:
     path = tmp_path / "evil.jsonl"
-    path.write_text(spoilt(lines_of(figure_8)))
+    path.write_text(with_markup(lines_of(figure_8)))
     with served(path) as server:
         page = await visit(server.url)
         await expect(page.locator("#what")).to_contain_text(EVIL)
@@ -298,7 +298,7 @@ async def test_the_contents_of_a_trace_stay_text(visit: Visit, figure_8: Path, t
         await visit.leave()
 
 
-async def test_an_incomplete_trace_gives_the_reason(visit: Visit, figure_8: Path, tmp_path: Path) -> None:
+async def test_incomplete_trace_shows_error(visit: Visit, figure_8: Path, tmp_path: Path) -> None:
     short = tmp_path / "short.jsonl"
     short.write_text("\n".join(lines_of(figure_8)[:100]) + "\n")
     with served(short) as server:

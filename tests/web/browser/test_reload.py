@@ -1,4 +1,4 @@
-"""A reload, or a second browser, loses nothing of a running cluster: the server of the page keeps the past."""
+"""The web UI's server keeps a running cluster's history, so it survives a reload and reaches other browsers."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ async def story(page: Page, killed: str) -> list[str]:
     return told[: 1 + next(place for place, text in enumerate(told) if text.startswith(f"{killed} is down"))]
 
 
-async def test_a_kill_is_still_there_after_a_reload(visit: Visit, cluster: LocalCluster) -> None:
+async def test_event_history_survives_reload(visit: Visit, cluster: LocalCluster) -> None:
     with live.page(cluster) as address:
         page = await visit(address)
         leader = page.get_by_role("button", name=re.compile("n[123], leader"))
@@ -40,7 +40,7 @@ async def test_a_kill_is_still_there_after_a_reload(visit: Visit, cluster: Local
         assert len(before) > 4
         await page.reload()
         assert await story(page, killed) == before
-        await expect(page.locator("#script")).to_contain_text("crash")  # the steps that were taken on the page
+        await expect(page.locator("#script")).to_contain_text("crash")  # the recorded actions
         second = await visit(address)
         assert await story(second, killed) == before
         await expect(second.locator("#script")).to_contain_text("crash")

@@ -14,7 +14,7 @@ from raftsim.report.report_model import Recording, Run
 from raftsim.report.report_page import page
 from raftsim.report.sweep_page import index
 from tests.report.runs import broken, from_text, played, saying
-from tests.web.browser.evil import EVIL, spoilt
+from tests.web.browser.evil import EVIL, with_markup
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
@@ -41,7 +41,7 @@ def runs(which: str) -> list[Run]:
         ("several", 1440, True),
     ],
 )
-async def test_it_can_be_read(visit: Visit, tmp_path: Path, which: str, width: int, dark: bool) -> None:
+async def test_report_is_accessible_and_fits(visit: Visit, tmp_path: Path, which: str, width: int, dark: bool) -> None:
     """Check narrow and wide windows in both color schemes, with all details expanded."""
     file = tmp_path / "report.html"
     file.write_text(page(runs(which)))
@@ -53,13 +53,13 @@ async def test_it_can_be_read(visit: Visit, tmp_path: Path, which: str, width: i
     await assert_accessible(found)
 
 
-async def test_a_hostile_run_stays_text(visit: Visit, tmp_path: Path) -> None:
+async def test_run_contents_are_escaped(visit: Visit, tmp_path: Path) -> None:
     """No injected script gets far enough to open a dialog, send a request, or violate the security policy."""
     hostile = "\"></style></title><script>alert(1)</script><img src=http://raftsim.invalid/x onerror='alert(2)'>"
     file = tmp_path / "report.html"
     run = played("figure-8", 17, "commit-prior-term")
     assert run.recording is not None
-    trace = spoilt(gzip.decompress(run.recording.packed).decode().splitlines())
+    trace = with_markup(gzip.decompress(run.recording.packed).decode().splitlines())
     recording = Recording(gzip.compress(trace.encode()), whole=False)
     file.write_text(page([replace(saying(broken(), hostile), recording=recording)]))
     found = await visit(file)
@@ -71,7 +71,7 @@ async def test_a_hostile_run_stays_text(visit: Visit, tmp_path: Path) -> None:
     await expect(found.locator("main script, main img")).to_have_count(0)
 
 
-async def test_its_runs_can_be_played(visit: Visit, tmp_path: Path) -> None:
+async def test_embedded_run_playback(visit: Visit, tmp_path: Path) -> None:
     """Playback works from a file, without a server. The URL keeps the position, and a link returns to the report."""
     file = tmp_path / "report.html"
     file.write_text(page([from_text(VACUOUS), played("figure-8", 17, "commit-prior-term")]))
@@ -88,7 +88,7 @@ async def test_its_runs_can_be_played(visit: Visit, tmp_path: Path) -> None:
     await expect(found.get_by_role("heading", level=1)).to_have_text("figure-8")
 
 
-async def test_the_page_of_a_sweep(visit: Visit, tmp_path: Path) -> None:
+async def test_sweep_index(visit: Visit, tmp_path: Path) -> None:
     failure = {"judge": EVIL, "text": f"{EVIL}\n{'x' * 200}", "count": 2, "replay": f"raftsim run {EVIL} -seed=7"}
     found = {
         "subject": EVIL,

@@ -29,7 +29,7 @@ def put(address: str, path: str, body: dict[str, object]) -> None:
     urlopen(f"{address}{path}?stale&wait=60s&index={index - 1}").close()
 
 
-async def test_the_cluster_is_shown_live(visit: Visit, cluster: LocalCluster) -> None:
+async def test_cluster_is_shown_live(visit: Visit, cluster: LocalCluster) -> None:
     address = f"http://{cluster.plan.nodes[0].http_address}"
     page = await visit(f"{address}/ui/servers")
     await expect(page.get_by_role("status")).to_have_text(re.compile(r"Leader: n[123]\.global \(term \d+, commit"))
@@ -44,7 +44,7 @@ async def test_the_cluster_is_shown_live(visit: Visit, cluster: LocalCluster) ->
     await expect(page.locator("#variables tr")).to_have_count(200)
 
 
-async def test_the_page_links_to_the_read_only_live_view(visit: Visit, cluster: LocalCluster) -> None:
+async def test_page_links_to_the_read_only_live_view(visit: Visit, cluster: LocalCluster) -> None:
     page = await visit(f"http://{cluster.plan.nodes[1].http_address}/")
     await expect(page.get_by_role("heading", name="This cluster has no live view")).to_be_visible()
     with (
@@ -62,7 +62,7 @@ async def test_the_page_links_to_the_read_only_live_view(visit: Visit, cluster: 
         await visit.leave()
 
 
-async def test_an_isolated_server_is_not_shown_as_a_follower(visit: Visit, cluster: LocalCluster) -> None:
+async def test_isolated_server_is_not_shown_as_a_follower(visit: Visit, cluster: LocalCluster) -> None:
     cluster.isolate("n3")
     try:
         page = await visit(f"http://{cluster.plan.nodes[2].http_address}/ui/")
@@ -75,7 +75,7 @@ async def test_an_isolated_server_is_not_shown_as_a_follower(visit: Visit, clust
         cluster.heal()
 
 
-async def test_a_paused_server_is_not_shown_with_its_old_status(visit: Visit, cluster: LocalCluster) -> None:
+async def test_paused_server_is_not_shown_with_its_old_status(visit: Visit, cluster: LocalCluster) -> None:
     page = await visit(f"http://{cluster.plan.nodes[0].http_address}/ui/")
     await expect(page.locator("#servers .leader")).to_be_visible()
     cluster.pause("n1")
@@ -87,7 +87,7 @@ async def test_a_paused_server_is_not_shown_with_its_old_status(visit: Visit, cl
     await expect(page.locator("#servers .leader")).to_be_visible()
 
 
-async def test_a_server_without_a_leader_shows_what_it_has(visit: Visit, tmp_path) -> None:
+async def test_leaderless_server_shows_local_state(visit: Visit, tmp_path) -> None:
     # The shared cluster may still be changing leaders after an earlier test's fault, which would fail the write.
     with running(tmp_path, ClusterSpec(3, 0, 0)) as cluster:
         address = f"http://{cluster.plan.nodes[0].http_address}"
@@ -100,7 +100,7 @@ async def test_a_server_without_a_leader_shows_what_it_has(visit: Visit, tmp_pat
         await visit.leave()
 
 
-async def test_a_token_shows_the_variables_that_it_may_list(visit: Visit, tmp_path) -> None:
+async def test_variables_are_filtered_by_token(visit: Visit, tmp_path) -> None:
     def ask(path, body, token=""):
         request = Request(f"{address}{path}", json.dumps(body).encode(), {"X-Nomad-Token": token}, method="PUT")
         with urlopen(request) as response:

@@ -19,7 +19,7 @@ from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
 PATH = "courses/raft"
-MOST_BYTES = 500_000  # of all files, with the runs of earlier tours, if the host compresses the page
+MOST_BYTES = 500_000  # of all files, with the runs of earlier tours, if the host uses compression
 FIRST_BYTES = 200_000  # until the first picture
 PAGE = ("index.html", "page.js", "page.css", "icon.svg")
 STAND_IN = Path(__file__).with_name("stand_in_worker.mjs")
@@ -40,9 +40,9 @@ def address(host: Path) -> Iterator[str]:
         yield f"{url}/{PATH}/"
 
 
-async def test_the_tour_a_lecture_and_a_decision(visit: Visit, address: str) -> None:
+async def test_tour_lecture_and_decision(visit: Visit, address: str) -> None:
     Quiet.asked.clear()
-    page = await visit(address)  # the first visit begins the tour
+    page = await visit(address)  # the first visit starts the tour
     await visit.reduce_motion(page)
     told = page.locator("#tour-text")
     await expect(told).to_contain_text("Click the server to see what happens.")
@@ -65,7 +65,7 @@ async def test_the_tour_a_lecture_and_a_decision(visit: Visit, address: str) -> 
     assert [path for path in Quiet.asked if not path.startswith(f"/{PATH}/")] == []
 
 
-async def test_a_site_offers_nothing_that_needs_a_server(visit: Visit, address: str) -> None:
+async def test_features_requiring_server_are_hidden(visit: Visit, address: str) -> None:
     page = await visit(f"{address}#stop=8.99", width=360, dark=True)
     await expect(page.locator("#tour-text")).to_contain_text("responds: x = 7")  # and no task follows
     await page.get_by_role("button", name="Finish the tour").click()
@@ -79,14 +79,14 @@ async def test_a_site_offers_nothing_that_needs_a_server(visit: Visit, address: 
     await expect(page.get_by_role("heading", name="This site has no live cluster")).to_be_visible()
 
 
-async def test_a_page_that_is_opened_from_the_disk_says_what_it_needs(visit: Visit, host: Path) -> None:
+async def test_file_url_shows_web_server_hint(visit: Visit, host: Path) -> None:
     page = await visit(host / PATH / "index.html")
     await expect(page.get_by_text("must be served by a web server")).to_be_visible()
     assert all("page.js" in complaint or "ERR_FAILED" in complaint for complaint in visit.complaints)
     visit.complaints.clear()
 
 
-async def test_a_site_is_small(host: Path) -> None:
+async def test_site_size_limits(host: Path) -> None:
     site = host / PATH
     sizes = {
         name: len(data if name.endswith(".gz") else gzip.compress(data))
@@ -110,7 +110,7 @@ def live(host: Path) -> Iterator[str]:
         yield url
 
 
-async def test_the_first_click_does_not_wait_for_the_simulator(visit: Visit, live: str) -> None:
+async def test_first_click_does_not_wait_for_the_simulator(visit: Visit, live: str) -> None:
     page = await visit(live)  # its worker never starts Python
     await page.get_by_role("button", name="n1, leader").click(force=True)
     await expect(page.locator("#tour-text")).to_contain_text("The server is gone, and so is x")
@@ -119,7 +119,7 @@ async def test_the_first_click_does_not_wait_for_the_simulator(visit: Visit, liv
 
 
 @CALLS_WORKER
-async def test_a_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, live: str) -> None:
+async def test_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, live: str) -> None:
     page = await visit(f"{live}?live&seed=7&other=1", width=360, dark=True)
     await expect(page.get_by_role("status").filter(has_text="here's a recorded run")).to_be_visible()
     await expect(page.get_by_role("progressbar", name="Loading the cluster")).to_have_attribute("value", "0.25")
@@ -150,7 +150,7 @@ async def test_a_recorded_run_plays_while_the_cluster_is_loaded(visit: Visit, li
 
 
 @CALLS_WORKER
-async def test_a_cluster_that_cannot_be_loaded(visit: Visit, live: str) -> None:
+async def test_cluster_load_failure(visit: Visit, live: str) -> None:
     page = await visit(f"{live}?live")
     await expect(page.locator("#title")).to_have_text("leader-crash")
     await page.workers[0].evaluate("fail()")

@@ -21,7 +21,7 @@ from tests.web.browser.visit import Visit
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 LEADER = re.compile(r"^n\d, leader")
 CANDIDATE = re.compile(r"^n\d, (pre-)?candidate")
-# Whether the page has shown each sign of an election since the last one: all are gone within seconds.
+# Whether the web UI has shown each sign of an election since the last one: all are gone within seconds.
 ELECTION = """() => {
   const signs = {
     notice: document.body.innerText.includes("slow motion: election"),
@@ -37,12 +37,12 @@ ELECTION = """() => {
 
 
 async def assert_slow_election(page: Page) -> None:
-    """The page shows an election: a candidate, its votes, and a notice."""
+    """Wait until the web UI has shown a candidate, its votes, and the slow motion notice."""
     await page.wait_for_function(ELECTION, polling=50)
 
 
-async def assert_present(page: Page) -> None:
-    """The page shows the present again."""
+async def assert_live(page: Page) -> None:
+    """Wait until the web UI returns to the live view."""
     await expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")
     await expect(page.get_by_text("slow motion: election")).to_be_hidden()
 
@@ -53,16 +53,16 @@ def simulated() -> Iterator[str]:
         yield server.url
 
 
-async def test_a_simulated_cluster(visit: Visit, simulated: str) -> None:
+async def test_simulated_cluster(visit: Visit, simulated: str) -> None:
     page = await visit(simulated)
     await expect(page.get_by_role("button", name=LEADER)).to_be_visible()
-    await assert_present(page)
+    await assert_live(page)
     await page.get_by_role("button", name=LEADER).click()
     await page.keyboard.press("x")
     await assert_slow_election(page)
     await assert_accessible(page)
     await expect(page.get_by_role("button", name=LEADER)).to_be_visible()
-    await assert_present(page)  # by itself
+    await assert_live(page)  # automatically
 
     await page.keyboard.press("x")  # starts the server again
     await expect(page.get_by_role("button", name=re.compile(r"^n\d, down"))).to_be_hidden()
@@ -70,31 +70,31 @@ async def test_a_simulated_cluster(visit: Visit, simulated: str) -> None:
     await page.keyboard.press("x")
     await assert_slow_election(page)
     await page.keyboard.press("Escape")
-    await assert_present(page)
+    await assert_live(page)
 
     await page.get_by_role("button", name=LEADER).click()
     await page.keyboard.press("x")  # one server of three is left, which no election can make the leader
     await expect(page.get_by_role("button", name=re.compile(r"^n\d, down"))).to_have_count(2)
     await expect(page.get_by_role("button", name=CANDIDATE)).to_be_visible()
-    await assert_present(page)
+    await assert_live(page)
 
 
 @pytest.mark.live
-async def test_real_servers(visit: Visit, cluster: LocalCluster) -> None:
+async def test_live_cluster(visit: Visit, cluster: LocalCluster) -> None:
     with MergedEvents(cluster) as events, PageServer(0, feed=events.follow) as server:
         page = await visit(server.url)
         await expect(page.get_by_role("button", name=LEADER)).to_be_visible()
-        await assert_present(page)
+        await assert_live(page)
         await expect(page.get_by_label("Speed").locator(":checked")).to_have_text("real time")
         cluster.kill("leader")
         await assert_slow_election(page)
         await page.get_by_role("button", name="Skip").click()
-        await assert_present(page)
+        await assert_live(page)
         await visit.leave()
 
 
 @pytest.mark.parametrize("is_still", [False, True])
-async def test_a_recorded_run(visit: Visit, tmp_path: Path, is_still: bool) -> None:
+async def test_recorded_run(visit: Visit, tmp_path: Path, is_still: bool) -> None:
     """With reduced motion the election is shown step by step."""
     path = tmp_path / "run.jsonl"
     play_traced(load(str(SCENARIOS / "leader-crash.yaml")), 3, lambda _: None, str(path))

@@ -53,36 +53,36 @@ def address() -> Iterator[str]:
         yield server.url
 
 
-async def touch(page: Page, name: str) -> None:
+async def click_server(page: Page, name: str) -> None:
     await page.locator(f'.server[data-touchable][data-name="{name}"]').click(force=True)  # its mark pulses
 
 
 async def test_clicking_through_the_opening_lessons(visit: Visit, address: str) -> None:
     page = await visit(address, width=390)
-    told = page.locator("#tour-text")
+    caption = page.locator("#tour-text")
     await expect(page.locator("#ring")).to_contain_text("x = 5")
     await expect(page.locator("#logs")).to_be_hidden()
     await assert_accessible(page)
-    await touch(page, "n1")
-    await expect(told).to_contain_text("The server is gone, and so is x")
+    await click_server(page, "n1")
+    await expect(caption).to_contain_text("The server is gone, and so is x")
     await expect(page.locator("#ring")).not_to_contain_text("x = 5")
     await page.get_by_role("button", name="Try three servers").click()
-    await touch(page, "n2")
-    await expect(told).to_contain_text("Not quite. n3 had the shortest timer, so it asked first.")
+    await click_server(page, "n2")
+    await expect(caption).to_contain_text("Not quite. n3 had the shortest timer, so it asked first.")
     await expect(page.get_by_role("button", name="n3, leader")).to_be_visible()  # the text has waited for the run
     await visit.reduce_motion(page)
     await page.get_by_role("button", name="Back").click()
-    await expect(told).to_contain_text("Click the server you think will ask first.")
+    await expect(caption).to_contain_text("Click the server you think will ask first.")
     await page.keyboard.press("3")
-    await expect(told).to_contain_text("Correct! n3 had")
+    await expect(caption).to_contain_text("Correct! n3 had")
     await page.get_by_role("button", name="Write x = 5").click()
-    await expect(told).to_contain_text("click n3")
-    await touch(page, "n3")
-    await expect(told).to_contain_text(re.compile(r"n[12] took over after \d\.\d seconds, and x is still 5"))
+    await expect(caption).to_contain_text("click n3")
+    await click_server(page, "n3")
+    await expect(caption).to_contain_text(re.compile(r"n[12] took over after \d\.\d seconds, and x is still 5"))
     await page.reload()
     await page.get_by_role("button", name="Now you try").click()
-    await touch(page, "n2")
-    await expect(told).to_contain_text("Solved! n2 is down.")
+    await click_server(page, "n2")
+    await expect(caption).to_contain_text("Solved! n2 is down.")
     await expect(page.locator(".server.down")).to_have_count(2)
     await assert_accessible(page)
     await page.get_by_role("button", name="Start over").click()
@@ -93,18 +93,18 @@ async def test_clicking_through_the_opening_lessons(visit: Visit, address: str) 
     assert "token=" in page.url
 
 
-async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> None:
+async def test_lesson_fits_on_small_screens(visit: Visit, address: str) -> None:
     page = await visit(address, dark=True)
     await visit.reduce_motion(page)
-    told = page.locator("#tour-text")
+    caption = page.locator("#tour-text")
     await page.get_by_role("button", name="A write").click()
-    await expect(told).to_contain_text("A client wants to store a value.")
+    await expect(caption).to_contain_text("A client wants to store a value.")
     await expect(page.locator("#logs")).to_be_hidden()  # until a text names the log
     await page.get_by_role("button", name="Conflict and repair").click()
-    await expect(told).to_contain_text("is the leader of five servers")
-    while not (before := await told.inner_text()).startswith("The one from the newer term"):
+    await expect(caption).to_contain_text("is the leader of five servers")
+    while not (before := await caption.inner_text()).startswith("The one from the newer term"):
         await page.keyboard.press("PageDown")
-        await expect(told).not_to_have_text(before)
+        await expect(caption).not_to_have_text(before)
     await expect(page.locator("#rows del .write")).to_have_text("x=6")
     after = "term => getComputedStyle(term, '::before').content"
     assert "now term" in await page.locator("#rows del ~ small").evaluate(after)  # it is not the term of x=6
@@ -117,16 +117,16 @@ async def test_a_lesson_fits_on_small_screens(visit: Visit, address: str) -> Non
     await assert_accessible(page)
 
 
-async def test_a_question_offers_answers(visit: Visit, address: str) -> None:
+async def test_question_offers_answers(visit: Visit, address: str) -> None:
     page = await visit(f"{address}&stop=2.1")
     await visit.reduce_motion(page)
-    told = page.locator("#tour-text")
+    caption = page.locator("#tour-text")
     await expect(page.locator("#tour-next")).to_be_hidden()
     await page.get_by_role("button", name="Longest arc").click()
-    await expect(told).to_contain_text("Not quite. The one whose timer ran out first.")
+    await expect(caption).to_contain_text("Not quite. The one whose timer ran out first.")
     await page.get_by_role("button", name="Back").click()
     await page.get_by_role("button", name="Shortest arc").click()
-    await expect(told).to_contain_text("Correct! The one")
+    await expect(caption).to_contain_text("Correct! The one")
 
 
 async def test_exiting_and_finishing_the_tour(visit: Visit, address: str) -> None:
@@ -147,26 +147,26 @@ async def test_exiting_and_finishing_the_tour(visit: Visit, address: str) -> Non
     await expect(page.get_by_role("complementary", name="Conflict and repair")).to_be_visible()
 
 
-async def test_a_lecture_works_with_presenter_keys(visit: Visit, address: str) -> None:
+async def test_lecture_works_with_presenter_keys(visit: Visit, address: str) -> None:
     """At 1280x720, even at 125% zoom, nothing is clipped and no text is smaller than 16 pixels."""
     page = await visit(address.replace("#", "?lecture=conflict#"))
     await visit.reduce_motion(page)
-    told = page.locator("#tour-text")
-    await expect(told).to_contain_text("is the leader of five servers")
+    caption = page.locator("#tour-text")
+    await expect(caption).to_contain_text("is the leader of five servers")
     for key in ("PageDown", "ArrowRight", "Space", "ArrowDown") * 2:
         for width, height in ((1280, 720), (1024, 576)):
             await page.set_viewport_size({"width": width, "height": height})
             assert await page.evaluate(UNREADABLE) == []
         assert await page.evaluate(MISPLACED) == []
-        before = await told.inner_text()
+        before = await caption.inner_text()
         await page.keyboard.press(key)
-        await expect(told).not_to_have_text(before)
+        await expect(caption).not_to_have_text(before)
     await page.keyboard.press("b")
     await expect(page.locator("#ring")).to_be_hidden()
     await page.keyboard.press("Escape")
     await expect(page.locator("#bar")).to_be_visible()
-    await page.keyboard.press("PageUp")  # the lecture goes on
-    await expect(told).to_have_text(before)
+    await page.keyboard.press("PageUp")  # the lecture continues
+    await expect(caption).to_have_text(before)
 
 
 async def test_presentation_mode_does_not_clip_index_ranges(visit: Visit, tmp_path: Path) -> None:
@@ -184,18 +184,18 @@ async def test_presentation_mode_does_not_clip_index_ranges(visit: Visit, tmp_pa
         await visit.leave()
 
 
-async def test_a_wrong_decision_plays_out_until_a_value_is_lost(visit: Visit, address: str) -> None:
+async def test_wrong_decision_leads_to_data_loss(visit: Visit, address: str) -> None:
     page = await visit(address.replace("#", "?decide#"))
     await visit.reduce_motion(page)
-    told = page.locator("#tour-text")
-    await expect(told).to_contain_text("You are n2")
+    caption = page.locator("#tour-text")
+    await expect(caption).to_contain_text("You are n2")
     await page.keyboard.press("PageDown")  # a decision is not skipped
     await page.get_by_role("button", name="Vote", exact=True).click()
     await expect(page.locator("#headline")).to_contain_text("Invariant violated: up-to-date votes")
-    while "The value 5 is gone" not in (before := await told.inner_text()):
+    while "The value 5 is gone" not in (before := await caption.inner_text()):
         await page.keyboard.press("PageDown")
-        await expect(told).not_to_have_text(before)
+        await expect(caption).not_to_have_text(before)
     await assert_accessible(page)
     await page.get_by_role("button", name="Try again").click()
     await page.get_by_role("button", name="Reject").click()
-    await expect(told).to_contain_text("Correct! Your log is more up to date")
+    await expect(caption).to_contain_text("Correct! Your log is more up to date")

@@ -22,7 +22,7 @@ from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
 STEPS = 50  # events after which there must have been a heartbeat
-# The position of the chosen message's mark, and the opacity of the drawn message there. The page follows the cluster
+# The position of the chosen message's mark, and the opacity of the drawn message there. The web UI follows the cluster
 # until the last event in one or two frames, and both move with it.
 DOT = """async () => {
   for (let frame = 0; frame < 3; frame++) await new Promise(requestAnimationFrame);
@@ -80,7 +80,7 @@ async def opened(visit: Visit, address: str, **window: Any) -> Page:
     return page
 
 
-async def test_the_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
+async def test_clock_pauses_and_resumes(visit: Visit, address: str) -> None:
     page = await opened(visit, address)
     clock, play, live = page.locator("#clock"), page.locator("#play"), page.locator("#now")
     leader = page.get_by_role("button", name=re.compile("n[123], leader"))
@@ -118,7 +118,7 @@ async def test_operator_steps_run_in_the_browser(visit: Visit, site: str) -> Non
     await expect(page.locator("#facts .verdict")).to_have_text("pass")
 
 
-async def test_the_clock_pauses_in_presentation_mode(visit: Visit, address: str) -> None:
+async def test_clock_pauses_in_presentation_mode(visit: Visit, address: str) -> None:
     page = await opened(visit, address)
     clock, play = page.locator("#clock"), page.locator("#play")
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
@@ -216,7 +216,7 @@ def new_server() -> Iterator[str]:
         yield server.url
 
 
-async def test_a_message_is_not_offered_again_after_its_release(new_server: str, visit: Visit) -> None:
+async def test_message_is_not_offered_again_after_its_release(new_server: str, visit: Visit) -> None:
     page = await opened(visit, new_server)
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
     await pause_for_intercepting(page)
@@ -229,7 +229,7 @@ async def test_a_message_is_not_offered_again_after_its_release(new_server: str,
     assert await page.locator(f'#letter option[value="{message}"]').count() == 0
 
 
-async def test_catching_messages_and_partitioning_servers(visit: Visit, address: str) -> None:
+async def test_intercepting_messages_and_partitioning_servers(visit: Visit, address: str) -> None:
     page = await opened(visit, address)
     act, done = page.get_by_role("region", name="Actions"), page.locator("#done")
     await expect(page.get_by_role("button", name=re.compile("n[123], leader"))).to_be_visible()
@@ -283,7 +283,7 @@ async def test_catching_messages_and_partitioning_servers(visit: Visit, address:
     await assert_accessible(page)
 
 
-async def test_a_violation_stops_the_clock(visit: Visit, server: str, history: RewindableCluster) -> None:
+async def test_violation_stops_the_clock(visit: Visit, server: str, history: RewindableCluster) -> None:
     page = await visit(server)
     player, act = page.locator("#player"), page.get_by_role("region", name="Actions")
     await expect(page.locator("#now")).to_have_attribute("aria-pressed", "true")

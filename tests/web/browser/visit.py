@@ -50,7 +50,7 @@ class Visit:
         return page
 
     async def reduce_motion(self, page: Page) -> None:
-        """Let the page jump between stops without animation."""
+        """Disable the animation between stops."""
         if self._is_firefox:
             await page.evaluate("window.name = 'still'")
         else:

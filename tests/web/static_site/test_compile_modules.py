@@ -10,7 +10,7 @@ import pytest
 from raftsim.web.static_site.compile_modules import compiled_once
 
 
-def test_a_text_runs_with_the_code_that_was_kept() -> None:
+def test_exec_uses_cached_code() -> None:
     plain, codes, first, later = builtins.exec, dict[str, CodeType](), dict[str, int](), dict[str, int]()
     with compiled_once(codes):
         exec("number = 1", first)
@@ -21,7 +21,7 @@ def test_a_text_runs_with_the_code_that_was_kept() -> None:
     assert builtins.exec is plain
 
 
-def test_exec_is_itself_again_after_an_error() -> None:
+def test_exec_is_restored_after_error() -> None:
     plain = builtins.exec
     with pytest.raises(SyntaxError), compiled_once({}):
         exec("number =", {})

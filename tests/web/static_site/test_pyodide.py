@@ -20,14 +20,14 @@ from raftsim.web.static_site.pyodide import add_live_cluster
         ('{"name": "pyodide", "version": "314.0.8"}', "pyodide.mjs"),
     ],
 )
-def test_an_unusable_package_is_rejected(about: str, why: str, tmp_path: Path) -> None:
+def test_unusable_package_is_rejected(about: str, why: str, tmp_path: Path) -> None:
     (tmp_path / "package.json").write_text(about)
     with pytest.raises(Failure, match=why):
         add_live_cluster(tmp_path / "site", tmp_path, print)
     assert not (tmp_path / "site").exists()
 
 
-def test_node_is_needed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_node_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", "")
     (tmp_path / "package.json").write_text('{"name": "pyodide", "version": "314.0.8"}')
     for name in ("pyodide.mjs", "pyodide.asm.mjs", "pyodide.asm.wasm", "pyodide-lock.json"):
