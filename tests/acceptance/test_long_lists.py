@@ -17,7 +17,7 @@ VARIABLES = 20_000
 CLIENTS = 20
 ROUNDS = 3
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.integration, pytest.mark.live]
 
 
 async def fill(addresses: list[str]) -> None:

@@ -17,7 +17,7 @@ from tests.docs.pages import REPOSITORY
 pytestmark = [
     pytest.mark.live,
     pytest.mark.products,
-    pytest.mark.skipif(shutil.which("nomad") is None, reason="there is no nomad on the PATH"),
+    pytest.mark.skipif(shutil.which("nomad") is None, reason="nomad isn't on the PATH"),
 ]
 README = re.findall(r"^nomad .*", (REPOSITORY / "README.md").read_text(), re.MULTILINE)
 KEY = r"Key       State   Create Time           Publish Time\n[0-9a-f]{8}  active  \S+Z  <none>\n"

@@ -11,7 +11,6 @@ from typing import Any
 from urllib.request import urlopen
 
 import pytest
-from openapi_spec_validator import validate
 
 from raftsim.http import routes
 from raftsim.http.endpoints import openapi
@@ -32,8 +31,9 @@ def document() -> Document:
     return found
 
 
+@pytest.mark.integration
 def test_document_is_valid(document: Document) -> None:
-    validate(document)
+    pytest.importorskip("openapi_spec_validator").validate(document)
 
 
 def test_every_route_is_documented(document: Document) -> None:
@@ -51,6 +51,7 @@ def test_operation_ids_are_unique(document: Document) -> None:
     assert len(set(names)) == len(names)
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_responses_conform_to_document(document: Document, cluster: LocalCluster, tmp_path: Path) -> None:
     [server, *_] = cluster.status()

@@ -117,6 +117,7 @@ def test_save_restore_and_invalid_archives(new_cluster: Callable[..., LocalClust
         assert paths(address) == ["kept"]
 
 
+@pytest.mark.integration
 def test_large_restore_through_follower(new_cluster: Callable[..., LocalCluster]) -> None:
     """Restoring a large, chunked upload through a follower causes no election or membership change."""
     cluster = new_cluster()

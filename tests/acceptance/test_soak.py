@@ -18,7 +18,7 @@ from raftsim.sim.workload import Mix, with_values
 from tests.acceptance.historians import IMPATIENT, PATIENT, historian, judge, until_all_succeed, work_beside
 from tests.acceptance.nemesis import KINDS, Nemesis, until_converged
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.integration, pytest.mark.live]
 
 SERVERS, CLIENTS = 5, 32
 CAS = Mix("soak/cas/", keys=40)  # many keys: a key with too many concurrent operations cannot be checked

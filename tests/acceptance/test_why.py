@@ -17,7 +17,7 @@ from raftsim.products.servers import Servers
 from tests.acceptance.load import until_acked, writers
 from tests.agent.processes import raftsim, wait_until
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.integration, pytest.mark.live]
 
 
 @pytest.fixture(autouse=True)

@@ -14,7 +14,7 @@ from raftsim.scenario.language.load import parse
 from tests.agent.processes import wait_until
 from tests.cli.real_etcd import INSTALLED, Etcd
 
-pytestmark = [pytest.mark.live, pytest.mark.soak, pytest.mark.skipif(not INSTALLED, reason="etcd is not installed")]
+pytestmark = [pytest.mark.live, pytest.mark.products, pytest.mark.skipif(not INSTALLED, reason="etcd is not installed")]
 
 Start = Callable[..., Etcd]
 Why = Callable[..., str]
@@ -51,7 +51,7 @@ def test_healthy_cluster(start: Start, why: Why) -> None:
 
 
 @pytest.mark.parametrize("fault", ["kill", "freeze"])
-@pytest.mark.parametrize("leads", [False, True])
+@pytest.mark.parametrize("leads", [pytest.param(False, marks=pytest.mark.soak), True])
 def test_single_member_failure(fault: str, leads: bool, start: Start, why: Why) -> None:
     cluster = start()
     broken = next(name for name in cluster.peers if (name == cluster.leader) == leads)
@@ -85,7 +85,7 @@ def test_wiped_leader_recovers_from_successor(start: Start, why: Why) -> None:
     assert why(cluster, lost).startswith("Healthy: ")
 
 
-@pytest.mark.parametrize("fault", ["kill", "freeze"])
+@pytest.mark.parametrize("fault", ["kill", pytest.param("freeze", marks=pytest.mark.soak)])
 def test_quorum_loss(fault: str, start: Start, why: Why) -> None:
     cluster = start()
     getattr(cluster, fault)("e1", "e2")
@@ -94,13 +94,14 @@ def test_quorum_loss(fault: str, start: Start, why: Why) -> None:
     assert ("snapshot restore FILE" in text) == (fault == "kill")
 
 
+@pytest.mark.soak
 def test_two_failures_in_five_member_cluster(start: Start, why: Why) -> None:
     cluster = start(5)
     cluster.kill("e1", "e2")
     assert re.match(r"Degraded: leader e[345], 3/5 servers up, no fault tolerance", why(cluster, "e3"))
 
 
-@pytest.mark.parametrize("learner", [False, True])
+@pytest.mark.parametrize("learner", [False, pytest.param(True, marks=pytest.mark.soak)])
 def test_added_member_never_started(learner: bool, start: Start, why: Why) -> None:
     cluster = start()
     time.sleep(RECONFIGURABLE_S)

@@ -99,6 +99,7 @@ def grpcio_server(answer: Callable[[bytes, Any], bytes]) -> Iterator[int]:
         server.stop(None).wait()
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(find_spec("grpc") is None, reason="grpcio isn't installed")
 class TestGrpcio:
     def test_every_call_arrives_intact(self) -> None:

@@ -79,6 +79,7 @@ def answering(status: bytes) -> Iterator[int]:
         thread.join()
 
 
+@pytest.mark.integration
 def test_load_reports_throughput_and_latency() -> None:
     with answering(b"200 OK") as port:
         result = generate(port, [http_request("PUT", "/", port, b"x")] * 3, seconds=0.2)
@@ -87,6 +88,7 @@ def test_load_reports_throughput_and_latency() -> None:
     assert result.errors == 0
 
 
+@pytest.mark.integration
 def test_failures_are_not_counted_as_writes() -> None:
     with (
         answering(b"503 Service Unavailable") as port,
@@ -103,6 +105,7 @@ def test_unresponsive_server(monkeypatch: pytest.MonkeyPatch) -> None:
             asyncio.run(load._Run(spec).go())
 
 
+@pytest.mark.integration
 def test_unreachable_server() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]

@@ -36,11 +36,11 @@ from raftsim.agent.config import load
 from raftsim.bughunt.sweep.process_pool import Inline
 from raftsim.local_cluster.cluster import LocalCluster
 
-pytestmark = [pytest.mark.live, pytest.mark.linux]
+pytestmark = [pytest.mark.integration, pytest.mark.live, pytest.mark.linux]
 
-HAS_ETCD = pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd is not installed")
-HAS_CHROMIUM = pytest.mark.skipif(shutil.which("chromium") is None, reason="chromium is not installed")
-HAS_PYSYNCOBJ = pytest.mark.skipif(find_spec("pysyncobj") is None, reason="pysyncobj is not installed")
+NEEDS_ETCD = [pytest.mark.products, pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd is not installed")]
+NEEDS_CHROMIUM = pytest.mark.skipif(shutil.which("chromium") is None, reason="chromium is not installed")
+NEEDS_PYSYNCOBJ = pytest.mark.skipif(find_spec("pysyncobj") is None, reason="pysyncobj is not installed")
 
 
 @pytest.fixture(autouse=True)
@@ -76,10 +76,10 @@ def processes_with(directory: Path) -> list[str]:
     [
         "raftsim HTTP",
         "raftsim client",
-        pytest.param("etcd JSON", marks=HAS_ETCD),
-        pytest.param("etcd gRPC", marks=HAS_ETCD),
-        pytest.param("PySyncObj msync", marks=HAS_PYSYNCOBJ),
-        pytest.param("PySyncObj unsynced", marks=HAS_PYSYNCOBJ),
+        pytest.param("etcd JSON", marks=NEEDS_ETCD),
+        pytest.param("etcd gRPC", marks=NEEDS_ETCD),
+        pytest.param("PySyncObj msync", marks=NEEDS_PYSYNCOBJ),
+        pytest.param("PySyncObj unsynced", marks=NEEDS_PYSYNCOBJ),
     ],
 )
 def test_throughput(system: str, tmp_path: Path, temporary: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -100,7 +100,7 @@ def test_more_clients_than_the_per_address_limit(tmp_path: Path) -> None:
     assert row["errors"] == 0
 
 
-@pytest.mark.parametrize("system", ["raftsim defaults", pytest.param("etcd 10/100", marks=HAS_ETCD)])
+@pytest.mark.parametrize("system", ["raftsim defaults", pytest.param("etcd 10/100", marks=NEEDS_ETCD)])
 def test_failover(system: str, tmp_path: Path, temporary: Path) -> None:
     file = tmp_path / "found.json"
     failover.main([f"-systems={system}", "-trials=2", f"-json={file}"])
@@ -194,7 +194,8 @@ def test_start_with_a_long_log(tmp_path: Path, temporary: Path) -> None:
     assert processes_with(temporary) == []
 
 
-@HAS_CHROMIUM
+@pytest.mark.browser
+@NEEDS_CHROMIUM
 def test_web_ui(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pagetraces, "SIMULATED_EVENTS", 1000)
     monkeypatch.setattr(page, "CROWDED", 900)
@@ -208,7 +209,8 @@ def test_web_ui(tmp_path: Path, temporary: Path, monkeypatch: pytest.MonkeyPatch
     assert processes_with(temporary) == []
 
 
-@HAS_CHROMIUM
+@pytest.mark.browser
+@NEEDS_CHROMIUM
 def test_static_site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pagesite, "FRAMES_DRAWN", 8)
     monkeypatch.setattr(page, "PYODIDE", tmp_path / "absent")

@@ -11,7 +11,7 @@ import pytest
 from benchmarks import swarm_rate
 from benchmarks.systems import BenchmarkError
 
-pytestmark = pytest.mark.linux
+pytestmark = [pytest.mark.integration, pytest.mark.linux]
 
 ROOT = Path(__file__).parents[2]
 TINY = ["-seeds=2", "-first=3", "-storm=1"]

@@ -14,7 +14,7 @@ from tests.agent.processes import wait_until
 from tests.agent.rebuilds import INITIAL, WAYS, Site, rebuild_with_stale_n3
 from tests.compatibility.test_rolling_upgrade import source_of
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.upgrade, pytest.mark.live]
 
 LAST_WITH_ADDRESS_IDS = "71616699"
 

@@ -15,7 +15,7 @@ from tests.acceptance.procedures.writers import Writers, writing_to
 from tests.agent.processes import wait_until
 from tests.compatibility.test_rolling_upgrade import source_of
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.upgrade, pytest.mark.live]
 
 LAST_WITHOUT_HISTORIES = "26c18acb"
 STYLE = STYLES["configured-cluster-id"]

@@ -14,6 +14,8 @@ from tests.compatibility.stored import HERE
 from tests.docs.pages import PAGES, blocks
 from tests.docs.play import differences
 
+pytestmark = pytest.mark.integration
+
 
 def programs(page: Path) -> set[str]:
     return {"\n".join(block.body) for block in blocks(page) if block.language == "python"}

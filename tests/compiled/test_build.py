@@ -48,6 +48,7 @@ def test_build_is_keyed_by_source_fingerprint(tmp_path: Path, monkeypatch: pytes
     assert len(found) == 4
 
 
+@pytest.mark.integration
 def test_corrupt_build_is_reported_and_ignored(tmp_path: Path) -> None:
     directory = tmp_path / "compiled" / modules.fingerprint()
     directory.mkdir(parents=True)

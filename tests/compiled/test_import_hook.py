@@ -12,6 +12,8 @@ import pytest
 from raftsim.compiled.import_hook import LIBRARY
 from raftsim.compiled.modules import fingerprint
 
+pytestmark = pytest.mark.integration
+
 PROGRAM = """
 import sys
 sys.modules["mypy_extensions"] = None  # as in an installation without the extra `compiled`

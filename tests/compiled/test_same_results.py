@@ -18,7 +18,7 @@ from raftsim.cli.compiled_form import builds_folder
 from raftsim.compiled import build as building
 from tests.cli.terminal import environment
 
-pytestmark = [pytest.mark.timeout(1800)]
+pytestmark = [pytest.mark.compiled, pytest.mark.timeout(1800)]
 
 SEEDS = range(200)
 FREED = """

@@ -28,6 +28,7 @@ def test_paths_and_tokens_are_detected(text: str) -> None:
         check_is_anonymous(f"<text>{text}</text>")
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_recording(tmp_path: Path) -> None:
     check(record(tmp_path, "raftsim demo -http-port=0 -rpc-port=0", speed=10))

@@ -31,10 +31,12 @@ def play(page: Path, directory: Path) -> None:
 @pytest.mark.parametrize(
     "page", [pytest.param(page, marks=[pytest.mark.live] if is_live(page) else []) for page in PAGES], ids=name_of
 )
+@pytest.mark.integration
 def test_page(page: Path, tmp_path: Path) -> None:
     play(page, tmp_path)
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_readme_quick_start(tmp_path: Path) -> None:
     play(REPOSITORY / "README.md", tmp_path)

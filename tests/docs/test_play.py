@@ -10,6 +10,8 @@ from raftsim.ops.drill.session import WARMUP_S
 from tests.docs.play import Difference, differences
 from tests.docs.shell import COMMAND_TIMEOUT_S
 
+pytestmark = pytest.mark.integration
+
 
 def play(tmp_path: Path, text: str) -> list[Difference]:
     page = tmp_path / "page.md"

@@ -11,9 +11,10 @@ import sys
 import pytest
 
 from tests.agent.processes import PATIENCE_S, alive, wait_until
+from tests.prerequisites import not_applicable
 from tests.systems import imitating
 
-pytestmark = [pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")]
+pytestmark = [pytest.mark.skipif(sys.platform != "linux", reason=not_applicable("emulation needs Linux"))]
 ENVIRONMENT = os.environ | imitating("macos")
 
 

@@ -13,11 +13,15 @@ import pytest
 
 from raftsim.base import system
 from tests.agent.processes import REAL, get, running
+from tests.prerequisites import not_applicable
 from tests.systems import imitating
 from tests.web.asking import error_of
 from tests.web.test_page_actions import ENDLESS, SHORT, search
 
-pytestmark = [pytest.mark.skipif(sys.platform != "linux", reason="the imitation needs Linux")]
+pytestmark = [
+    pytest.mark.integration,
+    pytest.mark.skipif(sys.platform != "linux", reason=not_applicable("emulation needs Linux")),
+]
 ENVIRONMENT = os.environ | imitating("windows")
 MY_RAFT = str(Path(__file__).parents[1] / "grader" / "my_raft.py")
 

@@ -1,4 +1,4 @@
-"""Test bundling the web UI's scripts. The tests in browser/ run the result."""
+"""Test generating and bundling the web UI's scripts. The tests in browser/ run the result."""
 
 from __future__ import annotations
 
@@ -7,8 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.cli.page.generated_scripts import modules
 from raftsim.web import bundle
-from raftsim.web.assets import Asset, assets
+from raftsim.web.assets import STATIC, Asset, assets
 
 
 def test_imports_become_constants(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -37,8 +38,8 @@ def test_unsupported_syntax_is_rejected(text: str, monkeypatch: pytest.MonkeyPat
         bundle.join_modules("one.js")
 
 
-def _have(monkeypatch: pytest.MonkeyPatch, modules: dict[str, str]) -> None:
-    found = {name: Asset(text.encode(), "", "") for name, text in modules.items()}
+def _have(monkeypatch: pytest.MonkeyPatch, sources: dict[str, str]) -> None:
+    found = {name: Asset(text.encode(), "", "") for name, text in sources.items()}
     monkeypatch.setattr(bundle, "assets", lambda: found)
 
 
@@ -50,3 +51,8 @@ def test_all_requests_are_in_one_module() -> None:
     assert senders == {"page/page_server.js", "page/python_worker.js", "page/site_folder.js"}
     users = {name for name, text in scripts.items() for sender in senders if f'{Path(sender).name}"' in text}
     assert users == {"page/server_requests.js", "page/site_folder.js"}
+
+
+def test_generated_scripts_are_up_to_date() -> None:
+    for name, text in modules().items():
+        assert (STATIC / name).read_text() == text, f"raftsim/cli/page/generated_scripts.py writes {name}"

@@ -24,6 +24,8 @@ from raftsim.trace.server_names import Names
 from tests.trace import runs
 from tests.web.node import page_output
 
+pytestmark = pytest.mark.integration
+
 MIX = Mix(keys=2)
 State = dict[str, int]  # by key, the index of the entry that changed it last; 0 if it does not exist
 

@@ -14,6 +14,8 @@ from raftsim.report.read_trace import read_trace
 from tests.trace import runs
 from tests.web.node import page_output
 
+pytestmark = pytest.mark.integration
+
 SIGNS = {"V": "Vote", "v": "Vote", "A": "Append", "♥": "Append", "S": "Install", "T": "TimeoutNow", "R": "Relay"}
 GREETINGS = ("Hail", "Ping", "News")
 

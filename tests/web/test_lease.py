@@ -18,6 +18,8 @@ from raftsim.sim.world import World
 from raftsim.trace.file import Header, TraceWriter
 from tests.web.node import page_output
 
+pytestmark = pytest.mark.integration
+
 SETTINGS = Settings(lease_reads=True, fast_failover=False)
 BITS = 20  # precision of the binary search for the end of a lease
 

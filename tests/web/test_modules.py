@@ -8,8 +8,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, get_args
 
+import pytest
+
 from raftsim.bughunt.mutants.run_with_mutant import player
-from raftsim.cli.page.generated_scripts import modules
 from raftsim.raft.messages import Vote, VoteReply
 from raftsim.raft.output import RoleChanged
 from raftsim.scenario.language.load import load
@@ -24,19 +25,15 @@ from raftsim.trace.file import TraceReader, TraceWriter
 from raftsim.trace.highlights import highlights
 from raftsim.trace.sentences import WORDS, printable, sentence
 from raftsim.trace.server_names import Names
-from raftsim.web.assets import STATIC
 from tests.trace import runs
 from tests.trace.test_sentences import TOLD
 from tests.web.ghosts import Ghosts
 from tests.web.node import node, page_output
 
+pytestmark = pytest.mark.integration
+
 HERE = Path(__file__).parent
 FIGURE_8 = HERE.parents[1] / "scenarios" / "figure-8.yaml"
-
-
-def test_generated_scripts_are_up_to_date() -> None:
-    for name, text in modules().items():
-        assert (STATIC / name).read_text() == text, f"raftsim/cli/page/generated_scripts.py writes {name}"
 
 
 def test_javascript_tests() -> None:

@@ -40,6 +40,7 @@ def search(address: str, name: str, scenario: str = "", mutant: str = "", **head
     return do(address, json.dumps(request), path="/ui/search", **headers)
 
 
+@pytest.mark.integration
 def test_failed_search_reports_cause(address: str) -> None:
     assert search(address, "shrink", Authorization="").status == 403
     for name, scenario, mutant, why in (
@@ -52,11 +53,13 @@ def test_failed_search_reports_cause(address: str) -> None:
         assert why in error_of(answer)
 
 
+@pytest.mark.integration
 def test_invalid_trace_is_not_checked(address: str) -> None:
     answer = do(address, json.dumps({"search": "judge", "trace": '{"schema": 1}'}), path="/ui/search")
     assert error_of(answer).startswith("the trace:1:")
 
 
+@pytest.mark.integration
 def test_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
     answer = search(address, "run", SHORT, "commit-prior-term")
     (tmp_path / "run.jsonl").write_bytes(answer.body)
@@ -65,12 +68,14 @@ def test_run_responds_with_its_trace(address: str, tmp_path: Path) -> None:
         assert (trace.header.mutant, trace.ending.verdict) == ("commit-prior-term", "pass")
 
 
+@pytest.mark.integration
 def test_oversized_trace_aborts_run(address: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(background_commands, "MAX_TRACE_BYTES", 100_000)
     answer = search(address, "run", ENDLESS)
     assert "File too large" in error_of(answer)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["inevitable", "run"])
 def test_search_can_be_stopped(address: str, name: str) -> None:
     answers: list[Answer] = []
@@ -95,6 +100,7 @@ def record(path: Path, monkeypatch: pytest.MonkeyPatch, long: int = 100) -> Path
     return path
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", ["run.jsonl", "run.jsonl.gz"])
 def test_part_state_matches_full_trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str) -> None:
     trace = record(tmp_path / name, monkeypatch)

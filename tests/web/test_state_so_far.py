@@ -14,6 +14,8 @@ from raftsim.trace.file import Ending
 from raftsim.trace.state_checkpoint import StateCheckpoint
 from tests.web.node import page_output
 
+pytestmark = pytest.mark.integration
+
 STORED = Path(__file__).parents[1] / "compatibility" / "0.1.0"
 TRACES = ("everything.jsonl.gz", "live.jsonl.gz", "retried.jsonl.gz")
 # Votes under way and messages in flight are over soon.

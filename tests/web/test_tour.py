@@ -15,6 +15,8 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.record_replay import play_traced
 from tests.web.node import node
 
+pytestmark = pytest.mark.integration
+
 SOLUTIONS = {  # the servers to touch
     "three-servers": "follower",
     "election": "dead" + " leader dead" * 7,  # until chance elects the right one

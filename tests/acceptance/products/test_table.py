@@ -7,14 +7,14 @@ import pytest
 from tests.acceptance.products.table import COMPARISONS, rows_of
 from tests.http.acl.nomad import obstacle
 
-pytestmark = [pytest.mark.live, pytest.mark.timeout(1200)]
+pytestmark = [pytest.mark.products, pytest.mark.live, pytest.mark.timeout(1200)]
 
-QUICK = "nomad why: majority"  # its answers do not depend on the load of the machine
+SAMPLE = "nomad why: majority"  # its results don't depend on the machine's load
 
 
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(name, marks=pytest.mark.integration if name == QUICK else pytest.mark.soak) for name in COMPARISONS],
+    [pytest.param(name, marks=() if name == SAMPLE else pytest.mark.soak) for name in COMPARISONS],
 )
 def test_output_matches_real_servers(name: str) -> None:
     program, _, _ = name.partition(" ")

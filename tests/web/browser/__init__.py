@@ -12,5 +12,5 @@ raised an exception or sent a request to another host. `look.py` has further che
 
 Firefox emulates no media features: its pages are light, and tests ask for `visit.reduce_motion`.
 
-Without a browser these tests are skipped; with `RAFTSIM_BROWSER=required`, as in CI, they fail instead.
+Without a browser these tests are skipped; with `RAFTSIM_PREREQUISITES=required`, as under nox, they fail instead.
 """
