@@ -1,45 +1,62 @@
-"""The quick property tests are deterministic, and the thorough ones are random."""
+"""Property tests are seeded by default, and random in the `thorough` profile."""
 
 from __future__ import annotations
 
-import sys
+import ast
 from pathlib import Path
-from types import ModuleType
 
 import pytest
-from hypothesis import given, settings
-from hypothesis import strategies as st
+
+pytest_plugins = ["pytester"]
+
+TESTS = Path(__file__).parent
+PROPERTY = """
+from hypothesis import given, settings, strategies
+from tests.hypothesis_profiles import scaled_examples
+
+@settings(max_examples=scaled_examples(10))
+@given(strategies.integers())
+def test_property(number):
+    print("example", number)
+"""
 
 
-def generate_examples(profile: str) -> list[int]:
-    examples = []
+@pytest.fixture
+def generate_examples(pytester, monkeypatch):
+    monkeypatch.setenv("CI", "true")  # Hypothesis derandomizes by default in CI.
+    monkeypatch.setenv("PYTHONPATH", str(TESTS.parent))
+    pytester.makeconftest('pytest_plugins = ["tests.hypothesis_profiles"]')
+    pytester.makepyfile(PROPERTY)
 
-    @settings(settings.get_profile(profile), max_examples=200)
-    @given(st.integers())
-    def record(number: int) -> None:
-        examples.append(number)
+    def generate(*options):
+        result = pytester.runpytest_subprocess("-qs", "--disable-plugin-autoload", "-p", "hypothesispytest", *options)
+        result.assert_outcomes(passed=1)
+        return [line for line in result.outlines if line.startswith("example")]
 
-    record()
-    return examples
-
-
-@pytest.fixture(autouse=True)
-def default_options(pytestconfig: pytest.Config) -> None:
-    if pytestconfig.getoption("hypothesis_profile") or pytestconfig.getoption("hypothesis_seed"):
-        pytest.skip("the command line overrides the Hypothesis settings")
+    return generate
 
 
-def test_quick_examples_do_not_depend_on_imported_modules(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    examples_before_import = generate_examples("quick")
-
-    source = tmp_path / "literals.py"
-    source.write_text(f"NUMBERS = {list(range(70_000, 70_500))}")
-    module = ModuleType("literals")
-    module.__file__ = str(source)
-    monkeypatch.setitem(sys.modules, "literals", module)
-
-    assert generate_examples("quick") == examples_before_import
+def test_default_examples_repeat(generate_examples):
+    examples = generate_examples()
+    assert len(examples) == 10
+    assert generate_examples() == examples
 
 
-def test_thorough_examples_differ_between_runs() -> None:
-    assert generate_examples("thorough") != generate_examples("thorough")
+def test_thorough_tries_more_examples_and_varies_them(generate_examples):
+    examples = generate_examples("--hypothesis-profile=thorough")
+    assert len(examples) == 200
+    assert generate_examples("--hypothesis-profile=thorough") != examples
+
+
+def test_no_property_overrides_the_profile():
+    sources = {path: path.read_text(encoding="utf-8") for path in TESTS.rglob("test_*.py")}
+    overrides = [
+        f"{path}:{node.lineno}"
+        for path, source in sources.items()
+        if "hypothesis" in source
+        for node in ast.walk(ast.parse(source))
+        if isinstance(node, ast.keyword)
+        and node.arg in {"derandomize", "max_examples"}
+        and isinstance(node.value, ast.Constant)
+    ]
+    assert overrides == []

@@ -4,12 +4,15 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 jobs:
-  test:
+  systems:
     strategy:
       fail-fast: false
       matrix:
@@ -19,33 +22,63 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0  # The compatibility tests use earlier releases.
       - uses: actions/setup-python@v6
         with:
           python-version: ${{ matrix.python }}
-          cache: pip
-          cache-dependency-path: constraints.txt
-      - run: python -m pip install -U pip
-      - run: python -m pip install -e . --group test -c constraints.txt
-      - run: raftsim run all -seed=1
-      - if: runner.os != 'Windows'
-        run: pytest -n 3 --dist loadgroup
-      - if: runner.os == 'Windows'  # The shared fixtures start live servers, which require Unix.
-        run: python -X utf8 -m pytest --confcutdir=tests/raft tests/raft
+      - run: python -m pip install -c constraints.txt nox uv
+      - run: nox -s ${{ runner.os == 'Windows' && 'portable' || 'tests' }}
 
-  static:
+  # Changes get nox's default sessions. Nightly and manual runs get the full run.
+  list-sessions:
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    outputs:
+      sessions: ${{ steps.list.outputs.sessions }}
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
+      - id: list
+        shell: bash
+        env:
+          FULL: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
+        run: |
+          if [ "$FULL" = true ]; then set -- -t full; fi
+          sessions=$(.ci/run --list --json "$@" | jq -c 'map(.session)')
+          echo "sessions=$sessions" >> "$GITHUB_OUTPUT"
+
+  session:
+    needs: list-sessions
+    strategy:
+      fail-fast: false
+      matrix:
+        session: ${{ fromJSON(needs.list-sessions.outputs.sessions) }}
+    runs-on: ubuntu-latest
+    container:
+      image: python:3.11-bookworm  # Chromium and etcd come from Debian.
+      # Tests create namespaces, listen on ::1, and need an init process to reap killed servers.
+      options: --init --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
+    steps:
+      - uses: actions/checkout@v5
         with:
-          python-version: "3.11"
-      - run: python -m pip install -U pip
-      - run: python -m pip install -e . --group dev --group docs -c constraints.txt
-      - run: ruff check
-      - run: ruff format --check
-      - run: mypy
-      - run: lint-imports
-      - run: mkdocs build
+          fetch-depth: 0  # The upgrade tests run earlier releases.
+      - run: git config --system --add safe.directory '*'
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - if: matrix.session == 'thorough'
+        uses: actions/cache/restore@v4
+        with:
+          path: .hypothesis/examples
+          key: hypothesis-${{ github.run_id }}
+          restore-keys: hypothesis-
+      - run: .ci/run -s "$SESSION"
+        env:
+          SESSION: ${{ matrix.session }}
+      # Hypothesis retries a saved failure on every run until it's fixed.
+      - if: failure() && matrix.session == 'thorough'
+        uses: actions/cache/save@v4
+        with:
+          path: .hypothesis/examples
+          key: hypothesis-${{ github.run_id }}

@@ -29,8 +29,7 @@ from tests.agent.processes import PATIENCE_S, Running, wait_until
 from tests.compatibility.stored import extract
 
 REPOSITORY = Path(raftsim.__file__).parents[1]
-# Each commit, with the dependencies that it has and this version doesn't.
-RELEASES = {"d331539": ["httptools"], "693641c2": [], "f72e7d9f": [], "71616699": [], "26c18acb": []}
+*OLDER_RELEASES, PREVIOUS_RELEASE = "d331539", "693641c2", "f72e7d9f", "71616699", "26c18acb"
 WRITERS = 16
 MIX = Mix("upgrade/", keys=60, gets=2, puts=8)  # many keys: one with too many operations at once cannot be checked
 BETWEEN = 300  # operations between two changes
@@ -44,7 +43,7 @@ def source_of(commit: str, directory: Path) -> Path:
             ["git", "-C", str(REPOSITORY), "archive", commit, "raftsim"], capture_output=True, check=False
         )
     except FileNotFoundError:
-        pytest.skip("there is no git")
+        pytest.skip("git isn't installed")
     if found.returncode:
         pytest.skip(f"commit {commit} is not in this clone: {found.stderr.decode().strip()}")
     with tarfile.open(fileobj=io.BytesIO(found.stdout)) as archive:
@@ -142,12 +141,12 @@ def wait_for_operations(clients: list[Historian]) -> None:
 
 
 @pytest.mark.live
-@pytest.mark.soak
+@pytest.mark.upgrade
 @pytest.mark.timeout(1_200)
-@pytest.mark.parametrize("commit", RELEASES)
-async def test_an_upgrade_under_load_loses_nothing(commit: str, tmp_path: Path) -> None:
-    for module in RELEASES[commit]:
-        pytest.importorskip(module)
+@pytest.mark.parametrize(
+    "commit", [PREVIOUS_RELEASE, *(pytest.param(commit, marks=pytest.mark.soak) for commit in OLDER_RELEASES)]
+)
+async def test_upgrade_under_load_loses_no_writes(commit: str, tmp_path: Path) -> None:
     old = source_of(commit, tmp_path / "old")
     ports = free_ports("127.0.0.1", 6)
     rpcs = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(ports[:3], 1)}
@@ -182,5 +181,5 @@ async def test_an_upgrade_under_load_loses_nothing(commit: str, tmp_path: Path) 
         "refused": outcomes["refused"],
         "longest pause": f"{max(after - before for before, after in pairwise(answered)):.2f} s",
     }
-    print(json.dumps(report | verdicts))  # noqa: T201 - the result of a soak test
+    print(json.dumps(report | verdicts))  # noqa: T201 - shown with -rP
     assert problems == []

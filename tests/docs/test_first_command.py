@@ -24,20 +24,20 @@ FIRST = re.findall(r"^```sh\n(.*)\n```$", README, re.MULTILINE)[0]
 UV = re.findall(r"`(uvx [^`]+)`", README)[0]
 INSTALL_S = 300.0  # pip alone needs a minute on a loaded machine
 
-pytestmark = [pytest.mark.live, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.downloads, pytest.mark.live, pytest.mark.timeout(600)]
 
 
 @pytest.fixture(scope="module")
 def environment(tmp_path_factory: pytest.TempPathFactory) -> Mapping[str, str]:
-    """The variables of a user of conda, who has installed uv, too."""
+    """Return environment variables with conda's Python and uv on the PATH."""
     if shutil.which("micromamba") is None:
         pytest.skip("micromamba is not installed")
-    folder = tmp_path_factory.mktemp("conda")
-    create = ["micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", "--override-channels"]
+    prefix = tmp_path_factory.mktemp("conda")
+    create = ["micromamba", "create", "-q", "-y", "-p", prefix, "-c", "conda-forge", "--override-channels"]
     subprocess.run([*create, "python=3.13", "uv"], check=True)
-    path = f"{folder / 'bin'}{os.pathsep}{os.environ['PATH']}"
-    own = {"PATH": path, "UV_CACHE_DIR": str(folder / "cache"), "UV_PYTHON_DOWNLOADS": "never"}
-    return {**os.environ, **own, "RAFTSIM_HOME": str(folder / "state"), "NO_COLOR": "1"}
+    path = f"{prefix / 'bin'}{os.pathsep}{os.environ['PATH']}"
+    own = {"PATH": path, "UV_CACHE_DIR": str(prefix / "cache"), "UV_PYTHON_DOWNLOADS": "never"}
+    return {**os.environ, **own, "RAFTSIM_HOME": str(prefix / "state"), "NO_COLOR": "1"}
 
 
 @pytest.fixture
@@ -47,7 +47,7 @@ def clone(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("command", [FIRST, UV])
-def test_servers_start_and_are_killed(command: str, clone: Path, environment: Mapping[str, str]) -> None:
+def test_quick_start_launches_a_cluster(command: str, clone: Path, environment: Mapping[str, str]) -> None:
     terminal = Terminal(f"bash -c {shlex.quote(f'{command} -http-port=0 -rpc-port=0')}", clone, environment)
 
     def wait_for(text: str, within_s: float = PATIENCE_S) -> None:
@@ -64,6 +64,6 @@ def test_servers_start_and_are_killed(command: str, clone: Path, environment: Ma
         terminal.close()
 
 
-def test_a_live_scenario(clone: Path, environment: Mapping[str, str]) -> None:
+def test_live_scenario_runs_with_uvx(clone: Path, environment: Mapping[str, str]) -> None:
     run = f"{UV.removesuffix('demo')} run leader-crash -live"
     subprocess.run(run, shell=True, cwd=clone, env=environment, timeout=INSTALL_S, check=True)

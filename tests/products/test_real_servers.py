@@ -1,4 +1,4 @@
-"""Scenarios, the fixture and the end after kill -9 on real servers, each in a network namespace with loopback alone.
+"""Scenarios, the pytest fixture, and cleanup on real servers, each in a network namespace that has only loopback.
 
 The election timeouts are long, so that a busy machine causes no election. tests/acceptance/products has the drills.
 """
@@ -12,12 +12,15 @@ import sys
 import pytest
 
 from raftsim.agent.process import DEAD, ProcessId
-from raftsim.products.registry import REAL_PRODUCTS
+from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS
 from tests.agent.processes import wait_until
 from tests.cli.terminal import COMMAND, environment
 from tests.http.acl.nomad import APART, obstacle
 
-pytestmark = [pytest.mark.live, pytest.mark.linux, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.products, pytest.mark.live, pytest.mark.linux, pytest.mark.timeout(600)]
+
+# This omits OpenBao, whose support is based on its documentation.
+VERIFIED_PRODUCTS = [name for name in REAL_PRODUCTS if PRODUCTS[name].verified_on]
 
 SCENARIO = """
 name: cut-and-kill
@@ -39,6 +42,13 @@ steps:
   - restart: old
   - until: {node: old, role: follower, committed: ">= 5"}
     within: 30s
+  - crash: follower
+    as: dead
+  - remove: dead
+    retry: 1s
+  - until: {leader: one, voters: 2}
+    within: 30s
+  - put: 1
 expect: [{acked: present}, {linearizable: true}]
 """
 
@@ -58,19 +68,19 @@ def needs(product):
         pytest.skip(reason)
 
 
-def apart(*command, folder):
-    variables = environment(TMPDIR=str(folder))
-    return subprocess.run([*APART, *command], capture_output=True, text=True, cwd=folder, env=variables, check=False)
+def run_isolated(*command, directory):
+    variables = environment(TMPDIR=str(directory))
+    return subprocess.run([*APART, *command], capture_output=True, text=True, cwd=directory, env=variables, check=False)
 
 
-@pytest.mark.parametrize("product", REAL_PRODUCTS)
-def test_a_scenario_with_clients_passes(product, tmp_path):
+@pytest.mark.parametrize("product", VERIFIED_PRODUCTS)
+def test_failover_and_peer_removal_under_load(product, tmp_path):
     needs(product)
     (tmp_path / "x.yaml").write_text(SCENARIO)
-    done = apart(*COMMAND, "run", "x.yaml", "-live", f"-on={product}", "-slack=3", "-json", folder=tmp_path)
+    done = run_isolated(*COMMAND, "run", "x.yaml", "-live", f"-on={product}", "-slack=3", "-json", directory=tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
     report = json.loads(done.stdout)
-    assert [fault["fault"][:5] for fault in report["faults"] if fault["felt"]] == ["isola", "crash"]
+    assert [fault["fault"][:5] for fault in report["faults"] if fault["felt"]] == ["isola", "crash", "crash"]
     assert "No leader for" in report["story"]
     assert "Traceback" not in done.stderr
     assert [path.name for path in tmp_path.iterdir()] == ["x.yaml"]
@@ -80,27 +90,29 @@ def test_servers_join_etcd_one_learner_at_a_time(tmp_path):
     needs("etcd")
     steps = "[{until: {leader: one}}, {put: 1}, {join: 2}, {until: {voters: 5}}]"
     (tmp_path / "x.yaml").write_text(f"name: x\ncluster: {{election: [3s, 6s]}}\nsteps: {steps}")
-    done = apart(*COMMAND, "run", "x.yaml", "-live", "-on=etcd", "-slack=3", folder=tmp_path)
+    done = run_isolated(*COMMAND, "run", "x.yaml", "-live", "-on=etcd", "-slack=3", directory=tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_the_leader_of_consul_leaves_without_waiting_for_a_transfer_that_it_lacks(tmp_path):
+def test_consul_leader_leaves_without_leadership_transfer(tmp_path):
     """With this slack a wait for the transfer would outlast the test's timeout."""
     needs("consul")
     steps = "[{until: {leader: one}}, {leave: leader, retry: 1s}]"
     (tmp_path / "x.yaml").write_text(f"name: x\ncluster: {{election: [3s, 6s]}}\nsteps: {steps}")
-    done = apart(*COMMAND, "run", "x.yaml", "-live", "-on=consul", "-slack=20", folder=tmp_path)
+    done = run_isolated(*COMMAND, "run", "x.yaml", "-live", "-on=consul", "-slack=20", directory=tmp_path)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_a_test_with_the_fixture_runs_on_nomad_by_one_option(tmp_path):
+def test_pytest_option_runs_fixture_on_nomad(tmp_path):
     needs("nomad")
     (tmp_path / "test_mine.py").write_text(TEST)
-    done = apart(sys.executable, "-m", "pytest", "-p", "no:schemathesis", "--raftsim-on=nomad", folder=tmp_path)
+    done = run_isolated(
+        sys.executable, "-m", "pytest", "-p", "no:schemathesis", "--raftsim-on=nomad", directory=tmp_path
+    )
     assert "1 passed" in done.stdout, done.stdout + done.stderr
 
 
-def test_nothing_is_left_after_kill_9(home):
+def test_killing_demo_removes_servers_and_data(home):
     needs("nomad")
     command = [*APART, *COMMAND, "demo", "-on=nomad"]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, env=environment(RAFTSIM_HOME=str(home))) as demo:
@@ -113,11 +125,15 @@ def test_nothing_is_left_after_kill_9(home):
     wait_until(lambda: {server.state() for server in servers} == {DEAD} and not [*home.glob("clusters/*")])
 
 
-@pytest.mark.parametrize("product", REAL_PRODUCTS)
+@pytest.mark.parametrize(
+    "product", [name if name == "etcd" else pytest.param(name, marks=pytest.mark.soak) for name in VERIFIED_PRODUCTS]
+)
 @pytest.mark.parametrize(("threshold", "verdict"), [(30, "pass"), (100_000, "vacuous")])
-def test_a_snapshot_scenario_only_passes_with_a_snapshot(product, threshold, verdict, tmp_path):
+def test_snapshot_scenario_is_vacuous_without_a_snapshot(product, threshold, verdict, tmp_path):
     needs(product)
     settings = [f"-set=settings.snapshot_threshold_entries={threshold}", "-set=cluster.election=[3s, 6s]"]
-    done = apart(*COMMAND, "run", "snapshot-catch-up", "-live", f"-on={product}", *settings, "-json", folder=tmp_path)
+    done = run_isolated(
+        *COMMAND, "run", "snapshot-catch-up", "-live", f"-on={product}", *settings, "-json", directory=tmp_path
+    )
     report = json.loads(done.stdout)
     assert (report["verdict"], report["checked"]["snapshot_installs"] > 0) == (verdict, verdict == "pass"), report

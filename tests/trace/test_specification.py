@@ -1,4 +1,4 @@
-"""Runs conform to etcd's TLA+ specification of Raft, and runs with planted bugs do not."""
+"""Runs conform to etcd's TLA+ specification of Raft, and runs with mutants do not."""
 
 from __future__ import annotations
 
@@ -16,9 +16,13 @@ from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.record_replay import play_traced
 from tests.docs.compare import agrees
 from tests.docs.pages import DOCS, blocks
-from tests.trace.tlc import difference, environment, lay_out, needs_tlc
+from tests.prerequisites import not_applicable
+from tests.trace.tlc import TOOLS, difference, environment, lay_out
 
-pytestmark = [needs_tlc]
+pytestmark = [
+    pytest.mark.tlc,
+    pytest.mark.skipif(not TOOLS, reason=not_applicable("trace conformance is opt-in: set RAFTSIM_TLA_TOOLS")),
+]
 
 FAULTS = """\
 name: faults
@@ -43,7 +47,7 @@ steps:
   - put: 1
   - until: {converged: true}
 """
-PLANTED = [
+MUTANTS = [
     "pre-vote-binds",
     "half-is-enough",
     "conflict-survives-install",
@@ -74,32 +78,24 @@ PLANTED = [
 ]
 
 
-def judged(scenario: Scenario, seed: int, folder: Path, mutant: str = "") -> int | None:
-    play_traced(scenario, seed, lambda _: None, str(folder / "trace.jsonl"), player(mutant), mutant)
-    return difference(folder / "trace.jsonl", folder)
+def first_violation(scenario: Scenario, seed: int, directory: Path, mutant: str = "") -> int | None:
+    play_traced(scenario, seed, lambda _: None, str(directory / "trace.jsonl"), player(mutant), mutant)
+    return difference(directory / "trace.jsonl", directory)
 
 
-def check_random_faults(seed: int, folder: Path) -> None:
-    assert judged(parse(FAULTS, "faults.yaml"), seed, folder) is None
+@pytest.mark.parametrize("seed", range(1, 41))
+def test_run_with_random_faults_conforms(seed: int, tmp_path: Path) -> None:
+    assert first_violation(parse(FAULTS, "faults.yaml"), seed, tmp_path) is None
 
 
-def check_planted_bug(id: str, folder: Path) -> None:
-    trap = load(str(trap_file(CATALOGUE[id])))
-    assert judged(trap, 1, folder, id) is not None
-    assert judged(trap, 1, folder) is None
+@pytest.mark.parametrize("mutant", MUTANTS)
+def test_reproducer_conforms_only_without_its_mutant(mutant: str, tmp_path: Path) -> None:
+    reproducer = load(str(trap_file(CATALOGUE[mutant])))
+    assert first_violation(reproducer, 1, tmp_path, mutant) is not None
+    assert first_violation(reproducer, 1, tmp_path) is None
 
 
-@pytest.mark.parametrize("seed", range(1, 4))
-def test_a_run_with_random_faults_conforms(seed: int, tmp_path: Path) -> None:
-    check_random_faults(seed, tmp_path)
-
-
-@pytest.mark.parametrize("id", PLANTED[:4])
-def test_a_run_with_a_planted_bug_differs(id: str, tmp_path: Path) -> None:
-    check_planted_bug(id, tmp_path)
-
-
-def test_the_example_of_the_page(tmp_path: Path) -> None:
+def test_example_in_the_manual(tmp_path: Path) -> None:
     (example,) = (block for block in blocks(DOCS / "how-to" / "read-a-trace.md") if block.language == "shell-session")
     lay_out(tmp_path)
     variables = environment(tmp_path)
@@ -109,15 +105,3 @@ def test_the_example_of_the_page(tmp_path: Path) -> None:
             ["bash", "-c", command.text], cwd=tmp_path, env=variables, stdout=PIPE, text=True, check=False
         )
         assert agrees(command.output, done.stdout, varies=False), done.stdout
-
-
-@pytest.mark.soak
-@pytest.mark.parametrize("seed", range(4, 41))
-def test_more_runs_with_random_faults_conform(seed: int, tmp_path: Path) -> None:
-    check_random_faults(seed, tmp_path)
-
-
-@pytest.mark.soak
-@pytest.mark.parametrize("id", PLANTED[4:])
-def test_more_runs_with_planted_bugs_differ(id: str, tmp_path: Path) -> None:
-    check_planted_bug(id, tmp_path)

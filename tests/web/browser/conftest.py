@@ -16,6 +16,7 @@ from raftsim.cli.main import main
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.web import tour_runs
+from tests.prerequisites import not_applicable
 from tests.web.browser.live import running
 from tests.web.browser.visit import Visit
 
@@ -28,7 +29,7 @@ FLAGS = (  # no background activity, especially no requests to the vendor
     "--disable-sync",
     "--no-first-run",
 )
-PREFERENCES = {  # of Firefox: it resolves no name, so it reaches only the addresses that a test gives
+PREFERENCES = {  # Firefox can't resolve names, so it reaches only the addresses that a test specifies.
     "network.dns.disabled": True,
     "network.trr.mode": 5,  # no DNS over HTTPS
     "network.proxy.type": 0,
@@ -37,8 +38,7 @@ PREFERENCES = {  # of Firefox: it resolves no name, so it reaches only the addre
 }
 IS_FIREFOX = os.environ.get("RAFTSIM_FIREFOX") == "1"
 PYODIDE = Path(__file__).parents[1] / "node_modules" / "pyodide"  # the version that tests/web/package.json pins
-# Making the site takes long, so all these tests share one.
-ON_PYODIDE = (pytest.mark.xdist_group("pyodide"), pytest.mark.timeout(900))
+ON_PYODIDE = (pytest.mark.timeout(900),)  # Building the site is slow.
 PATIENCE_MS = 180_000  # the machine may be busy with other tests
 
 expect.set_options(timeout=PATIENCE_MS)
@@ -58,17 +58,14 @@ def executable() -> str | None:
 
 
 def chromium_only(reason: str) -> pytest.MarkDecorator:
-    return pytest.mark.skipif(IS_FIREFOX, reason=f"only in Chromium: {reason}")
+    return pytest.mark.skipif(IS_FIREFOX, reason=not_applicable(f"only in Chromium: {reason}"))
 
 
 @pytest_asyncio.fixture(scope="session", loop_scope="session")
 async def browser() -> AsyncIterator[Browser]:
     path = shutil.which("firefox") if IS_FIREFOX else executable()
     if path is None:
-        missing = f"no browser on PATH ({'firefox' if IS_FIREFOX else ', '.join(BROWSERS)})"
-        if os.environ.get("RAFTSIM_BROWSER") == "required":
-            pytest.fail(missing)
-        pytest.skip(missing)
+        pytest.skip(f"no browser on PATH ({'firefox' if IS_FIREFOX else ', '.join(BROWSERS)})")
     async with async_playwright() as playwright:
         if IS_FIREFOX:  # this channel drives Mozilla's own builds, over WebDriver BiDi
             browser = await playwright.firefox.launch(
@@ -89,17 +86,14 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
 
 @pytest.fixture(scope="session")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """The URL of the page as static files, with raftsim in the browser."""
+    """The URL of the web UI as static files, with raftsim in the browser."""
     if not PYODIDE.is_dir():
-        missing = "no pyodide: run 'npm --prefix tests/web ci'"
-        if os.environ.get("RAFTSIM_BROWSER") == "required":
-            pytest.fail(missing)
-        pytest.skip(missing)
-    folder = tmp_path_factory.mktemp("site")
+        pytest.skip("Pyodide isn't installed: run 'npm --prefix tests/web ci'")
+    directory = tmp_path_factory.mktemp("site")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(tour_runs, "run_names", lambda: ["leader-crash"])  # the page plays it at first
-        assert main(["site", str(folder), f"-pyodide={PYODIDE}"]) == 0
-    with served(folder) as url:
+        patch.setattr(tour_runs, "run_names", lambda: ["leader-crash"])  # the first run that the web UI shows
+        assert main(["site", str(directory), f"-pyodide={PYODIDE}"]) == 0
+    with served(directory) as url:
         yield url
 
 

@@ -1,0 +1,255 @@
+"""Checks for raftsim. `nox` runs those that every change must pass, and `nox -t full` runs the rest.
+
+Arguments after `--` go to pytest, as in `nox -s soak -- tests/sim`.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+import subprocess
+from collections.abc import Sequence
+from pathlib import Path
+
+import nox
+
+nox.options.default_venv_backend = "uv|venv"
+
+PYTHONS = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
+
+# Each of these markers has a session that runs its tests, even those that are also marked `integration` or `soak`.
+SPECIAL_NEEDS = "(browser or compiled or downloads or go or products or tlc or upgrade)"
+UTILITIES = ("curl", "ip", "less", "npm", "openssl", "strace", "systemd-analyze")
+SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
+VIRTUAL_TIME_TESTS = ("tests/testing/virtual", "tests/test_pytest_virtual_time.py")
+
+# See tests/prerequisites.py.
+REQUIRE_PREREQUISITES = {"RAFTSIM_PREREQUISITES": "required"}
+
+full_session = nox.session(tags=["full"], default=False)
+
+
+# Checks for every change
+
+
+@nox.session
+def lint(session: nox.Session) -> None:
+    """Check style, types, import contracts, the web UI's scripts, and the documentation site."""
+    install_project(session, "dev", "docs")
+    install_web_packages(session)
+    session.run("ruff", "check")
+    session.run("ruff", "format", "--check")
+    for platform in ("linux", "darwin", "win32"):
+        session.run("mypy", "--platform", platform)
+    session.run("lint-imports")
+    session.run("mkdocs", "build")
+    session.run("npm", "--prefix", "tests/web", "run", "--silent", "check", external=True)
+
+
+@nox.session(python=False)
+def tests(session: nox.Session) -> None:
+    """Run the README's test command, which creates .venv and runs the default tests."""
+    session.run("sh", "-c", readme_test_command(*session.posargs), env=REQUIRE_PREREQUISITES)
+
+
+@nox.session
+def integration(session: nox.Session) -> None:
+    """Test the tools end to end, and run the manual's examples."""
+    install_project(session, "dev")
+    install_programs(session, *UTILITIES)
+    run_pytest(session, "-m", f"integration and not soak and not {SPECIAL_NEEDS}")
+
+
+@nox.session
+def browser(session: nox.Session) -> None:
+    """Test the web UI's main screens in Chromium."""
+    install_project(session, "dev")
+    install_programs(session, "chromium")
+    screens = ("first_screen", "live", "player", "report")
+    run_pytest(session, "-m", "browser", *(f"tests/web/browser/test_{screen}.py" for screen in screens))
+
+
+@nox.session
+def products(session: nox.Session) -> None:
+    """Test failover and peer removal on real Nomad, Consul, Vault, and etcd servers."""
+    run_product_tests(session, "products and not soak")
+
+
+@nox.session
+def upgrade(session: nox.Session) -> None:
+    """Upgrade a cluster from the previous release while clients write."""
+    install_project(session, "dev")
+    run_pytest(session, "-m", "upgrade and not soak")
+
+
+@nox.session(python=False)
+def newest(session: nox.Session) -> None:
+    """Test the protocol, live failover, and virtual time on the newest Python, without root."""
+    live_tests = ("tests/network", "tests/acceptance/test_failover.py")
+    run_unprivileged(session, PYTHONS[-1], "tests/raft", *live_tests, *VIRTUAL_TIME_TESTS)
+
+
+# The full run
+
+
+@full_session
+def thorough(session: nox.Session) -> None:
+    """Run every property test with 20 times as many examples, chosen randomly."""
+    install_project(session, "test")
+    run_pytest(session, "-m", "hypothesis", "--hypothesis-profile=thorough", "--timeout=3600")
+
+
+@full_session
+def soak(session: nox.Session) -> None:
+    """Repeat tests with more seeds, rows, and time."""
+    install_project(session, "dev")
+    install_programs(session, *UTILITIES)
+    run_pytest(session, "-m", f"soak and not {SPECIAL_NEEDS}", "--timeout=3600")
+
+
+@full_session
+def products_soak(session: nox.Session) -> None:
+    """Compare verdicts, plans, and drills with real Nomad, Consul, Vault, and etcd clusters."""
+    run_product_tests(session, "products and soak")
+
+
+@full_session
+def upgrade_soak(session: nox.Session) -> None:
+    """Upgrade a cluster from each of the older releases."""
+    install_project(session, "dev")
+    run_pytest(session, "-m", "upgrade and soak")
+
+
+@full_session
+def compiled(session: nox.Session) -> None:
+    """Test the compiled build, and compare its results with pure Python's."""
+    install_project(session, "dev")
+    install_programs(session, "gcc")
+    session.env["RAFTSIM_HOME"] = str(Path(session.create_tmp()).resolve())
+    session.run("raftsim", "compile")
+    run_pytest(session, "-p", "tests.compiled.plugin", *SIMULATOR_TESTS)
+    run_pytest(session, "-m", "compiled")
+
+
+@full_session
+def chromium(session: nox.Session) -> None:
+    """Run every browser test in Chromium."""
+    install_project(session, "dev")
+    install_programs(session, "chromium")
+    install_web_packages(session)
+    run_pytest(session, "-m", "browser")
+
+
+@full_session
+def firefox(session: nox.Session) -> None:
+    """Test the web UI in Firefox."""
+    install_project(session, "dev")
+    install_programs(session, "firefox")
+    install_web_packages(session)
+    session.env["RAFTSIM_FIREFOX"] = "1"
+    run_pytest(session, "-m", "browser", "tests/web/browser")
+
+
+@full_session
+def go(session: nox.Session) -> None:
+    """Test the grader on Go programs, MIT lab solutions, and Go's Raft libraries."""
+    install_project(session, "dev")
+    install_programs(session, "go")
+    run_pytest(session, "-m", "go")
+
+
+@full_session
+def downloads(session: nox.Session) -> None:
+    """Test the README's installation commands, PySyncObj, and determinism across Python versions."""
+    install_project(session, "dev")
+    install_programs(session, *(f"python{version}" for version in PYTHONS))
+    run_pytest(session, "-m", "downloads and not go")
+
+
+@full_session
+def tlc(session: nox.Session) -> None:
+    """Model-check the membership rules. With RAFTSIM_TLA_TOOLS, also check traces against etcd's specification."""
+    install_project(session, "test")
+    install_programs(session, "java")
+    session.install("--require-hashes", "--no-deps", "-r", ".ci/tlc-requirements.txt")
+    run_pytest(session, "-m", "tlc")
+
+
+@nox.session(python=False, tags=["full"], default=False)
+@nox.parametrize("version", PYTHONS, ids=PYTHONS)
+def pythons(session: nox.Session, version: str) -> None:
+    """Run the default tests and all virtual-time tests without root and with a minimal PATH."""
+    run_unprivileged(session, version)
+    run_unprivileged(session, version, "-m", "integration and not soak", *VIRTUAL_TIME_TESTS)
+
+
+@full_session
+def macos(session: nox.Session) -> None:
+    """Run the default tests under macOS emulation."""
+    install_project(session, "test")
+    run_pytest(session, wrapper=("python", "-m", "tests.systems", "macos"))
+
+
+@full_session
+def portable(session: nox.Session) -> None:
+    """Run the bundled scenarios and the protocol tests, which also work on Windows."""
+    install_project(session, "test")
+    session.run("raftsim", "run", "all", "-seed=1")
+    session.env["PYTHONUTF8"] = "1"
+    # This omits tests/conftest.py, which requires Unix.
+    run_pytest(session, "--confcutdir=tests/raft", "-p", "tests.hypothesis_profiles", "tests/raft")
+
+
+# Shared steps
+
+
+def install_project(session: nox.Session, *groups: str) -> None:
+    """Install raftsim and the locked versions of some dependency groups."""
+    session.install("pip>=25.1")  # the first version with --group
+    session.install("-e", ".", *(f"--group={group}" for group in groups), "-c", "constraints.txt")
+
+
+def install_programs(session: nox.Session, *programs: str) -> list[str]:
+    """Install programs, add their directories to the session's PATH, and return those directories."""
+    session.log(f"Installing {', '.join(programs)}")
+    installer = subprocess.run([".ci/install", *programs], stdout=subprocess.PIPE, text=True, check=False)
+    if installer.returncode != 0:
+        session.error("a required program couldn't be installed")
+    directories = installer.stdout.splitlines()
+    session.env["PATH"] = os.pathsep.join([*directories, session.env.get("PATH") or os.environ["PATH"]])
+    return directories
+
+
+def install_web_packages(session: nox.Session) -> None:
+    install_programs(session, "npm")
+    session.run("npm", "--prefix", "tests/web", "ci", "--loglevel=error", external=True, silent=True)
+
+
+def run_pytest(session: nox.Session, *arguments: str, wrapper: Sequence[str] = ()) -> None:
+    # Many tests wait for servers, so an extra worker keeps the cores busy. The timeout only has to stop a hung test.
+    options = (f"--numprocesses={(os.cpu_count() or 1) + 1}", "--timeout=600")
+    command = (*wrapper, "python", "-m", "pytest", *options, *arguments, *session.posargs)
+    session.run(*command, env=REQUIRE_PREREQUISITES, external=True)
+
+
+def run_product_tests(session: nox.Session, markers: str) -> None:
+    """Run tests in a network namespace that has only loopback, so that real servers can't reach any other host."""
+    install_project(session, "dev")
+    install_programs(session, *UTILITIES, "nomad", "consul", "vault", "etcd")
+    user_namespace = () if os.geteuid() == 0 else ("--map-root-user",)
+    isolate = ("unshare", *user_namespace, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
+    run_pytest(session, "-m", markers, wrapper=isolate)
+
+
+def run_unprivileged(session: nox.Session, version: str, *arguments: str) -> None:
+    (directory,) = install_programs(session, f"python{version}")
+    command = readme_test_command(*arguments, *session.posargs)
+    session.run(".ci/run-unprivileged", f"{directory}/python3", command, env=REQUIRE_PREREQUISITES)
+
+
+def readme_test_command(*arguments: str) -> str:
+    """Return the shell command under "Test it" in the README, followed by some arguments for pytest."""
+    readme = Path("README.md").read_text(encoding="utf-8")
+    (command,) = re.findall(r"^## Test it$.*?^```sh\n(.*?)\n```", readme, re.MULTILINE | re.DOTALL)
+    return f"{command} {shlex.join(arguments)}"
