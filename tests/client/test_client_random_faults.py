@@ -69,7 +69,9 @@ class RandomRun:
             if rng.random() < cancel_share:
                 asyncio.get_running_loop().call_later(rng.choice([0, 0.001, 0.5, 7]), write.cancel)
         if fault == QUORUM_LOSS:
-            await asyncio.sleep(rng.uniform(1, 70))
+            await asyncio.sleep(3)  # The leader steps down, so the next write can't be proposed.
+            writes.append(asyncio.create_task(self._write(f"batch/{number}/leaderless")))
+            await asyncio.sleep(rng.uniform(0, 70))
             cluster.heal()
         await self._change_and_wait_for_watch([name for name in cluster.names if name != victim])
 
@@ -150,9 +152,17 @@ def run_seed(seed: int) -> Counter[str]:
     return simulate(main, seed, servers=rng.choice([3, 3, 5]))
 
 
-@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(seed, marks=pytest.mark.integration) for seed in range(2, 20))])
-def test_the_watch_keeps_up_and_outcomes_are_honest(seed: int) -> None:
-    run_seed(seed)
+@pytest.mark.parametrize("seeds", [range(14), pytest.param(range(14, 60), marks=pytest.mark.soak)], ids=str)
+def test_watch_keeps_up_and_write_outcomes_are_accurate(seeds: range) -> None:
+    reached: Counter[str] = Counter()
+    for seed in seeds:
+        try:
+            reached += run_seed(seed)
+        except Exception as error:
+            error.add_note(f"seed {seed}")
+            raise
+    assert set(reached) >= {f"fault: {fault}" for fault in FAULTS}
+    assert set(reached) >= {f"write: {outcome}" for outcome in ("ok", "refused", "unknown", "canceled")}
 
 
 if __name__ == "__main__":

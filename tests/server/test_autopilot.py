@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from itertools import combinations_with_replacement
 from typing import Any
 
 import pytest
@@ -119,16 +120,16 @@ def test_removals_never_exceed_the_fault_tolerance(voters: list[Health], why: st
 
 
 @pytest.mark.parametrize("size", range(1, 8))
-@pytest.mark.parametrize("sick", range(8))
-@pytest.mark.parametrize("gone", range(8))
-def test_removals_leave_a_majority_of_healthy_voters(size: int, sick: int, gone: int) -> None:
-    """Remove servers until autopilot plans no more removals, for every cluster of up to seven servers."""
-    states = (["dead"] * gone + ["sick"] * sick + ["well"] * size)[:size]
-    voters = [server(str(n), dead=state == "dead", sick=state == "sick") for n, state in enumerate(states)]
-    while steps := [text.removeprefix("remove ") for text in wanted(*voters) if ":" not in text]:
-        voters = [voter for voter in voters if voter.id != steps[0]]
-        assert sum(1 for voter in voters if not voter.trouble) * 2 > len(voters)
-    assert size - len(voters) <= (size - 1) // 2
+def test_removals_leave_a_majority_of_healthy_voters(size: int) -> None:
+    """Remove servers until autopilot plans no more removals, for every combination of server states."""
+    most_removed = 0
+    for states in combinations_with_replacement(["dead", "sick", "healthy"], size):
+        voters = [server(str(n), dead=state == "dead", sick=state == "sick") for n, state in enumerate(states)]
+        while steps := [text.removeprefix("remove ") for text in wanted(*voters) if ":" not in text]:
+            voters = [voter for voter in voters if voter.id != steps[0]]
+            assert sum(1 for voter in voters if not voter.trouble) * 2 > len(voters), states
+        most_removed = max(most_removed, size - len(voters))
+    assert most_removed == (size - 1) // 2
 
 
 def test_min_quorum_and_cleanup_dead_servers_prevent_removal() -> None:

@@ -10,7 +10,6 @@ from random import Random
 
 import pytest
 
-from raftsim.raft.config import initial
 from raftsim.server.cluster_id import legacy_cluster_id
 from raftsim.server.discovery import Discovery, name_is_met
 from raftsim.server.discovery_view import BOOTSTRAPPING, LEADERLESS, LED, SEARCHING, Decision, DiscoveryView
@@ -228,23 +227,21 @@ def test_own_address_and_aliases_do_not_count_as_extra_servers() -> None:
     assert server.missing == ["other-name-of-b:1"]
     server.receive_view(DiscoveryView(info("b"), "", 2, ("a:1", "b:1"), complete=True), "other-name-of-b:1")
     assert server.decision is not None
-    assert server.decision.first == initial(server.decision.first.servers if server.decision.first else ())
-    assert server.decision.cluster_id == legacy_cluster_id(
-        server.decision.first.servers if server.decision.first else ()
-    )
+    assert server.decision.first is not None
+    assert server.decision.first.voters == ("id-a", "id-b")
+    assert server.decision.cluster_id == legacy_cluster_id(server.decision.first.servers)
 
 
-@pytest.mark.parametrize("seed", range(SEEDS))
-def test_partitions_and_restarts_never_lead_to_two_clusters(seed: int) -> None:
-    """More servers than expected are started, partitioned from each other, and restarted."""
+def count_bootstrapped_clusters(seed: int, *, common_address: bool) -> int:
+    """Start enough servers for two clusters, partition and restart them randomly, and return the number of clusters."""
     rng = Random(seed)
-    names = "abcdef"[: rng.randint(2, 6)]
-    common = rng.choice(names)
+    names = "abcdef"[: rng.randint(4, 6)]
+    common = rng.choice(names) if common_address else ""
     lists = {name: common + "".join(rng.sample(names, rng.randint(0, 2))) for name in names}
-    crowd = Crowd(names, rng.randint(2, 3), lists)
+    crowd = Crowd(names, rng.randint(2, len(names) // 2), lists)
     ever: set[str] = set()
-    for _ in range(rng.randint(1, 4)):
-        side = {name: rng.random() < 0.6 for name in names}
+    for share in [0.6] * rng.randint(1, 3) + [1.0] * 3:  # the partitions heal for the last three phases
+        side = {name: rng.random() < share for name in names}
         for _ in range(40):
             name = rng.choice(names)
             server = crowd.servers[name]
@@ -256,15 +253,18 @@ def test_partitions_and_restarts_never_lead_to_two_clusters(seed: int) -> None:
             if rng.random() < 0.03 and name not in crowd.decided:
                 crowd.servers[name] = crowd.start(name)
             ever |= crowd.begun()
-    assert len(ever) <= 1
+    return len(ever)
 
 
-def test_the_runs_above_could_have_two_clusters_and_often_have_one() -> None:
-    """Join lists with no common address allow two clusters. Most of the random runs bootstrap one cluster."""
-    apart = Crowd("abcd", 2, {"a": "b", "b": "a", "c": "d", "d": "c"})
-    for _ in range(4):
-        apart.round()
-    assert len(apart.begun()) == 2
+def test_partitions_and_restarts_never_lead_to_two_clusters() -> None:
+    counts = [count_bootstrapped_clusters(seed, common_address=True) for seed in range(SEEDS)]
+    assert [seed for seed, count in enumerate(counts) if count > 1] == []
+    assert counts.count(1) > SEEDS // 2
+
+
+def test_join_lists_without_common_address_can_bootstrap_two_clusters() -> None:
+    """This shows that the random runs are able to produce a second cluster."""
+    assert any(count_bootstrapped_clusters(seed, common_address=False) > 1 for seed in range(SEEDS))
 
 
 def test_a_server_dialed_by_a_cluster_does_not_bootstrap_without_it() -> None:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Any
 
-from hypothesis import HealthCheck, given, settings
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.bughunt.swarm.final_repair import elected, settle
@@ -14,6 +15,7 @@ from raftsim.server.lock_expiry import LEASE_TTLS
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import NOT_LEADER, OK, REFUSED, Command, Outcome, Query, RenewLock
 from raftsim.sim.world import World
+from tests.hypothesis_profiles import scaled_examples
 from tests.sim.scenes import followers
 
 TTL_S, DELAY_S = 10.0, 20.0
@@ -157,56 +159,84 @@ def test_many_locks_that_were_released_are_forgotten() -> None:
     assert not inside.leases()
 
 
-Step = tuple[str, int]
-STEPS = st.lists(
-    st.tuples(st.sampled_from(["crash", "isolate", "pause", "heal", "run", "run", "silent"]), st.integers(0, 2)),
-    max_size=12,
+class LockContest:
+    """Two clients compete for a lock. After a successful request, each relies on it for one TTL from that request."""
+
+    def __init__(self, seed: int) -> None:
+        self.world = World(3, seed=seed)
+        self.holder = ""
+        self.stalled = ""  # the client that sends no requests until the other client has the lock
+        self.handovers = 0
+        self._held_until = {"one": -1.0, "other": -1.0}
+        elected(self.world)
+        self.run(rounds=1)
+        assert self.holder
+
+    def run(self, rounds: int) -> None:
+        """Have the clients send a request in each round, rotating through the servers."""
+        for number in range(rounds):
+            for offset, client in enumerate(self._held_until):
+                if client != self.stalled:
+                    self._request(client, self.world.names[(number + offset) % 3])
+            self.world.run(TTL_S / 4)
+
+    def repair(self) -> None:
+        self.world.heal()
+        for name in self.world.names:
+            if self.world.hosts[name].paused:
+                self.world.resume(name)
+            if name not in self.world.alive:
+                self.world.restart(name)
+
+    def _request(self, client: str, server: str) -> None:
+        sent_at = self.world.now
+
+        def done(outcome: Outcome) -> None:
+            if outcome.kind != OK or outcome.value["result"] != "ok" or sent_at + TTL_S <= self.world.now:
+                return
+            self._held_until[client] = max(self._held_until[client], sent_at + TTL_S)
+            assert sum(until > self.world.now for until in self._held_until.values()) == 1
+            if self.holder not in ("", client):
+                self.handovers += 1
+                self.stalled = ""
+            self.holder = client
+
+        if self._held_until[client] > sent_at:
+            self.world.submit(server, RenewLock("default", "job", client), done)
+        else:
+            # The lock has no delay, which would hide an early expiry.
+            command = acquire_command("default", "job", None, 0, client, int(TTL_S * 1e9), 0)
+            self.world.submit(server, Command(command), done)
+
+
+OUTAGES = st.tuples(
+    st.sampled_from(["crash", "isolate", "pause"]),
+    st.sampled_from(["leader", "follower", "both"]),
+    st.sampled_from(["holder stalls", "holder renews"]),
+    st.sampled_from([12, 9, 2]),  # rounds, of which a lease lasts 8
 )
 
 
-@settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
-@given(st.integers(0, 1000), STEPS)
-def test_there_are_never_two_holders(seed: int, steps: list[Step]) -> None:
-    """Two clients compete for the lock. After a successful request, each relies on it for one TTL from that request."""
-    world = World(3, seed=seed)
-    elected(world)
-    believes: dict[str, float] = {"one": -1.0, "other": -1.0}  # until when
-    silent: set[str] = set()
+def test_there_are_never_two_holders() -> None:
+    reached: Counter[str] = Counter()
 
-    def work(id: str, server: str) -> None:
-        began, held = world.now, believes[id] > world.now
-        request = RenewLock("default", "job", id) if held else _acquire_request(id)
+    @settings(max_examples=scaled_examples(25))
+    @given(st.integers(0, 1000), st.lists(OUTAGES, min_size=3, max_size=6))
+    def check(seed: int, outages: list[tuple[str, str, str, int]]) -> None:
+        contest = LockContest(seed)
+        world = contest.world
+        for fault, target, behavior, rounds in outages:
+            leader, follower = elected(world), followers(world)[0]
+            for name in {"leader": [leader], "follower": [follower], "both": [leader, follower]}[target]:
+                getattr(world, fault)(name)
+            if behavior == "holder stalls":
+                contest.stalled = contest.holder
+            contest.run(rounds)
+            contest.repair()
+            contest.run(rounds=1)
+            reached["leader changes"] += elected(world) != leader
+        reached["handovers"] += contest.handovers
 
-        def done(outcome: Outcome) -> None:
-            if outcome.kind == OK and outcome.value["result"] == "ok":
-                believes[id] = max(believes[id], began + TTL_S)
-            assert sum(until > world.now for until in believes.values()) <= 1
-
-        if id not in silent:
-            world.submit(server, request, done)
-
-    for kind, n in [*steps, ("heal", 0), ("run", 0), ("run", 1)]:
-        name = world.names[n]
-        if kind == "crash" and name in world.alive:
-            world.crash(name)
-        elif kind == "isolate":
-            world.isolate(name)
-        elif kind == "pause" and name in world.alive and not world.hosts[name].paused:
-            world.pause(name)
-        elif kind == "silent":
-            silent ^= {"one" if n else "other"}
-        elif kind == "heal":
-            world.heal()
-            for down in world.names:
-                if world.hosts[down].paused:
-                    world.resume(down)
-                if down not in world.alive:
-                    world.restart(down)
-        for _ in range(12 if kind == "run" else 2):
-            for place, id in enumerate(believes):
-                work(id, world.names[(n + place) % 3])
-            world.run(TTL_S / 4)
-
-
-def _acquire_request(id: str) -> Command:
-    return Command(acquire_command("default", "job", None, 0, id, int(TTL_S * 1e9), int(DELAY_S * 1e9)))
+    check()
+    assert reached["handovers"] >= 3
+    assert reached["leader changes"] >= 3

@@ -135,7 +135,7 @@ def test_blocking_queries_wake() -> None:
 
 
 def test_sessions_end() -> None:
-    """No server could tell whether the restored state has already applied a command that is sent again."""
+    """No server could know whether the restored state has already applied a command that is sent again."""
     world = World(3, seed=6)
     leader = elected(world)
     session = world.ask(leader, Command(register_command(0))).value["value"]
@@ -202,7 +202,7 @@ def test_a_crash_of_the_requested_server_cancels_the_restore() -> None:
     settle(world)
 
 
-@pytest.mark.parametrize("lost", ["the word", "the answer"])
+@pytest.mark.parametrize("lost", ["request", "response"])
 def test_a_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
     world = World(3, seed=11)
     leader = elected(world)
@@ -210,26 +210,26 @@ def test_a_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
     name = next(other for other in world.names if other != leader)
     restoring = world.restore(name, archive())
     assert world.run_until(lambda: step_kind(restoring) == END, 20)
-    world.cut(*((name, leader) if lost == "the word" else (leader, name)))
+    world.cut(*((name, leader) if lost == "request" else (leader, name)))
     world.run(0.1)
     world.crash(name)
     assert finish(world, restoring) == UNKNOWN
     settle(world)
     assert len(states(world)) == 1
-    assert (values(world)["k1"] == "before") is (lost == "the word")
+    assert (values(world)["k1"] == "before") is (lost == "request")
 
 
 def test_storms() -> None:
     """Under random faults, a restore takes effect completely or not at all, and its outcome is accurate."""
-    assert {storm(seed) for seed in range(25)} >= {OK, REFUSED}
+    state = archive()
+    assert {restore_under_faults(seed, state) for seed in range(25)} == {OK, REFUSED, UNKNOWN}
 
 
-def storm(seed: int) -> str:
+def restore_under_faults(seed: int, state: list[bytes]) -> str:
     rng = Random(f"{seed}/storm")
     settings = NodeSettings(snapshot_threshold_entries=7, trailing_entries=2, leader_wait_s=1.5)
     world = World(3, seed=seed, node_settings=settings)
     assert world.ask(elected(world), put("mark", "before")).kind == OK
-    state = archive()
     restoring = world.restore(rng.choice(world.names), state)
     aim = rng.choice([rng.randrange(len(state[-1]) // operator_restore.PART_BYTES), math.inf])  # or the last step
     world.run_until(lambda: part_number(restoring) >= aim or step_kind(restoring) == END, 30)
@@ -247,6 +247,6 @@ def storm(seed: int) -> str:
     settle(world)
     assert len(states(world)) == 1
     happened = len(values(world)) >= KEYS
-    assert happened is not (values(world).get("mark") == "before"), "half of it happened"
+    assert happened is not (values(world).get("mark") == "before"), "the restore was only partly applied"
     assert restoring.outcome.kind == UNKNOWN or (restoring.outcome.kind == OK) is happened
     return restoring.outcome.kind

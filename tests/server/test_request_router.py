@@ -41,7 +41,7 @@ from raftsim.server.requests import (
 from tests.server.harness import ALL, Station, World, acknowledge, depose, follower_of_b, heartbeat, leader_of_three
 
 
-def lost(outcomes: list[Outcome]) -> bool:
+def is_leadership_lost(outcomes: list[Outcome]) -> bool:
     return outcomes == [Outcome(UNKNOWN, reason=LEADERSHIP_LOST)]
 
 
@@ -62,7 +62,7 @@ def test_a_proposed_command_is_unknown_after_leadership_is_lost() -> None:
     station = leader_of_three()
     outcomes = station.ask(Command(b"x"))
     depose(station)
-    assert lost(outcomes)
+    assert is_leadership_lost(outcomes)
 
 
 def test_a_command_whose_entry_was_replaced_is_never_ok() -> None:
@@ -73,7 +73,7 @@ def test_a_command_whose_entry_was_replaced_is_never_ok() -> None:
     station.receive(theirs)  # deposed, replaced and committed, all in one turn
     station.sync()
     assert station.machine.commands == [b"theirs"]
-    assert lost(outcomes)
+    assert is_leadership_lost(outcomes)
 
 
 def test_a_command_that_the_next_leader_commits_in_the_same_turn_is_ok() -> None:
@@ -88,7 +88,7 @@ def test_a_reused_index_does_not_answer_an_older_request() -> None:
     first = station.ask(Command(b"mine"))
     station.receive(Append(2, "b", "a", 2, 1, [Entry(2, COMMAND, b"theirs")], 2, 1))
     station.sync()
-    assert lost(first)
+    assert is_leadership_lost(first)
     station.receive(Append(2, "b", "a", 3, 2, [], 3, 1))
     assert len(first) == 1
 
@@ -316,7 +316,7 @@ IDS = ("a", "b", "c")
 
 
 @dataclass
-class Asked:
+class SentRequest:
     request: Request
     at: str
     known: frozenset[bytes]  # commands with the outcome `ok` before this request
@@ -326,7 +326,7 @@ class Asked:
 class Clients:
     def __init__(self, world: World) -> None:
         self.world = world
-        self.asked: list[Asked] = []
+        self.asked: list[SentRequest] = []
 
     def ask(self, at: str, request: Request) -> None:
         done = frozenset(
@@ -334,11 +334,11 @@ class Clients:
             for asked in self.asked
             if isinstance(asked.request, Command) and asked.outcomes and asked.outcomes[0].kind == OK
         )
-        asked = Asked(request, at, done)
+        asked = SentRequest(request, at, done)
         self.asked.append(asked)
         self.world[at].node.request(request, asked.outcomes.append)
 
-    def judge(self, log: list[bytes]) -> Counter[str]:
+    def check(self, log: list[bytes]) -> Counter[str]:
         times = Counter(log)
         for asked in self.asked:
             (outcome,) = asked.outcomes
@@ -351,7 +351,7 @@ class Clients:
         return Counter(asked.outcomes[0].kind for asked in self.asked)
 
 
-def disturb(world: World, clients: Clients, rng: Random, *, removals: bool) -> None:
+def random_step(world: World, clients: Clients, rng: Random, *, removals: bool) -> None:
     """Take one random step, which usually makes progress and sometimes injects a fault."""
     station = world[rng.choice(IDS)]
     step = rng.random()
@@ -392,16 +392,32 @@ SNAPSHOTS = NodeSettings(snapshot_threshold_entries=4, trailing_entries=1, snaps
 
 @pytest.mark.parametrize("node_settings", [NodeSettings(), SNAPSHOTS], ids=["whole logs", "snapshots"])
 @pytest.mark.parametrize("removals", [False, True])
-@pytest.mark.parametrize("seed", range(10))
-def test_every_request_gets_exactly_one_accurate_outcome(
-    seed: int, removals: bool, node_settings: NodeSettings
-) -> None:
+def test_every_request_gets_exactly_one_accurate_outcome(removals: bool, node_settings: NodeSettings) -> None:
+    reached: Counter[str] = Counter()
+    for seed in range(10):
+        reached += check_random_run(seed, node_settings, removals=removals)
+    for outcome in ("Command ok", "Command refused", "Command unknown", "Query ok"):
+        assert reached[outcome] >= 20
+    assert reached["later terms"] >= 5
+    assert (reached["RemovePeer ok"] > 0) == removals
+    assert (reached["snapshots"] > 0) == (node_settings is SNAPSHOTS)
+
+
+def check_random_run(seed: int, node_settings: NodeSettings, *, removals: bool) -> Counter[str]:
+    """Run and check one seed. Return counts of what it reached before the network healed."""
     rng = Random(seed)
     settings = Settings(pre_vote=seed % 3 != 0, stickiness=seed % 2 == 0)
     world = World(*IDS, seed=seed, settings=settings, node_settings=node_settings)
     clients = Clients(world)
     for _ in range(1500):
-        disturb(world, clients, rng, removals=removals)
+        random_step(world, clients, rng, removals=removals)
+
+    reached = Counter(
+        f"{type(asked.request).__name__} {outcome.kind}" for asked in clients.asked for outcome in asked.outcomes
+    )
+    reached["later terms"] = max(world[id].node.raft.term for id in IDS) - 1
+    reached["snapshots"] = sum(len(world[id].disk.snapshots) for id in IDS)
     heal(world)
-    kinds = clients.judge(world.leader().machine.commands)
-    assert kinds[OK] > 0
+    kinds = clients.check(world.leader().machine.commands)
+    assert kinds[OK] > 0, seed
+    return reached

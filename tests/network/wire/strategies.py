@@ -94,10 +94,10 @@ outcomes = st.builds(
 infos = st.builds(PeerInfo, ids, texts, st.just("127.0.0.1:4647"), numbers, texts, texts)
 known = st.builds(Known, infos, st.sampled_from(["", LEAVING, PRUNED]), numbers)
 
-messages: st.SearchStrategy[PeerMessage] = st.one_of(
-    st.builds(Vote, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans()),
-    st.builds(VoteReply, numbers, ids, ids, st.booleans(), st.booleans(), texts, numbers),
-    st.builds(
+messages_by_type: dict[type, st.SearchStrategy[PeerMessage]] = {
+    Vote: st.builds(Vote, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans()),
+    VoteReply: st.builds(VoteReply, numbers, ids, ids, st.booleans(), st.booleans(), texts, numbers),
+    Append: st.builds(
         Append,
         numbers,
         ids,
@@ -109,13 +109,14 @@ messages: st.SearchStrategy[PeerMessage] = st.one_of(
         numbers,
         st.none() | numbers,
     ),
-    st.builds(AppendReply, numbers, ids, ids, st.booleans(), numbers, numbers, numbers, numbers, numbers),
-    st.builds(Install, numbers, ids, ids, metas, numbers, datas, st.booleans(), numbers),
-    st.builds(InstallReply, numbers, ids, ids, numbers, numbers, st.booleans(), numbers, numbers),
-    st.builds(TimeoutNow, numbers, ids, ids),
-    st.builds(IncarnationCheck, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans()),
-    st.builds(Ping, ids, ids),
-    st.builds(MemberInfo, ids, ids, st.lists(known, max_size=3).map(tuple)),
-    st.builds(Relay, ids, ids, numbers, requests),
-    st.builds(RelayReply, ids, ids, numbers, outcomes),
-)
+    AppendReply: st.builds(AppendReply, numbers, ids, ids, st.booleans(), numbers, numbers, numbers, numbers, numbers),
+    Install: st.builds(Install, numbers, ids, ids, metas, numbers, datas, st.booleans(), numbers),
+    InstallReply: st.builds(InstallReply, numbers, ids, ids, numbers, numbers, st.booleans(), numbers, numbers),
+    TimeoutNow: st.builds(TimeoutNow, numbers, ids, ids),
+    IncarnationCheck: st.builds(IncarnationCheck, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans()),
+    Ping: st.builds(Ping, ids, ids),
+    MemberInfo: st.builds(MemberInfo, ids, ids, st.lists(known, max_size=3).map(tuple)),
+    Relay: st.builds(Relay, ids, ids, numbers, requests),
+    RelayReply: st.builds(RelayReply, ids, ids, numbers, outcomes),
+}
+messages = st.one_of(*messages_by_type.values())

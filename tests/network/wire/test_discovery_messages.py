@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any
 
 import msgpack
@@ -20,11 +21,17 @@ from raftsim.network.wire.discovery_messages import (
 from raftsim.network.wire.frames import FrameDecoder
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery_view import MAX_INITIAL_SERVERS, DiscoveryView
+from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.regions import RegionServer
+from tests.network.wire import strategies
+from tests.network.wire.corruption import with_each_field_replaced
 
 INFO = PeerInfo("n1", "n1.global", "127.0.0.1:4647", 3)
 addresses = st.sampled_from(["127.0.0.1:1", "[::1]:4647", "host:65535"])
-firsts = st.lists(st.tuples(st.text(min_size=1, max_size=5), addresses), max_size=3, unique_by=lambda one: one[0])
+initial_servers = st.lists(
+    st.tuples(st.text(min_size=1, max_size=5), addresses), max_size=3, unique_by=lambda one: one[0]
+)
 views = st.builds(
     DiscoveryView,
     st.just(INFO),
@@ -32,19 +39,29 @@ views = st.builds(
     st.integers(0, 25),
     st.lists(addresses, max_size=MAX_INITIAL_SERVERS).map(tuple),
     st.booleans(),
-    firsts.map(tuple),
+    initial_servers.map(tuple),
+    regional=st.lists(st.builds(RegionServer, strategies.ids, addresses, st.just("https://host:4646")), max_size=2).map(
+        tuple
+    ),
+    process=strategies.texts,
+    coordinated=st.booleans(),
+    has_term=st.booleans(),
+    history=st.none() | st.builds(History, strategies.ids, strategies.numbers),
+    reported_stage=strategies.texts,
+    configured_id=strategies.texts,
+    started=st.lists(strategies.ids, max_size=3).map(tuple),
 )
 
 
-def payload_of(said: DiscoveryRequest | Answer) -> bytes:
-    (payload,) = FrameDecoder().feed(encode_discovery(said))
+def payload_of(message: DiscoveryRequest | Answer) -> bytes:
+    (payload,) = FrameDecoder().feed(encode_discovery(message))
     return payload
 
 
 @given(st.builds(DiscoveryRequest, views, st.booleans()), st.builds(Answer, views, st.text(max_size=20)))
-def test_messages_round_trip(knock: DiscoveryRequest, answer: Answer) -> None:
-    assert is_discovery_message(payload_of(knock))
-    assert decode_discovery_request(payload_of(knock)) == knock
+def test_messages_round_trip(request: DiscoveryRequest, answer: Answer) -> None:
+    assert is_discovery_message(payload_of(request))
+    assert decode_discovery_request(payload_of(request)) == request
     assert decode_answer(payload_of(answer)) == answer
 
 
@@ -85,8 +102,17 @@ def test_other_protocols_and_versions(plain: Any, reason: str) -> None:
         decode_discovery_request(msgpack.packb(plain))
 
 
+@given(views, strategies.scalars | strategies.plain)
+def test_arbitrary_field_is_decoded_or_rejected(view: DiscoveryView, value: Any) -> None:
+    for payload in with_each_field_replaced(payload_of(DiscoveryRequest(view)), value):
+        recognized = is_discovery_message(payload)
+        with suppress(ProtocolViolation):
+            decode_discovery_request(payload)
+            assert recognized
+
+
 @given(st.binary(max_size=60))
 def test_arbitrary_bytes(payload: bytes) -> None:
-    is_discovery_message(payload)
+    assert not is_discovery_message(payload)
     with pytest.raises(ProtocolViolation):
         decode_discovery_request(payload)

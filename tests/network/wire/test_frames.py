@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import contextlib
 import itertools
 
 import pytest
@@ -11,10 +10,11 @@ from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.raft.errors import ProtocolViolation
 
 
-@given(st.lists(st.binary(max_size=40), max_size=6), st.lists(st.integers(0, 200), max_size=8))
-def test_payloads_come_back_whole_however_the_stream_is_cut(payloads: list[bytes], cuts: list[int]) -> None:
+@given(st.lists(st.binary(max_size=40), min_size=1, max_size=6), st.data())
+def test_payloads_come_back_whole_however_the_stream_is_cut(payloads: list[bytes], data: st.DataObject) -> None:
     stream = b"".join(frame(payload) for payload in payloads)
-    edges = [0, *sorted(min(cut, len(stream)) for cut in cuts), len(stream)]
+    cuts = data.draw(st.lists(st.integers(1, len(stream) - 1), min_size=1, max_size=8))
+    edges = [0, *sorted(cuts), len(stream)]
     decoder = FrameDecoder()
     received = [payload for start, end in itertools.pairwise(edges) for payload in decoder.feed(stream[start:end])]
     assert received == payloads
@@ -35,7 +35,11 @@ def test_a_stream_that_ends_inside_a_frame_is_known_as_cut() -> None:
         assert decoder.in_frame
 
 
-@given(st.binary(max_size=300))
-def test_random_bytes_raise_nothing_else(data: bytes) -> None:
-    with contextlib.suppress(ProtocolViolation):
-        FrameDecoder(64).feed(data)
+@given(st.integers(0, 80) | st.integers(0, (1 << 32) - 1), st.binary(min_size=64, max_size=64))
+def test_length_prefix_delimits_frame_or_is_rejected(length: int, body: bytes) -> None:
+    stream = length.to_bytes(4, "big") + body[: length + 3]  # the extra bytes are less than another header
+    if length > 64:
+        with pytest.raises(ProtocolViolation):
+            FrameDecoder(64).feed(stream)
+    else:
+        assert FrameDecoder(64).feed(stream) == [body[:length]]

@@ -8,13 +8,15 @@ from typing import Any
 import msgpack
 import pytest
 from hypothesis import given
-from hypothesis import strategies as st
 
 from raftsim.network.wire.frames import FrameDecoder
 from raftsim.network.wire.handshake import HELLOS, Hello, accept_hello, encode_hello
 from raftsim.network.wire.message_codec import INFOS
 from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.history import History
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo
+from tests.network.wire import strategies
+from tests.network.wire.corruption import with_each_field_replaced
 
 MINE = Hello("cluster-a", PeerInfo("n1", "n1.global", "127.0.0.1:4647", 2))
 THEIRS = Hello("cluster-a", PeerInfo("n2", "n2.global", "127.0.0.1:4657", 2))
@@ -94,7 +96,19 @@ def test_adjacent_versions_accept_each_other() -> None:
         accept_hello(msgpack.packb(newer), older)
 
 
-@given(st.binary(max_size=100))
-def test_random_bytes_raise_nothing_else(payload: bytes) -> None:
-    with pytest.raises(ProtocolViolation):
-        accept_hello(payload, MINE)
+def test_truncated_hello_is_rejected() -> None:
+    payload = payload_of(THEIRS)
+    for end in range(len(payload)):
+        with pytest.raises(ProtocolViolation):
+            accept_hello(payload[:end], MINE)
+
+
+@given(strategies.scalars | strategies.plain)
+def test_arbitrary_field_never_admits_wrong_peer(value: Any) -> None:
+    mine, theirs = (replace(hello, region="global", history=History("history-a")) for hello in (MINE, THEIRS))
+    for payload in with_each_field_replaced(payload_of(theirs), value):
+        try:
+            accepted = accept_hello(payload, mine, expected="n2")
+        except ProtocolViolation:
+            continue
+        assert (accepted.cluster_id, accepted.info.id) == ("cluster-a", "n2")

@@ -20,7 +20,8 @@ from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, PeerInfo, PeerMessage
 from raftsim.server.requests import Command, Relay
-from tests.network.wire.strategies import messages
+from tests.network.wire import strategies
+from tests.network.wire.corruption import with_each_field_replaced
 
 VOTE = (1, 7, "n1", "n2", 10, 6, False, False)
 APPEND = (3, 7, "n1", "n2", 10, 6, ((7, 1, b"x"),), 9, 2, None)
@@ -29,7 +30,7 @@ CONFIG = (("n1",), (), ("n2",), (), False, (("n1", "127.0.0.1:4647", 7), ("n2", 
 INSTALL = (7, 7, "n1", "n2", (10, 6, CONFIG, 1), 4096, b"x", True, 2)
 INSTALL_REPLY = (8, 7, "n2", "n1", 10, 4097, True, 2, 9)
 TIMEOUT_NOW = (9, 7, "n1", "n2")
-HAIL = (10, 0, "n1", "n2", 5, 0, False, True)
+INCARNATION_CHECK = (10, 0, "n1", "n2", 5, 0, False, True)
 RELAY = (5, "n1", "n2", 1, (2, ("get", "default", "a"), False, None, 0.0))
 WATCH = (5, "n1", "n2", 1, (2, ("get", "default", "a"), True, 7, 2.5))
 READ_INDEX = (5, "n1", "n2", 1, (7,))
@@ -38,7 +39,7 @@ RESTORE_STEP = (5, "n1", "n2", 1, (9, b"x"))
 CHANGE = (5, "n1", "n2", 1, (5, (("voter", "n3", ""), ("learner", "n4", "127.0.0.1:4677"), ("remove", "n5", ""))))
 TRANSFER = (5, "n1", "n2", 1, (6, None, "127.0.0.1:4657"))
 RELAY_REPLY = (6, "n2", "n1", 1, (1, "ok", {"a": b"1"}, "", None, True))
-PEER_MESSAGES = [VOTE, APPEND, REPLY, INSTALL, INSTALL_REPLY, TIMEOUT_NOW, HAIL]
+PEER_MESSAGES = [VOTE, APPEND, REPLY, INSTALL, INSTALL_REPLY, TIMEOUT_NOW, INCARNATION_CHECK]
 LAYOUTS = [*PEER_MESSAGES, RELAY, WATCH, READ_INDEX, READ_STATUS, RESTORE_STEP, CHANGE, TRANSFER, RELAY_REPLY]
 
 
@@ -47,15 +48,25 @@ def payload_of(message: PeerMessage) -> bytes:
     return payload
 
 
-def parses_or_is_refused(payload: bytes) -> None:
+def decode_or_reject(payload: bytes) -> None:
     """Fails if `decode` raises anything but ProtocolViolation."""
     with contextlib.suppress(ProtocolViolation):
         decode(payload)
 
 
-@given(messages)
-def test_every_message_comes_back_as_it_was(message: PeerMessage) -> None:
+@pytest.mark.parametrize("message_type", strategies.messages_by_type)
+@given(data=st.data())
+def test_message_round_trip(message_type: type, data: st.DataObject) -> None:
+    message = data.draw(strategies.messages_by_type[message_type])
     assert decode(payload_of(message)) == message
+
+
+@pytest.mark.parametrize("message_type", strategies.messages_by_type)
+@given(data=st.data(), value=strategies.scalars | strategies.plain)
+def test_arbitrary_field_is_decoded_or_rejected(message_type: type, data: st.DataObject, value: Any) -> None:
+    message = data.draw(strategies.messages_by_type[message_type])
+    for payload in with_each_field_replaced(payload_of(message), value):
+        decode_or_reject(payload)
 
 
 @pytest.mark.parametrize("plain", LAYOUTS)
@@ -68,11 +79,11 @@ def replaced(plain: tuple[Any, ...], place: int, value: Any) -> tuple[Any, ...]:
     return (*plain[:place], value, *plain[place + 1 :])
 
 
-WRONG_ANYWHERE = [-1, 1.5, 1 << 63, [1], {"a": 1}]
+ALWAYS_INVALID = [-1, 1.5, 1 << 63, [1], {"a": 1}]
 
 
 @pytest.mark.parametrize("plain", PEER_MESSAGES)
-@pytest.mark.parametrize("wrong", WRONG_ANYWHERE, ids=str)
+@pytest.mark.parametrize("wrong", ALWAYS_INVALID, ids=str)
 def test_every_field_is_checked(plain: tuple[Any, ...], wrong: Any) -> None:
     for place in range(len(plain)):
         with pytest.raises(ProtocolViolation):
@@ -155,16 +166,17 @@ def test_what_an_older_server_leaves_out_is_as_it_was() -> None:
 @example(b"\x81\x81\x01\x01\x01")  # a map as the key of a map
 @example(b"\xa2\xff\xfe")  # invalid UTF-8
 def test_random_bytes_raise_nothing_else(payload: bytes) -> None:
-    parses_or_is_refused(payload)
+    decode_or_reject(payload)
 
 
-@given(messages, st.data())
+@given(strategies.messages, st.data())
 def test_damaged_messages_raise_nothing_else(message: PeerMessage, data: st.DataObject) -> None:
     payload = bytearray(payload_of(message))
-    parses_or_is_refused(bytes(payload[: data.draw(st.integers(0, len(payload)))]))
+    with pytest.raises(ProtocolViolation):
+        decode(bytes(payload[: data.draw(st.integers(0, len(payload) - 1))]))
     for place in data.draw(st.lists(st.integers(0, len(payload) - 1), min_size=1, max_size=4)):
         payload[place] = data.draw(st.integers(0, 255))
-    parses_or_is_refused(bytes(payload))
+        decode_or_reject(bytes(payload))
 
 
 def test_only_plain_data_comes_out() -> None:

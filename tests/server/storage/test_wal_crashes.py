@@ -54,10 +54,13 @@ def matching_prefix(found: Restored, done: Batch, attempted: Batch) -> Batch:
     raise AssertionError(f"acknowledged: {model(done)}\nfound: {found}")
 
 
-def power_of_whole_run() -> int:
-    disk = CrashDisk()
+def power_of_whole_run(
+    batches: Sequence[Batch] = FIXED, settings: WalSettings = SMALL, disk: CrashDisk | None = None
+) -> int:
+    """Return the number of bytes and operations needed to open the log and append `batches`, on a copy of `disk`."""
+    disk = disk.settled() if disk else CrashDisk()
     disk.power = 1 << 30
-    assert write_until_cut(disk, FIXED, SMALL) == len(FIXED)
+    assert write_until_cut(disk, batches, settings) == len(batches)
     return (1 << 30) - disk.power
 
 
@@ -93,7 +96,7 @@ def test_kill_at_every_byte_then_power_loss(*, goes_on: bool) -> None:
 def histories(draw: st.DrawFn) -> list[Batch]:
     """Generate realistic batches of writes, in which terms increase and the log grows and is sometimes truncated."""
     term, last, batches = 0, 0, list[Batch]()
-    for _ in range(draw(st.integers(1, 8))):
+    for _ in range(draw(st.integers(3, 8))):
         batch = Batch()
         for _ in range(draw(st.integers(1, 3))):
             cut = draw(st.sampled_from([0, 0, 0, 1, 2, 5]))
@@ -109,15 +112,15 @@ def histories(draw: st.DrawFn) -> list[Batch]:
 
 @given(
     histories(),
-    st.lists(st.integers(0, 4000), min_size=1, max_size=4),
+    st.integers(2, 4),
     st.integers(0, 2**32),
     st.sampled_from([SMALL, WalSettings(segment_bytes=1024, frame_bytes=512)]),
 )
-def test_power_loss_in_a_random_run(batches: list[Batch], powers: list[int], seed: int, settings: WalSettings) -> None:
+def test_power_loss_in_a_random_run(batches: list[Batch], failures: int, seed: int, settings: WalSettings) -> None:
     """Power is lost several times, including during recovery. Each startup recovers all acknowledged writes."""
     disk, rng, done, todo = CrashDisk(), Random(seed), Batch(), batches
-    for power in [*powers, None]:
-        disk.power = power
+    for fails in [True] * failures + [False]:
+        disk.power = rng.randrange(power_of_whole_run(todo, settings, disk)) if fails else None
         acknowledged = write_until_cut(disk, todo, settings)
         if rng.random() < 0.5:
             disk.crash(rng)
