@@ -1,34 +1,58 @@
-"""Random sequences of faults and requests, found and shrunk by hypothesis, while all invariants are checked."""
+"""Check every invariant while Hypothesis runs random sequences of faults and requests on a busy cluster."""
 
 from __future__ import annotations
 
+from collections import Counter
+from random import Random
 from typing import Any
 
-from hypothesis import HealthCheck, settings
+from hypothesis import settings
 from hypothesis import strategies as st
-from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
+from hypothesis.stateful import (
+    RuleBasedStateMachine,
+    initialize,
+    invariant,
+    precondition,
+    rule,
+    run_state_machine_as_test,
+)
 
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, wipeable
-from raftsim.bughunt.swarm.final_repair import settle
+from raftsim.bughunt.swarm.final_repair import clear_faults, elected, settle
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Exponential
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.requests import ChangeMembership, RemovePeer, TransferLeadership
+from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLeadership
 from raftsim.sim.disk import BYTES, FORMS, DiskModel, Form
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
+from raftsim.trace.events import COMMIT, CRASH, SNAPSHOT, WRITE, Event
 
 NAMES = ("n1", "n2", "n3", "n4")
 ADDED = ("n5", "n6")
+SECONDS_BETWEEN_STEPS = (0.0, 0.001, 0.02, 0.1, 0.4)  # from simultaneous faults to longer than an election timeout
 name = st.sampled_from(NAMES)
 op = st.sampled_from([VOTER, LEARNER, REMOVE])
 
 
 class AnyWorld(RuleBasedStateMachine):
-    """The world is strict: every rule that runs it fails at the first violation."""
+    """A strict `World`, which raises an exception at the first violation.
+
+    `totals` counts the examples that reach each milestone between the first write and the final repair.
+    """
+
+    def __init__(self, totals: Counter[str]) -> None:
+        super().__init__()
+        self.totals = totals
+        self.milestones: set[str] = set()
+        self.leaders: set[str] = set()  # servers that committed an entry as the leader
+        self.writes: list[PendingOutcome] = []
+        self.changes: list[PendingOutcome] = []
+        self.wiped = False
+        self.started = False
 
     @initialize(
         seed=st.integers(0, 2**16),
@@ -44,7 +68,7 @@ class AnyWorld(RuleBasedStateMachine):
         form=st.sampled_from(FORMS),
         founded=st.booleans(),
     )
-    def begin(
+    def start(
         self,
         seed: int,
         loss: float,
@@ -59,9 +83,7 @@ class AnyWorld(RuleBasedStateMachine):
         form: Form,
         founded: bool,
     ) -> None:
-        self.writes = 0
-        self.changes: list[PendingOutcome] = []
-        self.wiped = False
+        self.random = Random(seed)
         rules: dict[str, Any] = {"stickiness": stickiness, "fast_failover": fast_failover}
         if drift is not None:
             stickiness = True
@@ -77,9 +99,44 @@ class AnyWorld(RuleBasedStateMachine):
                 snapshot_threshold_entries=threshold, trailing_entries=1, snapshot_chunk_bytes=100
             ),
             founded=founded or not pre_vote,
+            observers=[self.observe],
         )
         for name, rate in zip(NAMES, rates, strict=True):
             self.world.set_clock(name, rate=1 + rate * (drift or 0))
+        # The network may drop messages, so the first attempt can fail.
+        assert any(self.world.ask(elected(self.world), put("key", "first")).kind == OK for _ in range(10))
+        self.milestones.clear()
+        self.started = True
+
+    def observe(self, event: Event) -> None:
+        if event.kind in (CRASH, SNAPSHOT):
+            self.milestones.add(event.kind)
+        elif event.kind == WRITE and event.subject.chunk is not None and event.subject.chunk.last:
+            self.milestones.add("snapshot transfer")
+        elif event.kind == COMMIT and event.subject.role == "leader":
+            if self.leaders - {event.node}:
+                self.milestones.add("leader change")
+            self.leaders.add(event.node)
+
+    @invariant()
+    def run_under_load(self) -> None:
+        """Send a write and a read, and advance time. Hypothesis calls this after every rule.
+
+        Each example uses only a random subset of the rules, so rules alone often produce no progress. For the same
+        reason, this occasionally clears all faults, replaces the leader, or removes a peer.
+        """
+        leader, chance = self.world.leader(), self.random.random()
+        if chance < 0.1:
+            model = self.world.network.model
+            clear_faults(self.world)
+            self.world.network.model = model
+        elif leader and chance < 0.17:
+            self.interrupt_leader(crash=self.random.random() < 0.5, for_s=0.5)
+        elif leader and chance < 0.25 and not self.changes and self.members_may_change():
+            self.remove(leader, self.random.choice(NAMES))
+        self.put(self.world.leader() or self.random.choice(NAMES))
+        self.get(self.random.choice(NAMES))
+        self.world.run(self.random.choice(SECONDS_BETWEEN_STEPS))
 
     @rule(for_s=st.sampled_from([0.001, 0.02, 0.2, 1.0]))
     def run(self, for_s: float) -> None:
@@ -91,22 +148,26 @@ class AnyWorld(RuleBasedStateMachine):
 
     @rule(name=name)
     def put(self, name: str) -> None:
-        self.writes += 1
-        self.world.submit(name, put("key", str(self.writes)))
+        self.writes.append(self.world.submit(name, put("key", str(len(self.writes)))))
+
+    @rule(name=name)
+    def put_and_wait(self, name: str) -> None:
+        self.put(name)
+        self.world.run_until(lambda: self.writes[-1].outcome is not None, 2)
 
     @rule(name=name)
     def get(self, name: str) -> None:
         self.world.submit(name, get("key"))
 
     def members_may_change(self) -> bool:
-        """A wiped server must get its vote back first: the loss of another one meanwhile may be one too many."""
+        """Return whether every wiped server has regained its vote. Until then, a change could lose quorum."""
         self.wiped = self.wiped and not all_voters_have_their_disks(self.world)
         return not self.wiped
 
-    def nothing_is_in_motion(self) -> bool:
+    def can_wipe(self) -> bool:
         return all(change.outcome for change in self.changes) and wipeable(self.world) and self.members_may_change()
 
-    @precondition(nothing_is_in_motion)
+    @precondition(can_wipe)
     @rule(name=name)
     def wipe(self, name: str) -> None:
         raft = self.world.hosts[name].node
@@ -115,9 +176,9 @@ class AnyWorld(RuleBasedStateMachine):
             self.world.wipe(name)
 
     @precondition(members_may_change)
-    @rule(name=name, gone=name)
-    def remove(self, name: str, gone: str) -> None:
-        self.changes.append(self.world.submit(name, RemovePeer(id=self.world.ids[gone])))
+    @rule(name=name, peer=name)
+    def remove(self, name: str, peer: str) -> None:
+        self.changes.append(self.world.submit(name, RemovePeer(id=self.world.ids[peer])))
 
     @precondition(lambda self: len(self.world.names) < len(NAMES + ADDED))
     @rule()
@@ -131,9 +192,9 @@ class AnyWorld(RuleBasedStateMachine):
         changes = [(op, hosts[other].id, hosts[other].info.address) for other, op in ops.items() if other in hosts]
         self.changes.append(self.world.submit(name, ChangeMembership(tuple(changes))))
 
-    @rule(name=name, heir=st.none() | name)
-    def transfer(self, name: str, heir: str | None) -> None:
-        self.world.submit(name, TransferLeadership(id=heir and self.world.ids[heir]))
+    @rule(name=name, successor=st.none() | name)
+    def transfer(self, name: str, successor: str | None) -> None:
+        self.world.submit(name, TransferLeadership(id=successor and self.world.ids[successor]))
 
     @rule(name=name)
     def crash_or_restart(self, name: str) -> None:
@@ -142,22 +203,36 @@ class AnyWorld(RuleBasedStateMachine):
         else:
             self.world.restart(name)
 
+    @precondition(lambda self: self.world.leader() is not None)
+    @rule(crash=st.booleans(), for_s=st.sampled_from([0.02, 1.0]))
+    def interrupt_leader(self, crash: bool, for_s: float) -> None:
+        leader = elected(self.world)
+        if crash:
+            self.world.crash(leader)
+            self.world.run(for_s)
+            self.world.restart(leader)
+        else:
+            self.world.isolate(leader)
+            self.put(leader)
+            self.world.run(for_s)
+            self.world.heal()
+
     @rule(name=name)
-    def stall_a_disk(self, name: str) -> None:
+    def stall_disk(self, name: str) -> None:
         self.world.disk(name).stall()
 
     @precondition(lambda self: self.world.hosts["n1"].disk.model.form == BYTES)
     @rule(name=name, operation=st.sampled_from(["write", "sync", "create"]))
-    def break_a_disk(self, name: str, operation: str) -> None:
+    def fail_disk(self, name: str, operation: str) -> None:
         self.world.disk(name).fail(operation)
 
     @precondition(lambda self: self.world.hosts["n1"].disk.model.form == BYTES)
     @rule(name=name, after=st.integers(0, 300))
-    def cut_the_power(self, name: str, after: int) -> None:
+    def lose_power(self, name: str, after: int) -> None:
         self.world.disk(name).cut_power(after)
 
     @rule(name=name)
-    def mend_a_disk(self, name: str) -> None:
+    def repair_disk(self, name: str) -> None:
         self.world.disk(name).mend()
 
     @rule(name=name)
@@ -185,14 +260,26 @@ class AnyWorld(RuleBasedStateMachine):
         self.world.heal()
 
     def teardown(self) -> None:
-        if hasattr(self, "world") and not self.world.violations:
-            settle(self.world, retire=not self.protected)
-            assert self.world.run_until(lambda: all_voters_have_their_disks(self.world), 10), "a vote is not given back"
+        if not self.started or self.world.violations:
+            return
+        self.count_milestones()
+        settle(self.world, retire=not self.protected)
+        assert self.world.run_until(lambda: all_voters_have_their_disks(self.world), 10), "a vote wasn't restored"
+
+    def count_milestones(self) -> None:
+        if sum(write.outcome is not None and write.outcome.kind == OK for write in self.writes) >= 5:
+            self.milestones.add("five writes")
+        committed = self.world.judges.expected.committed
+        _, config = committed.config_at(committed.last)
+        if any(self.world.ids[name] not in config.members() for name in NAMES):
+            self.milestones.add("removal")
+        self.totals.update(self.milestones)
 
 
-AnyWorld.TestCase.settings = settings(
-    stateful_step_count=30,
-    derandomize=True,
-    suppress_health_check=[HealthCheck.too_slow],
-)
-TestAnyWorld = AnyWorld.TestCase
+def test_cluster_is_safe_and_recovers_after_any_faults() -> None:
+    totals: Counter[str] = Counter()
+    run_state_machine_as_test(lambda: AnyWorld(totals), settings=settings(stateful_step_count=30))
+    # Each count is typically above 20. The bounds are low because the examples change whenever the source does.
+    assert totals["five writes"] >= 5, totals
+    for milestone in ("leader change", "removal", CRASH, SNAPSHOT, "snapshot transfer"):
+        assert totals[milestone] >= 2, totals
