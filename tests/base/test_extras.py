@@ -28,7 +28,9 @@ def test_the_requirements_match_the_extras() -> None:
         ("pipx/venvs/raftsim", "pip pipx", "pipx inject raftsim 'cryptography>=46'"),
     ],
 )
-def test_the_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, directory: str, tools: str, command: str) -> None:
+def test_install_hint_matches_the_environment(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, directory: str, tools: str, command: str
+) -> None:
     environment = tmp_path / directory
     environment.mkdir(parents=True)
     if "pipx" in directory:

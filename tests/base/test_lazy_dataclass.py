@@ -122,7 +122,7 @@ def test_a_frozen_instance_can_be_pickled() -> None:
     assert pickle.loads(pickle.dumps(Point(1, 2))) == Point(1, 2)
 
 
-def test_the_hash_is_the_standard_one() -> None:
+def test_hash_matches_standard_dataclass() -> None:
     assert hash(Point(1, 2)) == hash((1, 2))
 
 

@@ -136,7 +136,7 @@ class Story:
         self.send(VoteReply(term, voter, candidate, granted=True))
 
     def elect(self, node: str, term: int, voter: str) -> None:
-        """`node` wins with the vote of `voter`, and opens its term with an entry that is durable at once."""
+        """Elect `node` with `voter`'s vote, and durably append its no-op entry."""
         self.campaign(node, term, voter)
         self.grant(voter, term, node)
         self.role(node, LEADER, term)
@@ -178,7 +178,7 @@ class Story:
         return index
 
     def lead_and_commit(self) -> None:
-        """n1 leads term 1; its opening entry, index 2, is on n1 and n2 and committed there."""
+        """Elect n1 in term 1, and commit its no-op entry at index 2 on n1 and n2."""
         self.elect("n1", 1, "n2")
         self.replicate("n1", "n2", 1, 2)
         self.commit("n1", 2, LEADER)

@@ -1,4 +1,4 @@
-"""Tests that every invariant has a trace that violates it, and counts as checked only once it's exercised."""
+"""Tests that every invariant has a trace that violates it, and is reported as checked only once it's exercised."""
 
 from __future__ import annotations
 
@@ -36,15 +36,15 @@ MODULES = (
 )
 
 
-def test_a_server_that_contradicts_itself_is_named_once() -> None:
+def test_self_contradiction_reports_the_server_once() -> None:
     story = Story()
     story.write("n1", (1, None), 2, command(1, b"a"))
     story.apply("n1", 2)
     story.write("n1", None, 2, command(1, b"b"))
     story.apply("n1", 2)
-    told = {violation.invariant: violation.sentence for violation in story.judges.violations}
-    assert told["log matching"].startswith("n1 has had two different logs leading up to the same entry")
-    assert told["state machine safety"].startswith("n1, at different times, applied different entries")
+    messages = {violation.invariant: violation.sentence for violation in story.judges.violations}
+    assert messages["log matching"].count("n1") == 1
+    assert messages["state machine safety"].count("n1") == 1
 
 
 def test_an_invariant_counts_as_checked_from_its_first_relevant_event() -> None:

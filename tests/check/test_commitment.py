@@ -14,7 +14,7 @@ from tests.check.story import TALES, Story, Tale, breaks, command, judge, keeps,
 
 
 @pytest.mark.parametrize("tale", TALES[__name__])
-def test_the_trace(tale: Tale) -> None:
+def test_trace_has_expected_violations(tale: Tale) -> None:
     judge(tale)
 
 
@@ -27,7 +27,7 @@ def committed_entry_replaced(story: Story) -> None:
 
 
 @breaks("committed is immutable")
-def committed_entry_cut_behind_an_equal_one(story: Story) -> None:
+def committed_entry_truncated_after_matching_entry(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.lead_write("n1", command(1))
     story.replicate("n1", "n2", 1, 2)
@@ -116,7 +116,7 @@ def follower_runs_ahead_of_all_leaders(story: Story) -> None:
 
 
 @keeps
-def opening_entry_carries_an_older_one(story: Story) -> None:
+def noop_commits_prior_term_entry(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.replicate("n1", "n2", 1, 2)
     story.elect("n1", 2, "n2")
@@ -134,7 +134,7 @@ def leader_commits_before_its_own_disk(story: Story) -> None:
 
 
 @breaks("durable before send")
-def vote_told_before_it_is_durable(story: Story) -> None:
+def vote_sent_before_it_is_durable(story: Story) -> None:
     story.campaign("n1", 1, "n2")
     story.role("n2", FOLLOWER, 1)
     story.write("n2", (1, "n1"))
@@ -177,7 +177,7 @@ def snapshot_replaces_the_entry_in_a_waiting_vote_request(story: Story) -> None:
 
 
 @keeps
-def pre_vote_promises_nothing(story: Story) -> None:
+def pre_vote_is_not_persisted(story: Story) -> None:
     story.role("n1", PRE_CANDIDATE, 0)
     story.send(Vote(1, "n1", "n2", 1, 0, pre=True))
     story.send(VoteReply(1, "n2", "n1", granted=True, pre=True))

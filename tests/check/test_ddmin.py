@@ -13,17 +13,21 @@ ITEMS = st.lists(st.integers(0, 99), max_size=40, unique=True)
 
 
 @given(ITEMS, st.data())
-def test_a_needed_set_of_items_is_the_result(items: list[int], data: st.DataObject) -> None:
+def test_result_is_exactly_the_required_items(items: list[int], data: st.DataObject) -> None:
     needed = data.draw(st.sets(st.sampled_from(items)) if items else st.just(set()))
     assert ddmin(items, lambda part: needed <= set(part)) == [item for item in items if item in needed]
 
 
-@given(ITEMS, st.lists(st.sets(st.integers(0, 99), max_size=5), min_size=1, max_size=6), st.integers(2, 7))
-def test_the_result_fails_and_every_item_is_needed(items: list[int], causes: list[set[int]], odd: int) -> None:
-    """Even if leaving out more items could make it fail again."""
+@given(
+    st.permutations(range(20)),
+    st.lists(st.sets(st.integers(0, 19), min_size=2, max_size=5), min_size=1, max_size=6),
+    st.integers(2, 50),
+)
+def test_result_fails_and_is_minimal(items: list[int], causes: list[set[int]], modulus: int) -> None:
+    """The predicate isn't monotonic, so a subset of a passing list may fail."""
 
     def fails(part: Sequence[int]) -> bool:
-        return list(part) == items or any(cause <= set(part) for cause in causes) or sum(part) % odd == 1
+        return list(part) == items or any(cause <= set(part) for cause in causes) or sum(part) % modulus == modulus - 1
 
     left = ddmin(items, fails)
     assert fails(left)

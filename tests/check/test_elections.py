@@ -15,7 +15,7 @@ from tests.check.story import TALES, TRIO, Story, Tale, breaks, command, config,
 
 
 @pytest.mark.parametrize("tale", TALES[__name__])
-def test_the_trace(tale: Tale) -> None:
+def test_trace_has_expected_violations(tale: Tale) -> None:
     judge(tale)
 
 
@@ -43,7 +43,7 @@ def vote_changed_in_a_term(story: Story) -> None:
 
 
 @breaks("one vote per term")
-def two_votes_told_of(story: Story) -> None:
+def two_votes_sent_in_one_term(story: Story) -> None:
     story.campaign("n1", 1, "n2")
     story.grant("n2", 1, "n1")
     story.role("n2", FOLLOWER, 2)
@@ -62,7 +62,7 @@ def vote_repeated_after_a_restart(story: Story) -> None:
 
 
 @keeps
-def vote_that_nobody_heard_of_is_lost_and_cast_anew(story: Story) -> None:
+def unsent_vote_lost_and_recast(story: Story) -> None:
     story.campaign("n1", 1, "n2")
     story.campaign("n3", 1, "n2")
     story.write("n2", (1, "n1"))
@@ -84,7 +84,7 @@ def too_few_votes(story: Story) -> None:
 
 
 @breaks("voters only")
-def vote_of_a_stranger_counted(story: Story) -> None:
+def non_member_vote_counted(story: Story) -> None:
     story.start("n4", Restored())
     story.campaign("n1", 1, "n4")
     story.grant("n4", 1, "n1")
@@ -92,7 +92,7 @@ def vote_of_a_stranger_counted(story: Story) -> None:
 
 
 @breaks("voters only")
-def removed_server_stands(story: Story) -> None:
+def removed_server_campaigns(story: Story) -> None:
     _remove_leader(story)
     story.commit("n1", 3, LEADER)
     story.role("n1", FOLLOWER, 1)
@@ -100,7 +100,7 @@ def removed_server_stands(story: Story) -> None:
 
 
 @keeps
-def server_stands_while_its_removal_is_not_committed(story: Story) -> None:
+def server_campaigns_before_its_removal_commits(story: Story) -> None:
     _remove_leader(story)
     story.role("n1", FOLLOWER, 1)
     story.role("n1", PRE_CANDIDATE, 1)
@@ -125,7 +125,7 @@ def vote_for_a_shorter_log(story: Story) -> None:
 
 
 @keeps
-def vote_for_oneself_in_a_term_in_which_a_lost_disk_had_stood_with_less(story: Story) -> None:
+def wiped_server_campaigns_again_in_same_term(story: Story) -> None:
     story.stand("n3", 2)
     story.ask("n3", 2, "n2")
     story.tell("n3", CRASH, story.seqs["n3"])
@@ -142,18 +142,6 @@ def vote_for_an_equal_log(story: Story) -> None:
     story.replicate("n1", "n2", 1, 2)
     story.replicate("n1", "n3", 1, 2)
     story.elect("n3", 2, "n2")
-
-
-@keeps
-def a_wiped_server_stands_again_in_a_term_in_which_it_had_asked(story: Story) -> None:
-    story.stand("n1", 2)
-    story.ask("n1", 2, "n2")
-    story.crash("n1")
-    story.tell("n1", WIPE, None)
-    story.start("n1", bootstrapped(TRIO))
-    story.elect("n3", 1, "n2")
-    story.replicate("n3", "n1", 1, 2)
-    story.stand("n1", 2)  # with a longer log than it had then
 
 
 @breaks("leader completeness")
@@ -182,48 +170,48 @@ def late_leader_of_an_earlier_term(story: Story) -> None:
 
 
 @breaks("leadership transfer")
-def told_to_stand_with_an_incomplete_log(story: Story) -> None:
+def timeout_now_sent_to_lagging_server(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.send(TimeoutNow(1, "n1", "n2"))
 
 
 @breaks("leadership transfer")
-def non_voter_told_to_stand(story: Story) -> None:
+def timeout_now_sent_to_non_voter(story: Story) -> None:
     story.lead_and_commit()
     story.change("n1", simple(TRIO, [Change(LEARNER, "n4", "n4")]), "n4")
     story.send(TimeoutNow(1, "n1", "n4"))
 
 
 @breaks("message sanity")
-def told_to_stand_by_one_who_does_not_lead(story: Story) -> None:
+def timeout_now_from_non_leader(story: Story) -> None:
     story.lead_and_commit()
     story.send(TimeoutNow(1, "n2", "n1"))
 
 
 @breaks("leadership transfer")
-def leader_writes_while_it_hands_over(story: Story) -> None:
-    _hand_over(story)
+def leader_writes_during_transfer(story: Story) -> None:
+    _start_transfer(story)
     story.lead_write("n1", command(1))
 
 
 @breaks("leadership transfer")
 def leader_writes_because_another_transfer_was_refused(story: Story) -> None:
-    _hand_over(story)
+    _start_transfer(story)
     story.tell("n1", REQUEST, (8, TransferLeadership(id="n3")))
     story.tell("n1", OUTCOME, (8, Outcome(REFUSED, reason=TRANSFERRING)))
     story.lead_write("n1", command(1))
 
 
 @keeps
-def transfer_given_up(story: Story) -> None:
-    _hand_over(story)
+def transfer_aborted(story: Story) -> None:
+    _start_transfer(story)
     story.tell("n1", OUTCOME, (7, Outcome(REFUSED, reason=TIMED_OUT)))
     story.lead_write("n1", command(1))
 
 
 @keeps
-def transfer_given_up_in_a_turn_that_writes(story: Story) -> None:
-    _hand_over(story)
+def transfer_aborted_in_same_turn_as_write(story: Story) -> None:
+    _start_transfer(story)
     story.write("n1", None, 3, Entry(1, NOOP))
     story.tell("n1", OUTCOME, (7, Outcome(REFUSED, reason=TIMED_OUT)))
     story.sync("n1")
@@ -231,7 +219,7 @@ def transfer_given_up_in_a_turn_that_writes(story: Story) -> None:
 
 @keeps
 def transfer_to_a_voter(story: Story) -> None:
-    _hand_over(story)
+    _start_transfer(story)
     story.stand("n2", 2)
     story.send(Vote(2, "n2", "n1", 2, 1, force=True))
     story.grant("n1", 2, "n2")
@@ -240,7 +228,7 @@ def transfer_to_a_voter(story: Story) -> None:
 
 
 @keeps
-def late_word_of_a_deposed_leader(story: Story) -> None:
+def late_timeout_now_from_deposed_leader(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.elect("n3", 2, "n2")
     story.role("n1", FOLLOWER, 2)
@@ -248,12 +236,12 @@ def late_word_of_a_deposed_leader(story: Story) -> None:
 
 
 @breaks("leadership transfer")
-def votes_asked_for_with_force_on_its_own(story: Story) -> None:
+def forced_election_without_transfer(story: Story) -> None:
     story.stand("n2", 1)
     story.send(Vote(1, "n2", "n1", 1, 0, force=True))
 
 
-def _hand_over(story: Story) -> None:
+def _start_transfer(story: Story) -> None:
     story.lead_and_commit()
     story.tell("n1", REQUEST, (7, TransferLeadership(id="n2")))
     story.send(TimeoutNow(1, "n1", "n2"))

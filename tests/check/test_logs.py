@@ -12,18 +12,18 @@ from tests.check.story import TALES, TRIO, Story, Tale, breaks, command, judge, 
 
 
 @pytest.mark.parametrize("tale", TALES[__name__])
-def test_the_trace(tale: Tale) -> None:
+def test_trace_has_expected_violations(tale: Tale) -> None:
     judge(tale)
 
 
 @breaks("leader append-only")
-def leader_cuts_its_log(story: Story) -> None:
+def leader_truncates_its_log(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.write("n1", None, 2, Entry(1, NOOP))
 
 
 @keeps
-def follower_cuts_what_was_never_committed(story: Story) -> None:
+def follower_truncates_uncommitted_entries(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.elect("n3", 2, "n2")
     story.role("n1", FOLLOWER, 2)
@@ -56,7 +56,7 @@ def different_entries_applied(story: Story) -> None:
 
 
 @keeps
-def equal_entries_applied_in_two_lives(story: Story) -> None:
+def entries_reapplied_after_restart(story: Story) -> None:
     story.lead_and_commit()
     story.apply("n2", 1)
     story.crash("n2")
@@ -73,7 +73,7 @@ def term_falls(story: Story) -> None:
 
 
 @breaks("ordering")
-def durable_term_falls(story: Story) -> None:
+def durable_term_decreases(story: Story) -> None:
     story.write("n1", (2, None))
     story.write("n1", (1, None))
 
@@ -185,7 +185,7 @@ def state_restored_before_it_is_committed(story: Story) -> None:
 
 
 @breaks("ordering")
-def log_begins_behind_the_snapshot(story: Story) -> None:
+def gap_between_snapshot_and_log(story: Story) -> None:
     story.lead_and_commit()
     story.start("n4", Restored(HardState(1, None), [], 2, 1, meta(1, 0)))
 
@@ -205,13 +205,13 @@ def snapshot_sent_that_is_not_committed(story: Story) -> None:
 
 
 @breaks("message sanity")
-def snapshot_from_one_who_does_not_lead(story: Story) -> None:
+def snapshot_from_non_leader(story: Story) -> None:
     _applied_everywhere(story)
     story.send(Install(1, "n2", "n3", meta(2, 1), 0, b"bytes", last=True))
 
 
 @keeps
-def follower_goes_on_behind_an_installed_snapshot(story: Story) -> None:
+def replication_continues_after_install(story: Story) -> None:
     _applied_everywhere(story)
     story.snapshot("n1", meta(2, 1))
     story.send(Install(1, "n1", "n3", meta(2, 1), 0, b"bytes", last=True))
@@ -242,7 +242,7 @@ def snapshot_missing_after_a_restart(story: Story) -> None:
 
 
 @breaks("restored as written")
-def entry_behind_the_snapshot_missing_after_a_restart(story: Story) -> None:
+def entry_after_snapshot_missing_after_restart(story: Story) -> None:
     _applied_everywhere(story)
     story.snapshot("n1", meta(2, 1))
     story.lead_write("n1", Entry(1, NOOP))
@@ -251,7 +251,7 @@ def entry_behind_the_snapshot_missing_after_a_restart(story: Story) -> None:
 
 
 @keeps
-def restart_from_a_snapshot_and_what_is_behind_it(story: Story) -> None:
+def restart_from_snapshot_and_later_entries(story: Story) -> None:
     _applied_everywhere(story)
     story.snapshot("n1", meta(2, 1))
     story.lead_write("n1", Entry(1, NOOP))
@@ -292,7 +292,7 @@ def contradicting_entry_survives_the_snapshot(story: Story) -> None:
 
 
 @keeps
-def contradicting_entry_gives_way_to_the_snapshot(story: Story) -> None:
+def snapshot_replaces_conflicting_entry(story: Story) -> None:
     _contradicted(story)
     story.start("n3", Restored(HardState(2, None), [], 2, 2, meta(2, 2)))
 
@@ -321,7 +321,7 @@ def _applied_everywhere(story: Story) -> None:
 
 
 def _contradicted(story: Story) -> None:
-    """n3 has its own entry at index 2; another one is committed, and n3 has received a snapshot that contains it."""
+    """Give n3 an entry at index 2, then a snapshot that covers a different, committed entry at that index."""
     story.elect("n3", 1, "n2")
     story.elect("n1", 2, "n2")
     story.replicate("n1", "n2", 2, 2)

@@ -12,7 +12,7 @@ from tests.check.story import TALES, TRIO, Story, Tale, breaks, config, judge, k
 
 
 @pytest.mark.parametrize("tale", TALES[__name__])
-def test_the_trace(tale: Tale) -> None:
+def test_trace_has_expected_violations(tale: Tale) -> None:
     judge(tale)
 
 
@@ -32,7 +32,7 @@ def two_changes_at_once(story: Story) -> None:
 
 
 @breaks("configuration safety")
-def change_before_a_commit_in_the_own_term(story: Story) -> None:
+def change_before_commit_in_current_term(story: Story) -> None:
     story.lead_and_commit()
     story.elect("n1", 2, "n2")
     story.config("n1", 4, of("n1", "n2"))
@@ -71,7 +71,7 @@ def two_voters_replaced_through_a_joint_configuration(story: Story) -> None:
 
 
 @breaks("configuration safety")
-def joint_configuration_that_leaves_out_an_old_voter(story: Story) -> None:
+def joint_configuration_omits_an_old_voter(story: Story) -> None:
     story.lead_and_commit()
     story.change("n1", enter_joint(of("n1", "n2"), [Change(REMOVE, "n2"), Change(VOTER, "n4", "n4")]))
 
@@ -170,7 +170,7 @@ def vote_of_a_non_voter_counted(story: Story) -> None:
 
 
 @breaks("voters only")
-def non_voter_stands(story: Story) -> None:
+def non_voter_campaigns(story: Story) -> None:
     story.lead_and_commit()
     story.change("n1", WITH_LEARNER, "n4")
     story.role("n4", PRE_CANDIDATE, 1)

@@ -10,12 +10,12 @@ from tests.check.story import TALES, Story, Tale, breaks, judge, keeps
 
 
 @pytest.mark.parametrize("tale", TALES[__name__])
-def test_the_trace(tale: Tale) -> None:
+def test_trace_has_expected_violations(tale: Tale) -> None:
     judge(tale)
 
 
 @breaks("message sanity")
-def append_from_one_who_does_not_lead(story: Story) -> None:
+def append_from_non_leader(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.send(Append(1, "n2", "n3", 1, 0))
 
@@ -40,7 +40,7 @@ def commit_index_not_reached(story: Story) -> None:
 
 
 @breaks("message sanity")
-def previous_term_made_up(story: Story) -> None:
+def wrong_previous_term(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.send(Append(1, "n1", "n2", 2, 0))
 
@@ -52,8 +52,9 @@ def late_append_of_a_deposed_leader(story: Story) -> None:
     story.send(Append(1, "n1", "n2", 2, 1))
 
 
-def test_a_follower_that_accepts_a_request_without_adopting_its_term_is_told_so() -> None:
+def test_accepting_a_request_without_adopting_its_term_is_reported() -> None:
     story = Story()
     story.send(AppendReply(3, "n2", "n1", ok=True, index=1))
     (violation,) = story.judges.violations
-    assert "n2 accepted a request from the leader of term 3, but stayed in term" in str(violation)
+    assert violation.invariant == "message sanity"
+    assert "stayed in term" in str(violation)

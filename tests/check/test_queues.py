@@ -12,12 +12,12 @@ from tests.check.story import TALES, Story, Tale, breaks, command, judge, keeps,
 
 
 @pytest.mark.parametrize("tale", TALES[__name__])
-def test_the_trace(tale: Tale) -> None:
+def test_trace_has_expected_violations(tale: Tale) -> None:
     judge(tale)
 
 
 @breaks("bounded queues")
-def leader_takes_more_than_it_may(story: Story) -> None:
+def leader_exceeds_uncommitted_limit(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.lead_write("n1", command(1, b"12345"), command(1, b"1234567"))
 
@@ -32,7 +32,7 @@ def leader_takes_more_when_some_is_committed(story: Story) -> None:
 
 
 @keeps
-def follower_takes_what_two_leaders_could_not_commit(story: Story) -> None:
+def follower_accepts_uncommitted_entries_from_two_leaders(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.lead_write("n1", command(1, b"1234567"))
     story.replicate("n1", "n2", 1, 2)
@@ -41,7 +41,7 @@ def follower_takes_what_two_leaders_could_not_commit(story: Story) -> None:
 
 
 @keeps
-def leader_that_was_restarted_from_a_snapshot_of_what_its_log_still_has(story: Story) -> None:
+def leader_restarted_with_trailing_entries(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.lead_write("n1", command(1, b"1234567"))
     story.replicate("n1", "n2", 1, 2)
@@ -58,7 +58,7 @@ def leader_that_was_restarted_from_a_snapshot_of_what_its_log_still_has(story: S
 
 
 @keeps
-def leader_that_had_heard_of_the_commit_before_it_wrote(story: Story) -> None:
+def commit_index_received_before_entries(story: Story) -> None:
     story.elect("n1", 1, "n2")
     story.lead_write("n1", command(1, b"1234567"))
     story.replicate("n1", "n3", 1, 2)
@@ -70,13 +70,13 @@ def leader_that_had_heard_of_the_commit_before_it_wrote(story: Story) -> None:
 
 
 @breaks("bounded queues")
-def more_requests_than_a_server_may_work_on(story: Story) -> None:
+def too_many_pending_requests(story: Story) -> None:
     for number in range(4):
         story.tell("n1", REQUEST, (number, Command(b"put")))
 
 
 @keeps
-def request_that_is_refused_because_there_are_too_many(story: Story) -> None:
+def excess_request_rejected(story: Story) -> None:
     for number in range(3):
         story.tell("n1", REQUEST, (number, Command(b"put")))
     story.tell("n1", OUTCOME, (2, Outcome("refused")))

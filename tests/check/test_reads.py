@@ -10,7 +10,7 @@ from tests.check.story import TALES, Story, Tale, breaks, judge, keeps
 
 
 @pytest.mark.parametrize("tale", TALES[__name__])
-def test_the_trace(tale: Tale) -> None:
+def test_trace_has_expected_violations(tale: Tale) -> None:
     judge(tale)
 
 

@@ -1,4 +1,4 @@
-"""The slow check of logs finds violations, also in logs that begin late."""
+"""Test that the brute-force log checker finds violations, including in compacted logs."""
 
 from __future__ import annotations
 
@@ -17,17 +17,17 @@ def started(**logs: tuple[int, list[Entry]]) -> SlowInvariants:
     return slow
 
 
-def test_logs_that_differ_below_an_equal_entry() -> None:
+def test_mismatch_before_matching_entry_is_a_violation() -> None:
     slow = started(n1=(0, [command(1), command(2)]), n2=(0, [command(1, b"y"), command(2)]))
     assert slow.check() == ["the logs of n1 and n2 differ below index 2"]
 
 
-def test_logs_that_differ_only_beyond() -> None:
+def test_divergent_suffixes_are_allowed() -> None:
     slow = started(n1=(0, [command(1), command(2)]), n2=(0, [command(1), command(3)]))
     assert slow.check() == []
 
 
-def test_a_log_that_begins_late_is_compared_where_both_reach() -> None:
+def test_compacted_logs_are_compared_where_they_overlap() -> None:
     same = started(n1=(0, [command(1, b"y"), command(2), command(2)]), n2=(1, [command(2), command(2)]))
     assert same.check() == []
     other = started(n1=(0, [command(1), command(1), command(2)]), n2=(1, [command(1, b"y"), command(2)]))

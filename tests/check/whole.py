@@ -110,7 +110,7 @@ def _ordering(whole: Whole) -> Iterator[bool]:
 
 
 def _configuration_safety(whole: Whole) -> Iterator[bool]:
-    """Any two decisions, one under each of two neighbours, share a voter."""
+    """Check that the quorums of consecutive configurations overlap."""
     for server in whole.servers.values():
         for moment in server.moments[-1:]:
             for (old_index, old), (new_index, new) in pairwise(configs(moment.log)):
@@ -210,7 +210,7 @@ class Whole:
         self.grants: list[Any] = []  # replies that grant a vote
         self.replies: list[Any] = []  # delivered ones that acknowledge entries or a snapshot
         self.snapshots: list[tuple[Any, str]] = []
-        self.at_once: set[str] = set()  # violations that only the present event shows
+        self.at_once: set[str] = set()  # violations that only the current event shows
 
     def observe(self, event: Event) -> None:
         name, subject = event.node, event.subject
@@ -358,8 +358,9 @@ class Whole:
             self.replies.append(message)
 
     def _config(self, _: str, server: ServerHistory, config: Any) -> None:
-        """A leader begins a change: the previous one must be committed or be taken back, and an entry of the leader's
-        own term must be committed.
+        """Check that a leader starts a change only after the previous change is committed or rolled back.
+
+        The leader must also have committed an entry in its current term.
         """
         before, server.config_index = server.config_index, config.index
         if server.role != LEADER:

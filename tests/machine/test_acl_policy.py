@@ -160,10 +160,20 @@ WORDS = st.sampled_from(
 )
 
 
-@given(st.lists(WORDS, max_size=20).map(" ".join) | st.text(max_size=40))
-def test_any_text_parses_or_raises_invalid_rules(text: str) -> None:
-    with suppress(InvalidRules):
-        assert is_rules(read_rules(text))
+@st.composite
+def edited_policies(draw: st.DrawFn) -> str:
+    """Replace or delete one word or line in a valid policy."""
+    separator = draw(st.sampled_from("\n "))
+    parts = draw(st.sampled_from([HCL, JSON])).split(separator)
+    parts[draw(st.integers(0, len(parts) - 1))] = draw(st.just("") | WORDS)
+    return separator.join(parts)
+
+
+@given(edited_policies(), st.lists(WORDS, max_size=20).map(" ".join) | st.text(max_size=40))
+def test_any_text_parses_or_raises_invalid_rules(edited: str, arbitrary: str) -> None:
+    for text in (edited, arbitrary):
+        with suppress(InvalidRules):
+            assert is_rules(read_rules(text))
 
 
 @pytest.mark.parametrize(

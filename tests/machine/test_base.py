@@ -1,4 +1,4 @@
-"""Tests of the protocol `Machine`, for every machine in a table. Add a machine of your own there."""
+"""Tests for the `Machine` protocol. Add new state machines to MACHINES."""
 
 from __future__ import annotations
 
@@ -51,9 +51,9 @@ LOCKS = st.builds(acquire_command, NAMES, NAMES) | st.builds(release_command, NA
 
 
 def in_sessions(commands: st.SearchStrategy[bytes]) -> st.SearchStrategy[bytes]:
-    number = st.integers(1, 9)
-    own = st.builds(register_command, TIMES) | st.builds(close_command, number)
-    return own | commands | st.builds(session_command, number, number, commands)
+    ids = st.sampled_from([1, 1, 1, 2, 100])  # a session's ID is the index at which it was registered
+    own = st.builds(register_command, TIMES) | st.builds(close_command, ids)
+    return st.builds(session_command, ids, st.integers(1, 4), commands) | own | commands
 
 
 def with_autopilot(commands: st.SearchStrategy[bytes]) -> st.SearchStrategy[bytes]:
@@ -97,7 +97,19 @@ MACHINES: dict[str, tuple[Factory, st.SearchStrategy[bytes]]] = {
 each = pytest.mark.parametrize("name", MACHINES)
 
 
-def played(name: str, commands: Iterable[bytes], machine: Machine | None = None, index: int = 1) -> tuple[Machine, Any]:
+@st.composite
+def command_lists(draw: st.DrawFn, name: str) -> list[bytes]:
+    """Generate commands for a machine. If it has sessions, most lists start by storing a result in session 1."""
+    commands = draw(st.lists(MACHINES[name][1], max_size=15))
+    if commands and "sessions" in name:
+        first = draw(LOCKS if "locks" in name else VARIABLES)
+        return [register_command(1), session_command(1, 1, first), *commands]
+    return commands
+
+
+def apply_all(
+    name: str, commands: Iterable[bytes], machine: Machine | None = None, index: int = 1
+) -> tuple[Machine, Any]:
     machine = machine or MACHINES[name][0]()
     results = []
     for place, command in enumerate(commands, index):
@@ -108,9 +120,9 @@ def played(name: str, commands: Iterable[bytes], machine: Machine | None = None,
 
 @each
 @given(data=st.data())
-def test_the_same_commands_give_the_same_results_and_the_same_bytes(name: str, data: st.DataObject) -> None:
-    commands = data.draw(st.lists(MACHINES[name][1], max_size=15))
-    (one, first), (two, second) = played(name, commands), played(name, commands)
+def test_results_and_snapshots_are_deterministic(name: str, data: st.DataObject) -> None:
+    commands = data.draw(command_lists(name))
+    (one, first), (two, second) = apply_all(name, commands), apply_all(name, commands)
     assert first == second
     assert state(one) == state(two)
     assert msgpack.unpackb(msgpack.packb(first)) == first  # plain data, which a client can be sent
@@ -118,24 +130,24 @@ def test_the_same_commands_give_the_same_results_and_the_same_bytes(name: str, d
 
 @each
 @given(data=st.data())
-def test_a_restored_machine_continues_like_the_original(name: str, data: st.DataObject) -> None:
-    lists = st.lists(MACHINES[name][1], max_size=15)
-    machine, _ = played(name, data.draw(lists))
-    other, _ = played(name, data.draw(lists))  # all of this is replaced
+def test_restored_machine_behaves_like_the_original(name: str, data: st.DataObject) -> None:
+    lists = command_lists(name)
+    machine, _ = apply_all(name, data.draw(lists))
+    other, _ = apply_all(name, data.draw(lists))  # all of this is replaced
     at_once(other.restore(cut(state(machine), data.draw(st.lists(st.integers(0, 500), max_size=5)))))
     assert state(other) == state(machine)
     more = data.draw(lists)
-    assert played(name, more, machine, 100)[1] == played(name, more, other, 100)[1]
+    assert apply_all(name, more, machine, 100)[1] == apply_all(name, more, other, 100)[1]
     assert state(other) == state(machine)
 
 
 @each
 @given(data=st.data())
-def test_a_restore_changes_nothing_before_its_last_slice(name: str, data: st.DataObject) -> None:
+def test_restore_is_atomic(name: str, data: st.DataObject) -> None:
     """Also if the generator is closed before its last slice."""
-    lists = st.lists(MACHINES[name][1], min_size=1, max_size=15)
-    machine, _ = played(name, data.draw(lists))
-    before, after = state(machine), state(played(name, data.draw(lists))[0])
+    lists = command_lists(name)
+    machine, _ = apply_all(name, data.draw(lists))
+    before, after = state(machine), state(apply_all(name, data.draw(lists))[0])
     parts = cut(after, data.draw(st.lists(st.integers(0, 500), max_size=5)))
     count, slices = 0, machine.restore(parts)
     for _ in slices:
@@ -143,7 +155,7 @@ def test_a_restore_changes_nothing_before_its_last_slice(name: str, data: st.Dat
         assert state(machine) == before
     assert state(machine) == after
     assert count > 0
-    other, _ = played(name, data.draw(lists))
+    other, _ = apply_all(name, data.draw(lists))
     before, slices = state(other), other.restore(parts)
     for _ in range(data.draw(st.integers(0, count))):
         next(slices)
@@ -153,48 +165,48 @@ def test_a_restore_changes_nothing_before_its_last_slice(name: str, data: st.Dat
 
 @each
 @given(data=st.data())
-def test_a_snapshot_has_no_later_commands(name: str, data: st.DataObject) -> None:
-    lists = st.lists(MACHINES[name][1], max_size=15)
-    machine, _ = played(name, data.draw(lists))
+def test_snapshot_excludes_later_commands(name: str, data: st.DataObject) -> None:
+    lists = command_lists(name)
+    machine, _ = apply_all(name, data.draw(lists))
     then, parts = state(machine), machine.snapshot()
-    played(name, data.draw(lists), machine, 100)
+    apply_all(name, data.draw(lists), machine, 100)
     assert b"".join(parts) == then
 
 
 @each
 @given(data=st.data())
 def test_an_invalid_state_changes_nothing(name: str, data: st.DataObject) -> None:
-    machine, _ = played(name, data.draw(st.lists(MACHINES[name][1], min_size=1, max_size=15)))
+    machine, _ = apply_all(name, data.draw(command_lists(name)))
     before = state(machine)
-    damaged = before[:-1] if data.draw(st.booleans()) else data.draw(st.binary(max_size=40))
+    corrupt = before[:-1] if data.draw(st.booleans()) else data.draw(st.binary(max_size=40))
     with pytest.raises(ValueError, match=r"."):
-        at_once(machine.restore([damaged]))
+        at_once(machine.restore([corrupt]))
     assert state(machine) == before
     with pytest.raises(ValueError, match=r"."):
-        at_once(machine.replace(100, [damaged]))
+        at_once(machine.replace(100, [corrupt]))
     assert state(machine) == before
 
 
 @each
 @given(data=st.data())
-def test_an_operators_restore_does_not_depend_on_the_replaced_state(name: str, data: st.DataObject) -> None:
+def test_operator_restore_is_independent_of_previous_state(name: str, data: st.DataObject) -> None:
     """The machine then accepts commands at the next index, and its snapshots can be restored."""
-    lists = st.lists(MACHINES[name][1], max_size=15)
-    archive = state(played(name, data.draw(lists), index=data.draw(st.sampled_from([1, 10_000])))[0])
-    one, _ = played(name, data.draw(lists))
-    two, _ = played(name, data.draw(lists))
+    lists = command_lists(name)
+    archive = state(apply_all(name, data.draw(lists), index=data.draw(st.sampled_from([1, 10_000])))[0])
+    one, _ = apply_all(name, data.draw(lists))
+    two, _ = apply_all(name, data.draw(lists))
     for machine in (one, two):
         at_once(machine.replace(100, cut(archive, data.draw(st.lists(st.integers(0, 500), max_size=5)))))
     assert state(one) == state(two)
     more = data.draw(lists)
-    assert played(name, more, one, 101)[1] == played(name, more, two, 101)[1]
+    assert apply_all(name, more, one, 101)[1] == apply_all(name, more, two, 101)[1]
     at_once(two.restore([state(one)]))
     assert state(two) == state(one)
 
 
 @each
 @given(junk=st.binary(max_size=40))
-def test_unknown_commands_and_queries_are_refused(name: str, junk: bytes) -> None:
+def test_unknown_commands_and_queries_are_rejected(name: str, junk: bytes) -> None:
     machine = MACHINES[name][0]()
     with pytest.raises(InvalidRequest):
         machine.check_command(junk)
@@ -203,10 +215,10 @@ def test_unknown_commands_and_queries_are_refused(name: str, junk: bytes) -> Non
 
 
 @each
-def test_a_state_is_restored_with_msgpack_in_pure_python(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_restore_with_pure_python_msgpack(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """Some platforms have no compiled msgpack. The Python one raises another error for a read beyond the end."""
     monkeypatch.setattr(msgpack, "Unpacker", msgpack.fallback.Unpacker)
-    machine, _ = played(name, [register_command(1)] if "sessions" in name else [])
+    machine, _ = apply_all(name, [register_command(1)] if "sessions" in name else [])
     found = MACHINES[name][0]()
     at_once(found.restore([state(machine)]))
     assert state(found) == state(machine)
@@ -217,7 +229,7 @@ def test_a_state_is_restored_with_msgpack_in_pure_python(name: str, monkeypatch:
 # Events of machines: one for each change of the state, and one for each restore.
 
 
-def listened(machine: Any) -> Heard:
+def attach_listener(machine: Any) -> Heard:
     heard = Heard()
     assert isinstance(machine, EventSource)
     machine.listen(heard)
@@ -228,7 +240,7 @@ def put(path: str, cas: int | None = None, time: int = 7) -> bytes:
     return put_command("other", path, {"k": "secret"}, cas, time)
 
 
-def told(index: int, *, created: int, modified: int, deleted: bool = False) -> Change:
+def expected_change(index: int, *, created: int, modified: int, deleted: bool = False) -> Change:
     metadata = {
         "CreateIndex": created,
         "CreateTime": 7,
@@ -241,30 +253,30 @@ def told(index: int, *, created: int, modified: int, deleted: bool = False) -> C
     return Change(index, "Variable", "VariableUpdated", "a/b", "other", payload)
 
 
-def test_events_of_variables_have_no_items() -> None:
-    heard = listened(machine := Variables())
+def test_variable_events_omit_items() -> None:
+    heard = attach_listener(machine := Variables())
     machine.apply(3, put("a/b"))
     machine.apply(4, put("a/b", cas=3))
     machine.apply(6, delete_command("other", "a/b", 4))
     assert heard == [
-        told(3, created=3, modified=3),
-        told(4, created=3, modified=4),
-        told(6, created=3, modified=4, deleted=True),
+        expected_change(3, created=3, modified=3),
+        expected_change(4, created=3, modified=4),
+        expected_change(6, created=3, modified=4, deleted=True),
     ]
 
 
-def test_a_command_without_effect_makes_no_event() -> None:
+def test_noop_command_emits_no_event() -> None:
     machine = Variables()
     machine.apply(3, put("a/b"))
-    heard = listened(machine)
+    heard = attach_listener(machine)
     machine.apply(4, put("a/b", cas=2))
     machine.apply(5, delete_command("other", "a/b", 2))
     machine.apply(6, delete_command("other", "nobody", None))
     assert not heard
 
 
-def test_events_share_nothing_with_the_state() -> None:
-    heard = listened(machine := Variables())
+def test_events_do_not_alias_state() -> None:
+    heard = attach_listener(machine := Variables())
     machine.apply(3, put("a/b"))
     heard[0].payload["Metadata"]["ModifyIndex"] = 99
     assert machine.query(("get", "other", "a/b"))["variable"]["ModifyIndex"] == 3
@@ -273,7 +285,7 @@ def test_events_share_nothing_with_the_state() -> None:
 def test_a_restore_is_reported_after_its_last_slice() -> None:
     source = Variables()
     source.apply(3, put("a/b"))
-    heard = listened(machine := Variables())
+    heard = attach_listener(machine := Variables())
     slices = machine.restore(source.snapshot())
     next(slices)
     assert not heard
@@ -283,16 +295,16 @@ def test_a_restore_is_reported_after_its_last_slice() -> None:
     assert heard == [REPLACED, REPLACED]
 
 
-def test_a_repeated_session_command_makes_one_event() -> None:
-    heard = listened(machine := standard_machine())
+def test_duplicate_session_command_emits_one_event() -> None:
+    heard = attach_listener(machine := standard_machine())
     machine.apply(1, register_command(7))
     for index in (2, 3):
         machine.apply(index, session_command(1, 1, put("a/b")))
-    assert heard == [told(2, created=2, modified=2)]
+    assert heard == [expected_change(2, created=2, modified=2)]
     at_once(machine.restore(machine.snapshot()))
     assert heard[1:] == [REPLACED]
 
 
-def test_sessions_work_around_a_machine_without_events() -> None:
+def test_sessions_can_wrap_a_machine_without_events() -> None:
     assert not isinstance(Locks(), EventSource)
-    assert listened(Sessions(Locks())) == []
+    assert attach_listener(Sessions(Locks())) == []

@@ -8,7 +8,7 @@ import pytest
 from raftsim.machine.packing import pack
 
 
-def test_a_failure_leaves_nothing_in_the_next_value() -> None:
+def test_failed_pack_does_not_corrupt_the_next_value() -> None:
     with pytest.raises(TypeError):
         pack(["written before the failure", object()])
     value = ("put", {"key": b"value"}, None, 1 << 40)

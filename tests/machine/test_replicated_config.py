@@ -19,7 +19,7 @@ PUT = put_command("default", "a", {"b": "c"}, None, 0)
 THREE = AutopilotConfig(min_quorum=3)
 
 
-def test_defaults_need_no_entry_and_no_bytes_in_a_snapshot() -> None:
+def test_default_configuration_is_not_stored() -> None:
     machine, bare = WithAutopilot(Variables()), Variables()
     for each in (machine, bare):
         each.apply(2, PUT)

@@ -1,7 +1,6 @@
-"""Dissertation 6.3: a repeated or reordered command is applied once, and all its copies get the same answer.
+"""Tests for exactly-once commands (dissertation 6.3). Every duplicate of a command gets the same result.
 
-A checker follows the commands and answers of a run, without looking at the table of sessions. Planted bugs show that it
-finds mistakes.
+A checker follows the commands and results without inspecting the session table. Injected bugs show that it works.
 """
 
 from __future__ import annotations
@@ -29,6 +28,7 @@ from raftsim.machine.sessions import (
 )
 from raftsim.machine.variable_commands import put_command
 from raftsim.machine.variables import Variables
+from tests.machine.helpers import cut, with_one_field_replaced
 
 FEW = Limits(sessions=3, results=4)
 Make = Callable[[], Sessions]
@@ -71,11 +71,16 @@ def recorded(limits: Limits = FEW) -> Sessions:
 # A step of a run: a command of a client. It names a session by its place among the opened ones; the run finds the id.
 OPEN, SEND, CLOSE, PLAIN, RESTORE = "open", "send", "close", "plain", "restore"
 Step = tuple[str, int, int]
+# Most steps use the newest session, so that it sees duplicates and evicts results.
 STEPS = st.lists(
-    st.tuples(st.just(SEND), st.integers(0, 5), st.integers(1, 9))
-    | st.tuples(st.sampled_from([OPEN, CLOSE, PLAIN, RESTORE]), st.integers(0, 5), st.just(0)),
+    st.tuples(
+        st.sampled_from([*[SEND] * 12, OPEN, OPEN, CLOSE, PLAIN, RESTORE]),
+        st.sampled_from([0, 0, 0, 0, 0, 1, 2, 3]),
+        st.integers(1, 9),
+    ),
+    min_size=25,
     max_size=80,
-)
+).map(lambda steps: [(OPEN, 0, 0), *steps])
 
 
 def random_steps(random: Random) -> list[Step]:
@@ -83,7 +88,7 @@ def random_steps(random: Random) -> list[Step]:
     return [(kind, random.randrange(6), random.randint(1, 9)) for kind in kinds]
 
 
-class Judge:
+class Checker:
     """Follows a run and checks every answer."""
 
     def __init__(self) -> None:
@@ -112,9 +117,9 @@ class Judge:
         assert answer["value"] == self.first.setdefault((id, sequence), answer["value"])
 
 
-def play(make: Make, steps: Iterable[Step]) -> None:
+def run_steps(make: Make, steps: Iterable[Step]) -> None:
     """Two servers apply the same log. At each RESTORE step, one of them is replaced by a restored copy of it."""
-    judge = Judge()
+    checker = Checker()
     servers = [make(), make()]
     ids: list[int] = []
     index = 1
@@ -139,12 +144,12 @@ def play(make: Make, steps: Iterable[Step]) -> None:
         match kind:
             case "open":
                 assert answers[0] == {"outcome": OK, "value": index}
-                judge.opened(index)
+                checker.opened(index)
                 ids = [index, *ids][:6]
             case "close":
-                judge.closed(id, answers[0])
+                checker.closed(id, answers[0])
             case "send":
-                judge.answered(id, sequence, answers[0], is_new=asked == 1)
+                checker.answered(id, sequence, answers[0], is_new=asked == 1)
                 assert answers[0]["outcome"] == OK or asked == 0
             case "plain":
                 assert asked == 1
@@ -152,13 +157,13 @@ def play(make: Make, steps: Iterable[Step]) -> None:
 
 
 @given(STEPS)
-def test_commands_are_applied_once_with_the_same_answer(steps: list[Step]) -> None:
-    play(recorded, steps)
+def test_duplicate_commands_are_applied_once_and_return_the_same_result(steps: list[Step]) -> None:
+    run_steps(recorded, steps)
 
 
 def test_commands_are_applied_once_in_long_runs() -> None:
     for seed in range(100):
-        play(recorded, random_steps(Random(seed)))
+        run_steps(recorded, random_steps(Random(seed)))
 
 
 class AppliesAgain(Sessions):
@@ -255,11 +260,11 @@ class ForgetsWithoutATrace(Sessions):
         "forgets without a trace",
     ],
 )
-def test_a_planted_bug_is_caught(make: Make) -> None:
+def test_injected_bug_is_detected(make: Make) -> None:
     caught = 0
     for seed in range(100):
         try:
-            play(make, random_steps(Random(seed)))
+            run_steps(make, random_steps(Random(seed)))
         except (AssertionError, ValueError):  # the latter: its own snapshot is invalid
             caught += 1
     assert caught >= 5
@@ -277,7 +282,7 @@ def test_results_are_bounded_in_bytes_but_the_newest_is_kept() -> None:
     assert len(b"".join(machine.snapshot())) - len(b"".join(Sessions(machine._machine).snapshot())) < 2500
 
 
-def test_the_first_answer_is_the_result_of_the_machine() -> None:
+def test_first_attempt_returns_the_inner_result() -> None:
     plain, wrapped = Variables(), Sessions(Variables())
     put = put_command("default", "a", {"b": "1", "a": "2"}, None, 7)
     id = wrapped.apply(2, register_command(1))["value"]
@@ -285,14 +290,14 @@ def test_the_first_answer_is_the_result_of_the_machine() -> None:
     assert wrapped.query(("get", "default", "a")) == plain.query(("get", "default", "a"))
 
 
-def test_an_answer_shares_nothing_with_the_table() -> None:
+def test_result_does_not_alias_session_table() -> None:
     machine = recorded()
     id = machine.apply(2, register_command(1))["value"]
     machine.apply(3, session_command(id, 1, b"x"))["value"]["number"] = 99
     assert machine.apply(4, session_command(id, 1, b"x"))["value"]["number"] == 1
 
 
-def test_the_query_for_a_session() -> None:
+def test_session_query() -> None:
     machine = recorded()
     assert machine.query(("session", 2)) is None
     machine.apply(2, register_command(77))
@@ -321,20 +326,29 @@ def test_the_query_for_a_session() -> None:
         b"\xc1" + msgpack.packb((2, 1)) + b"\x00",
     ],
 )
-def test_invalid_commands_are_refused(data: bytes) -> None:
+def test_invalid_commands_are_rejected(data: bytes) -> None:
     with pytest.raises(InvalidRequest):
         recorded().check_command(data)
 
 
-@given(st.binary(max_size=40))
-def test_accepted_commands_can_be_applied(garbage: bytes) -> None:
+SESSION_PREFIX = b"\xc1"
+SESSION_COMMANDS = st.sampled_from([register_command(1), session_command(1, 1, b"x"), close_command(1)])
+
+
+@given(
+    with_one_field_replaced(SESSION_COMMANDS.map(lambda data: data.removeprefix(SESSION_PREFIX))),
+    st.binary(max_size=40),
+)
+def test_accepted_commands_can_be_applied(mutated: bytes, garbage: bytes) -> None:
     machine = recorded()
-    for data in (garbage, b"\xc1" + garbage):
+    machine.apply(1, register_command(1))
+    for index, data in enumerate((SESSION_PREFIX + mutated, SESSION_PREFIX + garbage), 2):
         try:
             machine.check_command(data)
         except InvalidRequest:
             continue
-        machine.apply(5, data)
+        result = machine.apply(index, data)
+        assert result["outcome"] == OK or result["reason"] == UNKNOWN_SESSION
 
 
 def busy() -> Sessions:
@@ -346,11 +360,10 @@ def busy() -> Sessions:
 
 
 @given(st.lists(st.integers(0, 400), max_size=8))
-def test_a_snapshot_can_be_cut_anywhere(places: list[int]) -> None:
+def test_snapshot_can_be_split_anywhere(places: list[int]) -> None:
     state = b"".join(busy().snapshot())
-    edges = [0, *sorted(min(place, len(state)) for place in places), len(state)]
     machine = recorded()
-    at_once(machine.restore(state[start:end] for start, end in itertools.pairwise(edges)))
+    at_once(machine.restore(cut(state, places)))
     assert b"".join(machine.snapshot()) == state
 
 
@@ -370,7 +383,7 @@ ROW = (2, 1, 9, 3, ((4, b"\xc0"), (5, b"\x01")))
 INSIDE = msgpack.packb([])
 
 
-def test_the_bytes_of_the_format() -> None:
+def test_snapshot_format_is_stable() -> None:
     state = msgpack.packb(HEADER) + msgpack.packb(ROW) + INSIDE
     machine = recorded()
     at_once(machine.restore([state]))
@@ -407,6 +420,6 @@ def test_an_invalid_state_changes_nothing(objects: tuple[Any, ...]) -> None:
 
 
 @pytest.mark.parametrize("claim", [b"\xdd\xff\xff\xff\xff", b"\xdf\xff\xff\xff\xff", b"\xc6\xff\xff\xff\xff"])
-def test_a_false_length_allocates_no_memory(claim: bytes) -> None:
+def test_oversized_length_prefix_is_rejected(claim: bytes) -> None:
     with pytest.raises(ValueError, match="state"):
         at_once(recorded().restore([msgpack.packb(HEADER), claim]))

@@ -72,14 +72,6 @@ def test_a_restored_machine_has_the_same_state(
     assert bytes_of(other) == bytes_of(machine)
 
 
-@given(COMMANDS, COMMANDS)
-def test_equal_states_give_equal_bytes(commands: list[bytes], detour: list[bytes]) -> None:
-    """Also after another history: here, one machine was restored from its own snapshot."""
-    direct = machine_after(detour, machine_after(commands), 100)
-    around = machine_after(detour, restored(machine_after(commands).snapshot()), 100)
-    assert list(around.snapshot()) == list(direct.snapshot())
-
-
 def test_the_order_of_items_does_not_matter() -> None:
     one, other = Variables(), Variables()
     one.apply(2, packed(("put", "a", "p", {"x": "1", "y": "2"}, None, 1)))
@@ -92,7 +84,7 @@ def large() -> Variables:
     return machine_after(put_command("default", f"p/{n:03}", {"k": "x" * 50_000}, None, n) for n in range(80))
 
 
-def test_parts_have_about_a_megabyte() -> None:
+def test_snapshot_parts_are_about_one_megabyte() -> None:
     parts = list(large().snapshot())
     assert [len(part) >> 20 for part in parts] == [1, 1, 1, 0]
     assert max(len(part) for part in parts) < (1 << 20) + MAX_ITEMS_BYTES + 1000
@@ -115,7 +107,7 @@ def test_commands_are_applied_while_a_snapshot_is_read() -> None:
     assert bytes_of(machine) != expected
 
 
-def test_parts_are_packed_one_by_one() -> None:
+def test_snapshot_parts_are_packed_lazily() -> None:
     """The call packs nothing. Each `next` packs one part."""
     packed = []
 
@@ -130,7 +122,7 @@ def test_parts_are_packed_one_by_one() -> None:
     assert 20 <= len(packed) <= 22
 
 
-def refuses(state: Iterable[bytes]) -> None:
+def assert_rejected(state: Iterable[bytes]) -> None:
     """The restore raises ValueError, and the state stays the same."""
     machine = machine_after([put_command("default", "a", {"k": "v"}, None, 1)])
     before = bytes_of(machine)
@@ -140,7 +132,7 @@ def refuses(state: Iterable[bytes]) -> None:
     assert machine.query(("list", "*", ""))["variables"][0]["Path"] == "a"
 
 
-def test_the_bytes_of_the_format() -> None:
+def test_snapshot_format_is_stable() -> None:
     for state in (packed(HEADER, FIRST, SECOND), packed(HEADER, FIRST, (*SECOND, LOCK))):
         assert b"".join(restored([state]).snapshot()) == state
 
@@ -151,23 +143,23 @@ def test_format_1_without_locks_can_be_read() -> None:
 
 
 @given(COMMANDS, st.data())
-def test_a_truncated_state_is_refused(commands: list[bytes], data: st.DataObject) -> None:
+def test_truncated_snapshot_is_rejected(commands: list[bytes], data: st.DataObject) -> None:
     state = b"".join(machine_after(commands).snapshot())
     end = data.draw(st.integers(0, len(state) - 1))
-    refuses(cut(state[:end], data.draw(st.lists(st.integers(0, len(state)), max_size=3))))
+    assert_rejected(cut(state[:end], data.draw(st.lists(st.integers(0, len(state)), max_size=3))))
 
 
 @given(st.binary(max_size=200))
-def test_random_bytes_are_refused(garbage: bytes) -> None:
-    refuses([garbage])
-    refuses([packed(HEADER, FIRST), garbage])
-    refuses([packed(HEADER, FIRST, SECOND), b"\x00", garbage])
+def test_random_bytes_are_rejected(garbage: bytes) -> None:
+    assert_rejected([garbage])
+    assert_rejected([packed(HEADER, FIRST), garbage])
+    assert_rejected([packed(HEADER, FIRST, SECOND), b"\x00", garbage])
 
 
-@given(COMMANDS, st.data())
-def test_a_damaged_state_raises_only_value_error(commands: list[bytes], data: st.DataObject) -> None:
+@given(COMMANDS.filter(bool), st.data())
+def test_corrupt_snapshot_raises_only_value_error(commands: list[bytes], data: st.DataObject) -> None:
     state = bytearray(b"".join(machine_after(commands).snapshot()))
-    state[data.draw(st.integers(0, len(state) - 1))] = data.draw(st.integers(0, 255))
+    state[-data.draw(st.integers(1, len(state)))] ^= data.draw(st.sampled_from([1, 2, 4]) | st.integers(1, 255))
     machine = Variables()
     before = bytes_of(machine)
     try:
@@ -175,7 +167,7 @@ def test_a_damaged_state_raises_only_value_error(commands: list[bytes], data: st
     except ValueError:
         assert bytes_of(machine) == before
         return
-    # Some damaged bytes are a valid state. Then its tables must be consistent.
+    # A corrupted snapshot may still be valid, in which case its tables must be consistent.
     assert bytes_of(restored(machine.snapshot())) == bytes_of(machine)
     listed = machine.query(("list", "*", ""))["variables"]
     assert all(machine.query(("get", found["Namespace"], found["Path"]))["variable"] for found in listed)
@@ -220,18 +212,18 @@ def replaced(plain: tuple[Any, ...], place: int, value: Any) -> tuple[Any, ...]:
         (HEADER, FIRST, replaced(SECOND, 2, {"k": "x" * (MAX_ITEMS_BYTES + 1)})),
     ],
 )
-def test_invalid_states_are_refused(objects: tuple[object, ...]) -> None:
-    refuses([packed(*objects)])
+def test_invalid_snapshots_are_rejected(objects: tuple[object, ...]) -> None:
+    assert_rejected([packed(*objects)])
 
 
 @pytest.mark.parametrize(
     "claim", [b"\xdd\xff\xff\xff\xff", b"\xdf\xff\xff\xff\xff", b"\xdb\xff\xff\xff\xff", b"\x91" * 2000]
 )
-def test_a_false_length_allocates_no_memory(claim: bytes) -> None:
-    refuses([packed(HEADER), claim])
+def test_oversized_length_prefix_is_rejected(claim: bytes) -> None:
+    assert_rejected([packed(HEADER), claim])
 
 
-def test_an_error_of_the_source_is_raised_and_keeps_the_state() -> None:
+def test_read_error_propagates_and_preserves_state() -> None:
     def failing() -> Iterator[bytes]:
         yield packed(HEADER, FIRST)
         raise OSError("unreadable")

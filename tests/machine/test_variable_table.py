@@ -15,6 +15,7 @@ from raftsim.machine.variable_table import MAX_CACHED_RESULTS, VariableTable
 SPACES = st.sampled_from(["a", "a-b", "b"])
 PATHS = st.text(alphabet="a/~", min_size=1, max_size=4)
 KEYS = st.tuples(SPACES, PATHS)
+PREFIXES = st.sampled_from(["", "", "", "a", "/", "~", "a/", "~~"])
 
 
 @pytest.fixture(autouse=True)
@@ -31,7 +32,9 @@ def names(listed: Any) -> list[Key]:
 
 
 @given(
-    st.lists(st.tuples(st.booleans(), KEYS), max_size=60), st.sampled_from(["*", "a", "b", "c"]), PATHS | st.just("")
+    st.lists(st.tuples(st.sampled_from([True, True, False]), KEYS), min_size=20, max_size=60),
+    st.sampled_from(["*", "a", "b", "c"]),
+    PREFIXES,
 )
 def test_lists_match_a_sorted_dict(steps: list[tuple[bool, Key]], space: str, prefix: str) -> None:
     table, model, taken = VariableTable(), dict[Key, int](), []
@@ -39,8 +42,10 @@ def test_lists_match_a_sorted_dict(steps: list[tuple[bool, Key]], space: str, pr
         if puts:
             table.put(variable(key, index))
             model[key] = index
-        elif model.pop(key, None):
-            table.remove(key)
+        elif model:
+            nearest = min((each for each in model if each >= key), default=max(model))
+            del model[nearest]
+            table.remove(nearest)
         expected = [key for key in sorted(model) if space in ("*", key[0]) and key[1].startswith(prefix)]
         taken.append((table.listed(space, prefix), expected, [model[key] for key in expected]))
     assert [(each.namespace, each.path) for each in table] == sorted(model)
@@ -50,7 +55,7 @@ def test_lists_match_a_sorted_dict(steps: list[tuple[bool, Key]], space: str, pr
         assert [metadata["ModifyIndex"] for metadata in listed] == indexes
 
 
-@given(st.sets(KEYS, max_size=30), st.sampled_from(["*", "a", "b"]), PATHS | st.just(""), KEYS)
+@given(st.sets(KEYS, min_size=15, max_size=30), st.sampled_from(["*", "a", "b"]), PREFIXES, KEYS)
 def test_parts_can_start_anywhere(keys: set[Key], space: str, prefix: str, start: Key) -> None:
     table = VariableTable()
     for _ in table.fill([variable(key) for key in sorted(keys)]):

@@ -6,7 +6,7 @@ from typing import Any
 
 import msgpack
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.machine.base import InvalidRequest, Machine
@@ -20,6 +20,8 @@ from raftsim.machine.variable_commands import (
 from raftsim.machine.variable_records import MAX_ITEMS_BYTES
 from raftsim.machine.variable_validation import MAX_NAME_BYTES
 from raftsim.machine.variables import Variables
+from tests.hypothesis_profiles import scaled_examples
+from tests.machine.helpers import with_one_field_replaced
 
 K = {"k": "v"}
 
@@ -84,7 +86,7 @@ def test_lists_are_sorted_and_filtered_by_prefix() -> None:
     assert found("c", "") == found("a", "zz") == []
 
 
-def test_results_share_nothing_with_the_state() -> None:
+def test_results_do_not_alias_state() -> None:
     machine = Variables()
     put(machine, 2)["variable"]["Items"]["k"] = "changed"
     machine.query(("get", "default", "a"))["variable"]["Items"]["k"] = "changed"
@@ -205,15 +207,15 @@ _ITEMS = st.dictionaries(st.sampled_from("xyz"), st.sampled_from("12"))
 _CAS = st.none() | st.integers(0, 8)
 _TIME = st.integers(0, 99)
 _LOCK = st.sampled_from("lm")
-_COMMANDS = st.lists(
+_COMMAND = (
     st.builds(put_command, *_NAME, _ITEMS, st.none(), _TIME)
     | st.builds(put_command, *_NAME, _ITEMS, _CAS, _TIME)
     | st.builds(delete_command, *_NAME, _CAS)
     | st.builds(put_locked_command, *_NAME, _ITEMS, _CAS, _TIME, _LOCK)
     | st.builds(acquire_command, *_NAME, st.none() | _ITEMS, _TIME, _LOCK, st.just(10**10), st.just(0))
-    | st.builds(release_command, *_NAME, _TIME, _LOCK),
-    min_size=4,
+    | st.builds(release_command, *_NAME, _TIME, _LOCK)
 )
+_COMMANDS = st.lists(_COMMAND, min_size=4)
 
 
 @given(_COMMANDS, _COMMANDS)
@@ -232,14 +234,15 @@ def test_replay_gives_the_same_state_and_leaves_snapshots_in_progress_unchanged(
         assert b"".join(begun) == expected
 
 
-@given(st.binary(max_size=40))
-def test_random_bytes_raise_only_invalid_request(data: bytes) -> None:
+@settings(max_examples=scaled_examples(150))
+@given(with_one_field_replaced(_COMMAND) | st.binary(max_size=40))
+def test_malformed_command_raises_only_invalid_request(data: bytes) -> None:
     machine = Variables()
     try:
         machine.check_command(data)
     except InvalidRequest:
         return
-    assert machine.apply(2, data)["result"] in ("ok", "conflict")
+    assert machine.apply(2, data)["result"] in ("ok", "conflict", "locked", "absent")
 
 
 @pytest.mark.parametrize(
@@ -256,7 +259,11 @@ PUTS = st.tuples(st.just("put"), NAMES, st.dictionaries(st.text(max_size=2), st.
 DELETES = st.tuples(st.just("delete"), NAMES, st.none(), CAS)
 
 
-@given(st.lists(PUTS | DELETES, max_size=12), st.sampled_from(["*", "default", "a"]), st.sampled_from(["", "a", "a/"]))
+@given(
+    st.lists(PUTS | DELETES, min_size=10, max_size=20),
+    st.sampled_from(["*", "default", "a"]),
+    st.sampled_from(["", "a", "a/"]),
+)
 def test_the_machine_behaves_like_a_dict(
     steps: list[tuple[str, tuple[str, str], Any, int | None]], space: str, prefix: str
 ) -> None:

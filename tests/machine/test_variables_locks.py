@@ -87,7 +87,7 @@ def test_only_the_holder_changes_a_locked_variable() -> None:
     assert machine.leases()[KEY].index == 2  # a put does not change it
 
 
-def test_a_former_holder_changes_nothing() -> None:
+def test_former_holder_cannot_write() -> None:
     machine = locked()
     machine.apply(3, release())
     assert machine.apply(4, put(id="one")) == NOTHING
@@ -184,7 +184,7 @@ def test_session_results_match_the_bytes_of_a_sorted_copy(commands: list[bytes])
     assert b"".join(standard.snapshot()) == b"".join(copying.snapshot())
 
 
-def test_a_restored_server_remembers_the_same_result() -> None:
+def test_restored_server_caches_the_same_result() -> None:
     server, restored = standard_machine(), standard_machine()
     server.apply(1, register_command(7))
     server.apply(2, UNSORTED)

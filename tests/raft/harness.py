@@ -37,7 +37,7 @@ def command(term: int, index: int) -> Entry:
 
 
 def log_of(config: Config, *terms: int) -> list[Entry]:
-    """A log that begins with `config` at index 1; `terms` are those of the entries from index 2 on."""
+    """Return a log with `config` at index 1, followed by entries with these terms."""
     return [Entry(0, CONFIG, config), *(command(term, index) for index, term in enumerate(terms, 2))]
 
 
@@ -124,7 +124,7 @@ class Host:
         self.turn()
 
     def snapshot(self, *, trailing: int = 0) -> SnapshotMeta:
-        """Save a snapshot of the machine, which is durable at once, and compact the log."""
+        """Save a snapshot, which is immediately durable, and compact the log."""
         self.turn()
         index, term = self.raft.commit, self.raft.log.term_at(self.raft.commit)
         assert term is not None

@@ -28,7 +28,7 @@ def remove(id: str) -> Change:
 
 
 def change(host: Host, *changes: Change) -> int:
-    """Begin the change and end the turn. Returns the index of the configuration."""
+    """Start the change, finish the turn, and return the new configuration's index."""
     index, term = host.raft.change(changes, host.time.now, ANY_ROUND)
     assert term == host.raft.term
     host.turn()

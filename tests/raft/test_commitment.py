@@ -16,7 +16,7 @@ from tests.raft.test_progress import leader_of_three, ok, to
 # the opening of a term
 
 
-def test_a_term_opens_with_an_entry_of_its_own() -> None:
+def test_new_leader_appends_noop_entry() -> None:
     """Without one, entries of earlier terms would stay uncommitted until the next write of a client."""
     cluster = Cluster("a", "b", "c", logs={"a": [1, 1], "b": [1, 1], "c": [1, 1]}, term=1)
     leader = cluster.elect("a")
@@ -27,29 +27,20 @@ def test_a_term_opens_with_an_entry_of_its_own() -> None:
 # When a leader commits entries and tells its followers, and how many uncommitted bytes it accepts.
 
 
-def test_a_leader_counts_its_own_copy_only_when_it_is_durable() -> None:
-    """If it counted before, an entry could be committed that only the disk of one follower holds."""
+@pytest.mark.parametrize("followers", ["b", "bc"])
+def test_commit_index_never_exceeds_leaders_durable_index(followers: str) -> None:
+    """If the leader counted its unsynced copy, it could commit an entry that is on only one follower's disk."""
     _, host = leader_of_three()
     host.slow_disk = True
     host.propose(b"x")
-    host.receive(ok(3))
-    assert host.raft.commit == 2
-    host.sync()
-    assert host.raft.commit == 3
-
-
-def test_a_leader_commits_no_further_than_its_own_disk() -> None:
-    _, host = leader_of_three()
-    host.slow_disk = True
-    host.propose(b"x")
-    host.receive(ok(3, "b"), ok(3, "c"))
+    host.receive(*(ok(3, id) for id in followers))
     assert (host.raft.commit, host.applied[-1].kind) == (2, NOOP)
     host.sync()
     assert (host.raft.commit, host.applied[-1].data) == (3, b"x")
 
 
-def test_a_single_voter_applies_after_its_disk_only() -> None:
-    """If it applied an entry and answered the client before the write is durable, a power cut would lose the entry."""
+def test_single_voter_applies_only_after_sync() -> None:
+    """If it responded to the client before the write was durable, power loss could lose an acknowledged entry."""
     host = Host("a", log_of(of("a")))
     host.time_out()
     host.slow_disk = True
@@ -59,14 +50,14 @@ def test_a_single_voter_applies_after_its_disk_only() -> None:
     assert [entry.data for entry in host.applied[2:]] == [b"x"]
 
 
-def test_appends_leave_while_the_own_disk_is_still_working() -> None:
+def test_leader_replicates_in_parallel_with_its_sync() -> None:
     _, host = leader_of_three()
     host.slow_disk = True
     host.propose(b"x")
     assert to("b", host) == [(2, 1)]
 
 
-def test_a_commit_is_told_soon_when_no_entry_carries_the_news() -> None:
+def test_idle_leader_broadcasts_commit_index_after_commit_delay() -> None:
     cluster, host = leader_of_three()
     host.propose(b"x")
     before = host.raft.deadline
@@ -77,7 +68,7 @@ def test_a_commit_is_told_soon_when_no_entry_carries_the_news() -> None:
     assert {message.commit for message in host.took(Append)} == {3}
 
 
-def test_too_much_uncommitted_is_refused_until_it_is_committed() -> None:
+def test_proposals_are_rejected_above_uncommitted_limit() -> None:
     """Without a limit, the log of an isolated leader would grow until its memory is full."""
     _, host = leader_of_three(max_uncommitted_bytes=10)
     host.propose(b"12345", b"12345")
@@ -91,7 +82,7 @@ def test_too_much_uncommitted_is_refused_until_it_is_committed() -> None:
         host.raft.propose(b"1")
 
 
-def test_what_a_leader_inherits_counts_as_uncommitted() -> None:
+def test_inherited_entries_count_toward_uncommitted_limit() -> None:
     cluster = Cluster("a", "b", "c", logs={"a": [1, 1]}, term=1, settings=Settings(max_uncommitted_bytes=2000))
     cluster["a"].time_out()
     while cluster.raft("a").role != LEADER:
@@ -101,15 +92,15 @@ def test_what_a_leader_inherits_counts_as_uncommitted() -> None:
     assert (cluster.raft("a").commit, cluster.raft("a").uncommitted_bytes) == (4, 0)
 
 
-def test_only_a_leader_proposes_and_the_others_name_it() -> None:
+def test_follower_rejects_proposal_with_leader_hint() -> None:
     cluster, _ = leader_of_three()
     with pytest.raises(NotLeader) as refusal:
         cluster.raft("b").propose(b"x")
     assert refusal.value.leader == "a"
 
 
-# Figure 8. The indexes are those of the paper: the configuration is entry 1, and each leader's entry is the one that
-# begins its term.
+# Figure 8, with the paper's indexes. The configuration is entry 1, and each leader's entry is the no-op that
+# starts its term.
 
 
 def figure_8() -> Cluster:
@@ -128,9 +119,9 @@ def figure_8() -> Cluster:
 
     elect("s1", 2, "s2", "s3")  # (a) the entry of term 2 reaches s2 only
     cluster.deliver(lambda message: message.dst == "s2")
-    elect("s5", 3, "s3", "s4")  # (b) s1 is down; s5 has an entry of its own, which reaches no other server
+    elect("s5", 3, "s3", "s4")  # (b) s1 is down, and s5 appends an entry that reaches no other server
     cluster["s1"].restart()
-    cluster.down = {"s5"}  # (c) s1 is back and goes on replicating
+    cluster.down = {"s5"}  # (c) s1 is back and resumes replication
     elect("s1", 4, "s2", "s3")
     while terms_of(cluster.raft("s3")) != [0, 2]:
         assert cluster.deliver(lambda message: message.dst in ("s1", "s3"))
@@ -139,7 +130,7 @@ def figure_8() -> Cluster:
     return cluster
 
 
-def test_figure_8_c_an_entry_of_an_older_term_is_not_committed_by_counting() -> None:
+def test_figure_8_c_prior_term_entry_is_not_committed_by_counting_replicas() -> None:
     """The leader knows that three of five servers hold the entry of term 2. If it committed the entry, another leader
     could overwrite it, as in (d)."""
     cluster = figure_8()
@@ -149,7 +140,7 @@ def test_figure_8_c_an_entry_of_an_older_term_is_not_committed_by_counting() -> 
     assert cluster.raft("s1").commit == 0
 
 
-def test_figure_8_d_it_may_still_be_overwritten() -> None:
+def test_figure_8_d_prior_term_entry_can_be_overwritten() -> None:
     cluster = figure_8()
     cluster.net.clear()
     cluster.down = {"s1"}
@@ -166,7 +157,7 @@ def test_figure_8_d_it_may_still_be_overwritten() -> None:
         assert [entry.term for entry in cluster[id].applied[:2]] == [0, 3], id
 
 
-def test_figure_8_e_an_entry_of_the_own_term_commits_all_before_it() -> None:
+def test_figure_8_e_current_term_entry_commits_earlier_entries() -> None:
     cluster = figure_8()
     while cluster.deliver(lambda message: {message.src, message.dst} <= {"s1", "s2", "s3"}):
         pass

@@ -133,7 +133,7 @@ def test_invalid_configuration_is_never_accepted(config: Config) -> None:
         replace(enter_joint(ABC, [listen("a"), listen("b")]), learners_next=("b", "a")),
     ],
 )
-def test_no_server_votes_twice(config: Config) -> None:
+def test_duplicate_or_unsorted_ids_are_rejected(config: Config) -> None:
     """If a voter could be listed twice, it would count twice, and a minority could pass for a majority."""
     with pytest.raises(ConfigError):
         check(config)
@@ -172,7 +172,7 @@ def assert_well_formed(config: Config) -> None:
 
 
 @given(st.lists(steps, max_size=12))
-def test_any_sequence_of_changes_preserves_the_invariants_and_consecutive_quorums_overlap(
+def test_consecutive_configurations_are_valid_and_quorums_overlap(
     sequence: list[tuple[str, list[Change]]],
 ) -> None:
     config = of("a", "b", "c")

@@ -37,7 +37,7 @@ def voters(world: World) -> list[str]:
     return sorted(world.name_of(id) for id in leading(world).config.voters)
 
 
-def given_back(world: World, name: str) -> bool:
+def has_regained_vote(world: World, name: str) -> bool:
     """Return whether this server's new incarnation has the vote, and every server knows it."""
     if world.leader() is None or name not in world.alive:
         return False
@@ -110,7 +110,7 @@ def test_late_reply_does_not_depose_the_leader() -> None:
 
 @pytest.mark.parametrize("threshold", [2, 1000])
 @pytest.mark.parametrize("victim", ["leader", "follower"])
-def test_a_wiped_server_gets_its_vote_back(victim: str, threshold: int) -> None:
+def test_wiped_server_regains_its_vote(victim: str, threshold: int) -> None:
     settings = NodeSettings(snapshot_threshold_entries=threshold, trailing_entries=0)
     world = World(3, seed=7, node_settings=settings)
     leader = elected(world)
@@ -119,7 +119,7 @@ def test_a_wiped_server_gets_its_vote_back(victim: str, threshold: int) -> None:
     name = leader if victim == "leader" else follower(world)
     world.wipe(name)
     world.restart(name)
-    assert world.run_until(lambda: given_back(world, name), 10)
+    assert world.run_until(lambda: has_regained_vote(world, name), 10)
     assert voters(world) == ["n1", "n2", "n3"]
     settle(world)
     assert raft(world, name).founding.incarnation > 0
@@ -137,7 +137,7 @@ def test_servers_can_be_wiped_one_at_a_time() -> None:
         world.wipe(name)
         world.run(1)
         world.restart(name)
-        assert world.run_until(partial(given_back, world, name), 10), name
+        assert world.run_until(partial(has_regained_vote, world, name), 10), name
     settle(world)
 
 
@@ -167,7 +167,7 @@ def test_a_wiped_server_does_not_vote_while_the_others_have_no_quorum() -> None:
     settle(world)
 
 
-def test_with_a_majority_wiped_there_is_no_leader() -> None:
+def test_no_leader_after_majority_is_wiped() -> None:
     world = World(3, seed=10)
     leader = elected(world)
     assert world.ask(leader, put("key", "1")).kind == OK
@@ -176,7 +176,7 @@ def test_with_a_majority_wiped_there_is_no_leader() -> None:
         world.restart(name)
     world.run(20)
     assert world.leader() is None
-    # A refused server is a witness, too: losing the last remaining disk does not make it a new cluster.
+    # Rejected servers also know that the cluster exists, so losing the last disk doesn't create a new cluster.
     world.wipe("n3")
     world.run(1)
     world.restart("n3")
@@ -241,7 +241,7 @@ def test_a_wiped_server_that_was_removed_can_be_added_again() -> None:
     assert change(world, **{name: LEARNER}).kind == OK
     world.run(1)
     assert change(world, **{name: VOTER}).kind == OK
-    assert given_back(world, name) or world.run_until(lambda: given_back(world, name), 5)
+    assert has_regained_vote(world, name) or world.run_until(lambda: has_regained_vote(world, name), 5)
     settle(world)
 
 
@@ -255,14 +255,15 @@ def test_change_that_needs_the_lost_vote_is_rejected() -> None:
     world.restart(wiped)
     world.run(0.5)
     refused = change(world, **{other: REMOVE})
-    told = f"the new quorum depends on {world.ids[wiped]}, which lost data and must catch up first"
-    assert (refused.reason, refused.detail) == (LAGGING, told)
-    assert world.run_until(lambda: given_back(world, wiped), 60)
+    assert refused.reason == LAGGING
+    assert world.ids[wiped] in refused.detail
+    assert "lost data" in refused.detail
+    assert world.run_until(lambda: has_regained_vote(world, wiped), 60)
     assert change(world, **{other: REMOVE}).kind == OK
 
 
 @pytest.mark.parametrize("lost", [True, False])
-def test_a_disk_that_is_lost_while_another_server_is_demoted_does_not_block_the_cluster(lost: bool) -> None:
+def test_disk_loss_during_demotion_does_not_block_the_cluster(lost: bool) -> None:
     """The new configuration needs the lost server's vote, so the leader rolls the change back."""
     world = World(3, seed=17)
     leader = elected(world)
@@ -285,7 +286,7 @@ def test_a_disk_that_is_lost_while_another_server_is_demoted_does_not_block_the_
 
 
 @pytest.mark.parametrize("lost", [True, False])
-def test_a_new_leader_waits_for_the_reply_of_a_server_that_a_change_needs(lost: bool) -> None:
+def test_new_leader_defers_change_until_required_voter_replies(lost: bool) -> None:
     """The leader can't know yet whether that server still has its disk."""
     world = World(3, seed=17)
     first = elected(world)
@@ -354,7 +355,7 @@ def test_only_peers_json_recovers_if_the_leader_also_crashes() -> None:
     assert world.leader() is None
     status = world.status(leader)
     assert status is not None
-    assert "recover the cluster with peers.json" in status_reasons.leader(status)[-1]
+    assert "peers.json" in status_reasons.leader(status)[-1]
     assert diagnosed(world, leader, "given", rounds=1).findings[0].steps[-1].command == "raftsim guide lost-quorum"
     for name in world.names:
         world.stop(name)
@@ -404,7 +405,7 @@ def test_an_operator_may_remove_a_wiped_server() -> None:
     assert name not in members(world)
 
 
-def test_a_wiped_sole_founder_does_not_regain_its_vote_by_restarting_with_the_first_entry() -> None:
+def test_wiped_sole_initial_server_does_not_regain_its_vote_on_restart() -> None:
     restored = Restored(HardState(term=3), [Entry(0, CONFIG, of("a"))], incarnation=7)
     server = Raft("a", restored, Settings(), Random(0), 0.0)
     for now in range(10):

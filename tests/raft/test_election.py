@@ -23,7 +23,7 @@ def voter(id: str = "a", *, slow_disk: bool = False, hard: HardState | None = No
     return Host(id, log_of(THREE), settings=PLAIN, slow_disk=slow_disk, hard=hard)
 
 
-def ask(src: str, dst: str = "a", *, term: int = 1, last_index: int = 1, last_term: int = 0) -> Vote:
+def vote_request(src: str, dst: str = "a", *, term: int = 1, last_index: int = 1, last_term: int = 0) -> Vote:
     return Vote(term, src, dst, last_index, last_term)
 
 
@@ -37,8 +37,8 @@ def candidate(config: object = THREE, *, slow_disk: bool = False) -> Host:
 # timeouts
 
 
-def test_every_timeout_is_drawn_anew() -> None:
-    """With a timeout drawn once per process, two servers could tie in every election for ever."""
+def test_election_timeout_is_rerandomized() -> None:
+    """If the timeout were chosen once per process, two servers could split the vote indefinitely."""
     host, settings = voter(), PLAIN
     drawn = []
     for _ in range(20):
@@ -49,14 +49,14 @@ def test_every_timeout_is_drawn_anew() -> None:
 
 
 @pytest.mark.parametrize(("members", "waits"), [("a", False), ("ab", True), ("abc", True)])
-def test_a_server_that_starts_waits_for_a_leader_if_there_can_be_another(members: str, *, waits: bool) -> None:
+def test_only_single_voter_campaigns_immediately_on_startup(members: str, *, waits: bool) -> None:
     host = Host("a", log_of(of(*members)), settings=PLAIN)
     assert (host.raft.deadline >= PLAIN.election_timeout_min_s) is waits
     host.wake()
     assert (host.raft.role == FOLLOWER) is waits
 
 
-def test_waking_early_does_nothing() -> None:
+def test_tick_before_deadline_is_noop() -> None:
     host = voter()
     host.time.now = host.raft.deadline - 0.001
     host.wake()
@@ -67,9 +67,9 @@ TIMER = [  # a message to a follower of b in term 2 that has not voted -> whethe
     (Append(2, "b", "a", 1, 0), True),
     (Append(2, "b", "a", 7, 2), True),  # refused: the logs differ
     (Append(1, "c", "a", 1, 0), False),
-    (ask("c", term=1), False),
-    (ask("c", term=3, last_index=0), False),  # refused: its log is behind
-    (ask("c", term=3), True),  # granted
+    (vote_request("c", term=1), False),
+    (vote_request("c", term=3, last_index=0), False),  # refused: its log is behind
+    (vote_request("c", term=3), True),  # granted
     (Vote(3, "c", "a", 1, 0, pre=True), False),
     (VoteReply(1, "c", "a", granted=True), False),
     (AppendReply(1, "c", "a", ok=True, index=1), False),
@@ -77,10 +77,12 @@ TIMER = [  # a message to a follower of b in term 2 that has not voted -> whethe
 
 
 @pytest.mark.parametrize(("message", "reset"), TIMER)
-def test_what_resets_the_election_timer(message: Message, reset: bool) -> None:
-    """A refused vote must not reset the timer: a server that cannot be elected would keep the others from standing. A
-    rejected Append must reset it, or a follower that is catching up would depose its leader. A granted vote must, too,
-    or the voter would compete with its candidate."""
+def test_election_timer_reset_by_message_type(message: Message, reset: bool) -> None:
+    """A rejected vote must not reset the timer, or an unelectable server could keep the others from campaigning.
+
+    A rejected Append must reset it, or a follower that is catching up would depose its leader. So must a granted vote,
+    or the voter would compete with its candidate.
+    """
     host = voter(hard=HardState(2))
     host.receive(Append(2, "b", "a", 1, 0))
     before = host.raft.deadline
@@ -89,9 +91,8 @@ def test_what_resets_the_election_timer(message: Message, reset: bool) -> None:
     assert (host.raft.deadline != before) is reset
 
 
-def test_a_deposed_leader_waits_a_whole_timeout() -> None:
-    """Its election timer is from before its own election. Without a reset it would campaign at once against the new
-    leader."""
+def test_deposed_leader_resets_election_timer() -> None:
+    """Its timer predates its election. Without a reset, it would immediately campaign against the new leader."""
     cluster = Cluster("a", "b", "c", settings=PLAIN)
     leader = cluster.elect("a")
     for _ in range(20):
@@ -110,13 +111,13 @@ HIGHER: list[Message] = [
     AppendReply(9, "b", "a", ok=True, index=1),
     AppendReply(9, "b", "a", ok=False, index=1),
     Append(9, "b", "a", 1, 0),
-    ask("b", term=9),
+    vote_request("b", term=9),
 ]
 
 
 @pytest.mark.parametrize("message", HIGHER)
 @pytest.mark.parametrize("role", [CANDIDATE, LEADER])
-def test_a_higher_term_in_any_message_ends_a_candidacy_or_a_leadership(role: str, message: Message) -> None:
+def test_higher_term_forces_step_down(role: str, message: Message) -> None:
     host = candidate()
     if role == LEADER:
         host.receive(VoteReply(1, "b", "a", granted=True))
@@ -126,15 +127,15 @@ def test_a_higher_term_in_any_message_ends_a_candidacy_or_a_leadership(role: str
     assert host.disk.hard.term == 9
 
 
-def test_a_candidate_follows_the_leader_of_its_own_term() -> None:
+def test_candidate_steps_down_for_leader_in_same_term() -> None:
     host = candidate()
     host.receive(Append(1, "c", "a", 1, 0))
     assert (host.raft.role, host.raft.term, host.raft.leader) == (FOLLOWER, 1, "c")
 
 
-def test_a_requests_lower_term_is_answered_with_ours() -> None:
+def test_stale_vote_request_is_rejected_with_current_term() -> None:
     host = voter(hard=HardState(5))
-    host.receive(ask("b", term=3))
+    host.receive(vote_request("b", term=3))
     reply = host.only(VoteReply)
     assert (reply.term, reply.granted) == (5, False)
 
@@ -146,72 +147,68 @@ def test_a_requests_lower_term_is_answered_with_ours() -> None:
 
 def test_one_vote_per_term() -> None:
     host = voter()
-    host.receive(ask("b"))
-    host.receive(ask("c"))
+    host.receive(vote_request("b"))
+    host.receive(vote_request("c"))
     assert [(reply.dst, reply.granted) for reply in host.took(VoteReply)] == [("b", True), ("c", False)]
-    host.receive(ask("c", term=2))
+    host.receive(vote_request("c", term=2))
     assert host.only(VoteReply).granted
 
 
-def test_a_vote_is_durable_before_the_candidate_hears_of_it() -> None:
+def test_vote_is_persisted_before_reply() -> None:
     """If the grant were sent before, the server could forget it in a crash and vote again."""
     host = voter(slow_disk=True)
-    host.receive(ask("b", term=4))
+    host.receive(vote_request("b", term=4))
     assert host.take() == []
     assert host.unsynced[0].hard == HardState(4, "b")
     host.sync()
     assert host.only(VoteReply).granted
     host.restart()
-    host.receive(ask("c", term=4))
+    host.receive(vote_request("c", term=4))
     host.sync()
     assert not host.only(VoteReply).granted
 
 
-def test_term_and_vote_are_one_record() -> None:
+def test_term_and_vote_are_written_atomically() -> None:
     """With two writes, a crash between them would leave the vote of the old term in the new one."""
     host = voter(slow_disk=True, hard=HardState(3, "c"))
-    host.receive(ask("b", term=4))
+    host.receive(vote_request("b", term=4))
     assert [write.hard for write in host.unsynced] == [HardState(4, "b")]
 
 
-def test_the_same_candidate_is_granted_again() -> None:
+def test_repeated_vote_request_is_granted() -> None:
     """If the first grant was lost, refusing the same candidate would cost a whole election."""
     host = voter()
-    host.receive(ask("b"), ask("b"))
+    host.receive(vote_request("b"), vote_request("b"))
     assert [reply.granted for reply in host.took(VoteReply)] == [True, True]
 
 
-def test_a_voter_that_knows_the_leader_of_the_term_votes_for_nobody_else() -> None:
+def test_vote_is_rejected_if_term_already_has_a_leader() -> None:
     host = voter()
     host.receive(Append(1, "b", "a", 1, 0))
     host.take()
-    host.receive(ask("c"))
+    host.receive(vote_request("c"))
     assert not host.only(VoteReply).granted
 
 
-def test_a_step_down_in_the_same_term_keeps_the_vote() -> None:
+@pytest.mark.parametrize(
+    "messages",
+    [[Append(1, "b", "a", 1, 0)], [VoteReply(1, id, "a", granted=False) for id in "bc"]],
+    ids=["new leader", "lost election"],
+)
+def test_a_step_down_in_the_same_term_keeps_the_vote(messages: list[Message]) -> None:
     """If a step-down cleared the vote, the server could vote for two leaders in one term."""
     host = candidate()
-    host.receive(Append(1, "b", "a", 1, 0))
+    host.receive(*messages)
     assert (host.raft.role, host.raft.vote) == (FOLLOWER, "a")
     host.take()
-    host.receive(ask("c"))
-    assert not host.only(VoteReply).granted
-
-
-def test_a_lost_election_keeps_the_vote() -> None:
-    host = candidate()
-    host.receive(VoteReply(1, "b", "a", granted=False), VoteReply(1, "c", "a", granted=False))
-    assert (host.raft.role, host.raft.vote) == (FOLLOWER, "a")
-    host.take()
-    host.receive(ask("c"))
+    host.receive(vote_request("c"))
     assert not host.only(VoteReply).granted
 
 
 # counting
 
 
-def test_an_election_is_won_by_a_majority_and_told_at_once() -> None:
+def test_candidate_wins_with_majority_and_sends_appends() -> None:
     host = candidate()
     assert [(vote.term, vote.dst, vote.last_index, vote.last_term) for vote in host.took(Vote)] == [
         (1, "b", 1, 0),
@@ -223,7 +220,7 @@ def test_an_election_is_won_by_a_majority_and_told_at_once() -> None:
     assert host.events[-1] == RoleChanged(LEADER, 1, "a")
 
 
-def test_votes_are_counted_by_voter() -> None:
+def test_duplicate_votes_count_once() -> None:
     """If replies were counted, a duplicated grant would make a leader with the votes of two servers of five."""
     host = candidate(FIVE)
     for _ in range(3):
@@ -233,14 +230,14 @@ def test_votes_are_counted_by_voter() -> None:
     assert host.raft.role == LEADER
 
 
-def test_votes_of_strangers_do_not_count() -> None:
+def test_non_member_votes_are_ignored() -> None:
     host = candidate(FIVE)
     for stranger in "xyz":
         host.receive(VoteReply(1, stranger, "a", granted=True))
     assert host.raft.role == CANDIDATE
 
 
-def test_votes_of_an_older_term_do_not_count() -> None:
+def test_stale_term_votes_are_ignored() -> None:
     """Late grants of the last election could make a second leader in this term."""
     host = candidate()
     host.time_out()
@@ -250,7 +247,7 @@ def test_votes_of_an_older_term_do_not_count() -> None:
     assert host.raft.role == LEADER
 
 
-def test_a_grant_stands_whatever_refusals_arrive_before_it() -> None:
+def test_granted_vote_overrides_earlier_rejection() -> None:
     """A voter that has granted its vote in term 2 refuses a late request of term 1, with term 2 in the reply. If this
     refusal arrives first, the grant must still count."""
     host, other = candidate(), voter("b")
@@ -263,7 +260,7 @@ def test_a_grant_stands_whatever_refusals_arrive_before_it() -> None:
     assert host.raft.role == LEADER
 
 
-def test_the_own_vote_counts_only_when_it_is_durable() -> None:
+def test_self_vote_counts_only_when_durable() -> None:
     """If it counted before, the candidate could forget it in a crash and vote for another in the same term."""
     host = candidate(slow_disk=True)
     host.receive(VoteReply(1, "b", "a", granted=True))
@@ -272,7 +269,7 @@ def test_the_own_vote_counts_only_when_it_is_durable() -> None:
     assert host.raft.role == LEADER
 
 
-def test_a_vote_of_a_lost_election_that_becomes_durable_late_does_not_count_for_the_next() -> None:
+def test_late_sync_of_self_vote_does_not_count_in_next_term() -> None:
     host = candidate(slow_disk=True)
     host.time_out()
     host.receive(VoteReply(2, "b", "a", granted=True))
@@ -282,7 +279,7 @@ def test_a_vote_of_a_lost_election_that_becomes_durable_late_does_not_count_for_
     assert host.raft.role == LEADER
 
 
-def test_a_vote_is_asked_for_only_with_what_a_crash_cannot_take_back() -> None:
+def test_vote_request_waits_for_log_and_term_to_be_durable() -> None:
     """If a vote request were sent before, the candidate could crash and repeat it in the same term with a shorter log.
     The votes for the first request would then elect a server that has lost a committed entry."""
     host = Host("a", log_of(THREE), settings=PLAIN, slow_disk=True)
@@ -298,7 +295,7 @@ def test_a_vote_is_asked_for_only_with_what_a_crash_cannot_take_back() -> None:
     assert [vote.last_index for vote in votes] == [len(host.disk.entries)] * 2
 
 
-def test_a_single_voter_elects_itself_but_not_before_its_vote_is_durable() -> None:
+def test_single_voter_becomes_leader_after_persisting_its_vote() -> None:
     host = Host("a", log_of(of("a")), slow_disk=True, settings=Settings())
     host.time_out()
     assert host.raft.role == CANDIDATE
@@ -325,14 +322,14 @@ def test_only_a_voter_campaigns(id: str, settings: Settings) -> None:
     assert (host.raft.role, host.raft.term, host.take()) == (FOLLOWER, 0, [])
 
 
-def test_a_server_without_a_log_waits_to_be_invited() -> None:
+def test_server_with_empty_log_does_not_campaign() -> None:
     host = Host("a", [])
     host.time_out()
     assert (host.raft.role, host.raft.term, host.take()) == (FOLLOWER, 0, [])
 
 
 @pytest.mark.parametrize("pre", [True, False])
-def test_who_believes_itself_no_voter_votes_all_the_same(pre: bool) -> None:
+def test_non_voter_grants_votes(pre: bool) -> None:
     """A server that has not received its promotion yet must vote: the others may need its vote to elect a leader."""
     host = Host("d", log_of(LISTENING), settings=PRE_VOTE)
     host.receive(Vote(3, "a", "d", 5, 2, pre=pre))
@@ -356,9 +353,7 @@ UP_TO_DATE = [  # the voter's log after the configuration at 1, the candidate's 
 
 @pytest.mark.parametrize(("terms", "last", "granted"), UP_TO_DATE)
 @pytest.mark.parametrize("pre", [False, True])
-def test_a_vote_goes_only_to_a_log_that_is_up_to_date(
-    terms: list[int], last: tuple[int, int], granted: bool, pre: bool
-) -> None:
+def test_vote_requires_up_to_date_log(terms: list[int], last: tuple[int, int], granted: bool, pre: bool) -> None:
     """If only the length counted, a server without committed entries could win. If term and index each had to be
     higher, no server might win."""
     host = Host("a", log_of(of("a", "b", "c"), *terms), settings=PLAIN)

@@ -26,7 +26,7 @@ def server(id: str = "a", *terms: int, hard: HardState | None = None, settings: 
 # pre-vote
 
 
-def test_a_pre_candidate_asks_without_touching_its_term() -> None:
+def test_pre_candidate_does_not_increment_term() -> None:
     host = server()
     host.time_out()
     assert (host.raft.role, host.raft.term, host.raft.vote) == (PRE_CANDIDATE, 0, None)
@@ -37,7 +37,7 @@ def test_a_pre_candidate_asks_without_touching_its_term() -> None:
     assert [(vote.term, vote.pre) for vote in host.took(Vote)] == [(1, False), (1, False)]
 
 
-def test_a_pre_vote_touches_neither_term_nor_vote() -> None:
+def test_pre_vote_does_not_change_term_or_vote() -> None:
     """A pre-vote must not be recorded: the server may have voted for another candidate in this term."""
     host = server(hard=HardState(2, "c"))
     host.receive(Vote(3, "b", "a", 1, 0, pre=True), Vote(3, "c", "a", 1, 0, pre=True))
@@ -61,7 +61,7 @@ PRE_VOTES = [  # asked at term 2 with the log 1 1: (term, last index, last term)
     ((3, 2, 1), (False, 2)),
     ((9, 2, 2), (True, 9)),
     ((2, 3, 1), (False, 2)),
-    ((1, 3, 1), (False, 2)),  # the reply has the voter's term, or a server with a lower one would ask for ever
+    ((1, 3, 1), (False, 2)),  # the reply has the voter's term, or a stale candidate would retry indefinitely
 ]
 
 
@@ -74,7 +74,7 @@ def test_pre_vote_table(asked: tuple[int, int, int], answer: tuple[bool, int]) -
     assert (reply.granted, reply.term, reply.pre) == (*answer, True)
 
 
-def test_a_server_with_the_better_log_and_the_lower_term_is_elected() -> None:
+def test_server_with_newest_log_and_lower_term_is_elected() -> None:
     """Requests of a lower term must be answered. Otherwise the server with the best log would never learn the higher
     term of the others, and no server could be elected."""
     cluster = Cluster("a", "b", "c", logs={"a": [1, 1]})
@@ -87,14 +87,14 @@ def test_a_server_with_the_better_log_and_the_lower_term_is_elected() -> None:
     cluster.elect("a")
 
 
-def test_a_leader_of_a_lower_term_is_told_so() -> None:
+def test_stale_append_is_rejected_with_current_term() -> None:
     host = server(hard=HardState(5))
     host.receive(Append(3, "b", "a", 1, 0))
     reply = host.only(AppendReply)
     assert (reply.term, reply.ok) == (5, False)
 
 
-def test_a_pre_candidate_believes_in_no_leader() -> None:
+def test_pre_candidate_clears_its_leader() -> None:
     """Pre-candidates that still follow a dead leader would refuse each other's pre-votes."""
     cluster = Cluster("a", "b", "c")
     cluster.elect("a")
@@ -105,7 +105,7 @@ def test_a_pre_candidate_believes_in_no_leader() -> None:
     assert cluster["b"].took(VoteReply)[-1].granted
 
 
-def test_late_refusals_of_a_pre_vote_spoil_one_more_pre_vote_at_most() -> None:
+def test_late_rejections_fail_at_most_one_more_pre_vote() -> None:
     """Replies that take longer than an election timeout count in the next pre-vote. Refusals end with the last leader:
     once the voters grant, late grants win as punctual ones do.
     """
@@ -120,7 +120,7 @@ def test_late_refusals_of_a_pre_vote_spoil_one_more_pre_vote_at_most() -> None:
     assert host.raft.role == CANDIDATE
 
 
-def test_a_refused_pre_candidate_rests_and_asks_again() -> None:
+def test_rejected_pre_candidate_retries_after_timeout() -> None:
     host = server()
     host.time_out()
     host.receive(VoteReply(0, "b", "a", granted=False, pre=True), VoteReply(0, "c", "a", granted=False, pre=True))
@@ -130,7 +130,7 @@ def test_a_refused_pre_candidate_rests_and_asks_again() -> None:
     assert len(host.took(Vote)) == 2
 
 
-def test_a_returning_server_with_nothing_new_does_not_raise_the_term() -> None:
+def test_rejoining_server_does_not_increase_term() -> None:
     """Without pre-vote, a server that was isolated would return with a high term and depose a working leader."""
     cluster = Cluster("a", "b", "c")
     leader = cluster.elect("a")
@@ -150,7 +150,7 @@ def test_a_returning_server_with_nothing_new_does_not_raise_the_term() -> None:
 # stickiness
 
 
-def test_a_follower_of_a_fresh_leader_refuses_and_keeps_its_term() -> None:
+def test_follower_with_active_leader_rejects_votes_and_keeps_term() -> None:
     """Taking over the higher term of the request would depose the leader, even without the vote."""
     host = server()
     host.receive(Append(1, "b", "a", 1, 0))
@@ -164,7 +164,7 @@ def test_a_follower_of_a_fresh_leader_refuses_and_keeps_its_term() -> None:
     assert host.only(VoteReply).granted
 
 
-def test_stickiness_ends_with_the_shortest_election_timeout() -> None:
+def test_stickiness_expires_after_minimum_election_timeout() -> None:
     host = server()
     host.receive(Append(1, "b", "a", 1, 0))
     host.take()
@@ -174,7 +174,7 @@ def test_stickiness_ends_with_the_shortest_election_timeout() -> None:
 
 
 @pytest.mark.parametrize(("check_quorum", "deposed"), [(True, False), (False, True)])
-def test_a_leader_refuses_only_if_it_resigns_by_itself(check_quorum: bool, deposed: bool) -> None:
+def test_leader_stickiness_requires_check_quorum(check_quorum: bool, deposed: bool) -> None:
     """A leader with stickiness but without check-quorum could neither commit nor be replaced."""
     cluster = Cluster("a", "b", "c", settings=Settings(check_quorum=check_quorum))
     leader = cluster.elect("a")
@@ -193,7 +193,7 @@ def silent_until(cluster: Cluster, leader: Host, time: float) -> None:
     cluster.time.now = time
 
 
-def test_a_leader_without_a_quorum_resigns_within_an_election_timeout() -> None:
+def test_leader_without_quorum_steps_down_within_election_timeout() -> None:
     cluster = Cluster("a", "b", "c")
     leader = cluster.elect("a")
     silent_until(cluster, leader, cluster.time.now + SETTINGS.election_timeout_max_s)
@@ -203,7 +203,7 @@ def test_a_leader_without_a_quorum_resigns_within_an_election_timeout() -> None:
     assert leader.raft.deadline >= leader.time.now + SETTINGS.election_timeout_min_s - 0.1
 
 
-def test_one_follower_of_two_is_a_quorum() -> None:
+def test_leader_keeps_quorum_with_one_of_two_followers() -> None:
     cluster = Cluster("a", "b", "c")
     leader = cluster.elect("a")
     cluster.down.add("c")
@@ -212,8 +212,8 @@ def test_one_follower_of_two_is_a_quorum() -> None:
     assert leader.raft.role == LEADER
 
 
-def test_a_delayed_answer_proves_nothing_about_the_present() -> None:
-    """Delayed replies must not count as new ones: the leader may have no followers any more."""
+def test_delayed_reply_does_not_satisfy_check_quorum() -> None:
+    """A delayed reply doesn't prove that the follower is still reachable."""
     cluster = Cluster("a", "b", "c")
     leader = cluster.elect("a")
     leader.time_out()
@@ -227,7 +227,7 @@ def test_a_delayed_answer_proves_nothing_about_the_present() -> None:
     assert leader.raft.role == FOLLOWER
 
 
-def test_an_old_leader_without_a_quorum_does_not_keep_the_bridge_loyal() -> None:
+def test_partially_connected_leader_does_not_block_election() -> None:
     """The old leader of five servers reaches only one, whose vote the other three need. With stickiness and without
     check-quorum, that one would stay with the old leader, and no other could be elected."""
     cluster = Cluster("a", "b", "c", "d", "old")

@@ -1,4 +1,4 @@
-"""Elections on slow disks, where the candidate's sync and a voter's sync happen one after the other."""
+"""Tests for elections on slow disks, where the candidate and the voter sync sequentially."""
 
 import pytest
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from hypothesis import example, given
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from raftsim.raft.change_ops import LEARNER, VOTER
@@ -20,6 +20,7 @@ from raftsim.raft.entry_serialization import (
 )
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, HardState
+from tests.hypothesis_profiles import scaled_examples
 
 names = st.text(min_size=1, max_size=6)
 configs = st.one_of(
@@ -31,6 +32,7 @@ configs = st.one_of(
     st.just(simple(of("a", "b"), [Change(LEARNER, "b", returning=True)])),
 )
 terms = st.integers(0, 1 << 62)
+hard_states = st.builds(HardState, terms, st.none() | names, st.booleans())
 entries = st.one_of(
     st.builds(Entry, terms, st.just(NOOP)),
     st.builds(Entry, terms, st.sampled_from([COMMAND, RESTORE_STEP]), st.binary(max_size=20)),
@@ -39,17 +41,17 @@ entries = st.one_of(
 
 
 @given(entries)
-def test_entries_come_back(entry: Entry) -> None:
+def test_entry_round_trip(entry: Entry) -> None:
     assert entry_from_plain(entry_to_plain(entry)) == entry
 
 
 @given(configs)
-def test_configurations_come_back(config: Config) -> None:
+def test_configuration_round_trip(config: Config) -> None:
     assert config_from_plain(config_to_plain(config)) == config
 
 
-@given(st.builds(HardState, terms, st.none() | names, st.booleans()))
-def test_vote_records_come_back(hard: HardState) -> None:
+@given(hard_states)
+def test_hard_state_round_trip(hard: HardState) -> None:
     assert hard_from_plain(hard_to_plain(hard)) == hard
 
 
@@ -65,12 +67,25 @@ nearly_configs = st.tuples(ids | anything, ids, ids, ids, st.booleans(), servers
 nearly_entries = st.tuples(st.integers(-1, 3), st.integers(-1, 4), nearly_configs | anything)
 
 
-@given(anything | nearly_entries | nearly_configs)
+@st.composite
+def with_one_field_replaced(draw: st.DrawFn) -> tuple[object, ...]:
+    """Replace a field in a valid plain form with another value's field, or with a scalar."""
+    valid = draw(
+        st.sampled_from([entries.map(entry_to_plain), configs.map(config_to_plain), hard_states.map(hard_to_plain)])
+    )
+    plain, other = draw(valid), draw(valid)
+    position = draw(st.integers(0, len(plain) - 1))
+    field = (draw(scalars),) if draw(st.booleans()) else other[position : position + 1]
+    return (*plain[:position], *field, *plain[position + 1 :])
+
+
+@settings(max_examples=scaled_examples(150))
+@given(with_one_field_replaced() | anything | nearly_entries | nearly_configs)
 @example((1, CONFIG, ("ab", (), (), (), False, (("a", "h:1"),))))
 @example((1, CONFIG, ((["a"],), (), (), (), False, ((["a"], "h:1"),))))
 @example((("a",), (), (), (), False, ("ab",)))
 @example((("a",), (), (), (), False, (("a", "h:1", "more"),)))
-def test_anything_else_is_a_violation(plain: Any) -> None:
+def test_arbitrary_input_round_trips_or_raises_protocol_violation(plain: Any) -> None:
     """Input that is accepted is a valid value: it converts back to the same plain form."""
     for read, write in (
         (entry_from_plain, entry_to_plain),
@@ -98,12 +113,12 @@ REFUSED = [
 
 
 @pytest.mark.parametrize("plain", REFUSED)
-def test_what_is_no_entry(plain: object) -> None:
+def test_malformed_entry_is_rejected(plain: object) -> None:
     with pytest.raises(ProtocolViolation):
         entry_from_plain(plain)
 
 
 @pytest.mark.parametrize("plain", [(), (1,), (-1, None), (1, b"a"), (1, 2), ("1", "a"), 7, None])
-def test_what_is_no_vote_record(plain: object) -> None:
+def test_malformed_hard_state_is_rejected(plain: object) -> None:
     with pytest.raises(ProtocolViolation):
         hard_from_plain(plain)

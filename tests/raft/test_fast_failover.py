@@ -38,7 +38,7 @@ def unreachable(host: Host, peer: str) -> None:
     host.turn()
 
 
-def test_the_leader_is_forgotten_and_an_election_is_near() -> None:
+def test_unreachable_leader_triggers_early_election() -> None:
     host = following()
     unreachable(host, "a")
     assert (host.raft.role, host.raft.leader, host.raft.term) == (FOLLOWER, None, 1)
@@ -47,7 +47,7 @@ def test_the_leader_is_forgotten_and_an_election_is_near() -> None:
     assert [(vote.pre, vote.force) for vote in host.took(Vote)] == [(True, False)] * 2
 
 
-def test_who_lost_the_leader_votes_for_another_at_once() -> None:
+def test_unreachable_leader_disables_stickiness() -> None:
     """Otherwise two followers of a dead leader would refuse each other's votes for a whole timeout."""
     for pre in (True, False):
         host = following()
@@ -57,22 +57,22 @@ def test_who_lost_the_leader_votes_for_another_at_once() -> None:
 
 
 @pytest.mark.parametrize("peer", ["c", "d", "stranger", "b"])
-def test_only_the_leader_counts(peer: str) -> None:
+def test_unreachable_non_leader_is_ignored(peer: str) -> None:
     host = following()
     deadline = host.raft.deadline
     unreachable(host, peer)
     assert (host.raft.leader, host.raft.deadline) == ("a", deadline)
 
 
-def test_a_timer_that_fires_sooner_is_not_put_off() -> None:
+def test_earlier_election_deadline_is_kept() -> None:
     host = following()
     host.raft.election_deadline = host.time.now
     unreachable(host, "a")
     assert host.raft.deadline == host.time.now
 
 
-def test_only_a_follower_minds() -> None:
-    """A candidate goes on with its election when it learns that its former leader has ended."""
+def test_candidate_ignores_unreachable_leader() -> None:
+    """A candidate continues its election when it learns that its former leader has exited."""
     host = following()
     host.time_out()
     deadline = host.raft.deadline
@@ -85,7 +85,7 @@ def test_only_a_follower_minds() -> None:
 
 
 @pytest.mark.parametrize("ended", [True, False])
-def test_a_candidate_tries_again_soon_if_another_one_got_a_vote(ended: bool) -> None:
+def test_candidate_retries_early_after_split_vote(ended: bool) -> None:
     """Else a split vote after the end of a leader would cost a whole timeout."""
     host = following()
     if ended:
@@ -98,7 +98,7 @@ def test_a_candidate_tries_again_soon_if_another_one_got_a_vote(ended: bool) -> 
     assert (least <= host.raft.deadline - host.time.now <= most) is ended
 
 
-def test_the_delay_before_a_retry_doubles_until_the_election_timeout_comes_first() -> None:
+def test_retry_delay_doubles_up_to_election_timeout() -> None:
     host = following()
     unreachable(host, "a")
     delays = []
@@ -111,7 +111,7 @@ def test_the_delay_before_a_retry_doubles_until_the_election_timeout_comes_first
     assert all(SETTINGS.election_timeout_min_s <= delay <= SETTINGS.election_timeout_max_s for delay in delays[4:])
 
 
-def test_a_follower_that_grants_a_pre_vote_waits_for_its_ordinary_timeout() -> None:
+def test_granting_pre_vote_restores_normal_timeout() -> None:
     host = following()
     timeout = host.raft.timeout_deadline
     unreachable(host, "a")
@@ -124,9 +124,7 @@ def test_a_follower_that_grants_a_pre_vote_waits_for_its_ordinary_timeout() -> N
     ("id", "rival", "rival_last_index", "role"),
     [("b", "c", 1, PRE_CANDIDATE), ("c", "b", 1, FOLLOWER), ("b", "c", 2, FOLLOWER), ("c", "b", 0, PRE_CANDIDATE)],
 )
-def test_of_two_pre_candidates_the_older_log_yields_or_else_the_higher_id(
-    id: str, rival: str, rival_last_index: int, role: str
-) -> None:
+def test_pre_candidate_tie_is_broken_by_log_then_id(id: str, rival: str, rival_last_index: int, role: str) -> None:
     host = following(id)
     unreachable(host, "a")
     host.time_out()
@@ -149,7 +147,7 @@ def test_fast_failover_is_not_slower_than_the_timeout_at_any_delay(servers: int,
     assert max(fast) <= median(plain)  # virtual time
 
 
-def test_a_leader_does_not_mind() -> None:
+def test_leader_ignores_unreachable_peers() -> None:
     _, leader = settled("a", "b", "c")
     deadline = leader.raft.deadline
     for peer in "abc":
@@ -157,7 +155,7 @@ def test_a_leader_does_not_mind() -> None:
     assert (leader.raft.role, leader.raft.deadline, leader.take()) == (LEADER, deadline, [])
 
 
-def test_it_can_be_turned_off() -> None:
+def test_fast_failover_can_be_disabled() -> None:
     host = following(settings=Settings(fast_failover=False))
     deadline = host.raft.deadline
     unreachable(host, "a")
@@ -166,7 +164,7 @@ def test_it_can_be_turned_off() -> None:
     assert not host.only(VoteReply).granted
 
 
-def test_a_non_voter_forgets_the_leader_but_does_not_campaign() -> None:
+def test_non_voter_clears_leader_without_campaigning() -> None:
     host = following("d")
     unreachable(host, "a")
     host.time_out()
@@ -176,7 +174,7 @@ def test_a_non_voter_forgets_the_leader_but_does_not_campaign() -> None:
 # a follower that only lost its own link
 
 
-def test_a_live_leader_takes_it_back_and_nobody_else_has_moved() -> None:
+def test_false_alarm_does_not_change_leader_or_term() -> None:
     cluster, leader = settled("a", "b", "c")
     cluster.beat("a")
     unreachable(cluster["b"], "a")
@@ -191,8 +189,8 @@ def test_a_live_leader_takes_it_back_and_nobody_else_has_moved() -> None:
     assert not {event.term for id in "abc" for event in cluster[id].events if hasattr(event, "term")} - {0, 1}
 
 
-def test_who_stays_without_the_leader_disturbs_nobody() -> None:
-    """Its link with the leader is cut for good in both directions. It asks for pre-votes again and again, in vain."""
+def test_follower_partitioned_from_leader_does_not_disrupt_cluster() -> None:
+    """Its link to the leader stays down in both directions, so all its pre-votes fail."""
     cluster, leader = settled("a", "b", "c")
     cluster.blocked = {("a", "b"), ("b", "a")}
     unreachable(cluster["b"], "a")
@@ -208,7 +206,7 @@ def test_who_stays_without_the_leader_disturbs_nobody() -> None:
 
 
 @pytest.mark.parametrize("first", ["b", "c"])
-def test_two_followers_at_once_elect_one(first: str) -> None:
+def test_simultaneous_candidates_elect_one_leader(first: str) -> None:
     """Both ask for votes at the same time. Their votes may split once, then one of them is elected."""
     cluster, _ = settled("a", "b", "c")
     cluster.beat("a")
@@ -226,7 +224,7 @@ def test_two_followers_at_once_elect_one(first: str) -> None:
     assert {cluster.raft(id).leader for id in "bc"} == {leader}
 
 
-def test_the_first_to_ask_is_elected() -> None:
+def test_first_candidate_is_elected() -> None:
     cluster, _ = settled("a", "b", "c", "d", "e")
     cluster.down.add("a")
     for id in "bcde":
@@ -240,7 +238,7 @@ def test_the_first_to_ask_is_elected() -> None:
     assert {cluster.raft(id).leader for id in "bcde"} == {first}
 
 
-def test_delays_differ_so_that_the_followers_do_not_tie_for_ever() -> None:
+def test_failover_delay_is_rerandomized() -> None:
     delays = set()
     host = following()
     for _ in range(20):
@@ -250,7 +248,7 @@ def test_delays_differ_so_that_the_followers_do_not_tie_for_ever() -> None:
     assert len(delays) == 20
 
 
-def test_the_first_to_notice_is_elected_if_only_its_log_is_complete() -> None:
+def test_rejected_candidate_with_newest_log_retries_and_wins() -> None:
     """c still hears the leader when b asks, and b has a newer log when c asks. Neither waits for a timeout."""
     cluster, leader = settled("a", "b", "c")
     cluster.beat("a")
@@ -270,7 +268,7 @@ def test_the_first_to_notice_is_elected_if_only_its_log_is_complete() -> None:
     assert cluster.time.now < gone + SETTINGS.election_timeout_min_s
 
 
-def test_a_server_that_only_lost_its_own_link_soon_asks_as_rarely_as_others() -> None:
+def test_partitioned_follower_falls_back_to_normal_timeout() -> None:
     cluster, _ = settled("a", "b", "c")
     cluster.beat("a")
     cluster.blocked = {("a", "b"), ("b", "a")}

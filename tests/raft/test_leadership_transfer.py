@@ -29,7 +29,7 @@ def refusal(host: Host, target: str | None) -> str:
     return rejected.value.reason
 
 
-def proposal_is_refused(host: Host) -> bool:
+def proposal_is_rejected(host: Host) -> bool:
     try:
         host.propose(b"x")
     except Rejected as rejected:
@@ -37,7 +37,7 @@ def proposal_is_refused(host: Host) -> bool:
     return False
 
 
-def told(host: Host) -> list[str]:
+def timeout_now_recipients(host: Host) -> list[str]:
     """The servers that were sent a TimeoutNow since the last call."""
     return [message.dst for message in host.took(TimeoutNow)]
 
@@ -46,7 +46,7 @@ def told(host: Host) -> list[str]:
 
 
 @pytest.mark.parametrize("target", ["b", "c"])
-def test_a_named_voter_leads_at_once(target: str) -> None:
+def test_transfer_to_specified_voter_is_immediate(target: str) -> None:
     cluster, leader = settled("a", "b", "c")
     began = cluster.time.now
     assert transfer(leader, target) == target
@@ -65,7 +65,7 @@ BEST = [  # the match indexes of b and c, of six entries; the server that was he
 
 
 @pytest.mark.parametrize(("held", "heard", "best"), BEST)
-def test_by_default_to_the_voter_that_holds_most_of_the_log(held: tuple[int, int], heard: str, best: str) -> None:
+def test_default_target_is_most_up_to_date_voter(held: tuple[int, int], heard: str, best: str) -> None:
     cluster, leader = settled("a", "b", "c")
     cluster.down = {"b", "c"}
     leader.propose(*[b"x"] * 4)
@@ -75,20 +75,20 @@ def test_by_default_to_the_voter_that_holds_most_of_the_log(held: tuple[int, int
     assert transfer(leader) == best
 
 
-NOBODY = [("d", NOT_A_VOTER), ("stranger", NOT_A_VOTER), ("a", NOT_A_VOTER)]
+INVALID_TARGETS = [("d", NOT_A_VOTER), ("stranger", NOT_A_VOTER), ("a", NOT_A_VOTER)]
 
 
-@pytest.mark.parametrize(("target", "reason"), NOBODY)
-def test_never_to_a_non_voter_a_stranger_or_oneself(target: str, reason: str) -> None:
+@pytest.mark.parametrize(("target", "reason"), INVALID_TARGETS)
+def test_transfer_to_non_voter_non_member_or_self_is_rejected(target: str, reason: str) -> None:
     """A non-voter that starts an election could become a leader that is no voter of the configuration."""
     cluster, leader = settled("a", "b", "c", "d", config=simple(THREE, [listen("d")]))
     assert refusal(leader, target) == reason
     cluster.run()
-    assert not proposal_is_refused(leader)
-    assert told(leader) == []
+    assert not proposal_is_rejected(leader)
+    assert timeout_now_recipients(leader) == []
 
 
-def test_by_default_never_to_a_non_voter_even_if_it_alone_has_caught_up() -> None:
+def test_default_target_is_never_a_non_voter() -> None:
     cluster, leader = settled("a", "b", "c", "d", config=simple(THREE, [listen("d")]))
     cluster.down = {"b", "c"}
     leader.propose(b"x")
@@ -97,12 +97,12 @@ def test_by_default_never_to_a_non_voter_even_if_it_alone_has_caught_up() -> Non
     assert transfer(leader) in "bc"
 
 
-def test_a_leader_alone_has_nobody_to_hand_over_to() -> None:
+def test_single_voter_has_no_transfer_target() -> None:
     _, leader = settled("a", "b", config=simple(of("a"), [listen("b")]))
     assert refusal(leader, None) == NO_TARGET
 
 
-def test_only_a_leader_hands_over_and_to_one_at_a_time() -> None:
+def test_transfer_is_rejected_on_follower_or_during_another_transfer() -> None:
     cluster, leader = settled("a", "b", "c")
     with pytest.raises(NotLeader):
         cluster["b"].raft.transfer("c", 0.0)
@@ -115,7 +115,7 @@ def test_only_a_leader_hands_over_and_to_one_at_a_time() -> None:
 # the log first
 
 
-def test_a_target_that_lags_gets_the_log_first() -> None:
+def test_lagging_target_catches_up_first() -> None:
     """A target that starts its election before its log is complete loses it."""
     cluster, leader = settled("a", "b", "c")
     cluster.blocked = {("a", "b")}
@@ -124,25 +124,25 @@ def test_a_target_that_lags_gets_the_log_first() -> None:
     cluster.run()
     cluster.blocked.clear()
     transfer(leader, "b")
-    assert told(leader) == []
+    assert timeout_now_recipients(leader) == []
     cluster.beat("a")
     assert (cluster.raft("b").role, terms_of(cluster.raft("b"))) == (LEADER, [0, 1, 1, 1, 2])
 
 
-def test_a_target_that_has_the_log_in_memory_only_is_not_told_yet() -> None:
+def test_timeout_now_waits_for_target_to_sync() -> None:
     cluster, leader = settled("a", "b", "c")
     cluster["b"].slow_disk = True
     leader.propose(b"1")
     cluster.run()
     transfer(leader, "b")
-    assert told(leader) == []
+    assert timeout_now_recipients(leader) == []
     cluster["b"].sync()
     cluster.collect()
     cluster.deliver(lambda message: isinstance(message, AppendReply))
-    assert told(leader) == ["b"]
+    assert timeout_now_recipients(leader) == ["b"]
 
 
-def test_a_target_that_has_just_started_is_found_and_fed() -> None:
+def test_transfer_to_restarted_target() -> None:
     cluster, leader = settled("a", "b", "c")
     cluster.down.add("b")
     leader.propose(b"1")
@@ -154,7 +154,7 @@ def test_a_target_that_has_just_started_is_found_and_fed() -> None:
     assert (cluster.raft("b").role, cluster["b"].state) == (LEADER, [b"1"])
 
 
-def test_a_target_that_is_behind_the_log_gets_the_snapshot_first() -> None:
+def test_target_behind_compacted_log_receives_snapshot_first() -> None:
     cluster, leader = settled("a", "b", "c")
     cluster.down.add("b")
     leader.propose(b"1", b"2")
@@ -170,21 +170,21 @@ def test_a_target_that_is_behind_the_log_gets_the_snapshot_first() -> None:
 # during a transfer
 
 
-def test_nothing_new_enters_the_log_meanwhile() -> None:
+def test_proposals_and_changes_are_rejected_during_transfer() -> None:
     """If proposals were accepted during a transfer, the log of the target might never be complete."""
     cluster, leader = settled("a", "b", "c")
     cluster.down.add("b")
     transfer(leader, "b")
     last = leader.raft.log.last_index
-    assert proposal_is_refused(leader)
+    assert proposal_is_rejected(leader)
     assert rejection(leader, remove("c")) == TRANSFER_IN_PROGRESS
     assert not leader.raft.open_to_change
     cluster.beat("a")
-    assert proposal_is_refused(leader)
+    assert proposal_is_rejected(leader)
     assert leader.raft.log.last_index == last
 
 
-def test_a_joint_configuration_is_not_left_meanwhile_but_afterwards() -> None:
+def test_leaving_joint_configuration_is_deferred_during_transfer() -> None:
     """Leaving the joint configuration appends an entry, which a target that starts its election now would lack."""
     cluster, leader = settled("a", "b", "c", "d", "e", config=simple(THREE, [listen("d"), listen("e")]))
     index = change(leader, remove("b"), remove("c"), add("d"), add("e"))
@@ -206,7 +206,7 @@ def test_the_next_leader_leaves_a_joint_configuration() -> None:
     assert cluster.raft("d").config_index == cluster.raft("d").commit
 
 
-def test_a_new_leader_leaves_it_only_after_a_commit_of_its_own_term() -> None:
+def test_new_leader_leaves_joint_configuration_only_after_first_commit() -> None:
     """Before that, a configuration that it does not know may be committed. A failed transfer is no reason to hurry."""
     config = simple(THREE, [listen("d"), listen("e")])
     cluster, old = settled("a", "b", "c", "d", "e", config=config, settings=Settings(check_quorum=False))
@@ -233,7 +233,7 @@ def test_a_new_leader_leaves_it_only_after_a_commit_of_its_own_term() -> None:
     assert (new.raft.config.joint, new.raft.open_to_change) == (False, True)
 
 
-def test_reads_go_on_meanwhile() -> None:
+def test_reads_are_served_during_transfer() -> None:
     cluster, leader = settled("a", "b", "c")
     cluster.down.add("b")
     transfer(leader, "b")
@@ -245,30 +245,30 @@ def test_reads_go_on_meanwhile() -> None:
 # how it ends
 
 
-def test_a_transfer_that_fails_is_given_up_after_an_election_timeout() -> None:
-    """If a transfer to a dead server were never given up, the leader would refuse all proposals for ever."""
+def test_transfer_is_aborted_after_election_timeout() -> None:
+    """If a transfer to a dead server were never aborted, the leader would reject proposals indefinitely."""
     cluster, leader = settled("a", "b", "c")
     cluster.down.add("b")
     transfer(leader, "b")
     end = cluster.time.now + SETTINGS.election_timeout_max_s
     while cluster.time.now + SETTINGS.heartbeat_interval_s < end:
         cluster.beat("a")
-        assert proposal_is_refused(leader)
+        assert proposal_is_rejected(leader)
     cluster.beat("a")
     cluster.beat("a")
     assert (leader.raft.role, leader.raft.term, leader.raft.transfer_target) == (LEADER, 1, None)
-    assert not proposal_is_refused(leader)
+    assert not proposal_is_rejected(leader)
     assert leader.raft.open_to_change
     cluster.run()
     leader.take()
     cluster.beat("a")
-    assert told(leader) == []
+    assert timeout_now_recipients(leader) == []
     assert transfer(leader, "c") == "c"
     cluster.run()
     assert cluster.raft("c").role == LEADER
 
 
-def test_nobody_is_told_to_stand_when_the_time_is_up() -> None:
+def test_timeout_now_is_not_sent_after_deadline() -> None:
     """After a pause the leader gives up and accepts proposals in one turn. A TimeoutNow then would come too late."""
     cluster, leader = settled("a", "b", "c")
     cluster.down.add("b")
@@ -277,21 +277,21 @@ def test_nobody_is_told_to_stand_when_the_time_is_up() -> None:
     transfer(leader, "b")
     cluster.time.now = leader.raft.transfer_deadline
     leader.receive(AppendReply(1, "b", "a", ok=True, index=leader.raft.log.last_index, round=leader.raft.round))
-    assert told(leader) == []
+    assert timeout_now_recipients(leader) == []
 
 
-def test_leadership_lost_ends_it_and_the_next_time_is_a_new_one() -> None:
+def test_step_down_clears_transfer() -> None:
     cluster, leader = settled("a", "b", "c")
     transfer(leader, "b")
     cluster.run()
     assert (leader.raft.role, leader.raft.transfer_target) == (FOLLOWER, None)
     cluster.elect("a")
-    assert not proposal_is_refused(leader)
+    assert not proposal_is_rejected(leader)
 
 
 # the target receives a TimeoutNow and asks the others for their votes
 
-WORDS = [  # (term of the TimeoutNow, id of the receiver) -> whether it starts an election
+TIMEOUT_NOW_CASES = [  # (term of the TimeoutNow, id of the receiver) -> whether it starts an election
     (3, "b", True),
     (4, "b", True),
     (2, "b", False),  # of an earlier term
@@ -300,28 +300,28 @@ WORDS = [  # (term of the TimeoutNow, id of the receiver) -> whether it starts a
 ]
 
 
-@pytest.mark.parametrize(("term", "id", "stands"), WORDS)
-def test_who_stands_at_the_word(term: int, id: str, stands: bool) -> None:
+@pytest.mark.parametrize(("term", "id", "campaigns"), TIMEOUT_NOW_CASES)
+def test_timeout_now_requires_voter_and_current_term(term: int, id: str, campaigns: bool) -> None:
     host = Host(id, log_of(simple(THREE, [listen("d")])), hard=HardState(3))
     host.receive(TimeoutNow(term, "a", id))
-    assert (host.raft.role == CANDIDATE) is stands
-    assert host.raft.term == (max(3, term) + 1 if stands else 3)
-    assert bool(host.took(Vote)) is stands
+    assert (host.raft.role == CANDIDATE) is campaigns
+    assert host.raft.term == (max(3, term) + 1 if campaigns else 3)
+    assert bool(host.took(Vote)) is campaigns
 
 
-def test_a_leader_told_to_stand_goes_on_leading() -> None:
+def test_leader_ignores_timeout_now() -> None:
     _, leader = settled("a", "b", "c")
     leader.receive(TimeoutNow(1, "b", "a"))
     assert (leader.raft.role, leader.raft.term) == (LEADER, 1)
 
 
-def test_the_target_asks_with_force_and_without_a_pre_vote() -> None:
+def test_target_skips_pre_vote_and_forces_election() -> None:
     """Servers that still hear the old leader would refuse a pre-vote, and a vote request without `force`."""
     cluster, leader = settled("a", "b", "c")
     leader.raft.transfer("b", leader.time.now)
     leader.turn()
-    (word,) = leader.took(TimeoutNow)
-    cluster["b"].receive(word)
+    (timeout_now,) = leader.took(TimeoutNow)
+    cluster["b"].receive(timeout_now)
     asked = cluster["b"].took(Vote)
     assert [(vote.dst, vote.term, vote.pre, vote.force) for vote in asked] == [
         ("a", 2, False, True),
@@ -343,14 +343,14 @@ def test_force_does_not_outlive_the_transfer() -> None:
     cluster.down = {"a", "c"}
     leader.raft.transfer("b", leader.time.now)
     leader.turn()
-    (word,) = leader.took(TimeoutNow)
-    cluster["b"].receive(word)
+    (timeout_now,) = leader.took(TimeoutNow)
+    cluster["b"].receive(timeout_now)
     cluster["b"].take()
     cluster["b"].time_out()
     assert [(vote.pre, vote.force) for vote in cluster["b"].took(Vote)] == [(True, False)] * 2
 
 
-def test_an_append_of_the_old_leader_does_not_stop_the_candidate() -> None:
+def test_stale_append_does_not_abort_targets_election() -> None:
     """A late heartbeat must not make the target a follower again: the cluster would wait for an election timeout."""
     cluster, leader = settled("a", "b", "c")
     leader.raft.transfer("b", leader.time.now)
@@ -365,7 +365,7 @@ def test_an_append_of_the_old_leader_does_not_stop_the_candidate() -> None:
     assert cluster.raft("b").role == LEADER
 
 
-def test_the_word_is_repeated_with_every_heartbeat() -> None:
+def test_timeout_now_is_resent_with_every_heartbeat() -> None:
     """If a lost TimeoutNow were not repeated, no proposals would be accepted for a whole election timeout."""
     cluster, leader = settled("a", "b", "c")
     leader.raft.transfer("b", leader.time.now)
@@ -377,14 +377,14 @@ def test_the_word_is_repeated_with_every_heartbeat() -> None:
     assert cluster.raft("b").role == LEADER
 
 
-def test_the_word_said_twice_makes_one_election() -> None:
+def test_duplicate_timeout_now_starts_one_election() -> None:
     cluster, leader = settled("a", "b", "c")
     leader.raft.transfer("b", leader.time.now)
     leader.turn()
-    (word,) = leader.took(TimeoutNow)
-    cluster["b"].receive(word)
-    cluster["b"].receive(word)
+    (timeout_now,) = leader.took(TimeoutNow)
+    cluster["b"].receive(timeout_now)
+    cluster["b"].receive(timeout_now)
     assert (cluster.raft("b").role, cluster.raft("b").term) == (CANDIDATE, 2)
     cluster.run()
-    cluster["b"].receive(word)
+    cluster["b"].receive(timeout_now)
     assert (cluster.raft("b").role, cluster.raft("b").term) == (LEADER, 2)

@@ -1,4 +1,4 @@
-"""Tests for leases (dissertation 6.4.1): after a recent reply from a quorum, reads need no extra round."""
+"""Tests for leases (dissertation 6.4.1), which let reads skip a round after a recent reply from a quorum."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ LEASE_S = 0.4
 PROMISE_S = LEASED.election_timeout_min_s
 
 
-def is_answered_at_once(host: Host) -> bool:
+def serves_lease_read(host: Host) -> bool:
     """Request a read, and return whether it was served without a round."""
     round = host.raft.round
     host.reads.clear()
@@ -31,7 +31,7 @@ def is_answered_at_once(host: Host) -> bool:
     return bool(host.reads)
 
 
-def begin_round(host: Host) -> int:
+def start_round(host: Host) -> int:
     """Start a round and return its number."""
     host.time_out()
     host.take()
@@ -45,11 +45,11 @@ def leading(*ids: str) -> Host:
     cluster.time.now += 1.0
     host.wake()
     host.take()
-    assert not is_answered_at_once(host)
+    assert not serves_lease_read(host)
     return host
 
 
-def answer(src: str, round: int, *, ok: bool = True) -> AppendReply:
+def reply(src: str, round: int, *, ok: bool = True) -> AppendReply:
     return AppendReply(1, src, "a", ok=ok, index=2, round=round)
 
 
@@ -75,32 +75,32 @@ def test_quorum_of_replies_grants_a_lease(ids: str, answering: str, lease: bool)
         _, host = settled("a", settings=LEASED)
     else:
         host = leading(*ids)
-    round = begin_round(host)
-    host.receive(*[answer(src, round) for src in answering])
-    assert is_answered_at_once(host) is lease
+    round = start_round(host)
+    host.receive(*[reply(src, round) for src in answering])
+    assert serves_lease_read(host) is lease
 
 
 def test_wiped_server_does_not_count_toward_a_lease() -> None:
     """A server that lost its disk has no record of hearing from the leader, so it may vote for another server."""
     host = leading("a", "b", "c")
-    lost = replace(answer("b", begin_round(host)), incarnation=7)
+    lost = replace(reply("b", start_round(host)), incarnation=7)
     host.receive(lost)
-    assert not is_answered_at_once(host)
-    host.receive(answer("c", begin_round(host)))
-    assert is_answered_at_once(host)
+    assert not serves_lease_read(host)
+    host.receive(reply("c", start_round(host)))
+    assert serves_lease_read(host)
 
 
 @pytest.mark.parametrize("ok", [True, False])
 def test_rejected_append_counts_as_a_reply(ok: bool) -> None:
     host = leading("a", "b", "c")
-    host.receive(answer("b", begin_round(host), ok=ok))
-    assert is_answered_at_once(host)
+    host.receive(reply("b", start_round(host), ok=ok))
+    assert serves_lease_read(host)
 
 
 def test_snapshot_chunk_reply_counts_as_a_reply() -> None:
     host = leading("a", "b", "c")
-    host.receive(InstallReply(1, "b", "a", 2, 0, done=False, round=begin_round(host)))
-    assert is_answered_at_once(host)
+    host.receive(InstallReply(1, "b", "a", 2, 0, done=False, round=start_round(host)))
+    assert serves_lease_read(host)
 
 
 AGES = [(0.0, True), (0.2, True), (0.399, True), (0.4, False), (0.6, False), (2.0, False)]  # age of round -> lease
@@ -111,34 +111,34 @@ AGES = [(0.0, True), (0.2, True), (0.399, True), (0.4, False), (0.6, False), (2.
 def test_lease_starts_at_the_start_of_the_round(age_s: float, answered_after_s: float, lease: bool) -> None:
     """A lease measured from the replies would outlast the voters' wait by one round trip."""
     host = leading("a", "b", "c")
-    round = begin_round(host)
+    round = start_round(host)
     began = host.time.now
     host.time.now = began + min(answered_after_s, age_s)
-    host.receive(answer("b", round))
+    host.receive(reply("b", round))
     host.time.now = began + age_s
-    assert is_answered_at_once(host) is lease
+    assert serves_lease_read(host) is lease
 
 
 def test_oldest_contact_in_the_quorum_determines_the_lease() -> None:
     host = leading("a", "b", "c", "d", "e")
-    first = begin_round(host)
+    first = start_round(host)
     began = host.time.now
-    host.receive(answer("b", first), answer("c", first))
-    second = begin_round(host)
-    host.receive(answer("b", second))
+    host.receive(reply("b", first), reply("c", first))
+    second = start_round(host)
+    host.receive(reply("b", second))
     host.time.now = began + LEASE_S
-    assert not is_answered_at_once(host)
-    host.receive(answer("e", second))
-    assert is_answered_at_once(host)
+    assert not serves_lease_read(host)
+    host.receive(reply("e", second))
+    assert serves_lease_read(host)
 
 
 def test_slow_reply_grants_no_lease() -> None:
     host = leading("a", "b", "c")
-    round = begin_round(host)
+    round = start_round(host)
     host.time.now += 2.0
     host.wake()
-    host.receive(answer("b", round))
-    assert not is_answered_at_once(host)
+    host.receive(reply("b", round))
+    assert not serves_lease_read(host)
 
 
 DRIFTS = [(0.01, 0.5 / 1.01), (0.25, 0.4), (1.0, 0.25), (3.0, 0.125)]
@@ -150,10 +150,10 @@ def test_more_clock_drift_shortens_the_lease(drift: float, lease_s: float) -> No
     assert replace(LEASED, max_clock_drift=drift).scaled(5).lease_s == pytest.approx(5 * lease_s)
 
 
-def test_without_the_setting_every_read_costs_a_round() -> None:
+def test_leases_are_disabled_by_default() -> None:
     _, host = settled("a", "b", "c")
     assert not Settings().lease_reads
-    assert not is_answered_at_once(host)
+    assert not serves_lease_read(host)
 
 
 # no lease
@@ -164,7 +164,7 @@ def test_votes_do_not_grant_a_lease() -> None:
     cluster = Cluster("a", "b", "c", settings=LEASED)
     host = cluster.elect("a")
     assert host.raft.ready
-    assert not is_answered_at_once(host)
+    assert not serves_lease_read(host)
 
 
 def test_new_member_that_has_not_replied_does_not_count() -> None:
@@ -175,7 +175,7 @@ def test_new_member_that_has_not_replied_does_not_count() -> None:
     host.raft.progress["c"].catch_up.last_was_short = True
     assert host.raft.progress["c"].contact == host.time.now
     change(host, add("c"))
-    assert not is_answered_at_once(host)
+    assert not serves_lease_read(host)
 
 
 HALVES = [("bc", False), ("de", False), ("b", False), ("bd", True)]  # servers that replied -> a lease
@@ -190,8 +190,8 @@ def test_both_halves_of_a_joint_configuration_must_reply(answering: str, lease: 
     host.time.now += 1.0
     host.wake()
     host.take()
-    host.receive(*[answer(src, host.raft.round) for src in answering])
-    assert is_answered_at_once(host) is lease
+    host.receive(*[reply(src, host.raft.round) for src in answering])
+    assert serves_lease_read(host) is lease
 
 
 def test_no_lease_before_the_first_commit_of_the_term() -> None:
@@ -204,14 +204,14 @@ def test_no_lease_before_the_first_commit_of_the_term() -> None:
     cluster.run()
     host.receive(VoteReply(1, "b", "a", granted=True, pre=True), VoteReply(1, "b", "a", granted=True))
     assert host.raft.role == LEADER
-    round = begin_round(host)
+    round = start_round(host)
     host.receive(AppendReply(1, "b", "a", ok=False, index=1, round=round))
-    assert not is_answered_at_once(host)
+    assert not serves_lease_read(host)
 
 
 def test_no_lease_for_a_leader_deposed_in_the_same_turn() -> None:
     host = leading("a", "b", "c")
-    host.receive(answer("b", begin_round(host)))
+    host.receive(reply("b", start_round(host)))
     host.reads.clear()
     host.raft.read(7)
     host.receive(AppendReply(2, "c", "a", ok=False, index=2))
@@ -224,14 +224,14 @@ def test_no_lease_for_a_leader_deposed_in_the_same_turn() -> None:
 def test_no_lease_for_the_rest_of_the_term_after_timeout_now() -> None:
     """This applies even to a failed transfer, because TimeoutNow may arrive late and its election ignores leases."""
     cluster, host = settled("a", "b", "c", settings=LEASED)
-    assert is_answered_at_once(host)
+    assert serves_lease_read(host)
     cluster.blocked = {("a", "c")}
     host.raft.transfer("c", host.time.now)
-    assert not is_answered_at_once(host)
+    assert not serves_lease_read(host)
     for _ in range(20):
         cluster.beat("a")
     assert host.raft.transfer_target is None
-    assert not is_answered_at_once(host)
+    assert not serves_lease_read(host)
 
 
 def test_the_next_term_has_leases_again() -> None:
@@ -241,10 +241,10 @@ def test_the_next_term_has_leases_again() -> None:
     cluster.run()
     assert cluster.raft("c").role == LEADER
     cluster.beat("c")
-    assert is_answered_at_once(cluster["c"])
+    assert serves_lease_read(cluster["c"])
     cluster.elect("a")
     cluster.beat("a")
-    assert is_answered_at_once(host)
+    assert serves_lease_read(host)
 
 
 def test_lease_holds_until_a_lagging_target_is_sent_timeout_now() -> None:
@@ -255,7 +255,7 @@ def test_lease_holds_until_a_lagging_target_is_sent_timeout_now() -> None:
     host.raft.transfer("c", host.time.now)
     host.turn()
     assert host.took(TimeoutNow) == []
-    assert is_answered_at_once(host)
+    assert serves_lease_read(host)
 
 
 # the voters
@@ -364,12 +364,9 @@ def test_forced_vote_request_overrides_the_lease() -> None:
 # settings that contradict each other
 
 CONTRADICTIONS: list[tuple[dict[str, Any], str]] = [
-    ({"stickiness": False}, "lease_reads requires stickiness"),
-    ({"fast_failover": True}, "lease_reads can't be combined with fast_failover"),
-    (
-        {"max_clock_drift": 4.0},
-        "with max_clock_drift 4, a lease lasts 0.1 s, but it must last longer than heartbeat_interval_s",
-    ),
+    ({"stickiness": False}, "lease_reads.*stickiness"),
+    ({"fast_failover": True}, "lease_reads.*fast_failover"),
+    ({"max_clock_drift": 4.0}, r"max_clock_drift 4.* 0\.1 s.*heartbeat_interval_s"),
     ({"max_clock_drift": 0.0}, "max_clock_drift must be positive, got 0"),
 ]
 

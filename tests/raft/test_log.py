@@ -18,7 +18,7 @@ def terms(log: Log) -> list[int]:
     return [entry.term for entry in log.slice(0, log.last_index)]
 
 
-def test_terms_and_ends() -> None:
+def test_term_lookup_and_last_entry() -> None:
     log = Log(entries(1, 1, 3))
     assert [log.term_at(index) for index in range(5)] == [0, 1, 1, 3, None]
     assert (log.last_index, log.last_term) == (3, 3)
@@ -91,24 +91,24 @@ BATCHES = [  # five entries of 10 bytes; (after, max entries, max bytes) -> the 
 
 
 @pytest.mark.parametrize(("after", "max_entries", "max_bytes", "count"), BATCHES)
-def test_batch_keeps_both_limits(after: int, max_entries: int, max_bytes: int, count: int) -> None:
+def test_batch_respects_entry_and_byte_limits(after: int, max_entries: int, max_bytes: int, count: int) -> None:
     log = Log([Entry(1, COMMAND, b"0123456789")] * 5)
     assert len(log.batch(after, max_entries, max_bytes)[0]) == count
 
 
-def test_a_configuration_has_a_size_too() -> None:
+def test_configuration_entry_counts_toward_batch_size() -> None:
     log = Log([Entry(1, CONFIG, of("a")), Entry(1, COMMAND, b"x")])
     assert len(log.batch(0, 9, CONFIG_SIZE)[0]) == 1
     assert Entry(1, CONFIG, of("a" * 1000, "b" * 1000)).size > 8000
 
 
 operations = st.lists(
-    st.tuples(st.sampled_from(["append", "truncate"]), st.integers(1, 12), st.integers(1, 3)), max_size=20
+    st.tuples(st.sampled_from(["append", "truncate"]), st.integers(1, 12), st.integers(1, 3)), min_size=8, max_size=20
 )
 
 
 @given(operations)
-def test_the_log_behaves_as_a_list(sequence: list[tuple[str, int, int]]) -> None:
+def test_log_matches_list_model(sequence: list[tuple[str, int, int]]) -> None:
     log, model, term = Log([]), list[int](), 1
     for operation, place, amount in sequence:
         if operation == "append":
@@ -129,7 +129,7 @@ odd, even = (st.lists(st.sampled_from(range(start, 20, 2)), max_size=30).map(sor
 
 
 @given(st.lists(st.integers(1, 4), max_size=5).map(sorted), odd, even)
-def test_hints_from_both_sides_find_the_last_agreement_in_few_rounds(
+def test_conflict_hints_find_last_common_entry_in_few_rounds(
     common: list[int], ours: list[int], theirs: list[int]
 ) -> None:
     """Each round trip skips at least one whole term, and never goes below the last common entry."""

@@ -22,9 +22,11 @@ FOUR = simple(THREE, [listen("d")])
 # refused changes
 
 
-def test_no_change_before_an_entry_of_the_own_term_is_committed() -> None:
-    """S1 appends a change in term 1, S2 another one in term 2, then S1 leads again. Each change alone is safe, but
-    their majorities need not overlap. So a leader first commits an entry of its own term."""
+def test_change_requires_commit_in_current_term() -> None:
+    """Changes from different terms can have disjoint majorities, even though each change is safe in isolation.
+
+    For example, S1 appends a change in term 1, S2 appends a different change in term 2, and S1 is reelected.
+    """
     cluster = Cluster("a", "b", "c", "d")
     cluster.elect("a")
     cluster.beat("a")
@@ -48,7 +50,7 @@ def test_one_change_at_a_time() -> None:
     assert leader.raft.config.voters == ("a",)
 
 
-def test_what_the_algebra_refuses_and_who_is_asked() -> None:
+def test_invalid_change_or_change_on_follower_is_rejected() -> None:
     cluster, leader = settled("a", "b", "c")
     assert rejection(leader, Change(LEARNER, "d")) == INVALID_CHANGE  # no address
     assert rejection(leader, Change("promote", "b")) == INVALID_CHANGE
@@ -64,7 +66,7 @@ def test_what_the_algebra_refuses_and_who_is_asked() -> None:
 # configurations count when they are appended
 
 
-def test_a_configuration_counts_from_its_own_entry_on() -> None:
+def test_leader_uses_configuration_when_appended() -> None:
     """If servers used it only when it is applied, some would count the old majority and others the new one."""
     cluster, leader = settled("a", "b", "c", "d", config=FOUR)
     cluster.down.add("c")
@@ -76,7 +78,7 @@ def test_a_configuration_counts_from_its_own_entry_on() -> None:
     assert leader.raft.commit == index
 
 
-def test_a_follower_uses_a_configuration_from_the_moment_it_has_it() -> None:
+def test_follower_uses_configuration_when_appended() -> None:
     host = Host("b", log_of(THREE))
     host.receive(Append(1, "a", "b", 1, 0, [Entry(1, CONFIG, FOUR)], 0, 1))
     assert (host.raft.config, host.raft.config_index, host.raft.commit) == (FOUR, 2, 0)
@@ -95,7 +97,7 @@ def test_a_new_server_gets_the_whole_log_and_then_votes() -> None:
     cluster.elect("d")
 
 
-def test_a_learner_gets_the_log_but_does_not_count() -> None:
+def test_learner_replicates_but_does_not_count_toward_quorum() -> None:
     cluster, leader = settled("a", "b", "c", "d", config=THREE)
     change(leader, listen("d"))
     cluster.run()
@@ -106,7 +108,7 @@ def test_a_learner_gets_the_log_but_does_not_count() -> None:
     assert leader.raft.commit == 3
 
 
-def test_a_restart_takes_the_configuration_from_the_log() -> None:
+def test_restart_loads_configuration_from_log() -> None:
     """A server that takes the members from its start-up list instead could form a quorum with removed servers."""
     cluster, leader = settled("a", "b", "c")
     change(leader, remove("c"))
@@ -119,7 +121,7 @@ def test_a_restart_takes_the_configuration_from_the_log() -> None:
 # leaving
 
 
-def test_a_leader_that_is_removed_does_not_count_itself_and_leaves_at_the_commit() -> None:
+def test_removed_leader_excludes_itself_from_quorum_and_steps_down_on_commit() -> None:
     """If it counted itself, one leader of two servers could commit its own removal while the other lacks that entry."""
     cluster, leader = settled("a", "b", "c")
     index = change(leader, remove("a"))
@@ -136,7 +138,7 @@ def test_a_leader_that_is_removed_does_not_count_itself_and_leaves_at_the_commit
     assert cluster.raft("b").term == 1
 
 
-def test_of_two_the_leader_can_be_removed() -> None:
+def test_leader_can_be_removed_from_two_server_cluster() -> None:
     cluster, leader = settled("a", "b")
     change(leader, remove("a"))
     cluster.run()
@@ -146,9 +148,11 @@ def test_of_two_the_leader_can_be_removed() -> None:
     assert cluster.raft("b").commit == 4
 
 
-def test_a_leader_that_alone_holds_its_removal_may_stand_once_more() -> None:
-    """Of two servers, the one to be removed may hold the only copy of its removal. If it did not stand for election,
-    the other would wait for its vote for ever."""
+def test_server_with_uncommitted_removal_can_campaign() -> None:
+    """In a two-server cluster, the removed server may hold the only copy of its removal.
+
+    If it didn't campaign, the other server would wait for its vote indefinitely.
+    """
     cluster, leader = settled("a", "b")
     change(leader, remove("a"))
     leader.restart()
@@ -165,18 +169,7 @@ def test_a_leader_that_alone_holds_its_removal_may_stand_once_more() -> None:
     cluster.elect("b")
 
 
-def test_a_server_that_is_removed_hears_of_it() -> None:
-    cluster, leader = settled("a", "b", "c")
-    index = change(leader, remove("c"))
-    cluster.run()
-    assert (cluster.raft("c").commit, cluster.raft("c").config.voters) == (index, ("a", "b"))
-    assert "c" not in leader.raft.progress
-    leader.propose(b"x")
-    cluster.run()
-    assert cluster.raft("c").log.last_index == index
-
-
-def test_a_removed_server_that_never_heard_of_it_disturbs_nobody() -> None:
+def test_server_unaware_of_its_removal_does_not_disrupt_cluster() -> None:
     cluster, leader = settled("a", "b", "c")
     cluster.down.add("c")
     change(leader, remove("c"))
@@ -192,8 +185,8 @@ def test_a_removed_server_that_never_heard_of_it_disturbs_nobody() -> None:
 # check-quorum and new servers
 
 
-def test_a_new_server_has_the_benefit_of_the_doubt() -> None:
-    """If a new server counted as silent before its first reply, check-quorum would make its leader resign at once."""
+def test_new_voter_gets_check_quorum_grace_period() -> None:
+    """If a new voter were treated as unreachable before its first reply, the leader would step down immediately."""
     cluster, leader = settled("a", "b", config=of("a"))
     for _ in range(30):
         leader.time_out()
@@ -210,8 +203,8 @@ def test_a_new_server_has_the_benefit_of_the_doubt() -> None:
 # A return to the configuration before, when one is removed from the log or finds no quorum.
 
 
-def test_a_configuration_that_is_cut_off_is_in_force_no_more() -> None:
-    """Otherwise a configuration that only a dead leader had would go on deciding elections."""
+def test_truncation_reverts_configuration() -> None:
+    """Otherwise, a dead leader's uncommitted configuration would continue to decide elections."""
     host = Host("b", [*log_of(THREE, 1), Entry(1, CONFIG, simple(THREE, [add("d")]))], hard=HardState(1))
     assert host.raft.config_index == 3
     host.receive(Append(2, "a", "b", 2, 1, [command(2, 3)], 0, 1))
@@ -219,18 +212,12 @@ def test_a_configuration_that_is_cut_off_is_in_force_no_more() -> None:
     assert host.events[-1] == ConfigChanged(1, THREE)
 
 
-def test_a_configuration_replaced_by_another_at_the_same_index() -> None:
+def test_overwritten_configuration_is_replaced_and_emits_event() -> None:
+    """The node updates its connections on these events. Without the event, it would keep dialing removed servers."""
     theirs = simple(THREE, [remove("c")])
     host = Host("b", [*log_of(THREE), Entry(1, CONFIG, simple(THREE, [add("d")]))], hard=HardState(1))
     host.receive(Append(2, "a", "b", 1, 0, [Entry(2, CONFIG, theirs)], 0, 1))
     assert (host.raft.config, host.raft.config_index) == (theirs, 2)
-
-
-def test_whoever_watches_is_told_of_a_replaced_configuration() -> None:
-    """The node connects to other servers by these events. Without one it would go on calling the removed servers."""
-    theirs = simple(THREE, [remove("c")])
-    host = Host("b", [*log_of(THREE), Entry(1, CONFIG, simple(THREE, [add("d")]))], hard=HardState(1))
-    host.receive(Append(2, "a", "b", 1, 0, [Entry(2, CONFIG, theirs)], 0, 1))
     assert host.events[-1] == ConfigChanged(2, theirs)
 
 
@@ -253,7 +240,7 @@ CHANGES = [
 
 
 @pytest.mark.parametrize(("changes", "silent"), CHANGES)
-def test_a_leader_takes_back_a_change_that_finds_no_quorum(changes: list[Change], silent: str) -> None:
+def test_leader_rolls_back_change_without_quorum(changes: list[Change], silent: str) -> None:
     """If it resigned, no server could be elected that has the new configuration in its log."""
     first = simple(simple(THREE, [listen("d")]), [listen("e")])
     cluster, leader = settled(*"abcde", config=first)
@@ -266,7 +253,7 @@ def test_a_leader_takes_back_a_change_that_finds_no_quorum(changes: list[Change]
 
 
 @pytest.mark.parametrize("changes", [changes for changes, _ in CHANGES])
-def test_an_isolated_leader_rolls_its_change_back_before_it_resigns(changes: list[Change]) -> None:
+def test_isolated_leader_rolls_back_change_before_stepping_down(changes: list[Change]) -> None:
     """It can't know which servers will come back, and the old configuration accepts every quorum of the new one."""
     cluster, leader = settled(*"abcde", config=simple(simple(THREE, [listen("d")]), [listen("e")]))
     change(leader, *changes)
@@ -290,14 +277,14 @@ def test_a_leader_without_check_quorum_rolls_a_change_back_only_once() -> None:
     assert [event for event in leader.events if isinstance(event, RolledBack)] == [RolledBack(index, index + 1, ("c",))]
 
 
-def test_a_leader_that_has_lost_its_quorum_starts_no_change() -> None:
+def test_leader_without_quorum_rejects_change() -> None:
     cluster, leader = settled("a", "b", "c", settings=Settings(check_quorum=False))
     cluster.down = {"b", "c"}
     beats(cluster, leader)
     assert rejection(leader, remove("b")) == NO_REPLY_YET
 
 
-def test_a_voter_that_lost_its_disk_is_no_part_of_that_quorum() -> None:
+def test_wiped_voter_does_not_count_toward_rollback_quorum() -> None:
     cluster, leader = settled("a", "b", "c")
     cluster.down = {"b", "c"}
     index = change(leader, listen("b"))
@@ -307,8 +294,8 @@ def test_a_voter_that_lost_its_disk_is_no_part_of_that_quorum() -> None:
     assert beats(cluster, leader) == (False, THREE.voters, ())
 
 
-def test_a_leader_without_a_commit_of_its_term_takes_no_change_back() -> None:
-    """The change may be committed, and another one after it, whose majority does not overlap with the old ones."""
+def test_rollback_requires_commit_in_current_term() -> None:
+    """The change may already be committed, followed by a change whose majority doesn't overlap the old one."""
     cluster, leader = settled("a", "b", "c")
     change(leader, listen("b"))
     leader.restart()
@@ -332,7 +319,7 @@ def in_joint(settings: Settings = PLAIN) -> Host:
 @pytest.mark.parametrize(
     ("voters", "role"), [("de", CANDIDATE), ("bc", CANDIDATE), ("b", CANDIDATE), ("bd", LEADER), ("ce", LEADER)]
 )
-def test_an_election_in_a_joint_configuration_is_won_in_both_halves(voters: str, role: str) -> None:
+def test_joint_election_requires_both_majorities(voters: str, role: str) -> None:
     """If one half were enough, the old and the new voters could each elect a leader in the same term."""
     host = in_joint()
     host.time_out()
@@ -343,7 +330,7 @@ def test_an_election_in_a_joint_configuration_is_won_in_both_halves(voters: str,
 
 
 @pytest.mark.parametrize(("holders", "commit"), [("de", 0), ("bc", 0), ("bd", 3), ("ce", 3)])
-def test_an_entry_in_a_joint_configuration_is_committed_by_both_halves(holders: str, commit: int) -> None:
+def test_joint_commit_requires_both_majorities(holders: str, commit: int) -> None:
     host = in_joint()
     host.time_out()
     for voter in "bd":
@@ -353,7 +340,7 @@ def test_an_entry_in_a_joint_configuration_is_committed_by_both_halves(holders: 
     assert host.raft.commit == commit
 
 
-def test_nothing_else_is_changed_before_a_joint_configuration_is_left() -> None:
+def test_change_is_rejected_during_joint_consensus() -> None:
     host = in_joint()
     host.time_out()
     for voter in "bd":

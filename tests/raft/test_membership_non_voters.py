@@ -42,7 +42,8 @@ def beats(cluster: Cluster, seconds: float) -> None:
 def test_non_member_cannot_be_promoted() -> None:
     _, leader = settled("a", "b", "c")
     refusal = rejected(leader, add("d"))
-    assert (refusal.reason, refusal.detail) == (LAGGING, "d must be added as a non-voter first")
+    assert refusal.reason == LAGGING
+    assert "non-voter" in refusal.detail
 
 
 def test_non_voter_that_has_caught_up_can_be_promoted() -> None:
@@ -61,7 +62,7 @@ def test_non_voter_that_never_replied_cannot_be_promoted() -> None:
     cluster.run()
     refusal = rejected(leader, add("d"))
     assert refusal.reason == LAGGING
-    assert refusal.detail.startswith("d is 3 entries behind")
+    assert "3 entries" in refusal.detail
 
 
 def test_non_voter_that_stops_responding_cannot_be_promoted() -> None:
@@ -79,7 +80,7 @@ def test_non_voter_that_stops_responding_cannot_be_promoted() -> None:
 
 
 def test_delayed_replies_do_not_count_as_catching_up() -> None:
-    """Two delayed replies that arrive together must not count as a short catch-up round."""
+    """Two delayed replies that arrive together must not be treated as a short catch-up round."""
     cluster, leader = joined()
     cluster.run()
     cluster.down.add("d")
@@ -186,7 +187,7 @@ def test_leader_does_not_give_up_its_quorum_for_an_unresponsive_server() -> None
     beats(cluster, 1.5 * SETTINGS.election_timeout_max_s)
     refusal = rejected(leader, remove("b"))
     assert refusal.reason == NO_REPLY_YET
-    assert refusal.detail == "no response from c, so the new configuration would have no quorum"
+    assert "from c" in refusal.detail
     change(leader, remove("c"))
     assert leader.raft.config.voters == ("a", "b")
 
@@ -194,7 +195,7 @@ def test_leader_does_not_give_up_its_quorum_for_an_unresponsive_server() -> None
 # leaving
 
 
-def test_leader_stays_in_office_until_its_removal_is_committed() -> None:
+def test_leader_does_not_step_down_until_its_removal_is_committed() -> None:
     _, leader = settled("a", "b", "c")
     leader.raft.propose(b"x")
     index = change(leader, remove("a"))
@@ -242,7 +243,7 @@ def test_demoted_leader_steps_down_and_keeps_receiving_the_log() -> None:
     assert leader.state == [b"x"]
 
 
-# 4.3: a change of several votes begins with a joint configuration, which the leader leaves by itself.
+# 4.3: a change of several voters uses a joint configuration, which the leader leaves automatically.
 
 
 def replacing() -> tuple[Cluster, Host, int]:

@@ -17,7 +17,7 @@ H0, H1, H2 = HardState(0), HardState(1), HardState(2, "b")
 
 Step = tuple[str, int] | tuple[str, int, HardState]
 
-STEPS = [  # from a log of 3 entries; begin (a write after which the log ends there), finished, cut -> (index, hard)
+STEPS = [  # calls on a log of 3 entries -> (durable index, durable hard state)
     ([], (3, H0)),
     ([("begin", 5, H1)], (3, H0)),  # a pending write changes nothing
     ([("begin", 5, H1), ("finished", 1)], (5, H1)),
@@ -38,7 +38,7 @@ STEPS = [  # from a log of 3 entries; begin (a write after which the log ends th
 
 
 @pytest.mark.parametrize(("steps", "state"), STEPS)
-def test_what_is_durable(steps: list[Step], state: tuple[int, HardState]) -> None:
+def test_durable_index_and_hard_state(steps: list[Step], state: tuple[int, HardState]) -> None:
     durable = Durable(H0, 3)
     for step in steps:
         if len(step) == 3:
@@ -48,7 +48,7 @@ def test_what_is_durable(steps: list[Step], state: tuple[int, HardState]) -> Non
     assert (durable.index, durable.hard) == state
 
 
-def test_writes_are_numbered_and_the_last_one_says_what_was_written() -> None:
+def test_writes_are_numbered_and_latest_hard_state_is_tracked() -> None:
     durable = Durable(H0, 3)
     assert durable.written == H0
     assert [durable.begin(H1, 4, 0.0), durable.begin(H2, 4, 0.0)] == [1, 2]
@@ -58,7 +58,7 @@ def test_writes_are_numbered_and_the_last_one_says_what_was_written() -> None:
 
 
 @pytest.mark.parametrize("seq", [0, 3, 7])
-def test_the_disk_reports_what_it_was_given_and_nothing_else(seq: int) -> None:
+def test_completion_of_unknown_write_is_rejected(seq: int) -> None:
     durable = Durable(H0, 3)
     with pytest.raises(AssertionError):
         durable.finished(seq)
@@ -68,7 +68,7 @@ def test_the_disk_reports_what_it_was_given_and_nothing_else(seq: int) -> None:
         durable.finished(seq)
 
 
-STALLS = [  # times at which writes began, the last finished write, now -> seconds since the oldest pending write began
+STALLS = [  # write start times, the last finished write, now -> age of the oldest pending write
     ([], 0, 9.0, 0.0),
     ([1.0], 0, 3.0, 2.0),
     ([1.0, 2.0], 0, 3.0, 2.0),
@@ -78,7 +78,7 @@ STALLS = [  # times at which writes began, the last finished write, now -> secon
 
 
 @pytest.mark.parametrize(("begun", "finished", "now", "stalled"), STALLS)
-def test_how_long_the_disk_has_stalled(begun: list[float], finished: int, now: float, stalled: float) -> None:
+def test_stall_duration(begun: list[float], finished: int, now: float, stalled: float) -> None:
     durable = Durable(H0, 3)
     for since in begun:
         durable.begin(H0, 4, since)
@@ -104,7 +104,7 @@ def beat_for(cluster: Cluster, leader: Host, seconds: float) -> None:
     cluster.time.now = end
 
 
-def test_a_leader_whose_disk_stalls_longer_than_an_election_timeout_resigns() -> None:
+def test_leader_steps_down_when_disk_stalls_past_election_timeout() -> None:
     """Its heartbeats would keep the others from electing a leader that can write."""
     cluster, leader = leading()
     leader.propose(b"x")
@@ -120,7 +120,7 @@ def test_a_leader_whose_disk_stalls_longer_than_an_election_timeout_resigns() ->
     assert cluster["b"].state == [b"x"]
 
 
-def test_a_disk_that_is_slow_but_comes_to_an_end_is_no_stall() -> None:
+def test_slow_disk_is_not_treated_as_stalled() -> None:
     cluster, leader = leading()
     for number in range(8):
         leader.propose(b"%d" % number)
@@ -129,13 +129,13 @@ def test_a_disk_that_is_slow_but_comes_to_an_end_is_no_stall() -> None:
     assert (leader.raft.role, leader.raft.commit) == (LEADER, 10)
 
 
-def test_a_leader_with_nothing_to_write_does_not_resign() -> None:
+def test_idle_leader_with_stalled_disk_does_not_step_down() -> None:
     cluster, leader = leading()
     beat_for(cluster, leader, 5 * SETTINGS.election_timeout_max_s)
     assert leader.raft.role == LEADER
 
 
-def test_a_leader_that_does_not_check_its_quorum_stays() -> None:
+def test_stalled_leader_without_check_quorum_does_not_step_down() -> None:
     cluster, leader = leading(Settings(check_quorum=False))
     leader.propose(b"x")
     beat_for(cluster, leader, 5 * SETTINGS.election_timeout_max_s)
@@ -144,7 +144,7 @@ def test_a_leader_that_does_not_check_its_quorum_stays() -> None:
     assert leader.raft.commit == 3
 
 
-def test_what_a_stalled_follower_holds_does_not_count() -> None:
+def test_unsynced_follower_entries_do_not_count_toward_commit() -> None:
     cluster, leader = settled("a", "b", "c")
     cluster.down.add("c")
     cluster["b"].slow_disk = True
@@ -158,7 +158,7 @@ def test_what_a_stalled_follower_holds_does_not_count() -> None:
     assert leader.raft.commit == 3
 
 
-def test_a_vote_record_that_is_equal_to_the_written_one_leads_to_nothing() -> None:
+def test_unchanged_hard_state_is_not_rewritten() -> None:
     host = Cluster(*"abc")["b"]
     host.turn()
     host.raft.hard = HardState(host.raft.hard.term, host.raft.hard.vote, host.raft.hard.founder)

@@ -33,8 +33,8 @@ def no(index: int, hint: tuple[int, int], src: str = "b", round: int = 0) -> App
     return AppendReply(1, src, "a", ok=False, index=index, hint_index=hint[0], hint_term=hint[1], round=round)
 
 
-def test_a_new_leader_takes_nothing_for_granted() -> None:
-    """If it assumed that the followers hold its log, it would commit its whole log at once."""
+def test_new_leader_resets_match_indexes() -> None:
+    """If it assumed that the followers had its entries, it would immediately commit its whole log."""
     cluster = Cluster("a", "b", "c", logs={"a": [1, 1]}, term=1)
     cluster["a"].time_out()
     for _ in range(4):  # pre-votes and votes, there and back
@@ -48,7 +48,7 @@ def test_a_new_leader_takes_nothing_for_granted() -> None:
 # what replies do to match and next
 
 
-def test_match_never_falls() -> None:
+def test_match_index_never_decreases() -> None:
     """Two acknowledgements may arrive in the wrong order. The older one must not lower the match index."""
     _, host = leader_of_three()
     host.propose(b"1", b"2", b"3")
@@ -60,7 +60,7 @@ def test_match_never_falls() -> None:
     assert (progress.match, progress.state) == (5, REPLICATE)
 
 
-def test_an_old_refusal_in_probe_is_ignored() -> None:
+def test_stale_rejection_is_ignored_while_probing() -> None:
     progress = Progress(10, 0.0)
     progress.sent(10, 1)
     progress.refused(7, 3, 0, 1)
@@ -71,7 +71,7 @@ def test_an_old_refusal_in_probe_is_ignored() -> None:
     assert (progress.state, progress.match, progress.next) == (REPLICATE, 3, 4)
 
 
-def test_next_stays_above_match_and_always_comes_down() -> None:
+def test_rejection_lowers_next_index_but_keeps_it_above_match() -> None:
     """A rejection must lower the next index, even if its hint is not lower than the rejected index."""
     progress = Progress(10, 0.0)
     progress.refused(9, 9, 0, 1)
@@ -81,7 +81,7 @@ def test_next_stays_above_match_and_always_comes_down() -> None:
     assert progress.next == 6
 
 
-def test_back_tracking_goes_by_terms_not_by_entries() -> None:
+def test_backtracking_skips_whole_terms() -> None:
     """600 conflicting entries of three terms take a few messages, not 600."""
     ours, theirs = [1] + [5] * 300 + [7] * 300, [1] + [2] * 200 + [3] * 200 + [4] * 200
     refusals = 0
@@ -97,7 +97,7 @@ def test_back_tracking_goes_by_terms_not_by_entries() -> None:
 # pipelining
 
 
-def test_all_proposals_of_a_turn_share_one_append() -> None:
+def test_proposals_in_one_turn_are_batched() -> None:
     _, host = leader_of_three()
     host.propose(b"1", b"2", b"3")
     assert to("b", host) == [(2, 3)]
@@ -114,7 +114,7 @@ def test_appends_are_pipelined_up_to_the_window() -> None:
     assert not host.raft.progress["b"].inflight
 
 
-def test_the_window_is_full_when_it_has_enough_bytes() -> None:
+def test_inflight_window_is_limited_by_bytes() -> None:
     _, host = leader_of_three(max_inflight_bytes=10)
     for data in (b"12345", b"12345", b"1", b"2"):
         host.propose(data)
@@ -123,7 +123,7 @@ def test_the_window_is_full_when_it_has_enough_bytes() -> None:
     assert to("b", host) == [(4, 2)]
 
 
-def test_a_full_window_asks_for_a_turn_only_when_a_reply_frees_it() -> None:
+def test_full_window_produces_no_output_until_acknowledged() -> None:
     _, host = leader_of_three(max_inflight_appends=2)
     for data in (b"1", b"2", b"3"):
         host.propose(data)
@@ -132,7 +132,7 @@ def test_a_full_window_asks_for_a_turn_only_when_a_reply_frees_it() -> None:
     assert has_output(host.raft)
 
 
-def test_a_follower_with_a_full_window_gets_the_snapshot_as_soon_as_its_entries_are_compacted() -> None:
+def test_compaction_triggers_snapshot_despite_full_window() -> None:
     _, host = leader_of_three(max_inflight_appends=1)
     for data in (b"1", b"2"):
         host.propose(data)
@@ -142,8 +142,8 @@ def test_a_follower_with_a_full_window_gets_the_snapshot_as_soon_as_its_entries_
     assert host.raft.progress["b"].state == SNAPSHOT
 
 
-def test_a_window_whose_appends_were_all_lost_is_freed_by_a_heartbeat() -> None:
-    """Heartbeats go on while the window is full. Otherwise a follower that missed all of it would get nothing more."""
+def test_heartbeat_recovers_from_lost_window() -> None:
+    """Heartbeats continue while the window is full. Otherwise, a follower that lost the window would be stuck."""
     cluster, host = leader_of_three(max_inflight_appends=2)
     for data in (b"1", b"2", b"3"):
         host.propose(data)
@@ -156,7 +156,7 @@ def test_a_window_whose_appends_were_all_lost_is_freed_by_a_heartbeat() -> None:
     assert host.raft.progress["b"].match == 5
 
 
-def test_one_lost_append_is_sent_again_from_the_last_match() -> None:
+def test_lost_append_is_resent_from_match_index() -> None:
     _, host = leader_of_three()
     host.propose(b"1")
     host.propose(b"2")
@@ -180,7 +180,7 @@ def gap(**settings: int) -> tuple[Cluster, Host, int]:
     return cluster, host, round
 
 
-def test_a_window_that_is_refused_is_sent_again_once() -> None:
+def test_rejected_window_is_resent_once() -> None:
     """If each rejection made the leader send the window again, each Append in it would be rejected and send it again.
 
     Late acknowledgements of old Appends count, but only a reply to the probe opens the window.
@@ -197,7 +197,7 @@ def test_a_window_that_is_refused_is_sent_again_once() -> None:
     assert (to("b", host), progress.state) == ([], REPLICATE)
 
 
-def test_a_new_gap_is_no_old_refusal() -> None:
+def test_new_gap_is_not_treated_as_stale_rejection() -> None:
     _, host, _ = gap()
     host.receive(ok(3, round=host.raft.round))
     assert len(to("b", host)) == 5
@@ -205,22 +205,22 @@ def test_a_new_gap_is_no_old_refusal() -> None:
     assert to("b", host) == [(3, 1)]
 
 
-def test_a_probe_that_is_lost_after_a_gap_is_made_good_by_the_heartbeat() -> None:
+def test_heartbeat_recovers_from_lost_probe_after_gap() -> None:
     cluster, host, _ = gap()
     cluster.down.clear()
     cluster.beat("a")
     assert terms_of(cluster.raft("b")) == terms_of(host.raft)
 
 
-def test_what_a_follower_holds_it_cannot_refuse() -> None:
+def test_rejection_at_matched_index_is_ignored() -> None:
     """A rejection at an index that is known to match is an old or repeated one, and must not send anything again."""
     _, host, _ = gap()
     host.receive(no(2, (1, 0), round=host.raft.round))
     assert to("b", host) == []
 
 
-def test_a_read_that_comes_with_a_refusal_has_its_round() -> None:
-    """The round that a rejection begins is sent to one follower only, so a read needs another one."""
+def test_read_concurrent_with_rejection_starts_new_round() -> None:
+    """The round that a rejection starts goes to only one follower, so a read needs a separate round."""
     _, host, _ = gap()
     host.receive(ok(3, round=host.raft.round))
     host.take()
@@ -231,7 +231,7 @@ def test_a_read_that_comes_with_a_refusal_has_its_round() -> None:
     assert host.reads == [(7, host.raft.commit)]
 
 
-def test_a_lost_probe_is_made_good_by_the_heartbeat() -> None:
+def test_heartbeat_recovers_from_lost_probe() -> None:
     cluster = Cluster("a", "b", "c")
     cluster.blocked.add(("a", "b"))
     cluster.blocked.add(("b", "a"))
@@ -244,7 +244,7 @@ def test_a_lost_probe_is_made_good_by_the_heartbeat() -> None:
     assert terms_of(cluster.raft("b")) == terms_of(host.raft)
 
 
-def test_batches_keep_their_limits_and_a_big_entry_travels_alone() -> None:
+def test_batches_respect_limits_and_oversized_entry_is_sent_alone() -> None:
     _, host = leader_of_three(max_append_entries=3)
     host.propose(*[b"x"] * 7)
     assert to("b", host) == [(2, 3), (5, 3), (8, 1)]
@@ -256,21 +256,21 @@ def test_batches_keep_their_limits_and_a_big_entry_travels_alone() -> None:
 # a follower that refuses an index which it has acknowledged
 
 
-def losses_told(host: Host) -> list[tuple[str, int, int | None]]:
+def loss_notices(host: Host) -> list[tuple[str, int, int | None]]:
     return [(told.dst, told.prev_index, told.lost_by) for told in host.took(Append) if told.lost_by is not None]
 
 
-def test_a_refusal_that_was_sent_after_the_acknowledgement_proves_a_loss() -> None:
+def test_rejection_after_acknowledgment_indicates_data_loss() -> None:
     _, leader = leader_of_three()
     index = leader.raft.log.last_index
     leader.receive(no(index, hint=(1, 0), round=leader.raft.round))
-    assert losses_told(leader) == [], "the refusal may be older than the acknowledgement"
+    assert loss_notices(leader) == [], "the refusal may be older than the acknowledgement"
     leader.time_out()
     leader.receive(no(index, hint=(1, 0), round=leader.raft.round))
-    assert losses_told(leader) == [("b", index, 0)]
+    assert loss_notices(leader) == [("b", index, 0)]
 
 
-def test_late_refusals_prove_no_loss() -> None:
+def test_delayed_rejections_do_not_indicate_data_loss() -> None:
     """The follower refused two Appends that overtook the entries before them."""
     _, leader = leader_of_three()
     index = leader.raft.log.last_index
@@ -280,14 +280,14 @@ def test_late_refusals_prove_no_loss() -> None:
     leader.propose(b"x")
     leader.receive(ok(index + 1, round=late))
     leader.receive(no(index + 1, hint=(index, 1), round=late))
-    assert losses_told(leader) == []
+    assert loss_notices(leader) == []
 
 
-def test_a_refused_term_proves_no_loss() -> None:
+def test_stale_term_rejection_does_not_indicate_data_loss() -> None:
     """The follower answered the leader's older term with its own one, in which the leader has been elected since."""
     _, leader = leader_of_three()
     leader.receive(no(0, hint=(0, 0)))
-    assert losses_told(leader) == []
+    assert loss_notices(leader) == []
 
 
 def test_a_leader_that_has_compacted_the_lost_entries_sends_a_snapshot() -> None:
@@ -299,13 +299,13 @@ def test_a_leader_that_has_compacted_the_lost_entries_sends_a_snapshot() -> None
     leader.receive(ok(index + 1, src="c"))
     leader.snapshot()
     leader.receive(no(index, hint=(1, 0), round=leader.raft.round))
-    assert losses_told(leader) == []
+    assert loss_notices(leader) == []
     leader.receive(no(index + 1, hint=(1, 0), round=leader.raft.round))
     assert leader.raft.progress["b"].state == SNAPSHOT
 
 
-def test_a_follower_that_does_not_understand_its_loss_is_told_once_a_round() -> None:
-    """Release 0.1.0 ignores `lost_by` and refuses again. Another Append at once would begin an endless exchange."""
+def test_legacy_follower_is_notified_of_data_loss_once_per_round() -> None:
+    """Release 0.1.0 ignores `lost_by` and rejects the Append again, so an immediate retry would loop forever."""
     cluster = Cluster("a", "b", "c")
     leader = cluster.elect("a")
     leader.propose(b"1", b"2")

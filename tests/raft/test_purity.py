@@ -11,8 +11,8 @@ import pytest
 import raftsim.raft
 from raftsim.raft.raft import HANDLERS
 
-ROOM = Path(raftsim.raft.__file__).parent
-FILES = sorted(ROOM.rglob("*.py"))
+PACKAGE = Path(raftsim.raft.__file__).parent
+FILES = sorted(PACKAGE.rglob("*.py"))
 TREES = {path.name: ast.parse(path.read_text()) for path in FILES}
 ALLOWED = {"__future__", "typing", "dataclasses", "collections", "collections.abc", "enum", "math", "random"}
 
@@ -36,17 +36,17 @@ def test_all_files_are_checked() -> None:
 
 
 @each_file
-def test_the_package_imports_itself_and_a_few_pure_modules(name: str) -> None:
-    strangers = {
+def test_only_pure_modules_are_imported(name: str) -> None:
+    forbidden = {
         module
         for module, _ in imports(TREES[name])
         if module not in ALLOWED and module != "raftsim.raft" and not module.startswith("raftsim.raft.")
     }
-    assert not strangers
+    assert not forbidden
 
 
 @each_file
-def test_randomness_is_handed_in(name: str) -> None:
+def test_random_generator_is_injected(name: str) -> None:
     """The package only imports the type Random. Its own generator would not depend on the seed of the simulation."""
     for module, names in imports(TREES[name]):
         assert module != "random" or names == ["Random"]
@@ -55,13 +55,13 @@ def test_randomness_is_handed_in(name: str) -> None:
 
 
 @each_file
-def test_nothing_reaches_out_of_the_package(name: str) -> None:
+def test_impure_builtins_are_not_used(name: str) -> None:
     called = {node.id for node in ast.walk(TREES[name]) if isinstance(node, ast.Name)}
     assert not called & {"open", "print", "input", "exec", "eval", "__import__", "id_", "hash", "globals"}
 
 
 @each_file
-def test_only_the_table_of_handlers_tells_messages_apart(name: str) -> None:
+def test_messages_are_dispatched_only_by_handler_table(name: str) -> None:
     asked = []
     for node in ast.walk(TREES[name]):
         match node:

@@ -82,14 +82,21 @@ def test_vote_result(voters: str, outgoing: str | None, granted: str, refused: s
 servers = st.lists(st.sampled_from("abcdefg"), unique=True)
 
 
+def replies(values: st.SearchStrategy[object]) -> st.SearchStrategy[dict[str, object]]:
+    """Generate replies from most servers, so that quorums are common. Server x is never a voter."""
+    return st.builds(
+        lambda by_id, silent: {id: value for id, value in by_id.items() if id not in silent},
+        st.fixed_dictionaries(dict.fromkeys("abcdefgx", values)),
+        st.sets(st.sampled_from("abcdefgx"), max_size=2),
+    )
+
+
 def majorities(half: list[str]) -> list[tuple[str, ...]]:
     return list(combinations(half, len(half) // 2 + 1))
 
 
-@given(servers.filter(bool), servers, st.dictionaries(st.sampled_from("abcdefgx"), st.integers(0, 9)))
-def test_committed_index_is_the_highest_that_some_majority_of_each_half_holds(
-    voters: list[str], outgoing: list[str], acks: dict[str, int]
-) -> None:
+@given(servers.filter(bool), servers, replies(st.integers(1, 9)))
+def test_committed_index_matches_brute_force(voters: list[str], outgoing: list[str], acks: dict[str, int]) -> None:
     def held(index: int, half: list[str]) -> bool:
         return any(all(acks.get(id, 0) >= index for id in majority) for majority in majorities(half))
 
@@ -99,22 +106,17 @@ def test_committed_index_is_the_highest_that_some_majority_of_each_half_holds(
     )
 
 
-@given(
-    servers.filter(bool), servers, st.dictionaries(st.sampled_from("abcdefgx"), st.integers(0, 9)), st.integers(0, 9)
-)
-def test_no_commit_is_missed_by_counting_the_followers(
-    voters: list[str], outgoing: list[str], acks: dict[str, int], commit: int
-) -> None:
-    ahead = sum(index > commit for id, index in acks.items() if id != "a")  # "a" leads, with a vote or without
+@given(servers.filter(bool), servers, replies(st.integers(1, 9)))
+def test_majority_precheck_never_misses_a_commit(voters: list[str], outgoing: list[str], acks: dict[str, int]) -> None:
     index = committed_index(voters, outgoing, acks)
     assert index is not None
-    assert index <= commit or can_be_majority(voters, ahead)
+    for commit in range(index):
+        ahead = sum(ack > commit for id, ack in acks.items() if id != "a")  # a is the leader, and may be a non-voter
+        assert can_be_majority(voters, ahead)
 
 
-@given(servers.filter(bool), servers, st.dictionaries(st.sampled_from("abcdefgx"), st.booleans()))
-def test_a_vote_is_won_when_nothing_can_lose_it_and_lost_when_nothing_can_win_it(
-    voters: list[str], outgoing: list[str], votes: dict[str, bool]
-) -> None:
+@given(servers.filter(bool), servers, replies(st.sampled_from([True, True, False])))
+def test_vote_result_matches_brute_force(voters: list[str], outgoing: list[str], votes: dict[str, bool]) -> None:
     def wins(missing: bool) -> bool:
         halves = [half for half in (voters, outgoing) if half]
         return all(any(all(votes.get(id, missing) for id in m) for m in majorities(half)) for half in halves)
@@ -123,7 +125,7 @@ def test_a_vote_is_won_when_nothing_can_lose_it_and_lost_when_nothing_can_win_it
     assert vote_result(voters, outgoing, votes) == expected
 
 
-def test_a_voter_that_lost_its_disk_counts_in_no_quorum() -> None:
+def test_wiped_voter_is_excluded_from_quorum() -> None:
     followers = {id: Progress(1, 0.0) for id in "bcd"}
     assert [*voting_followers(followers)] == ["b", "c", "d"]
     followers["c"].lost_disk = True

@@ -20,7 +20,7 @@ from tests.raft.harness import PLAIN, Cluster
 SMALL = Settings(max_append_entries=2, max_inflight_appends=2)
 
 
-class Judge:
+class Checker:
     """Checks the invariants after every event."""
 
     def __init__(self, cluster: Cluster) -> None:
@@ -28,7 +28,7 @@ class Judge:
         self.leaders: dict[int, str] = {}
         self.committed: list[Entry] = []
 
-    def look(self) -> None:
+    def check(self) -> None:
         for id, host in self.cluster.hosts.items():
             raft = host.raft
             if raft.role == LEADER:
@@ -91,13 +91,14 @@ def heal(cluster: Cluster) -> None:
 @pytest.mark.parametrize("settings", [PLAIN, SMALL], ids=["plain", "all"])
 @pytest.mark.parametrize("servers", ["abc", "abcd"])
 @pytest.mark.parametrize("seed", range(6))
-def test_nothing_committed_is_lost_whatever_the_schedule(seed: int, servers: str, settings: Settings) -> None:
+def test_committed_entries_survive_random_schedules(seed: int, servers: str, settings: Settings) -> None:
     rng = Random(seed)
     cluster = Cluster(*servers, settings=settings, slow_disk=True)
-    judge = Judge(cluster)
+    checker = Checker(cluster)
     for number in range(4000):
         take_step(cluster, rng, storm=number // 100 % 3 == 0)
-        judge.look()
+        checker.check()
+    assert len({entry.term for entry in checker.committed}) >= 3, "too few leaders committed entries during the faults"
     heal(cluster)
-    judge.look()
-    assert judge.committed == cluster.raft("a").log.slice(0, cluster.raft("a").log.last_index)
+    checker.check()
+    assert checker.committed == cluster.raft("a").log.slice(0, cluster.raft("a").log.last_index)

@@ -1,4 +1,4 @@
-"""Section 8: linearizable reads by read index (dissertation 6.4), confirmed by a round that begins after the read."""
+"""Tests for ReadIndex (paper section 8; dissertation 6.4). A round that starts after a read confirms it."""
 
 from __future__ import annotations
 
@@ -22,20 +22,20 @@ def leading() -> tuple[Cluster, Host]:
     return cluster, host
 
 
-def answer(round: int, src: str = "b", *, index: int = 2, ok: bool = True) -> AppendReply:
+def reply(round: int, src: str = "b", *, index: int = 2, ok: bool = True) -> AppendReply:
     return AppendReply(1, src, "a", ok=ok, index=index, round=round)
 
 
-def test_a_read_is_confirmed_by_a_quorum_that_answers_a_later_round() -> None:
+def test_read_is_confirmed_by_quorum_in_later_round() -> None:
     _, host = leading()
     host.read(7)
     (round,) = {message.round for message in host.took(Append)}
     assert host.reads == []
-    host.receive(answer(round))
+    host.receive(reply(round))
     assert host.reads == [(7, 2)]
 
 
-def test_an_answer_to_an_earlier_round_confirms_nothing() -> None:
+def test_reply_from_earlier_round_does_not_confirm_read() -> None:
     """If a late reply confirmed a new read, a deposed leader could return an overwritten value."""
     _, host = leading()
     host.time_out()
@@ -44,15 +44,14 @@ def test_an_answer_to_an_earlier_round_confirms_nothing() -> None:
     (after,) = {message.round for message in host.took(Append)}
     assert before < after
     for src in "bcbc":
-        host.receive(answer(before, src))
+        host.receive(reply(before, src))
     assert host.reads == []
-    host.receive(answer(after))
+    host.receive(reply(after))
     assert host.reads == [(7, 2)]
 
 
-def test_an_answer_to_an_append_of_an_earlier_term_confirms_nothing() -> None:
-    """Rounds are numbered anew in each term. A follower in term 3 that rejects a late Append of term 1 must not confirm
-    a round of term 3."""
+def test_reply_to_stale_term_append_does_not_confirm_read() -> None:
+    """Round numbers restart in each term, so rejecting a late Append from term 1 must not confirm a term 3 round."""
     cluster, host = leading()
     cluster.down.clear()
     host.time_out()
@@ -72,27 +71,27 @@ def test_an_answer_to_an_append_of_an_earlier_term_confirms_nothing() -> None:
     assert host.reads == []
 
 
-def test_a_refused_append_of_the_round_is_proof_as_well() -> None:
+def test_rejected_append_confirms_read() -> None:
     _, host = leading()
     host.read(7)
-    host.receive(answer(host.raft.round, ok=False, index=1))
+    host.receive(reply(host.raft.round, ok=False, index=1))
     assert host.reads == [(7, 2)]
 
 
-def test_a_quorum_is_needed_not_one_follower() -> None:
+def test_duplicate_replies_do_not_form_read_quorum() -> None:
     cluster = Cluster("a", "b", "c", "d", "e")
     host = cluster.elect("a")
     cluster.beat("a")
     cluster.down = set("bcde")
     host.read(7)
     for _ in range(3):
-        host.receive(answer(host.raft.round))
+        host.receive(reply(host.raft.round))
     assert host.reads == []
-    host.receive(answer(host.raft.round, "c"))
+    host.receive(reply(host.raft.round, "c"))
     assert host.reads == [(7, 2)]
 
 
-def test_a_new_leader_answers_no_read_before_it_has_committed_in_its_term() -> None:
+def test_new_leader_defers_reads_until_first_commit() -> None:
     """A new leader's commit index may be too low, so a read at it could miss a confirmed write."""
     cluster = Cluster("a", "b", "c")
     old = cluster.elect("a")
@@ -111,28 +110,28 @@ def test_a_new_leader_answers_no_read_before_it_has_committed_in_its_term() -> N
     assert host.reads == [(7, 4)]  # answered when entry 4, the first of the term, is applied
 
 
-def test_all_reads_of_a_turn_share_one_round() -> None:
+def test_reads_in_one_turn_share_a_round() -> None:
     _, host = leading()
     before = host.raft.round
     host.read(1, 2, 3)
     appends = host.took(Append)
     assert {message.round for message in appends} == {before + 1}
     assert len(appends) == 2
-    host.receive(answer(before + 1))
+    host.receive(reply(before + 1))
     assert host.reads == [(1, 2), (2, 2), (3, 2)]
 
 
-def test_reads_of_several_rounds_are_confirmed_together_by_the_last() -> None:
+def test_later_round_confirms_earlier_reads() -> None:
     _, host = leading()
     for id in (1, 2, 3):
         host.read(id)
-    host.receive(answer(host.raft.round - 1))
+    host.receive(reply(host.raft.round - 1))
     assert [id for id, _ in host.reads] == [1, 2]
-    host.receive(answer(host.raft.round, "c"))
+    host.receive(reply(host.raft.round, "c"))
     assert [id for id, _ in host.reads] == [1, 2, 3]
 
 
-def test_reads_do_not_outlive_the_leadership() -> None:
+def test_step_down_drops_pending_reads() -> None:
     """If a read were kept, the first round of the next leadership would confirm it with an old index."""
     cluster, host = leading()
     host.read(7)
@@ -146,21 +145,21 @@ def test_reads_do_not_outlive_the_leadership() -> None:
     assert host.reads == []
 
 
-def test_a_read_confirmed_in_the_turn_that_ends_the_leadership_is_dropped() -> None:
+def test_step_down_drops_read_confirmed_in_same_turn() -> None:
     _, host = leading()
     host.read(7)
-    host.receive(answer(host.raft.round), AppendReply(2, "c", "a", ok=False, index=2))
+    host.receive(reply(host.raft.round), AppendReply(2, "c", "a", ok=False, index=2))
     assert host.reads == []
 
 
-def test_a_single_voter_needs_nobody() -> None:
+def test_single_voter_confirms_read_immediately() -> None:
     host = Host("a", log_of(of("a")))
     host.time_out()
     host.read(7)
     assert host.reads == [(7, 2)]
 
 
-def test_a_single_voter_reads_nothing_before_its_first_commit() -> None:
+def test_single_voter_defers_reads_until_first_commit() -> None:
     host = Host("a", log_of(of("a")), slow_disk=True, settings=Settings(pre_vote=False))
     host.time_out()
     host.sync_one()  # its vote, not the entry of its term
@@ -170,7 +169,7 @@ def test_a_single_voter_reads_nothing_before_its_first_commit() -> None:
     assert host.applied == []
 
 
-def test_only_a_leader_reads() -> None:
+def test_follower_rejects_read_with_leader_hint() -> None:
     cluster, _ = leading()
     with pytest.raises(NotLeader) as refusal:
         cluster.raft("b").read(7)

@@ -115,7 +115,7 @@ def test_delayed_append_never_truncates_newer_entries() -> None:
 appends = st.tuples(st.integers(1, 8), st.integers(0, 4), st.integers(0, 9))
 
 
-@given(st.lists(appends, max_size=20), st.sampled_from([[], [1], [1, 1, 2], [1, 2, 2, 2, 2, 2, 2, 2, 2]]))
+@given(st.lists(appends, min_size=10, max_size=30), st.sampled_from([[], [1], [1, 1, 2], [1, 2, 2, 2, 2, 2, 2, 2, 2]]))
 def test_follower_converges_regardless_of_append_order(order: list[tuple[int, int, int]], start: list[int]) -> None:
     """A leader's Appends can be reordered or duplicated. Acknowledged entries are never lost or changed."""
     leader = log_of(THREE, 1, 1, 3, 3, 3, 4, 4)
@@ -130,6 +130,8 @@ def test_follower_converges_regardless_of_append_order(order: list[tuple[int, in
         assert host.disk.entries[:acknowledged] == leader[:acknowledged]
         assert host.raft.commit <= acknowledged
         assert host.applied == leader[: host.raft.commit]
+    host.receive(Append(5, "a", "b", 1, 0, leader[1:], len(leader), 1))
+    assert host.disk.entries == host.applied == leader
 
 
 def test_committed_entries_are_not_compared_again() -> None:
@@ -146,7 +148,7 @@ def test_committed_entries_are_not_compared_again() -> None:
 
 
 def test_a_follower_commits_only_what_was_verified() -> None:
-    """If it committed up to the end of its own log, it could apply entries left over from a former leader."""
+    """If it committed up to its last index, it could apply entries left over from a former leader."""
     host = follower(1, 1, 1, hard=HardState(1))  # no other server has its entries 3 and 4
     host.receive(append(2, 2, 1, commit=4))
     assert host.raft.commit == 2
@@ -201,7 +203,7 @@ def test_invalid_message_is_a_violation_and_leaves_the_log_unchanged(message: Me
 
 def test_second_leader_in_the_same_term_is_a_violation() -> None:
     leader = Cluster("a", "b", "c").elect("a")
-    with pytest.raises(ProtocolViolation, match="also claims to be the leader in term 1"):
+    with pytest.raises(ProtocolViolation, match="leader in term 1"):
         leader.receive(Append(1, "b", "a", 1, 0))
     assert leader.raft.role == LEADER
 
@@ -234,7 +236,7 @@ def test_entries_are_shared_but_never_changed() -> None:
 # Section 5.3: the writes of a server, and which entries are durable when a write ends.
 
 
-def test_a_turn_is_one_write() -> None:
+def test_appends_in_one_turn_share_a_write() -> None:
     host = follower(1, 1, 1, hard=HardState(1), slow_disk=True)
     host.receive(append(2, 3, 1, 2), append(2, 4, 2, 2), append(2, 5, 2, 2))
     (write,) = host.unsynced

@@ -31,7 +31,7 @@ KEPT = [  # a snapshot at 6 of a log of 8; trailing entries -> the base, and the
 
 
 @pytest.mark.parametrize(("trailing", "base", "terms"), KEPT)
-def test_the_log_is_cut_behind_a_snapshot_but_for_trailing_entries(trailing: int, base: int, terms: list[int]) -> None:
+def test_compaction_keeps_trailing_entries(trailing: int, base: int, terms: list[int]) -> None:
     """If the log were cut at its end, the entries after the snapshot would be missing."""
     host = follower(1, 1, 1, 1, 1, 2, 2, commit=6)
     meta = host.snapshot(trailing=trailing)
@@ -40,7 +40,7 @@ def test_the_log_is_cut_behind_a_snapshot_but_for_trailing_entries(trailing: int
     assert (host.raft.log.last_index, host.raft.log.last_term, host.raft.durable.index) == (8, 2, 8)
 
 
-def test_the_log_is_never_uncut_and_an_older_snapshot_changes_nothing() -> None:
+def test_stale_compaction_is_noop() -> None:
     host = follower(1, 1, 1, 1, 1, 2, 2, commit=4)
     old = host.snapshot()
     host.receive(Append(2, "a", "b", 8, 2, [], 8, 1))
@@ -51,7 +51,7 @@ def test_the_log_is_never_uncut_and_an_older_snapshot_changes_nothing() -> None:
     assert (host.raft.snapshot, host.raft.log.base_index) == (new, 8)
 
 
-def test_trailing_entries_are_kept_only_if_they_are_still_there() -> None:
+def test_trailing_entries_never_lower_base_index() -> None:
     host = follower(1, 1, 1, 1, 1, 2, 2, commit=4)
     host.snapshot()
     host.receive(Append(2, "a", "b", 8, 2, [], 6, 1))
@@ -59,7 +59,7 @@ def test_trailing_entries_are_kept_only_if_they_are_still_there() -> None:
     assert host.raft.log.base_index == 4
 
 
-def test_a_compacted_log_votes_and_is_voted_for_as_before() -> None:
+def test_fully_compacted_log_keeps_last_index_and_term_for_elections() -> None:
     """The index and term of the last entry are known even if all entries are compacted."""
     host = follower(1, 1, 1, 1, commit=5)
     host.snapshot()
@@ -103,7 +103,9 @@ BELOW = [  # at a base of 5, log 1 1 1 1 | 2 2: (prev, its term, terms sent) -> 
 
 
 @pytest.mark.parametrize(("sent", "matched", "terms"), BELOW)
-def test_what_was_compacted_is_no_conflict(sent: tuple[int, int, list[int]], matched: int, terms: list[int]) -> None:
+def test_append_below_base_index_does_not_conflict(
+    sent: tuple[int, int, list[int]], matched: int, terms: list[int]
+) -> None:
     """If a late Append from before the base counted as a conflict, it would remove acknowledged entries."""
     host = follower(1, 1, 1, 1, 2, 2, commit=5)
     host.snapshot()
@@ -114,7 +116,7 @@ def test_what_was_compacted_is_no_conflict(sent: tuple[int, int, list[int]], mat
     assert (reply.ok, reply.index, terms_of(host.raft), host.raft.log.base_index) == (True, matched, terms, 5)
 
 
-def test_a_refusal_from_above_the_base_leads_down_to_it() -> None:
+def test_rejection_hint_stops_at_base_index() -> None:
     host = follower(1, 1, 1, 1, 2, 2, commit=5)
     host.snapshot()
     host.receive(Append(3, "a", "b", 9, 3, [], 5, 1))
@@ -128,7 +130,7 @@ def test_a_refusal_from_above_the_base_leads_down_to_it() -> None:
 # starting again
 
 
-def test_a_restart_begins_at_the_snapshot() -> None:
+def test_restart_resumes_from_snapshot() -> None:
     cluster, leader = settled("a", "b", "c")
     leader.propose(b"1", b"2")
     cluster.run()
@@ -163,7 +165,7 @@ def test_a_restart_from_a_snapshot_without_entries() -> None:
     assert {tuple(cluster[id].state) for id in "abc"} == {(b"1", b"2")}
 
 
-def test_a_restart_takes_the_configuration_of_the_snapshot_and_what_the_log_has_after_it() -> None:
+def test_restart_loads_configuration_from_snapshot_and_log() -> None:
     """The log alone may have no configuration any more."""
     later = simple(FOUR, [listen("e")])
     meta = SnapshotMeta(4, 1, FOUR, 3)
@@ -180,7 +182,7 @@ def test_a_restart_takes_the_configuration_of_the_snapshot_and_what_the_log_has_
         assert (host.raft.config, host.raft.config_index, host.raft.commit) == (config, index, 4)
 
 
-def test_a_configuration_in_the_trailing_entries_is_not_taken_for_a_new_one() -> None:
+def test_configuration_in_trailing_entries_is_not_reapplied() -> None:
     restored = Restored(HardState(1), [Entry(1, CONFIG, FOUR), command(1, 4)], 2, 0, SnapshotMeta(4, 1, FOUR, 3))
     host = Host("b", [])
     host.disk.hard, host.disk.entries = restored.hard, restored.entries
@@ -195,7 +197,7 @@ def test_a_configuration_in_the_trailing_entries_is_not_taken_for_a_new_one() ->
 # the configuration a snapshot stands for
 
 
-def test_a_snapshot_holds_the_committed_configuration_not_the_one_in_force() -> None:
+def test_snapshot_excludes_uncommitted_configuration() -> None:
     """An uncommitted configuration in a snapshot would survive the removal of its entry."""
     cluster, leader = settled("a", "b", "c", "d", config=FOUR)
     leader.propose(b"x")
@@ -215,7 +217,7 @@ def test_a_snapshot_holds_the_committed_configuration_not_the_one_in_force() -> 
     assert (leader.raft.config, leader.state) == (FOUR, [b"x", b"y"])
 
 
-def test_changes_go_on_over_compactions() -> None:
+def test_membership_changes_survive_compaction() -> None:
     cluster, leader = settled("a", "b", "c", "d", config=FOUR)
     change(leader, add("d"))
     cluster.run()
@@ -230,7 +232,7 @@ def test_changes_go_on_over_compactions() -> None:
     assert cluster.elect("d").raft.config.voters == ("a", "c", "d")
 
 
-def test_a_leader_compacts_while_it_leads() -> None:
+def test_compaction_during_replication() -> None:
     cluster = Cluster("a", "b", "c")
     leader = cluster.elect("a")
     for number in range(20):

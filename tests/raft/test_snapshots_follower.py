@@ -48,7 +48,7 @@ def answers(host: Host) -> list[tuple[int, bool]]:
 # chunks
 
 
-def test_chunks_in_order_become_the_state() -> None:
+def test_in_order_chunks_install_snapshot() -> None:
     host = follower()
     for offset, answer in ((0, (4, False)), (4, (8, False)), (8, (9, True))):
         host.receive(chunk(offset))
@@ -67,7 +67,7 @@ SEQUENCES = [  # chunks: (offset, which of OTHERS, term) -> the answer to each: 
     ([(0, 0, 2), (8, 0, 2)], [(4, False), (4, False)]),  # a chunk is missing
     ([(0, 0, 2), (0, 0, 2)], [(4, False), (4, False)]),  # the same chunk twice
     ([(0, 0, 2), (4, 0, 2), (0, 0, 2), (8, 0, 2)], [(4, False), (8, False), (8, False), (9, True)]),
-    ([(0, 0, 2), (4, 1, 2)], [(4, False), (0, False)]),  # another snapshot: it begins at 0
+    ([(0, 0, 2), (4, 1, 2)], [(4, False), (0, False)]),  # a different snapshot must start at 0
     ([(0, 0, 2), (4, 2, 2)], [(4, False), (0, False)]),
     ([(0, 0, 2), (4, 3, 2)], [(4, False), (0, False)]),
     ([(0, 0, 2), (4, 0, 3)], [(4, False), (0, False)]),  # another leader may have a different snapshot at this index
@@ -77,7 +77,7 @@ SEQUENCES = [  # chunks: (offset, which of OTHERS, term) -> the answer to each: 
 
 
 @pytest.mark.parametrize(("sent", "expected"), SEQUENCES)
-def test_only_the_next_chunk_of_the_same_snapshot_is_taken(
+def test_only_next_chunk_of_same_snapshot_is_accepted(
     sent: list[tuple[int, int, int]], expected: list[tuple[int, bool]]
 ) -> None:
     """If only the offset counted, chunks of two snapshots could be joined to a state that no server ever had."""
@@ -88,7 +88,7 @@ def test_only_the_next_chunk_of_the_same_snapshot_is_taken(
     assert host.state in ([], STATE.split(b"|"))
 
 
-def test_of_several_chunks_in_a_turn_one_is_taken_and_the_next_is_asked_for() -> None:
+def test_one_chunk_is_accepted_per_turn() -> None:
     host = follower()
     host.receive(chunk(0), chunk(4), chunk(8))
     assert answers(host) == [(4, False)] * 3
@@ -98,13 +98,13 @@ def test_of_several_chunks_in_a_turn_one_is_taken_and_the_next_is_asked_for() ->
     assert host.state == STATE.split(b"|")
 
 
-def test_an_empty_state_is_a_state() -> None:
+def test_empty_snapshot_is_installed() -> None:
     host = follower()
     host.receive(Install(2, "a", "b", META, 0, b"", last=True))
     assert (answers(host), host.restored, host.raft.commit) == ([(0, True)], [META], 5)
 
 
-def test_nothing_is_done_before_it_is_taken_even_if_it_is_empty() -> None:
+def test_deferred_empty_snapshot_is_not_reported_as_done() -> None:
     """While a chunk of another snapshot is being written, the follower asks for this chunk again."""
     host = follower(slow_disk=True)
     empty = SnapshotMeta(6, 2, THREE, 1)
@@ -116,7 +116,7 @@ def test_nothing_is_done_before_it_is_taken_even_if_it_is_empty() -> None:
 # terms and leaders
 
 
-def test_a_leader_of_an_earlier_term_is_told_and_not_obeyed() -> None:
+def test_snapshot_from_stale_term_is_rejected() -> None:
     host = follower()
     host.receive(whole(term=1))
     reply = host.only(InstallReply)
@@ -124,7 +124,7 @@ def test_a_leader_of_an_earlier_term_is_told_and_not_obeyed() -> None:
     assert (host.raft.commit, host.restored, host.raft.leader) == (0, [], None)
 
 
-def test_a_chunk_is_a_sign_of_life_of_the_leader() -> None:
+def test_chunk_resets_election_timer() -> None:
     """A chunk resets the election timer. Otherwise the follower would start an election during a long transfer."""
     host = follower()
     host.time_out()
@@ -137,13 +137,13 @@ def test_a_chunk_is_a_sign_of_life_of_the_leader() -> None:
     assert host.raft.term == 3
 
 
-def test_no_second_leader_of_a_term() -> None:
+def test_snapshot_from_second_leader_in_term_is_a_violation() -> None:
     _, leader = settled("a", "b", "c")
     with pytest.raises(ProtocolViolation):
         leader.raft.receive(Install(1, "b", "a", META, 0, STATE, last=True), 0.0)
 
 
-def test_the_answer_echoes_the_round_it_was_asked_in() -> None:
+def test_reply_echoes_request_round() -> None:
     host = follower()
     host.receive(chunk(0))
     reply = host.only(InstallReply)
@@ -153,7 +153,7 @@ def test_the_answer_echoes_the_round_it_was_asked_in() -> None:
 # the disk
 
 
-def test_nothing_is_promised_or_installed_before_it_is_durable() -> None:
+def test_chunk_is_durable_before_acknowledgment_or_install() -> None:
     host = follower(slow_disk=True)
     host.receive(chunk(0, size=8))
     assert answers(host) == []
@@ -166,7 +166,7 @@ def test_nothing_is_promised_or_installed_before_it_is_durable() -> None:
 
 
 @pytest.mark.parametrize(("surviving", "commit"), [(0, 0), (1, 5)])
-def test_a_crash_leaves_all_of_it_or_nothing(surviving: int, commit: int) -> None:
+def test_install_is_atomic_across_crash(surviving: int, commit: int) -> None:
     host = follower(1, 1, 1, 1, 1, 1, slow_disk=True)
     host.receive(chunk(0, size=8))
     host.sync()
@@ -179,7 +179,7 @@ def test_a_crash_leaves_all_of_it_or_nothing(surviving: int, commit: int) -> Non
     assert answers(host)[0][1] == bool(surviving)
 
 
-def test_a_restart_in_the_middle_begins_anew() -> None:
+def test_transfer_starts_over_after_restart() -> None:
     host = follower()
     host.receive(chunk(0))
     host.restart()
@@ -190,7 +190,7 @@ def test_a_restart_in_the_middle_begins_anew() -> None:
     assert host.state == STATE.split(b"|")
 
 
-def test_writes_under_way_when_the_log_is_replaced_vouch_for_nothing() -> None:
+def test_inflight_write_does_not_mark_replaced_log_durable() -> None:
     """The end of an older write must not make the entries durable that the log has now at the same indexes."""
     host = follower(slow_disk=True)
     host.receive(whole(term=3))
@@ -206,7 +206,7 @@ def test_writes_under_way_when_the_log_is_replaced_vouch_for_nothing() -> None:
     assert (host.raft.durable.index, host.took(AppendReply)[-1].index) == (7, 7)
 
 
-def test_what_arrives_while_one_is_installed_waits_its_turn() -> None:
+def test_second_snapshot_is_deferred_during_install() -> None:
     host = follower(slow_disk=True)
     host.receive(whole())
     newer = SnapshotMeta(9, 2, THREE, 1)
@@ -220,7 +220,7 @@ def test_what_arrives_while_one_is_installed_waits_its_turn() -> None:
     assert (host.raft.commit, host.restored) == (9, [META, newer])
 
 
-def test_a_candidate_that_installs_goes_on_with_its_election() -> None:
+def test_install_does_not_abort_election() -> None:
     host = follower(slow_disk=True)
     host.settings = host.raft.settings = Settings(pre_vote=False)
     host.receive(whole())
@@ -244,7 +244,7 @@ LOGS = [  # terms from index 2 on, snapshot (index, term) -> (base, terms above 
 
 
 @pytest.mark.parametrize(("terms", "place", "expected"), LOGS)
-def test_entries_beyond_a_snapshot_are_kept_only_if_the_log_agrees_with_it(
+def test_entries_after_snapshot_are_kept_only_if_log_matches(
     terms: tuple[int, ...], place: tuple[int, int], expected: tuple[int, list[int]]
 ) -> None:
     """If entries that contradict the snapshot were kept, they could be applied, or all later Appends be rejected."""
@@ -263,7 +263,7 @@ def test_entries_beyond_a_snapshot_are_kept_only_if_the_log_agrees_with_it(
 
 
 @pytest.mark.parametrize("index", [2, 3, 4])
-def test_a_snapshot_never_takes_a_server_back(index: int) -> None:
+def test_stale_snapshot_is_ignored(index: int) -> None:
     """If a late snapshot replaced a newer state, it would undo applied entries."""
     host = follower(1, 1, 2, 2, commit=4)
     before = terms_of(host.raft), list(host.state)
@@ -273,7 +273,7 @@ def test_a_snapshot_never_takes_a_server_back(index: int) -> None:
     assert (host.raft.commit, host.restored, host.raft.config, host.raft.snapshot) == (4, [], THREE, None)
 
 
-def test_what_was_committed_while_it_came_in_is_not_taken_back_either() -> None:
+def test_install_preserves_entries_committed_during_transfer() -> None:
     host = follower(1, 1, 2, 2, slow_disk=True)
     host.receive(whole(SnapshotMeta(3, 1, FOUR, 2)))
     host.receive(Append(2, "a", "b", 5, 2, [], 5, 4))
@@ -287,7 +287,7 @@ def test_what_was_committed_while_it_came_in_is_not_taken_back_either() -> None:
     assert (host.raft.snapshot, host.raft.log.base_index) == (newest, 0)
 
 
-def test_a_received_snapshot_does_not_replace_a_newer_one_of_the_server() -> None:
+def test_received_snapshot_does_not_replace_newer_local_snapshot() -> None:
     host = follower(1, 1, 2, 2, slow_disk=True)
     host.receive(whole(SnapshotMeta(3, 1, FOUR, 2)))
     host.receive(Append(2, "a", "b", 5, 2, [], 5, 4))
@@ -296,7 +296,7 @@ def test_a_received_snapshot_does_not_replace_a_newer_one_of_the_server() -> Non
     assert (own.index, host.raft.snapshot, host.restored) == (5, own, [])
 
 
-def test_what_was_handed_out_to_be_applied_is_not_handed_out_again() -> None:
+def test_entries_are_not_reapplied_after_install() -> None:
     host = follower(1, 1, 2, 2, commit=3)
     host.receive(whole())
     host.receive(Append(2, "a", "b", 5, 2, [command(2, 6)], 6, 4))
@@ -304,7 +304,7 @@ def test_what_was_handed_out_to_be_applied_is_not_handed_out_again() -> None:
     assert host.state == [*STATE.split(b"|"), b"2.6"]
 
 
-def test_entries_of_the_same_turn_are_written_behind_it() -> None:
+def test_entries_received_during_install_are_written_after_snapshot() -> None:
     host = follower(slow_disk=True)
     host.receive(whole())
     entries = [command(1, 2), command(1, 3), command(2, 4), command(2, 5), command(2, 6)]
@@ -322,7 +322,7 @@ def test_entries_of_the_same_turn_are_written_behind_it() -> None:
 # the configuration
 
 
-def test_the_configuration_of_the_snapshot_takes_force() -> None:
+def test_snapshot_configuration_takes_effect() -> None:
     """If the server kept its old configuration, it would count servers that were removed."""
     host = follower(1)
     host.receive(whole(SnapshotMeta(5, 2, FOUR, 3)))
@@ -332,7 +332,7 @@ def test_the_configuration_of_the_snapshot_takes_force() -> None:
     assert (host.raft.config, host.raft.config_index) == (FOUR, 3)
 
 
-def test_an_uncommitted_configuration_is_rolled_back_to_the_one_of_the_snapshot() -> None:
+def test_snapshot_replaces_conflicting_uncommitted_configuration() -> None:
     """The configuration with the higher index may belong to an entry that the snapshot has replaced."""
     dead = simple(FOUR, [add("d")])
     entries = [*log_of(THREE), command(1, 2), command(1, 3), command(1, 4), command(1, 5), Entry(1, CONFIG, dead)]
@@ -343,7 +343,7 @@ def test_an_uncommitted_configuration_is_rolled_back_to_the_one_of_the_snapshot(
     assert host.events[-2:] == [ConfigChanged(3, FOUR), Committed(5, FOLLOWER, 2)]
 
 
-def test_a_configuration_beyond_a_snapshot_that_agrees_stays_in_force() -> None:
+def test_configuration_after_matching_snapshot_is_kept() -> None:
     later = simple(FOUR, [add("d")])
     entries = [*log_of(THREE), Entry(1, CONFIG, FOUR), command(1, 3), Entry(1, CONFIG, later)]
     host = Host("b", entries, hard=HardState(2))
@@ -356,7 +356,7 @@ def test_a_configuration_beyond_a_snapshot_that_agrees_stays_in_force() -> None:
     assert host.raft.config == FOUR
 
 
-def test_whoever_is_new_learns_the_members_from_the_snapshot() -> None:
+def test_new_server_learns_membership_from_snapshot() -> None:
     host = Host("d", [])
     host.receive(Install(2, "a", "d", SnapshotMeta(5, 2, FOUR, 3), 0, STATE, last=True))
     assert (host.raft.config, host.only(InstallReply).done) == (FOUR, True)

@@ -47,7 +47,7 @@ def pass_time(cluster: Cluster, seconds: float) -> None:
             cluster.deliver(lambda message: isinstance(message, Append | AppendReply))
 
 
-def asked(cluster: Cluster, leader: Host) -> None:
+def start_transfer(cluster: Cluster, leader: Host) -> None:
     """Let c reject a heartbeat, so that the leader sends the first chunk. The test delivers it."""
     leader.slow_reads = True
     cluster.beat("a")
@@ -55,7 +55,7 @@ def asked(cluster: Cluster, leader: Host) -> None:
     leader.slow_reads = False
 
 
-def all_agree(cluster: Cluster, leader: Host) -> None:
+def assert_converges(cluster: Cluster, leader: Host) -> None:
     end = cluster.time.now + 2 * SETTINGS.election_timeout_min_s
     while cluster.time.now < end:
         cluster.beat(leader.id)
@@ -67,7 +67,7 @@ def all_agree(cluster: Cluster, leader: Host) -> None:
     assert {progress.state for progress in leader.raft.progress.values()} == {REPLICATE}
 
 
-def test_a_follower_behind_the_log_gets_the_snapshot_in_chunks_and_then_the_rest() -> None:
+def test_lagging_follower_receives_snapshot_then_entries() -> None:
     cluster, leader = compacted()
     leader.propose(b"five")
     sent = []
@@ -77,15 +77,15 @@ def test_a_follower_behind_the_log_gets_the_snapshot_in_chunks_and_then_the_rest
         cluster.deliver()
     assert sent == CHUNKS
     assert (cluster["c"].restored, cluster.raft("c").log.base_index) == ([leader.raft.snapshot], 6)
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
     assert cluster["c"].state == [*COMMANDS, b"five", b"last"]
 
 
-def test_a_new_server_gets_the_snapshot_too() -> None:
+def test_empty_follower_receives_snapshot() -> None:
     cluster, leader = compacted()
     cluster["c"].disk.entries.clear()
     cluster["c"].restart()
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
 
 
 # lost, late and repeated messages
@@ -93,19 +93,19 @@ def test_a_new_server_gets_the_snapshot_too() -> None:
 
 def test_a_lost_chunk_is_sent_again_after_an_election_timeout() -> None:
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.read_chunks()
     assert offsets(leader) == [0]
     pass_time(cluster, SETTINGS.election_timeout_min_s * 0.7)
     assert not any(isinstance(message, Install) for message in cluster.net)
     pass_time(cluster, SETTINGS.election_timeout_min_s * 0.7)
     assert [message.offset for message in cluster.net if isinstance(message, Install)] == [0]
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
 
 
-def test_who_was_away_gets_the_newest_snapshot_and_none_before() -> None:
+def test_returning_follower_receives_only_newest_snapshot() -> None:
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.read_chunks()
     assert offsets(leader) == [0]
     cluster.down.add("c")
@@ -114,13 +114,13 @@ def test_who_was_away_gets_the_newest_snapshot_and_none_before() -> None:
     leader.snapshot(trailing=0)
     pass_time(cluster, SETTINGS.election_timeout_min_s * 1.4)
     cluster.down.clear()
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
     assert cluster["c"].restored == [leader.raft.snapshot]
 
 
-def test_a_lost_answer_costs_one_chunk_twice() -> None:
+def test_lost_reply_resends_one_chunk() -> None:
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.read_chunks()
     cluster["c"].receive(leader.only(Install))
     assert cluster["c"].only(InstallReply).offset == 4
@@ -130,12 +130,12 @@ def test_a_lost_answer_costs_one_chunk_twice() -> None:
         sent += [message.offset for message in cluster.net if isinstance(message, Install)]
         cluster.deliver()
     assert sent == CHUNKS
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
 
 
-def test_an_old_answer_sends_an_old_chunk_and_the_follower_says_where_it_is() -> None:
+def test_transfer_recovers_from_stale_reply() -> None:
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.read_chunks()
     cluster["c"].receive(leader.only(Install))
     first = cluster["c"].only(InstallReply)
@@ -149,34 +149,40 @@ def test_an_old_answer_sends_an_old_chunk_and_the_follower_says_where_it_is() ->
     assert offsets(leader) == [8]
     leader.receive(second)
     assert offsets(leader) == []  # it is under way
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
 
 
-@pytest.mark.parametrize("seed", range(40))
-def test_losses_repetitions_overtaking_crashes_and_compactions(seed: int) -> None:
-    """The follower always receives a state that the leader had."""
+def test_transfer_survives_network_faults_crashes_and_compactions() -> None:
+    assert sum(transfer_under_faults(seed) for seed in range(40)) >= 10
+
+
+def transfer_under_faults(seed: int) -> bool:
+    """Check that the follower only gets states that the leader had. Return whether it got one during the faults."""
     rng = Random(seed)
     cluster, leader = compacted()
-    for number in range(150):
+    for number in range(400):
         chance = rng.random()
         cluster.collect()
-        if cluster.net and chance < 0.7:
+        if cluster.net and chance < 0.9:
             message = rng.choice(cluster.net)
             if chance > 0.1:
                 cluster[message.dst].receive(message)
-            if chance < 0.55:
+            if chance < 0.8:
                 cluster.net.remove(message)
-        elif chance < 0.9:
+        elif chance < 0.97:
             cluster.time.now += 0.07
             leader.wake()
-        elif chance < 0.96:
+        elif chance < 0.98:
             cluster["c"].restart()
         elif leader.raft.role == LEADER:
             leader.propose(b"%d" % number)
             leader.snapshot(trailing=rng.randint(0, 2))
             leader.chunk_bytes = rng.randint(2, 9)
+        assert cluster["c"].state == leader.state[: len(cluster["c"].state)], seed
+    installed = bool(cluster["c"].disk.snapshots)
     cluster.net.clear()
-    all_agree(cluster, leader if leader.raft.role == LEADER else cluster.elect("b"))
+    assert_converges(cluster, leader if leader.raft.role == LEADER else cluster.elect("b"))
+    return installed
 
 
 # changes during the transfer, and replies of faulty followers.
@@ -185,7 +191,7 @@ def test_losses_repetitions_overtaking_crashes_and_compactions(seed: int) -> Non
 def test_a_transfer_is_finished_even_if_a_newer_snapshot_was_taken() -> None:
     """If every new snapshot restarted the transfer, a slow follower of a busy leader would never finish it."""
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     old = leader.raft.snapshot
     leader.slow_reads = True
     leader.propose(b"five")
@@ -199,12 +205,12 @@ def test_a_transfer_is_finished_even_if_a_newer_snapshot_was_taken() -> None:
         leader.receive(cluster["c"].only(InstallReply))
     assert (cluster["c"].restored, cluster["c"].state) == ([old], COMMANDS)
     leader.slow_reads = False
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
 
 
-def test_a_snapshot_that_is_gone_is_replaced_by_the_newest() -> None:
+def test_transfer_switches_to_newest_snapshot_after_deletion() -> None:
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.slow_reads = True
     leader.read_chunks()
     cluster["c"].receive(leader.only(Install))
@@ -224,9 +230,9 @@ def test_a_snapshot_that_is_gone_is_replaced_by_the_newest() -> None:
     assert cluster["c"].state == [*COMMANDS, b"five", b"six"]
 
 
-def test_a_snapshot_that_is_not_there_any_more_is_begun_anew() -> None:
+def test_failed_chunk_read_restarts_transfer() -> None:
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     (wanted,) = leader.wanted
     leader.wanted.clear()
     leader.slow_reads = True
@@ -236,15 +242,15 @@ def test_a_snapshot_that_is_not_there_any_more_is_begun_anew() -> None:
     assert leader.wanted == [wanted]
     leader.slow_reads = False
     leader.read_chunks()
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
 
 
-def test_a_new_leader_begins_its_own_transfer() -> None:
-    """Chunks of the old leader's snapshot must not be joined with those of the new one's."""
+def test_new_leader_restarts_transfer() -> None:
+    """Chunks from two leaders' snapshots must not be combined."""
     cluster, leader = compacted()
     cluster["b"].receive(Append(1, "a", "b", 6, 1, [], 6, 1))
     cluster["b"].snapshot(trailing=1)
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.read_chunks()
     cluster["c"].receive(leader.only(Install))
     assert cluster["c"].only(InstallReply).offset == 4
@@ -256,21 +262,21 @@ def test_a_new_leader_begins_its_own_transfer() -> None:
     leader.slow_reads = True
     cluster.down.clear()
     leader.restart()
-    all_agree(cluster, new)
+    assert_converges(cluster, new)
 
 
-def test_who_leads_no_more_sends_no_chunk() -> None:
+def test_deposed_leader_does_not_send_chunks() -> None:
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.receive(AppendReply(5, "b", "a", ok=False, index=0))
     leader.take()
     leader.read_chunks()
     assert leader.take() == []
 
 
-def test_a_chunk_that_is_not_wanted_any_more_is_not_sent() -> None:
+def test_chunk_is_not_sent_after_transfer_completes() -> None:
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.slow_reads = True
     assert leader.raft.snapshot is not None
     leader.receive(InstallReply(1, "c", "a", leader.raft.snapshot.index, 0, done=True))
@@ -283,7 +289,7 @@ def test_a_chunk_that_is_not_wanted_any_more_is_not_sent() -> None:
 def test_a_chunk_that_was_read_twice_is_sent_once() -> None:
     """The leader asks a slow disk again, so one chunk can come from it twice."""
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     (first,) = leader.wanted
     leader.read_chunks()
     cluster["c"].receive(leader.only(Install))
@@ -296,8 +302,8 @@ def test_a_chunk_that_was_read_twice_is_sent_once() -> None:
     assert offsets(leader) == [4]
 
 
-def test_a_follower_that_catches_up_otherwise_is_fed_from_the_log() -> None:
-    """If the leader went on sending chunks, it would ignore the follower's rejections and send no entries."""
+def test_transfer_is_abandoned_when_follower_catches_up_from_log() -> None:
+    """If the leader kept sending chunks, it would ignore the follower's rejections and never send entries."""
     cluster, leader = settled("a", "b", "c")
     cluster.blocked = {("a", "c")}
     leader.propose(*COMMANDS)
@@ -307,7 +313,7 @@ def test_a_follower_that_catches_up_otherwise_is_fed_from_the_log() -> None:
     cluster.run()
     leader.snapshot(trailing=2)  # the base is 5, the snapshot at 7
     cluster.blocked.clear()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.wanted.clear()
     cluster["c"].receive(*delayed)
     reply = cluster["c"].only(AppendReply)
@@ -317,17 +323,17 @@ def test_a_follower_that_catches_up_otherwise_is_fed_from_the_log() -> None:
     for _ in range(20):
         cluster.beat("a")
     assert cluster.raft("c").commit == leader.raft.commit
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
 
 
-# heartbeats go on
+# heartbeats during a transfer
 
 
-def test_during_a_transfer_the_follower_hears_its_leader_and_the_leader_its_follower() -> None:
+def test_heartbeats_continue_during_transfer() -> None:
     """Without heartbeats during a slow transfer, the follower would start an election, or the leader resign."""
     cluster, leader = compacted()
     cluster.down.add("b")
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.slow_reads = True
     for _ in range(40):
         leader.time_out()
@@ -341,10 +347,10 @@ def test_during_a_transfer_the_follower_hears_its_leader_and_the_leader_its_foll
     leader.slow_reads = False
     leader.read_chunks()
     cluster.down.clear()
-    all_agree(cluster, leader)
+    assert_converges(cluster, leader)
 
 
-def test_an_installed_snapshot_counts_for_commitment() -> None:
+def test_follower_counts_toward_commit_after_install() -> None:
     cluster, leader = compacted()
     cluster.down.add("b")
     cluster.beat("a")
@@ -359,7 +365,7 @@ def test_an_installed_snapshot_counts_for_commitment() -> None:
 
 def in_transfer() -> Host:
     cluster, leader = compacted()
-    asked(cluster, leader)
+    start_transfer(cluster, leader)
     leader.read_chunks()
     leader.take()
     return leader
@@ -373,14 +379,14 @@ HOSTILE = [  # (index, offset, done, round) -> the next offset; None: ProtocolVi
     ((5, 4, False, 0), 0),
     ((7, 0, True, 0), None),  # more entries than the leader has
     ((1 << 62, 0, True, 0), None),
-    ((6, 0, True, 99), None),  # a round that never began
+    ((6, 0, True, 99), None),  # a round that never started
     ((6, 4, False, 99), None),
     ((6, 4, False, -1), None),
 ]
 
 
 @pytest.mark.parametrize(("answer", "wanted"), HOSTILE)
-def test_a_hostile_answer_is_a_violation_or_harmless(answer: tuple[int, int, bool, int], wanted: int | None) -> None:
+def test_invalid_reply_is_a_violation_or_harmless(answer: tuple[int, int, bool, int], wanted: int | None) -> None:
     leader = in_transfer()
     index, offset, done, round = answer
     reply = InstallReply(1, "c", "a", index, offset, done, round)
@@ -397,10 +403,13 @@ def test_a_hostile_answer_is_a_violation_or_harmless(answer: tuple[int, int, boo
 
 
 numbers = st.integers(0, 9) | st.integers(0, 1 << 63)
+arbitrary_replies = st.tuples(st.sampled_from("bcd"), numbers, numbers, st.booleans(), numbers)
+# These come from the follower that is receiving the snapshot at index 6, and belong to a round that has started.
+plausible_replies = st.tuples(st.just("c"), st.sampled_from([6, 5, 7]), numbers, st.booleans(), st.integers(0, 1))
 
 
-@given(st.lists(st.tuples(st.sampled_from("bcd"), numbers, numbers, st.booleans(), numbers), max_size=8))
-def test_no_answer_at_all_breaks_a_leader(answers: list[tuple[str, int, int, bool, int]]) -> None:
+@given(st.lists(plausible_replies | arbitrary_replies, min_size=3, max_size=8))
+def test_leader_survives_arbitrary_replies(answers: list[tuple[str, int, int, bool, int]]) -> None:
     leader = in_transfer()
     for src, index, offset, done, round in answers:
         try:

@@ -49,7 +49,7 @@ LIVES = [  # role in term 2 -> vote in term 2
 
 
 @pytest.mark.parametrize(("live", "role", "vote"), LIVES)
-def test_term_vote_and_log_are_kept_and_nothing_else(live: Callable[[], Host], role: str, vote: str | None) -> None:
+def test_restart_keeps_only_term_vote_and_log(live: Callable[[], Host], role: str, vote: str | None) -> None:
     host = live()
     terms = terms_of(host.raft)
     assert (host.raft.role, host.raft.term, host.raft.vote) == (role, 2, vote)
@@ -60,14 +60,14 @@ def test_term_vote_and_log_are_kept_and_nothing_else(live: Callable[[], Host], r
     assert host.applied == []
 
 
-def test_a_pre_vote_leaves_no_trace() -> None:
+def test_pre_vote_is_not_persisted() -> None:
     host = pre_candidate()
     assert host.raft.role == PRE_CANDIDATE
     host.restart()
     assert (host.raft.term, host.raft.vote, host.raft.role) == (2, None, FOLLOWER)
 
 
-def test_who_led_does_not_lead_any_more() -> None:
+def test_leader_restarts_as_follower() -> None:
     host = leading()
     host.restart()
     with pytest.raises(NotLeader):
@@ -84,7 +84,7 @@ SECOND_VOTES = [  # vote before the restart, candidate after it -> granted
 
 
 @pytest.mark.parametrize(("voted", "asks", "granted"), SECOND_VOTES)
-def test_one_vote_in_a_term_whatever_happens_in_between(voted: str | None, asks: str, granted: bool) -> None:
+def test_one_vote_per_term_across_restart(voted: str | None, asks: str, granted: bool) -> None:
     host = Host("a", log_of(THREE, 1), hard=HardState(2), settings=PLAIN)
     if voted is not None:
         host.receive(Vote(2, voted, "a", 2, 1))
@@ -98,7 +98,7 @@ SURVIVING = [(0, 1, None, [0, 1]), (1, 2, None, [0, 1, 2]), (2, 3, "c", [0, 1, 2
 
 
 @pytest.mark.parametrize(("writes", "term", "vote", "terms"), SURVIVING)
-def test_what_was_not_synced_may_be_lost_but_only_from_the_end(
+def test_crash_loses_only_a_suffix_of_unsynced_writes(
     writes: int, term: int, vote: str | None, terms: list[int]
 ) -> None:
     """No other server has heard of the lost writes: messages that depend on them wait until they are durable."""
@@ -111,7 +111,7 @@ def test_what_was_not_synced_may_be_lost_but_only_from_the_end(
 
 
 @pytest.mark.parametrize("snapshot", [False, True])
-def test_the_machine_is_built_anew_once_the_commit_index_is_learnt(snapshot: bool) -> None:
+def test_state_machine_is_rebuilt_after_restart(snapshot: bool) -> None:
     cluster = Cluster("a", "b", "c")
     leader = cluster.elect("a")
     leader.propose(b"x", b"y")

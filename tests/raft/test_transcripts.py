@@ -20,13 +20,13 @@ def test_transcript(path: Path) -> None:
     assert play(text) == text
 
 
-def test_they_are_there_and_each_says_something() -> None:
+def test_transcripts_exist_and_have_output() -> None:
     assert len(TRANSCRIPTS) >= 6
     for path in TRANSCRIPTS:
         assert sum(line.startswith("  ") for line in path.read_text().splitlines()) > 10, path
 
 
-def test_a_transcript_that_is_wrong_is_found() -> None:
+def test_missing_output_line_is_regenerated() -> None:
     for path in TRANSCRIPTS:
         lines = path.read_text().splitlines()
         output = next(number for number, line in enumerate(lines) if line.startswith("  "))

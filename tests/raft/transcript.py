@@ -1,6 +1,6 @@
-"""Plays a transcript: a text with commands to a cluster and their output.
+"""Run a transcript, which lists cluster commands and their output.
 
-A line that begins with `> ` is a command, the lines after it that begin with two spaces are its output. All other lines
+A line that starts with `> ` is a command, and the next lines indented by two spaces are its output. All other lines
 are comments.
 
     start a b c [SETTING=VALUE ...]   servers a, b and c are a cluster
@@ -216,7 +216,7 @@ class Player:
     def do_snapshot(self, id: str, trailing: str = "0") -> None:
         meta = self.cluster[id].snapshot(trailing=int(trailing))
         base = self.cluster.raft(id).log.base_index
-        self.said.append(f"{id} has snapshot {place(meta.index, meta.term)}, its log begins after {base}")
+        self.said.append(f"{id} has snapshot {place(meta.index, meta.term)}, its log starts after {base}")
 
     def do_read(self, id: str, number: str) -> None:
         self.cluster[id].read(int(number))

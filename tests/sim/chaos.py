@@ -19,7 +19,7 @@ class RealTime:
     """Linearizability by the order of the log: an operation sees no older state than was known before it.
 
     Each key's versions are log indexes. If every operation's version is at least the highest of all that ended before
-    it began (and above it, for a write), then the order of versions is a witness: the history is linearizable.
+    it started (and above it, for a write), then the order of versions is a witness: the history is linearizable.
     """
 
     def __init__(self) -> None:
@@ -49,7 +49,7 @@ class Chaos(Storm):
         super().__init__(seed, observers=[self._watch, *observers])
 
     def run(self, for_s: float) -> None:
-        """Inject faults for `for_s` seconds; then mend them all, and the cluster must recover."""
+        """Inject faults for `for_s` seconds, then clear them and require the cluster to recover."""
         self.storm(for_s)
         dead = self.losses.dead
         repair(self.world, dead, self.losses.corrupt)

@@ -1,4 +1,4 @@
-"""Cuts off a leader with a lease while clients go on reading. Its clock is slow, or those of its followers are fast."""
+"""Isolate a leader that holds a lease while clients keep reading, with skewed clocks."""
 
 from __future__ import annotations
 
@@ -16,10 +16,9 @@ LEASES = Settings(lease_reads=True, max_clock_drift=DRIFT, fast_failover=False, 
 
 
 def cut_off(apart: float, settings: Settings = LEASES) -> tuple[World, int]:
-    """The clocks of the other servers run `apart` times as fast as the leader's. They elect a leader, which takes a
-    write.
+    """Isolate the leader until its successor commits a write. The other clocks run `apart` times as fast.
 
-    Returns the world, with its violations, and how many reads the old leader answered meanwhile.
+    Return the world and the number of reads that the old leader served.
     """
     world = World(3, settings=settings, strict=False)
     old = elected(world)

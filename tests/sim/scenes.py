@@ -14,7 +14,7 @@ from raftsim.sim.world import World
 
 
 def changes(world: World, **ops: str) -> ChangeMembership:
-    """A request for these changes at once; names are servers of the world."""
+    """Return a single request for these changes, which are keyed by server name."""
     return ChangeMembership(tuple((op, world.ids[name], world.hosts[name].info.address) for name, op in ops.items()))
 
 
@@ -55,7 +55,7 @@ def joint_halves_apart(seed: int) -> World:
 
 
 def change_by_a_deposed_leader(seed: int) -> World:
-    """A leader is isolated as soon as it starts a change; when it is back, another one leads."""
+    """Isolate a leader as soon as it starts a change, and heal the network once it has been replaced."""
     world = World(3, seed=seed)
     old = elected(world)
     world.run(1)
@@ -69,9 +69,9 @@ def change_by_a_deposed_leader(seed: int) -> World:
 
 
 def disk_of_the_leader_stalls(form: Form = RECORDS) -> World:
-    """A leader whose disk stalls resigns, and another one leads.
+    """Stall the leader's disk, and check that the leader steps down and is replaced.
 
-    Its heartbeats would keep all others quiet while no entry can be committed.
+    Otherwise, its heartbeats would prevent elections while nothing could be committed.
     """
     world = World(3, seed=6, disk=DiskModel(form=form))
     old = elected(world)

@@ -17,34 +17,35 @@ from tests.sim.chaos import Chaos
 from tests.sim.shorts import short
 
 SEEDS = range(25)
+CURRENT_PYTHON = ".".join(map(str, sys.version_info[:2]))
 
 
 @cache
-def lived(seed: int) -> Chaos:
+def completed_run(seed: int) -> Chaos:
     chaos = Chaos(seed)
     chaos.run(15)
     return chaos
 
 
 @pytest.mark.parametrize("seed", SEEDS)
-def test_a_seed_is_safe_and_live(seed: int) -> None:
-    lived(seed)
+def test_safety_and_liveness_under_random_faults(seed: int) -> None:
+    completed_run(seed)
 
 
-def test_short_lives() -> None:
+def test_short_runs() -> None:
     sweep(range(10_000, 10_030), for_s=2)
 
 
 @pytest.mark.soak
 @pytest.mark.timeout(14_400)
-def test_many_short_lives() -> None:
+def test_many_short_runs() -> None:
     """The nightly form of the above."""
     sweep(range(100_000, 200_000), for_s=2)
 
 
 @pytest.mark.soak
 @pytest.mark.timeout(7_200)
-def test_many_seeds_are_safe_and_live() -> None:
+def test_many_long_runs() -> None:
     sweep(range(1_000, 4_000), for_s=30)
 
 
@@ -62,7 +63,7 @@ def test_the_sweep_is_not_vacuous() -> None:
     seen: Counter[str] = Counter()
     dropped: set[str] = set()
     terms = 0
-    for chaos in map(lived, SEEDS):
+    for chaos in map(completed_run, SEEDS):
         outcomes.update(chaos.outcomes)
         seen.update(chaos.seen)
         dropped.update(chaos.world.network.dropped)
@@ -82,7 +83,7 @@ def digest(seed: int) -> str:
     return found.hexdigest()
 
 
-def test_a_seed_repeats_in_two_processes_with_different_hash_seeds() -> None:
+def test_run_is_independent_of_hash_seed() -> None:
     seeds = range(11, 14)
     program = f"from tests.sim.test_chaos import digest\nfor seed in {seeds}: print(digest(seed))"
     one, other = hashseeds.outputs(program)
@@ -91,20 +92,21 @@ def test_a_seed_repeats_in_two_processes_with_different_hash_seeds() -> None:
 
 
 @pytest.mark.parametrize("count", [8, pytest.param(200, marks=pytest.mark.soak)])
-@pytest.mark.parametrize("version", interpreters.SUPPORTED)
-def test_seeds_repeat_under_every_python(version: str, count: int) -> None:
-    """Also under this one in another process: each has its own hash seed. Compiled dependencies are not shared."""
-    here = ".".join(map(str, sys.version_info[:2]))
-    path = sys.executable if version == here else interpreters.others().get(version)
+@pytest.mark.parametrize(
+    "version",
+    [
+        pytest.param(version, marks=() if version == CURRENT_PYTHON else pytest.mark.downloads)
+        for version in interpreters.SUPPORTED
+    ],
+)
+def test_run_is_identical_across_python_versions(version: str, count: int) -> None:
+    """Each interpreter runs in a separate process, with a different hash seed."""
+    path = sys.executable if version == CURRENT_PYTHON else interpreters.others().get(version)
     if path is None:
-        pytest.skip(f"no Python {version} is installed here")
+        pytest.skip(f"Python {version} isn't installed")
     program = f"from tests.sim.shorts import short\nfor seed in range({count}): print(short(seed))"
-    if version != here:
-        _, missing = interpreters.lines(path, "import tests.sim.shorts", "0")
-        if missing.startswith("ModuleNotFoundError"):
-            pytest.skip(f"Python {version} is here, and not what the simulator needs: {missing}")
-    found, complaint = interpreters.lines(path, program, version.replace(".", ""))
-    assert found == expected(count), complaint
+    found, error = interpreters.lines(path, program, version.replace(".", ""))
+    assert found == expected(count), error
 
 
 @cache

@@ -29,7 +29,7 @@ LOADS = {
 }
 
 
-def judged(world: World, clients: Clients, mix: Mix) -> list[Operation]:
+def check_history(world: World, clients: Clients, mix: Mix) -> list[Operation]:
     """Read every key at the end. Returns the history, which must pass all checks."""
     final = {}
     for key in mix.names():
@@ -48,7 +48,7 @@ SEEDS = range(3)
 
 
 @cache
-def stormed(seed: int, name: str) -> tuple[World, Clients]:
+def run_with_faults(seed: int, name: str) -> tuple[World, Clients]:
     """A cluster after a storm, and its clients."""
     chaos, load = Chaos(seed), LOADS[name]
     clients = Clients(chaos.world, load, seed)
@@ -61,22 +61,22 @@ def stormed(seed: int, name: str) -> tuple[World, Clients]:
 
 @pytest.mark.parametrize("name", LOADS)
 @pytest.mark.parametrize("seed", SEEDS)
-def test_histories_of_storms_pass_all_checks(seed: int, name: str) -> None:
-    judged(*stormed(seed, name), LOADS[name].mix)
+def test_histories_under_faults_pass_all_checks(seed: int, name: str) -> None:
+    check_history(*run_with_faults(seed, name), LOADS[name].mix)
 
 
-def test_the_storms_are_not_vacuous() -> None:
+def test_fault_runs_cover_all_outcomes_and_operations() -> None:
     outcomes: Counter[str] = Counter()
     functions: Counter[str] = Counter()
     for seed, name in product(SEEDS, LOADS):
-        _, clients = stormed(seed, name)
+        _, clients = run_with_faults(seed, name)
         outcomes += clients.outcomes
         functions += Counter(operation.function for operation in clients.history())
     assert all(outcomes[kind] > 20 for kind in ("ok", "refused", "unknown")), outcomes
     assert all(functions[function] > 20 for function in ("get", "put", "cas", "delete")), functions
 
 
-def calm(seed: int, load: Load, for_s: float = 3) -> tuple[World, Clients]:
+def run_without_faults(seed: int, load: Load, for_s: float = 3) -> tuple[World, Clients]:
     world = World(3, seed=seed)
     elected(world)
     clients = Clients(world, load, seed)
@@ -86,21 +86,21 @@ def calm(seed: int, load: Load, for_s: float = 3) -> tuple[World, Clients]:
     return world, clients
 
 
-def test_the_same_seed_is_the_same_history() -> None:
-    first, second, other = (calm(seed, LOADS["open"])[1].history() for seed in (1, 1, 2))
+def test_history_is_deterministic() -> None:
+    first, second, other = (run_without_faults(seed, LOADS["open"])[1].history() for seed in (1, 1, 2))
     assert first == second != other
 
 
-def test_a_closed_loop_has_one_call_at_a_time_and_an_open_one_does_not() -> None:
-    assert not any(overlaps(calm(1, LOADS["closed"])[1].history()))
-    _, clients = calm(1, Load(clients=1, open_loop_interval_s=0.005))
+def test_only_open_loop_clients_overlap_requests() -> None:
+    assert not any(overlaps(run_without_faults(1, LOADS["closed"])[1].history()))
+    _, clients = run_without_faults(1, Load(clients=1, open_loop_interval_s=0.005))
     history = clients.history()
     assert len({operation.process for operation in history}) == len(history) > 300
     assert any(second.called < (first.returned or 0) for first, second in pairwise(history))
 
 
 def overlaps(history: list[Operation]) -> Iterator[bool]:
-    """For each two successive operations of a process, whether the second one began too early."""
+    """For each operation, yield whether it started before its process's previous operation returned."""
     last: dict[str, Operation] = {}
     for operation in history:
         before = last.get(operation.process)
@@ -108,16 +108,16 @@ def overlaps(history: list[Operation]) -> Iterator[bool]:
         last[operation.process] = operation
 
 
-def test_a_machine_that_applies_duplicates_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_duplicate_application_is_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     def forgetful(machine: Sessions, index: int, id: int, sequence: int, command: bytes) -> dict[str, Any]:
         del id, sequence
         return {"outcome": "ok", "value": machine._machine.apply(index, command)}
 
     monkeypatch.setattr(Sessions, "_apply_once", forgetful)
-    assert first_convicted(lambda history: bool(exactly_once(history, Map())))
+    assert any_run_shows(lambda history: bool(exactly_once(history, Map())))
 
 
-def test_a_server_that_answers_stale_reads_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stale_reads_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
     answered = Script.next
 
     def stale(script: Script, now: float) -> Any:
@@ -127,17 +127,17 @@ def test_a_server_that_answers_stale_reads_is_found(monkeypatch: pytest.MonkeyPa
         return operation, request
 
     monkeypatch.setattr(Script, "next", stale)
-    assert first_convicted(
+    assert any_run_shows(
         lambda history: linearizable(history, Map()).verdict == VIOLATED and bool(freshness(history, Map()))
     )
 
 
-def first_convicted(guilty: Callable[[list[Operation]], bool]) -> bool:
+def any_run_shows(has_bug: Callable[[list[Operation]], bool]) -> bool:
     """Whether one of a few storms shows the bug."""
     for seed in range(10):
         chaos = Chaos(seed)
         clients = Clients(chaos.world, LOADS["impatient"], seed)
         chaos.storm(6)
-        if guilty(clients.history()):
+        if has_bug(clients.history()):
             return True
     return False

@@ -74,7 +74,7 @@ class Net:
         return [(packet.src.rpartition(":")[2], packet.kind) for packet in subjects]
 
 
-def test_data_returns_after_the_delay_of_both_directions() -> None:
+def test_echo_takes_one_round_trip() -> None:
     net = Net()
     client = net.opened()
     began = net.world.now
@@ -89,7 +89,7 @@ def test_data_returns_after_the_delay_of_both_directions() -> None:
 
 
 @pytest.mark.parametrize("model", [NetworkModel(loss=0.4), NetworkModel(duplicate=0.5), NetworkModel(bytes_per_s=3000)])
-def test_a_bad_link_delivers_everything_in_order(model: NetworkModel) -> None:
+def test_unreliable_link_delivers_all_data_in_order(model: NetworkModel) -> None:
     net = Net(network=model)
     client = net.opened()
     for word in WORDS:
@@ -99,7 +99,7 @@ def test_a_bad_link_delivers_everything_in_order(model: NetworkModel) -> None:
     assert client.end.unread == 0
 
 
-def test_a_cut_delays_data_until_it_is_healed() -> None:
+def test_partition_delays_data_until_healed() -> None:
     net = Net()
     client = net.opened()
     net.world.cut("client", "n1")
@@ -112,7 +112,7 @@ def test_a_cut_delays_data_until_it_is_healed() -> None:
     net.until(lambda: client.data == b"late", 2)
 
 
-def test_a_client_that_is_cut_off_gives_up() -> None:
+def test_partitioned_client_times_out() -> None:
     net = Net()
     net.world.cut("n1", "client")
     _, results = net.connect()
@@ -120,7 +120,7 @@ def test_a_client_that_is_cut_off_gives_up() -> None:
     assert results == [errno.ETIMEDOUT]
 
 
-def test_a_server_that_ends_breaks_its_connections_and_refuses_new_ones() -> None:
+def test_crash_resets_connections_and_refuses_new_ones() -> None:
     net = Net()
     client = net.opened()
     net.world.crash("n1")
@@ -143,7 +143,7 @@ def test_a_paused_server_accepts_and_reads_later() -> None:
     net.until(lambda: client.data == b"hello")
 
 
-def test_a_paused_server_that_is_killed_breaks_unread_connections() -> None:
+def test_killing_paused_server_resets_unread_connections() -> None:
     net = Net()
     client = net.opened()
     net.world.pause("n1")
@@ -153,7 +153,7 @@ def test_a_paused_server_that_is_killed_breaks_unread_connections() -> None:
     net.until(lambda: client.error == errno.ECONNRESET)
 
 
-def test_a_closed_connection_delivers_what_was_sent_before() -> None:
+def test_close_delivers_pending_data() -> None:
     net = Net(network=NetworkModel(loss=0.3))
     client = net.opened()
     for word in WORDS:
@@ -174,7 +174,7 @@ def test_clients_do_not_change_the_messages_between_servers() -> None:
     assert between_servers(busy) == between_servers(Net())
 
 
-def test_a_reason_for_a_lost_packet_is_recorded() -> None:
+def test_packet_drop_reason_is_recorded() -> None:
     net = Net(network=NetworkModel(loss=0.5))
     client = net.opened()
     net.world.cut("client", "n1")

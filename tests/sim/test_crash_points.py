@@ -1,4 +1,4 @@
-"""Power cuts of a whole server at and within its file operations: it recovers, and no acknowledged write is lost."""
+"""Test that a server recovers from power loss during any file operation without losing an acknowledged write."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
 from tests.sim.scenes import changes
 
-# A run of 200 operations, and the same run again with a power cut at any byte of a server's file operations.
+# A run of 200 operations, and the same run again with power loss at any byte of a server's file operations.
 #
 # The run has every kind of write: puts, a member that joins, is promoted and leaves, snapshots with compaction, a
 # snapshot received by a follower that was cut off, a new term, a crash and the recovery from it. A seed repeats it
@@ -35,7 +35,7 @@ from tests.sim.scenes import changes
 
 OPERATIONS: Final = 200
 SEED: Final = 3
-BURST: Final = 8  # requests at once
+BURST: Final = 8  # concurrent requests
 LEADER, FOLLOWER = "the first leader", "a follower that is given a snapshot"
 
 
@@ -77,7 +77,7 @@ def cuts(operations: list[Operation], *, every_byte: bool) -> Iterator[Cut]:
             yield Cut(number, 1 + (31 * number + inner // 2) % inner, "any")
 
 
-def telling(operations: list[Operation], chosen: Iterable[Cut]) -> Iterator[Cut]:
+def representative_cuts(operations: list[Operation], chosen: Iterable[Cut]) -> Iterator[Cut]:
     """The first crash point of each kind: later ones cut a file of the same kind after the same operation."""
     seen: set[str] = set()
     for cut in chosen:
@@ -89,7 +89,7 @@ def telling(operations: list[Operation], chosen: Iterable[Cut]) -> Iterator[Cut]
 
 
 class Run:
-    """Call `whole` or `cut`. `operations` are those of the victim, the server in this `role`."""
+    """Call `whole` or `cut`. `operations` records the file operations of the victim, which has this `role`."""
 
     def __init__(self, role: str) -> None:
         self.world = world = World(
@@ -178,7 +178,7 @@ class Run:
         yield
 
     def _crash(self, name: str) -> Iterator[None]:
-        """Crash the victim and restart it at once. Its disk was at rest, so the power cut can only hit the recovery."""
+        """Kill and immediately restart a server. Its disk was idle, so power loss can only interrupt the recovery."""
         yield from self._rest(0.05)
         self.world.crash(name)
         self.world.restart(name)
@@ -203,7 +203,7 @@ def operations(role: str) -> list[Operation]:
 
 def kinds(role: str) -> list[Cut]:
     done = operations(role)
-    return list(telling(done, cuts(done, every_byte=False)))
+    return list(representative_cuts(done, cuts(done, every_byte=False)))
 
 
 def sweep(role: str, chosen: Iterable[Cut]) -> None:
@@ -216,20 +216,20 @@ def sweep(role: str, chosen: Iterable[Cut]) -> None:
 
 @pytest.mark.parametrize("part", range(PARTS))
 @pytest.mark.parametrize("role", [LEADER, FOLLOWER])
-def test_every_kind_of_crash_point(role: str, part: int) -> None:
+def test_recovery_from_every_kind_of_crash_point(role: str, part: int) -> None:
     sweep(role, kinds(role)[part::PARTS])
 
 
 @pytest.mark.soak
 @pytest.mark.timeout(14_400)
 @pytest.mark.parametrize("role", [LEADER, FOLLOWER])
-def test_every_byte(role: str) -> None:
+def test_recovery_from_power_loss_at_every_byte(role: str) -> None:
     """The nightly form of the above: every operation, and every byte of it."""
     sweep(role, cuts(operations(role), every_byte=True))
 
 
 @pytest.mark.parametrize("role", [LEADER, FOLLOWER])
-def test_the_run_has_every_kind_of_write(role: str) -> None:
+def test_workload_covers_every_kind_of_write(role: str) -> None:
     run = Run(role).whole()
     raft = {name: host.node.raft for name, host in run.world.hosts.items() if host.node is not None}
     assert run.world.leader() != run.leader  # a new term
@@ -244,7 +244,7 @@ def test_the_run_has_every_kind_of_write(role: str) -> None:
     assert all(parse_name(name.split(".")[0] + ".snap") for name in saved + received)
 
 
-def test_a_run_with_a_power_cut_is_the_same_up_to_the_cut() -> None:
+def test_run_is_deterministic_until_power_loss() -> None:
     whole, run = operations(LEADER), Run(LEADER)
     run.cut(Cut(100, 3, "best"))
     assert run.operations[:101] == whole[:101]
@@ -272,14 +272,14 @@ def snapshot_published_before_it_is_durable(patch: Patch) -> None:
 
 
 @pytest.mark.parametrize(
-    ("plant", "role"),
+    ("inject", "role"),
     [
         (acknowledged_before_the_sync, LEADER),
         (torn_tail_refused, LEADER),
         (snapshot_published_before_it_is_durable, FOLLOWER),
     ],
 )
-def test_a_planted_bug_is_caught(plant: Callable[[Patch], None], role: str, monkeypatch: Patch) -> None:
-    plant(monkeypatch)
+def test_injected_bug_is_detected(inject: Callable[[Patch], None], role: str, monkeypatch: Patch) -> None:
+    inject(monkeypatch)
     with pytest.raises(AssertionError):
         sweep(role, kinds(role))

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from random import Random
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.bughunt.swarm.client_requests import put
@@ -40,9 +40,8 @@ class Roles:
             self.told.append((event.node, event.subject.role, event.subject.term))
 
 
-@settings(derandomize=True)
 @given(seed=st.integers(0, 2**16), size=st.sampled_from([3, 4, 5]), network=st.sampled_from(NETWORKS), spells=spells)
-def test_a_server_that_lost_its_links_disturbs_nobody(
+def test_isolated_follower_does_not_disrupt_cluster(
     seed: int, size: int, network: NetworkModel, spells: list[tuple[float, bool, float]]
 ) -> None:
     roles, rng = Roles(), Random(seed)

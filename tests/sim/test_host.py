@@ -64,7 +64,7 @@ def test_slow_apply_survives_a_restart_and_a_crash_ends_the_pause() -> None:
     settle(world)
 
 
-# A machine that needs time to compute: its server does nothing else meanwhile. Other machines here need no time.
+# A CPU-bound state machine blocks its server. Other simulated state machines run instantly.
 
 SLICE_S = 0.01
 
@@ -134,9 +134,9 @@ def leader_steps_down(machine: type[Slow]) -> bool:
     return any(event.kind == ROLE and event.node == leader for event in told[place:])
 
 
-def test_a_follower_that_restores_a_large_state_answers_heartbeats() -> None:
+def test_follower_responds_to_heartbeats_during_large_restore() -> None:
     assert not leader_steps_down(Slow)
 
 
-def test_a_restore_in_one_slice_costs_the_leader_its_quorum() -> None:
+def test_blocking_restore_causes_quorum_loss() -> None:
     assert leader_steps_down(AtOnce)

@@ -1,4 +1,4 @@
-"""A refused connection tells a server at once that the process of a peer has ended. A silent peer refuses none."""
+"""Tests for detecting a peer's exit from a refused connection. An unresponsive peer doesn't refuse connections."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def refused(monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, str]]:
 
 
 @pytest.mark.parametrize("end", ["crash", "stop"])
-def test_all_peers_notice_the_end_of_a_process(refused: list[tuple[str, str]], end: str) -> None:
+def test_all_peers_detect_process_exit(refused: list[tuple[str, str]], end: str) -> None:
     world = World(4, seed=1)
     elected(world)
     getattr(world, end)("n2")
@@ -39,7 +39,7 @@ def test_all_peers_notice_the_end_of_a_process(refused: list[tuple[str, str]], e
     assert sorted(refused) == sorted((world.ids[name], world.ids["n2"]) for name in ("n1", "n3", "n4"))
 
 
-def test_a_cut_or_a_pause_refuses_no_connection(refused: list[tuple[str, str]]) -> None:
+def test_partition_or_pause_does_not_refuse_connections(refused: list[tuple[str, str]]) -> None:
     world = World(4, seed=2)
     elected(world)
     world.isolate("n2")
@@ -48,7 +48,7 @@ def test_a_cut_or_a_pause_refuses_no_connection(refused: list[tuple[str, str]]) 
     assert refused == []
 
 
-def test_a_quick_restart_refuses_no_connection(refused: list[tuple[str, str]]) -> None:
+def test_quick_restart_does_not_refuse_connections(refused: list[tuple[str, str]]) -> None:
     world = World(4, seed=3)
     elected(world)
     world.crash("n2")
@@ -57,7 +57,7 @@ def test_a_quick_restart_refuses_no_connection(refused: list[tuple[str, str]]) -
     assert refused == []
 
 
-def test_the_end_of_a_process_is_not_noticed_over_a_cut(refused: list[tuple[str, str]]) -> None:
+def test_process_exit_is_not_detected_across_partition(refused: list[tuple[str, str]]) -> None:
     world = World(3, seed=4)
     elected(world)
     world.cut("n2", "n1")  # messages from n2 do not reach n1
@@ -67,7 +67,7 @@ def test_the_end_of_a_process_is_not_noticed_over_a_cut(refused: list[tuple[str,
     assert refused == []
 
 
-def test_only_a_server_that_is_shut_out_notices_it(refused: list[tuple[str, str]]) -> None:
+def test_only_isolated_server_sees_refused_connections(refused: list[tuple[str, str]]) -> None:
     world = World(3, seed=5)
     elected(world)
     world.isolate("n2", refused=True)
@@ -77,7 +77,7 @@ def test_only_a_server_that_is_shut_out_notices_it(refused: list[tuple[str, str]
 
 
 @pytest.mark.parametrize("fast_failover", [True, False])
-def test_a_dead_leader_is_replaced_soon_only_with_fast_failover(fast_failover: bool) -> None:
+def test_crashed_leader_is_replaced_early_only_with_fast_failover(fast_failover: bool) -> None:
     world = World(5, seed=6, settings=Settings(fast_failover=fast_failover))
     old = elected(world)
     world.run(1)
@@ -102,7 +102,7 @@ def test_followers_of_a_dead_leader_do_not_split_their_votes() -> None:
 
 
 @pytest.mark.parametrize("fault", ["isolate", "pause"])
-def test_a_silent_leader_is_not_replaced_soon(fault: str) -> None:
+def test_unresponsive_leader_does_not_trigger_fast_failover(fault: str) -> None:
     world = World(5, seed=7)
     old = elected(world)
     world.run(1)

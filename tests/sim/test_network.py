@@ -1,4 +1,4 @@
-"""Faults of links beside loss and cuts: long tails, bandwidth, clogs, zones, and messages held by hand."""
+"""Tests for long-tail latency, bandwidth limits, clogs, zones, and manually held messages."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def link(world: World, src: str, dst: str) -> tuple[str, str]:
 # delay
 
 
-def test_a_cluster_lives_with_a_long_tail() -> None:
+def test_cluster_tolerates_long_tail_latency() -> None:
     for seed in range(10):
         world = World(5, seed=seed, network=NetworkModel(LongTail(0.005, 0.4)))
         elected(world)
@@ -59,7 +59,7 @@ def test_a_message_waits_for_earlier_ones_on_a_slow_link() -> None:
     settle(world)
 
 
-def test_a_full_queue_drops_messages_and_a_huge_one_waits_for_an_empty_queue() -> None:
+def test_full_link_queue_drops_messages() -> None:
     world = World(3, seed=2)
     leader = elected(world)
     thin = follower(world)
@@ -74,7 +74,7 @@ def test_a_full_queue_drops_messages_and_a_huge_one_waits_for_an_empty_queue() -
 # clogs
 
 
-def test_a_clogged_link_delivers_nothing_and_then_everything() -> None:
+def test_clogged_link_buffers_messages_until_cleared() -> None:
     arrived: list[tuple[str, str, float]] = []
 
     def observe(event: Event) -> None:
@@ -100,7 +100,7 @@ def test_a_clogged_link_delivers_nothing_and_then_everything() -> None:
     settle(world)
 
 
-def test_old_news_of_a_crash_breaks_no_new_connection() -> None:
+def test_delayed_disconnect_does_not_close_new_connection() -> None:
     """The news waits in a clogged link. A shorter clog replaces that one, so the restarted server is met first."""
     world = World(3, seed=1)
     leader = elected(world)
@@ -114,7 +114,7 @@ def test_old_news_of_a_crash_breaks_no_new_connection() -> None:
     assert world.ids[name] in world.hosts[leader].connected
 
 
-def test_a_clog_delays_connections_too() -> None:
+def test_clog_delays_new_connections() -> None:
     """A server that is started behind a clogged link is met when it ends."""
     world = World(3, seed=4)
     leader = elected(world)
@@ -133,7 +133,7 @@ def test_a_clog_delays_connections_too() -> None:
 # zones
 
 
-def test_zones_and_their_matrix() -> None:
+def test_zone_latency_matrix() -> None:
     near, far = NetworkModel(Uniform(0.001, 0.001)), NetworkModel(Uniform(0.05, 0.05))
     links = zoned({"n1": "eu", "n2": "eu", "n3": "us"}, {("eu", "eu"): near, ("us", "eu"): far})
     assert links == {
@@ -168,7 +168,7 @@ def test_zones_and_their_matrix() -> None:
 # holds
 
 
-def test_a_hold_keeps_matching_messages_only() -> None:
+def test_hold_captures_only_matching_messages() -> None:
     world = World(3, seed=6, settings=Settings(check_quorum=False))
     leader = elected(world)
     world.run(1)
@@ -189,7 +189,7 @@ def test_a_hold_keeps_matching_messages_only() -> None:
     settle(world)
 
 
-def test_held_messages_are_delivered_dropped_and_doubled_one_by_one() -> None:
+def test_held_messages_can_be_delivered_dropped_or_duplicated() -> None:
     seen: list[Event] = []
     world = World(3, seed=7, observers=[lambda event: seen.append(event) if event.kind in (DELIVER, DROP) else None])
     leader = elected(world)
@@ -236,7 +236,7 @@ def test_released_messages_ignore_cuts_but_not_a_crash() -> None:
     settle(world)
 
 
-def test_network_faults_are_the_same_for_the_same_seed() -> None:
+def test_network_faults_are_deterministic() -> None:
     def digest() -> str:
         told = Digest()
         links = {("n1", "n2"): NetworkModel(LongTail(0.002, 0.1), bytes_per_s=20_000, queue_bytes=2000)}
@@ -254,8 +254,8 @@ def test_network_faults_are_the_same_for_the_same_seed() -> None:
     assert digest() == digest()
 
 
-def test_messages_over_ordinary_links_travel_as_by_the_link_model() -> None:
-    """One link that has a model of its own, equal to that of the network, sends all messages through the link model."""
+def test_fast_path_matches_link_model() -> None:
+    """Overriding any link's model, even with an equal model, disables the fast path for all messages."""
     model = NetworkModel(LongTail(0.002, 0.1), loss=0.05)
 
     def digest(links: dict[tuple[str, str], NetworkModel]) -> str:
@@ -277,7 +277,7 @@ APPENDS = 10_000  # three times as many were sent, within a quarter of a second
 
 
 @pytest.mark.parametrize("delay", [Exponential(0.05), Exponential(0.005), Uniform(0.0005, 0.002)], ids=str)
-def test_waiting_entries_cause_no_avalanche_of_appends(delay: Delay) -> None:
+def test_reordering_does_not_cause_retransmission_storm(delay: Delay) -> None:
     sent = 0
 
     def count(event: Event) -> None:
@@ -305,7 +305,7 @@ def test_waiting_entries_cause_no_avalanche_of_appends(delay: Delay) -> None:
 
 
 @pytest.mark.parametrize("fifo", [True, False])
-def test_only_a_fifo_network_keeps_the_order(fifo: bool) -> None:
+def test_only_fifo_network_preserves_order(fifo: bool) -> None:
     sent: dict[tuple[str, str], list[int]] = {}
     overtaken = []
 
@@ -325,7 +325,7 @@ def test_only_a_fifo_network_keeps_the_order(fifo: bool) -> None:
     assert any(overtaken) is not fifo
 
 
-def test_one_link_can_have_a_model_of_its_own() -> None:
+def test_link_model_can_be_overridden() -> None:
     world = World(3, seed=1)
     world.link("n1", "n2", NetworkModel(loss=1))
     world.run(3)

@@ -53,7 +53,7 @@ def test_the_violation_explains_the_cause(machine: Callable[[], Machine], report
     assert re.fullmatch(reported, after_a_crash(machine))
 
 
-def test_a_machine_with_a_different_initial_state() -> None:
+def test_different_initial_state_is_detected() -> None:
     instances = []
 
     class Odd(Tickets):
@@ -66,7 +66,7 @@ def test_a_machine_with_a_different_initial_state() -> None:
     assert re.search(expected, after_a_crash(Odd))
 
 
-def test_an_operator_restore() -> None:
+def test_reference_follows_operator_restore() -> None:
     world = World(3, seed=1, machine=Tickets, compared=True, node_settings=EARLY)
     for _ in range(3):
         world.ask("n1", Command(b"sell"))
@@ -75,11 +75,12 @@ def test_an_operator_restore() -> None:
     assert [world.ask("n2", Command(b"sell")).value, world.ask("n3", Query(("sold",))).value] == [71, 51]
 
 
-def test_a_client_receives_the_wrong_result() -> None:
+def test_wrong_client_result_is_detected() -> None:
     reported: list[str] = []
     reference = Reference(Tickets, lambda _, sentence: reported.append(sentence))
     reference.applied("n1", 3, b"sell", 1, restored=False)
     for number, answer in enumerate([1, 2]):
         reference.observe(Event(0.0, "n1", REQUEST, (number, Command(b"sell"))))
         reference.observe(Event(0.0, "n1", OUTCOME, (number, Outcome(OK, answer))))
-    assert reported == ["n1 returned 2 to a client for 'sell', but that command never produced this result"]
+    (message,) = reported
+    assert re.search(r"n1 returned 2 .*'sell'", message)

@@ -11,7 +11,7 @@ from raftsim.sim.world import World
 from tests.sim.parts import play
 
 
-def test_only_the_latest_deadline_rings() -> None:
+def test_only_last_scheduled_deadline_fires() -> None:
     timeline, turns = Timeline(), list[float]()
     clock = SimClock(timeline, lambda: turns.append(timeline.now))
     for deadline in (5.0, 3.0, 4.0):
@@ -20,7 +20,7 @@ def test_only_the_latest_deadline_rings() -> None:
     assert turns == [4.0]
 
 
-def test_moving_a_deadline_away_leaves_one_entry() -> None:
+def test_postponing_deadline_keeps_one_queue_entry() -> None:
     timeline, turns = Timeline(), list[float]()
     clock = SimClock(timeline, lambda: turns.append(timeline.now))
     for deadline in range(1, 1000):
@@ -30,7 +30,7 @@ def test_moving_a_deadline_away_leaves_one_entry() -> None:
     assert turns == [999.0]
 
 
-def test_a_cancelled_clock_never_rings() -> None:
+def test_canceled_timer_never_fires() -> None:
     timeline, turns = Timeline(), list[float]()
     clock = SimClock(timeline, lambda: turns.append(timeline.now))
     clock.wake_at(1.0)
@@ -39,7 +39,7 @@ def test_a_cancelled_clock_never_rings() -> None:
     assert turns == []
 
 
-def test_a_turn_asked_for_twice_is_taken_once() -> None:
+def test_duplicate_turn_requests_are_coalesced() -> None:
     timeline, turns = Timeline(), list[float]()
     clock = SimClock(timeline, lambda: turns.append(timeline.now))
     clock.schedule_turn()
@@ -66,7 +66,7 @@ class Watch:
         self.timeline.advance(self.timeline.now + for_s, None, ())
 
 
-def test_a_good_clock_shows_true_time() -> None:
+def test_default_clock_matches_virtual_time() -> None:
     watch = Watch()
     watch.run(0.3)
     assert (watch.clock.now(), watch.clock.wall_ns()) == (0.3, EPOCH_NS + 300_000_000)
@@ -74,8 +74,8 @@ def test_a_good_clock_shows_true_time() -> None:
 
 @pytest.mark.parametrize("rate", [0.1, 1 / 3, 0.99, 1.0, 1.01, 3.0, 10.0])
 @pytest.mark.parametrize("jump_s", [0.0, 0.1, 1e9])
-def test_a_timer_rings_at_the_time_that_a_wrong_clock_shows(rate: float, jump_s: float) -> None:
-    """Never earlier, or the server would wait again for the same moment, for ever."""
+def test_timer_follows_skewed_clock(rate: float, jump_s: float) -> None:
+    """If the timer fired early, the server would reschedule the same deadline indefinitely."""
     watch = Watch()
     watch.run(0.7)
     watch.clock.set(rate, jump_s)
@@ -105,12 +105,12 @@ def test_an_armed_timer_follows_a_clock_change() -> None:
 
 
 @pytest.mark.parametrize(("rate", "jump_s"), [(0, 0), (-1, 0), (float("inf"), 0), (float("nan"), 0), (1, -0.1)])
-def test_a_clock_never_stands_still_nor_goes_back(rate: float, jump_s: float) -> None:
+def test_stopped_or_backward_clock_is_rejected(rate: float, jump_s: float) -> None:
     with pytest.raises(ValueError, match="a clock must run forward"):
         World(1).set_clock("n1", rate=rate, jump_s=jump_s)
 
 
-def test_a_bad_clock_survives_a_restart_of_its_server() -> None:
+def test_clock_skew_survives_restart() -> None:
     world = World(1)
     world.set_clock("n1", rate=2.0)
     world.crash("n1")
@@ -119,7 +119,7 @@ def test_a_bad_clock_survives_a_restart_of_its_server() -> None:
     assert world.hosts["n1"].clock.now() == 2.0
 
 
-def test_a_cluster_lives_with_clocks_far_apart() -> None:
+def test_cluster_tolerates_large_clock_skew() -> None:
     world = World(3)
     for number, name in enumerate(world.names):
         world.set_clock(name, rate=0.5 + number, jump_s=100.0 * number)

@@ -6,7 +6,7 @@ from raftsim.sim.virtual_time import Timeline
 from tests.sim.parts import play
 
 
-def test_ties_are_first_come_first_served_and_the_past_is_now() -> None:
+def test_ties_run_in_fifo_order_and_overdue_events_run_immediately() -> None:
     timeline, seen = Timeline(), list[str]()
     timeline.now = 1.0
     for time, what in ((2.0, "later"), (0.5, "late"), (1.0, "now"), (2.0, "last")):
@@ -15,7 +15,7 @@ def test_ties_are_first_come_first_served_and_the_past_is_now() -> None:
     assert seen == ["late", "now", "later", "last"]
 
 
-def test_a_cancelled_entry_is_the_one_that_was_meant() -> None:
+def test_cancel_removes_only_matching_entry() -> None:
     timeline, seen = Timeline(), list[tuple[float, str]]()
 
     def see(what: str) -> None:

@@ -39,7 +39,7 @@ def test_names_ids_and_addresses() -> None:
     assert [uuids.name_of(id) for id in uuids.ids.values()] == ["left", "right"]
 
 
-def test_a_crashed_leader_is_replaced_and_comes_back() -> None:
+def test_crashed_leader_is_replaced_and_rejoins() -> None:
     world = World(5, seed=2)
     old = elected(world)
     assert world.ask(old, put("key", "1")).kind == "ok"
@@ -52,7 +52,7 @@ def test_a_crashed_leader_is_replaced_and_comes_back() -> None:
     settle(world)
 
 
-def test_a_crash_breaks_the_connections_of_clients() -> None:
+def test_crash_closes_client_connections() -> None:
     world = World(3, seed=3)
     leader = elected(world)
     pending = world.submit(leader, put("key", "1"))
@@ -64,7 +64,7 @@ def test_a_crash_breaks_the_connections_of_clients() -> None:
     assert (refused.kind, refused.reason, refused.detail) == (REFUSED, UNREACHABLE, world.hosts[leader].info.address)
 
 
-def felt_cuts(world: World) -> set[Link]:
+def effective_cuts(world: World) -> set[Link]:
     """The links on which a cut has had an effect."""
     return {link for link, effect in world.network.effect_counts if effect == CUT}
 
@@ -85,11 +85,11 @@ def test_an_isolated_leader_commits_nothing_and_steps_down() -> None:
     assert after["role"] != "leader"
     assert pending.outcome is not None
     assert pending.outcome.kind == UNKNOWN
-    assert any(world.ids[old] in link for link in felt_cuts(world))
+    assert any(world.ids[old] in link for link in effective_cuts(world))
     settle(world)
 
 
-def test_no_majority_no_progress() -> None:
+def test_writes_fail_without_quorum() -> None:
     world = World(5, seed=5)
     elected(world)
     world.partition([["n1", "n2"], ["n3", "n4"]])  # n5 is the third group
@@ -103,7 +103,7 @@ def test_a_cut_is_one_way() -> None:
     elected(world)
     world.cut("n1", "n2")
     world.run(3)
-    assert felt_cuts(world) == {(world.ids["n1"], world.ids["n2"])}
+    assert effective_cuts(world) == {(world.ids["n1"], world.ids["n2"])}
 
 
 def test_a_cut_prevents_new_connections() -> None:
@@ -113,10 +113,12 @@ def test_a_cut_prevents_new_connections() -> None:
     world.isolate("n4")
     world.run(0.1)
     ids = world.ids
-    assert felt_cuts(world) == {link for n in ("n1", "n2", "n3") for link in ((ids[n], ids["n4"]), (ids["n4"], ids[n]))}
+    assert effective_cuts(world) == {
+        link for n in ("n1", "n2", "n3") for link in ((ids[n], ids["n4"]), (ids["n4"], ids[n]))
+    }
 
 
-def test_a_paused_leader_wakes_up_deposed() -> None:
+def test_resumed_leader_does_not_serve_stale_read() -> None:
     world = World(3, seed=7)
     old = elected(world)
     world.run(1)
@@ -143,7 +145,7 @@ def test_a_removed_server_leaves_the_configuration() -> None:
     assert leader not in members(world)
 
 
-def test_a_stopped_server_keeps_what_it_wrote() -> None:
+def test_graceful_stop_flushes_writes() -> None:
     world = World(1, seed=9)
     elected(world)
     pending = world.submit("n1", put("key", "1"))
@@ -155,7 +157,7 @@ def test_a_stopped_server_keeps_what_it_wrote() -> None:
     assert index_of(world.ask("n1", get("key"))) > 0
 
 
-def test_survives_a_bad_network() -> None:
+def test_cluster_tolerates_unreliable_network() -> None:
     world = World(5, seed=10, network=NetworkModel(Exponential(0.02), loss=0.2, duplicate=0.2))
     for number in range(30):
         world.submit(world.names[number % 5], put("key", str(number)))
@@ -188,16 +190,16 @@ def test_an_exception_in_a_server_is_a_violation_and_stops_it(monkeypatch: pytes
     node = world.hosts["n1"].node
 
     def fail() -> None:
-        raise RuntimeError("planted")
+        raise RuntimeError("injected")
 
     monkeypatch.setattr(node, "turn", fail)
     world.run(1)
     assert [violation.invariant for violation in world.violations] == ["no exception"]
-    assert "n1 failed: RuntimeError: planted" in world.violations[0].sentence
+    assert "n1 failed: RuntimeError: injected" in world.violations[0].sentence
     assert world.alive == ("n2", "n3")
 
 
-def test_a_world_without_judges_reports_no_violation() -> None:
+def test_checkers_can_be_disabled() -> None:
     world = World(3, judges=False)
     elected(world)
     assert world.judges is None

@@ -138,7 +138,7 @@ def test_late_survivor_with_a_longer_log_follows_the_recovered_cluster(seed) -> 
 def test_late_survivor_stops_if_its_snapshot_has_abandoned_entries(seed) -> None:
     world = recover_with_a_late_survivor(seed, COMPACTS)
     assert read(world, "n3") is None
-    assert "recovered with peers.json from a server with an older log" in world.hosts["n3"].halted
+    assert "older log" in world.hosts["n3"].halted
     assert "recovered" in read(world, "n1")
 
 

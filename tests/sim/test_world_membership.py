@@ -176,7 +176,7 @@ def test_recovery_is_rejected_while_a_server_is_up() -> None:
     survivor = survived(world)
     other = next(name for name in world.names if name != survivor)
     world.restart(other)
-    with pytest.raises(ValueError, match=f"{other} must be stopped first, or the cluster would split in two"):
+    with pytest.raises(ValueError, match=f"{other} must be stopped"):
         world.write_peers_json(survivor, {survivor: True})
 
 

@@ -69,7 +69,7 @@ def test_a_stale_added_server_is_rejected() -> None:
     assert list(rejections(world, "n1")) == ["n4"]
 
 
-def test_an_id_made_from_addresses_lets_a_stale_server_return_old_values(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_legacy_cluster_id_lets_stale_server_return_old_values(monkeypatch: pytest.MonkeyPatch) -> None:
     """Show that the cluster ID is the only thing that keeps the stale server out."""
     monkeypatch.setattr(world_module, "new_cluster_id", lambda servers, _: legacy_cluster_id(servers))
     values = set()

@@ -85,7 +85,7 @@ LINEARIZABLE = {
         op("a", "cas", "x", (2, 3), None, 2),
         op("b", "get", "x", None, 1, 3, 4),
     ],
-    "a check-and-set fails on a value that nobody reads": [
+    "a check-and-set fails on a value that is never read": [
         op("a", "put", "x", 1, None, 0),
         op("b", "cas", "x", (None, 2), NOT_DONE, 1, 2),
     ],
@@ -139,14 +139,14 @@ VIOLATIONS = {
 
 @pytest.mark.parametrize("budget", [None, NO_SWEEP])
 @pytest.mark.parametrize("history", LINEARIZABLE.values(), ids=LINEARIZABLE)
-def test_linearizable(history: list[Operation], budget: Budget | None) -> None:
+def test_valid_history_is_accepted(history: list[Operation], budget: Budget | None) -> None:
     assert brute_force(history)
     assert linearizable(history, Map(), budget=budget).verdict == OK
 
 
 @pytest.mark.parametrize("budget", [None, NO_SWEEP])
 @pytest.mark.parametrize("history", VIOLATIONS.values(), ids=VIOLATIONS)
-def test_violated(history: list[Operation], budget: Budget | None) -> None:
+def test_invalid_history_has_a_counterexample(history: list[Operation], budget: Budget | None) -> None:
     judgement = linearizable(history, Map(), budget=budget)
     assert judgement.verdict == VIOLATED
     assert judgement.counterexample is not None

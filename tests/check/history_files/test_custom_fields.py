@@ -17,7 +17,7 @@ VERSIONED = """\
 
 
 @pytest.mark.parametrize(("value", "expected"), [("1", OK), ("2", VIOLATED)])
-def test_details_in_completions_get_a_result_and_one_warning(value, expected):
+def test_extra_completion_fields_produce_one_warning(value, expected):
     warnings = []
     assert check_history(VERSIONED % value, Reading(), warnings.append).verdict == expected
     assert [warning.names for warning in warnings] == [("version", "uuid")]
@@ -54,7 +54,7 @@ def test_two_possible_keys_are_rejected():
 
 
 @pytest.mark.parametrize(("name", "value"), [("applied?", "false"), ("aborted?", "true")])
-def test_a_flag_in_a_success_is_rejected(name, value):
+def test_unknown_flag_in_successful_operation_is_rejected(name, value):
     assert verdict(op("write", "1", more=f":{name} {value}")).startswith(f"2: unknown field '{name}'")
 
 

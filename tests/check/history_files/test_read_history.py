@@ -106,7 +106,7 @@ def test_verdicts(text: str, expected: str) -> None:
         (op("write", "1", more=":index 5") + op("write", "1", more=":index 0"), {"order": "file"}, "3: :index 0"),
     ],
 )
-def test_an_option_settles_what_the_file_leaves_open(text: str, reading: dict[str, Any], without: str) -> None:
+def test_option_resolves_ambiguous_history(text: str, reading: dict[str, Any], without: str) -> None:
     assert verdict(text).startswith(without)
     assert verdict(text, **reading) == OK
 
@@ -180,7 +180,7 @@ def test_edn_values() -> None:
 @pytest.mark.parametrize(
     ("start", "filler"), [("[", " "), ('{:a "', "x"), ('{"a": "', "x"), ("{:a [", "[]"), ('{"a": [', "[],"), (";", ";")]
 )
-def test_a_huge_value_needs_little_memory(start: str, filler: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_huge_value_uses_bounded_memory(start: str, filler: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(forms, "MAX_RECORD_BYTES", 10_000)
     text = start + filler * 1_000_000
     tracemalloc.start()
@@ -191,7 +191,7 @@ def test_a_huge_value_needs_little_memory(start: str, filler: str, monkeypatch: 
         tracemalloc.stop()
 
 
-def test_limits_never_give_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_exceeding_a_limit_never_passes(monkeypatch: pytest.MonkeyPatch) -> None:
     text = op("append", '"a"') * 3
     monkeypatch.setattr(appends, "MAX_SEARCH_STEPS", 1)
     assert verdict(text) == UNKNOWN
