@@ -19,9 +19,11 @@ from raftsim.network.wire.client_protocol import (
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.server.requests import Outcome
 from tests.network.cluster import Cluster
+from tests.network.helpers import BOUND_S
 
 QUICK = ClientSettings(timeout_s=15.0, answer_timeout_s=2.0, retry_max_s=0.1)
-IMPATIENT = ClientSettings(timeout_s=0.3, answer_timeout_s=0.2, retry_max_s=0.05)
+# Stops retrying early, but waits for each attempt, so that a busy machine doesn't change the outcome.
+IMPATIENT = ClientSettings(timeout_s=0.3, connect_timeout_s=BOUND_S, answer_timeout_s=BOUND_S, retry_max_s=0.05)
 
 
 def address(cluster: Cluster, id: str) -> str:

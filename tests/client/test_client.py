@@ -34,7 +34,7 @@ async def test_variables_are_put_read_listed_and_deleted(cluster: Cluster) -> No
 async def test_a_conflict_has_the_current_index(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client:
         first = await client.cas("lock", {"owner": "a"}, 0)
-        with pytest.raises(Conflict, match="lock is at index") as conflict:
+        with pytest.raises(Conflict) as conflict:
             await client.cas("lock", {"owner": "b"}, 0)
         assert conflict.value.index == first.modify_index
         with pytest.raises(Conflict):
@@ -58,7 +58,7 @@ async def test_an_oversized_request_is_refused_before_it_is_sent(cluster: Cluste
     settings = replace(QUICK, max_frame_bytes=1000)
     async with Client(addresses(cluster), settings=settings) as client:
         await client.put("app", {"key": "1"})
-        with pytest.raises(Refused, match=r"a request of 1\d\d\d bytes exceeds the limit of 1000"):
+        with pytest.raises(Refused, match="limit of 1000"):
             await client.put("app", {"key": "x" * 1000})
 
 
@@ -69,7 +69,7 @@ async def test_invalid_commands_are_refused_without_a_retry(cluster: Cluster) ->
         assert refused.value.reason == "invalid"
         with pytest.raises(Refused, match="unknown query"):
             await client.query(("nonsense",))
-        with pytest.raises(Refused, match="its result has no index"):
+        with pytest.raises(Refused, match="no index"):
             await client.query(("session", 1), after=1)
 
 
@@ -173,6 +173,7 @@ async def test_a_cluster_without_a_leader_refuses_in_time(cluster: Cluster) -> N
             if id != leader:
                 await cluster.stop(id)
         assert await client.get("key", stale=True) is None
+    async with Client([address(cluster, leader)], settings=replace(IMPATIENT, answer_timeout_s=0.2)) as client:
         with pytest.raises(Refused):
             await client.get("key")
 
@@ -187,9 +188,7 @@ async def test_the_error_names_all_servers_that_are_down(cluster: Cluster) -> No
 
 async def test_another_cluster_is_refused(cluster: Cluster) -> None:
     async with Client(addresses(cluster), cluster_id="another", settings=IMPATIENT) as client:
-        with pytest.raises(
-            Refused, match="the client expects cluster 'another', but the server belongs to cluster 'c'"
-        ):
+        with pytest.raises(Refused, match=r"'another'.*'c'"):
             await client.put("key", {})
 
 

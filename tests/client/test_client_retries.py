@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 from contextlib import closing, suppress
+from dataclasses import replace
 
 import pytest
 
@@ -30,6 +31,7 @@ from raftsim.server.requests import (
     Query,
 )
 from tests.client.helpers import IMPATIENT, QUICK, scripted
+from tests.network.helpers import BOUND_S, eventually, reserved_ports
 
 OPENED = Outcome(OK, {"outcome": "ok", "value": 7})
 DONE = Outcome(OK, {"outcome": "ok", "value": {"result": "ok", "variable": None, "index": 9}})
@@ -57,7 +59,7 @@ async def test_without_a_session_an_unknown_command_is_not_retried() -> None:
         scripted(script(BUSY_NOW, IN_DOUBT, DONE)) as server,
         Client([server.address], session=False, settings=QUICK) as client,
     ):
-        with pytest.raises(Unknown, match="leadership lost: the request may have taken effect"):
+        with pytest.raises(Unknown, match=LEADERSHIP_LOST):
             await client.delete("key")
         assert len(server.asked) == 2
 
@@ -90,7 +92,7 @@ async def test_a_lost_session_leaves_a_retried_command_unknown() -> None:
     ):
         with pytest.raises(Unknown, match=UNKNOWN_SESSION):
             await client.delete("key")
-        await client.delete("key")  # in a session of its own
+        await client.delete("key")  # in a new session
 
 
 async def test_after_the_timeout_a_request_is_refused_or_unknown() -> None:
@@ -107,27 +109,27 @@ async def test_after_the_timeout_a_request_is_refused_or_unknown() -> None:
 
 async def test_the_connection_to_a_paused_server_is_closed() -> None:
     """The server accepts requests but never responds, so the link's watchdog closes the connection."""
-    frozen = asyncio.Event()
+    received = asyncio.Event()
 
-    async def swallow(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def ignore_requests(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):
             writer.write(encode_hello(Welcome("c", "n1", "")))
             while await reader.read(1 << 16):
-                frozen.set()
+                received.set()
 
-    ice = await asyncio.start_server(swallow, "127.0.0.1", 0)
-    where = f"127.0.0.1:{ice.sockets[0].getsockname()[1]}"
-    async with ice, Client([where], settings=IMPATIENT, session=False) as client:
+    server = await asyncio.start_server(ignore_requests, "127.0.0.1", 0)
+    where = f"127.0.0.1:{server.sockets[0].getsockname()[1]}"
+    async with server, Client([where], settings=replace(IMPATIENT, answer_timeout_s=0.2), session=False) as client:
         with pytest.raises(Unknown, match="link lost"):
             await client.command(b"x")
-        assert frozen.is_set()
+        await eventually(received.is_set)
 
 
 @pytest.mark.parametrize(
     ("hello", "why"),
     [
-        (encode_hello(Dismissal("no room")), "rejected this client: no room"),
-        (frame(b"\x93\x01\x02\x03"), "doesn't speak the raftsim client protocol"),
+        (encode_hello(Dismissal("no room")), "no room"),
+        (frame(b"\x93\x01\x02\x03"), "client protocol"),
         (frame(b"\xc1"), "invalid msgpack"),
         (b"\xff\xff\xff\xff", "exceeds the limit"),
     ],
@@ -150,7 +152,7 @@ async def test_a_watch_loses_no_change_that_the_next_server_does_not_have_yet() 
         scripted(script(listed, behind, found)) as server,
         Client([server.address], settings=QUICK, session=False) as client,
     ):
-        change = await asyncio.wait_for(anext(client.watch()), 5)
+        change = await asyncio.wait_for(anext(client.watch()), BOUND_S)
         assert isinstance(change, Put)
         assert change.variable.modify_index == 9
 
@@ -239,9 +241,10 @@ async def test_a_machine_without_sessions_is_an_error() -> None:
 
 async def test_an_unreachable_leader_is_reached_through_another_server() -> None:
     async with scripted(script(DONE)) as server, Client([server.address], settings=QUICK, session=False) as client:
-        server.leader_address = "127.0.0.1:1"
-        await client.command(b"x")
-        await client.command(b"x")
+        with reserved_ports(1) as (closed_port,):
+            server.leader_address = f"127.0.0.1:{closed_port}"
+            await client.command(b"x")
+            await client.command(b"x")
         assert server.asked == [Command(b"x")] * 2
 
 

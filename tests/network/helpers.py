@@ -102,7 +102,7 @@ class FakeNode:
         done(Outcome(OK))
 
     def knocked(self, knock: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:
-        answer(Answer(knock.view, "nobody is at home"))
+        answer(Answer(knock.view, "fake refusal"))
 
     def open_log(self, wanted: LogRequest) -> LogTap:
         self.taps.append(FakeTap(wanted))

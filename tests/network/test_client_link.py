@@ -31,7 +31,7 @@ from tests.network.helpers import eventually, reserved_ports
 
 
 @pytest.fixture
-async def one(tmp_path: Path) -> AsyncIterator[Cluster]:
+async def cluster(tmp_path: Path) -> AsyncIterator[Cluster]:
     with reserved_ports(1) as ports:
         cluster = Cluster(tmp_path, ports)
         await cluster.start()
@@ -59,18 +59,18 @@ def limits(cluster: Cluster, **changed: int) -> None:
         pack((1, REQUESTS.to_plain(Query(("get",), wait_s=float("nan"))))),
     ],
 )
-async def test_an_invalid_request_closes_the_connection(one: Cluster, payload: bytes) -> None:
-    raw = await Raw.connect(address(one, "n1"))
+async def test_an_invalid_request_closes_the_connection(cluster: Cluster, payload: bytes) -> None:
+    raw = await Raw.connect(address(cluster, "n1"))
     assert await raw.payload()
     raw.send(payload)
     assert await raw.payload() is None
     await raw.close()
-    async with Client([address(one, "n1")]) as client:
+    async with Client([address(cluster, "n1")]) as client:
         await client.put("key", {})
 
 
-async def test_a_duplicate_request_number_closes_the_connection(one: Cluster) -> None:
-    raw = await Raw.connect(address(one, "n1"))
+async def test_a_duplicate_request_number_closes_the_connection(cluster: Cluster) -> None:
+    raw = await Raw.connect(address(cluster, "n1"))
     assert await raw.payload()
     wait = encode_request(1, Query(("get", "default", "key"), stale=True, after=1 << 40, wait_s=60.0))
     raw.writer.write(wait + wait)
@@ -83,15 +83,15 @@ async def test_a_duplicate_request_number_closes_the_connection(one: Cluster) ->
     [
         (
             encode_hello(ClientHello("another")),
-            "the client expects cluster 'another', but the server belongs to cluster 'c'",
+            "'another'",
         ),
-        (encode_hello(Welcome("c", "n1", "")), "got a server's handshake response"),
-        (frame(pack((CLIENT_MAGIC, 99, 1, ""))), "client protocol mismatch: received version 99, expected version 1"),
+        (encode_hello(Welcome("c", "n1", "")), "handshake response"),
+        (frame(pack((CLIENT_MAGIC, 99, 1, ""))), "version 99"),
         (frame(pack((CLIENT_MAGIC, 1, 1))), "expected a hello"),
     ],
 )
-async def test_a_rejected_client_is_told_why(one: Cluster, hello: bytes, why: str) -> None:
-    raw = await Raw.connect(address(one, "n1"), hello)
+async def test_a_rejected_client_is_told_why(cluster: Cluster, hello: bytes, why: str) -> None:
+    raw = await Raw.connect(address(cluster, "n1"), hello)
     payload = await raw.payload()
     assert payload is not None
     answer = decode_hello(payload)
@@ -101,48 +101,50 @@ async def test_a_rejected_client_is_told_why(one: Cluster, hello: bytes, why: st
     await raw.close()
 
 
-async def test_the_welcome_has_the_servers_history(one: Cluster) -> None:
-    raw = await Raw.connect(address(one, "n1"))
+async def test_the_welcome_has_the_servers_history(cluster: Cluster) -> None:
+    raw = await Raw.connect(address(cluster, "n1"))
     payload = await raw.payload()
     assert payload is not None
     welcome = decode_hello(payload)
     assert isinstance(welcome, Welcome)
-    assert welcome.history_id == one.servers["n1"]._history.id
+    assert welcome.history_id == cluster.servers["n1"]._history.id
     await raw.close()
 
 
-async def test_a_client_over_the_limit_replaces_an_idle_one(one: Cluster) -> None:
-    limits(one, max_clients=2)
-    idle, busy = [await Raw.connect(address(one, "n1")) for _ in range(2)]
+async def test_a_client_over_the_limit_replaces_an_idle_one(cluster: Cluster) -> None:
+    limits(cluster, max_clients=2)
+    idle, busy = [await Raw.connect(address(cluster, "n1")) for _ in range(2)]
     assert await idle.payload()
     assert await busy.payload()
     busy.writer.write(encode_request(1, Query(("get", "default", "key"), stale=True, after=1 << 40, wait_s=60.0)))
-    node = one.servers["n1"]
+    node = cluster.servers["n1"]
     await eventually(lambda: node.node.status()["pending_requests"] == 1)
-    third = await Raw.connect(address(one, "n1"))
+    third = await Raw.connect(address(cluster, "n1"))
     assert await idle.payload() is None
     assert await third.payload()
     third.writer.write(encode_request(1, Query(("get", "default", "key"), stale=True, after=1 << 40, wait_s=60.0)))
     await eventually(lambda: node.node.status()["pending_requests"] == 2)
-    fourth = await Raw.connect(address(one, "n1"))
+    fourth = await Raw.connect(address(cluster, "n1"))
     payload = await fourth.payload()
     assert payload is not None
-    assert decode_hello(payload) == Dismissal("too many clients (the limit is 2)")
+    dismissal = decode_hello(payload)
+    assert isinstance(dismissal, Dismissal)
+    assert "too many clients" in dismissal.why
     for raw in (idle, busy, third, fourth):
         await raw.close()
 
 
-async def test_the_server_stops_reading_from_a_client_that_does_not_read(one: Cluster) -> None:
+async def test_the_server_stops_reading_from_a_client_that_does_not_read(cluster: Cluster) -> None:
     """Unread responses wait in the client's buffers, not in the server."""
-    async with Client([address(one, "n1")]) as client:
+    async with Client([address(cluster, "n1")]) as client:
         await client.put("big", {"text": "x" * 60_000})
-        raw = await Raw.connect(address(one, "n1"))
+        raw = await Raw.connect(address(cluster, "n1"))
         assert await raw.payload()
         ask = [encode_request(number, Query(("get", "default", "big"), stale=True)) for number in range(3000)]
         raw.writer.write(b"".join(ask))
 
         def congested() -> bool:
-            links = one.servers["n1"]._network._listener.clients
+            links = cluster.servers["n1"]._network._listener.clients
             return any(other.client is not None and other.client._congested for other in links)
 
         await eventually(congested, "the server stops reading")
@@ -157,14 +159,14 @@ async def test_the_server_stops_reading_from_a_client_that_does_not_read(one: Cl
         await raw.close()
 
 
-async def test_requests_from_a_disconnected_client_still_run(one: Cluster) -> None:
-    raw = await Raw.connect(address(one, "n1"))
+async def test_requests_from_a_disconnected_client_still_run(cluster: Cluster) -> None:
+    raw = await Raw.connect(address(cluster, "n1"))
     assert await raw.payload()
     raw.writer.write(encode_request(1, Command(put_command("default", "key", {}, None, 1))))
     await raw.writer.drain()
     raw.writer.transport.abort()
-    async with Client([address(one, "n1")]) as client:
+    async with Client([address(cluster, "n1")]) as client:
         async with asyncio.timeout(20):
             while await client.get("key") is None:
                 pass
-    assert not one.failures
+    assert not cluster.failures

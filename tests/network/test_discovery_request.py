@@ -35,10 +35,10 @@ def view_of(id: str, port: int) -> DiscoveryView:
 
 async def test_a_server_responds_to_discovery_and_closes(peers: Peers) -> None:
     await peers.start("n1")
-    question = DiscoveryRequest(view_of("n9", 1))
-    assert await ask_server(peers.addresses["n1"], question, None) == Answer(question.view, "nobody is at home")
+    request = DiscoveryRequest(view_of("n9", 1))
+    assert await ask_server(peers.addresses["n1"], request, None) == Answer(request.view, "fake refusal")
     reader, writer = await asyncio.open_connection("127.0.0.1", peers.ports[0])
-    writer.write(encode_discovery(question))
+    writer.write(encode_discovery(request))
     (payload,) = FrameDecoder().feed(await reader.read())
     assert decode_answer(payload).refusal
     writer.close()
@@ -52,7 +52,7 @@ async def test_a_request_can_list_all_servers_from_other_regions(peers: Peers) -
         RegionServer("europe-west-1", f"{host}:{port}", f"https://{host}:4646") for port in range(1, MAX_SERVERS + 2)
     )
     view = replace(view_of("n9", 1), regional=regional)
-    assert (await ask_server(peers.addresses["n1"], DiscoveryRequest(view), None)).refusal == "nobody is at home"
+    assert (await ask_server(peers.addresses["n1"], DiscoveryRequest(view), None)).refusal == "fake refusal"
 
 
 async def test_discovery_does_not_disturb_links(peers: Peers) -> None:
@@ -71,11 +71,11 @@ async def test_unreachable_and_unresponsive_servers(ports: list[int]) -> None:
     with pytest.raises(ConnectionRefusedError):
         await ask_server(address, DiscoveryRequest(view_of("n9", 1)), None)
 
-    async def mute(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def send_garbage(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(frame(b"what?"))
         writer.close()
 
-    server = await asyncio.start_server(mute, "127.0.0.1", ports[0])
+    server = await asyncio.start_server(send_garbage, "127.0.0.1", ports[0])
     with pytest.raises(ProtocolViolation):
         await ask_server(address, DiscoveryRequest(view_of("n9", 1)), None)
     stop_listening(server)
@@ -87,21 +87,21 @@ async def test_the_default_gossip_port_falls_back_to_the_rpc_port(
 ) -> None:
     await peers.start("n1")
     monkeypatch.setattr(discovery_request, "RPC_PORT", peers.ports[0])
-    question = DiscoveryRequest(view_of("n9", 1))
+    request = DiscoveryRequest(view_of("n9", 1))
     with pytest.raises(ConnectionRefusedError):
-        await ask_server(f"127.0.0.1:{ports[1]}", question, None)
+        await ask_server(f"127.0.0.1:{ports[1]}", request, None)
     monkeypatch.setattr(discovery_request, "GOSSIP_PORT", ports[1])
-    assert (await ask_server(f"127.0.0.1:{ports[1]}", question, None)).refusal == "nobody is at home"
+    assert (await ask_server(f"127.0.0.1:{ports[1]}", request, None)).refusal == "fake refusal"
 
 
 async def test_a_server_without_a_cluster_rejects_invalid_connections(ports: list[int]) -> None:
-    assembly = Discovery(info_of("n1", ports[0]), 2, [])
-    deciding = await discovering(DiscoveryPort(assembly, 60, lambda _: None), ports[0])
+    discovery = Discovery(info_of("n1", ports[0]), 2, [])
+    deciding = await discovering(DiscoveryPort(discovery, 60, lambda _: None), ports[0])
     for garbage in (frame(b"\xc1"), b"GET / HTTP/1.1\r\n\r\n", b""):
         reader, writer = await asyncio.open_connection("127.0.0.1", ports[0])
         writer.write(garbage)
         writer.write_eof()
-        assert (await reader.read()).startswith(b"HTTP/1.1 400 " if garbage.startswith(b"GET") else b"")
+        assert (await reader.read()).startswith(b"HTTP/1.1 400 ") == garbage.startswith(b"GET")
         writer.close()
     answer = await ask_server(
         f"127.0.0.1:{ports[0]}", DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), None
@@ -113,15 +113,15 @@ async def test_a_server_without_a_cluster_rejects_invalid_connections(ports: lis
 async def test_a_server_queries_a_cluster_that_dials_it(ports: list[int]) -> None:
     member = info_of("n1", ports[0])
 
-    async def tell(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):
             await reader.read(1)
             writer.write(encode_discovery(Answer(DiscoveryView(member, "c"))))
             await writer.drain()
 
-    server = await asyncio.start_server(tell, "127.0.0.1", ports[0])
-    assembly = Discovery(info_of("n2", ports[1]), 2, [])
-    deciding = await discovering(DiscoveryPort(assembly, 60, lambda _: None), ports[1])
+    server = await asyncio.start_server(respond, "127.0.0.1", ports[0])
+    discovery = Discovery(info_of("n2", ports[1]), 2, [])
+    deciding = await discovering(DiscoveryPort(discovery, 60, lambda _: None), ports[1])
     _, writer = await asyncio.open_connection("127.0.0.1", ports[1])
     writer.write(encode_hello(Hello("c", member)))
     assert await asyncio.wait_for(deciding, 30) == Decision("c", History("c"), None)
@@ -141,8 +141,8 @@ async def test_a_dropped_query_is_only_reported_if_it_recurs(ports, caplog, drop
             await writer.drain()
 
     server = await asyncio.start_server(respond, "127.0.0.1", ports[0])
-    assembly = Discovery(info_of("n2", ports[1]), 2, [f"127.0.0.1:{ports[0]}"])
-    decision = await asyncio.wait_for(await discovering(DiscoveryPort(assembly, 0.01, lambda _: None), ports[1]), 30)
+    discovery = Discovery(info_of("n2", ports[1]), 2, [f"127.0.0.1:{ports[0]}"])
+    decision = await asyncio.wait_for(await discovering(DiscoveryPort(discovery, 0.01, lambda _: None), ports[1]), 30)
     stop_listening(server)
     await server.wait_closed()
     assert decision == Decision("c", History("c"), None)

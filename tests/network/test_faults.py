@@ -66,13 +66,13 @@ async def test_links_lose_double_and_delay_by_their_model() -> None:
     assert wire.got == []
     await eventually(lambda: len(wire.got) == 2)
     assert wire.got == [vote("n1", "n3")] * 2
-    felt = {(peer, sign): count for _, peer, sign, count in faults.report()["links"]}
-    assert felt == {("n2", LOSS): 1, ("n2", SENT): 1, ("n3", SENT): 1, ("n3", DUPLICATE): 1}
+    effects = {(peer, sign): count for _, peer, sign, count in faults.report()["links"]}
+    assert effects == {("n2", LOSS): 1, ("n2", SENT): 1, ("n3", SENT): 1, ("n3", DUPLICATE): 1}
 
 
 async def test_a_clogged_link_delivers_later() -> None:
     faults, wire = Faults(), Wire()
-    faults.change({"links": {"clogs": [["n2", "n1", time.monotonic() + 0.05]]}})
+    faults.change({"links": {"clogs": [["n2", "n1", time.monotonic() + 0.5]]}})
     faults.links.arrive(vote("n2", "n1"), wire)
     assert wire.got == []
     await eventually(lambda: wire.got)
@@ -96,7 +96,7 @@ async def test_a_hold_keeps_what_fits_until_it_is_released_by_hand() -> None:
 
 
 @pytest.mark.parametrize(
-    "wishes",
+    "changes",
     [
         {"nonsense": 1},
         {"links": 1},
@@ -118,10 +118,10 @@ async def test_a_hold_keeps_what_fits_until_it_is_released_by_hand() -> None:
     ],
     ids=str,
 )
-async def test_what_cannot_be_changes_nothing(wishes: dict[str, Any]) -> None:
+async def test_what_cannot_be_changes_nothing(changes: dict[str, Any]) -> None:
     faults = Faults()
     with pytest.raises(ValueError, match=r"\w"):
-        faults.change({"links": {"cuts": [["n2", "n1"]]}, **wishes} if "links" not in wishes else wishes)
+        faults.change({"links": {"cuts": [["n2", "n1"]]}, **changes} if "links" not in changes else changes)
     assert not faults.links.cuts
 
 
@@ -167,9 +167,9 @@ async def test_a_stalled_disk_goes_on_when_it_is_mended(tmp_path: Path) -> None:
 
 
 async def test_a_clock_that_runs_fast_rings_early() -> None:
-    clock, rung = FaultyClock(), asyncio.Event()
-    clock.start(rung.set)
+    clock, fired = FaultyClock(), asyncio.Event()
+    clock.start(fired.set)
     clock.wake_at(clock.now() + 3600)
     clock.set(ClockModel(time.monotonic(), clock.now(), 1_000_000))
-    await asyncio.wait_for(rung.wait(), 30)
+    await asyncio.wait_for(fired.wait(), 30)
     clock.stop()

@@ -53,9 +53,9 @@ async def test_a_copy_is_rejected_and_the_first_process_keeps_its_links(
     copy = Process("n2", ports[2])
     await copy.start(n1=ports[0])
     await eventually(lambda: copy.taken, "the copy learns of the other process")
-    told = f"two servers are running as n2.global (at 127.0.0.1:{ports[1]} and 127.0.0.1:{ports[2]}): one has a copy"
-    assert copy.taken[0].startswith(told)
-    assert first.rejected["n2"].startswith(told)
+    for reason in (copy.taken[0], first.rejected["n2"]):
+        for fact in ("n2.global", second.info.address, copy.info.address):
+            assert fact in reason
     copy.network.send(vote("n2", "n1", term=9))
     await copy.network.stop()
     second.network.send(vote("n2", "n1", term=2))
@@ -67,13 +67,13 @@ async def test_a_copy_is_rejected_and_the_first_process_keeps_its_links(
 async def test_a_moved_or_restarted_server_is_accepted_even_if_its_old_connection_is_open(ports: list[int]) -> None:
     first = Process("n1", ports[0])
     await first.start(n2=ports[1])
-    for place in (1, 2):  # the address of the process that has ended, then another one
+    for place in (1, 2):  # the exited process's address, then a new address
         _, old_connection = await asyncio.open_connection("127.0.0.1", ports[0])
         old_connection.write(encode_hello(Hello("c", info_of("n2", ports[1]), "", "ended")))
         await eventually(lambda: "n2" in first.network._claims._claims)
         successor = Process("n2", ports[place])
         await successor.start(n1=ports[0])
-        await eventually(lambda: successor.network.send(vote("n2", "n1")))  # noqa: B023 - called at once
+        await eventually(lambda: successor.network.send(vote("n2", "n1")))  # noqa: B023 - called immediately
         await eventually(lambda: first.received)
         assert successor.taken == []
         assert first.rejected == {}

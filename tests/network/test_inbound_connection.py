@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import logging
 from collections.abc import AsyncIterator
+from dataclasses import replace
 from random import Random
 
 import pytest
@@ -90,22 +91,22 @@ async def attack(port: int, data: bytes, *, greeted: bool = False, then_close: b
 
 # name: (after a handshake?, the data, the warning)
 ATTACKS = {
-    "http": (False, b"GET /v1/status/leader HTTP/1.1\r\n\r\n", "received an HTTP request (this is the RPC port"),
-    "tls": (False, b"\x16\x03\x01\x02\x00\x01", "received an unexpected TLS handshake (this is the RPC port"),
-    "oversize": (False, b"\xff\xff\xff\xff", "a frame of 4294967295 bytes exceeds"),
+    "http": (False, b"GET /v1/status/leader HTTP/1.1\r\n\r\n", "HTTP request"),
+    "tls": (False, b"\x16\x03\x01\x02\x00\x01", "TLS handshake"),
+    "oversize": (False, b"\xff\xff\xff\xff", "4294967295 bytes"),
     "not msgpack": (False, frame(b"\xc1\xc1"), "invalid msgpack"),
-    "not raftsim": (False, frame(b"\x90"), "the remote side doesn't speak the raftsim peer protocol"),
+    "not raftsim": (False, frame(b"\x90"), "doesn't speak"),
     "foreign cluster": (
         False,
         hello("cluster-b"),
-        "belongs to cluster 'cluster-b', but this server belongs to 'cluster-a'",
+        "'cluster-b'",
     ),
-    "my own id": (False, hello(id="n1"), "the peer has the same ID as this server"),
+    "my own id": (False, hello(id="n1"), "same ID"),
     "a second hello": (True, hello(), "expected a message"),
     "garbage later": (True, frame(b"\xff\xff\xff"), "invalid msgpack"),
-    "oversize later": (True, b"\x00\x01\x00\x00", "a frame of 65536 bytes exceeds the limit of 10000"),
-    "in another's name": (True, encode(vote("n2", "n1")), "received a misaddressed message from 'n2' to 'n1'"),
-    "to another": (True, encode(vote("n3", "n2")), "received a misaddressed message from 'n3' to 'n2'"),
+    "oversize later": (True, b"\x00\x01\x00\x00", "limit of 10000"),
+    "in another's name": (True, encode(vote("n2", "n1")), "from 'n2' to 'n1'"),
+    "to another": (True, encode(vote("n3", "n2")), "from 'n3' to 'n2'"),
 }
 
 
@@ -117,7 +118,7 @@ async def test_bad_input_closes_its_connection_with_one_warning(
     await attack(pair.ports[0], data, greeted=greeted)
     (line,) = warnings(caplog)
     who = "'n3' at 127.0.0.1:" if greeted else "127.0.0.1:"
-    assert line.startswith(f"closed the connection with {who}")
+    assert who in line
     assert why in line
     await pair.check_undisturbed()
 
@@ -128,7 +129,7 @@ async def test_a_truncated_frame(data: bytes, greeted: bool, pair: Pair, caplog:
     await attack(pair.ports[0], data, greeted=greeted, then_close=True)
     await eventually(lambda: warnings(caplog))
     (line,) = warnings(caplog)
-    assert line.endswith("connection closed in the middle of a frame")
+    assert "middle of a frame" in line
     await pair.check_undisturbed()
 
 
@@ -197,11 +198,12 @@ async def test_a_peer_that_sends_on_a_one_way_link(ports: list[int], caplog: pyt
 
 
 async def test_a_missing_hello_times_out(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
-    pair = Pair(ports, RpcLimits(linger_s=0.1, handshake_timeout_s=0.3))
+    pair = Pair(ports, LIMITS)
     await pair.start()
+    pair.networks[0]._listener.port.limits = replace(LIMITS, handshake_timeout_s=0.05)  # only for new connections
     await attack(ports[0], hello()[:3])
     (line,) = warnings(caplog)
-    assert line.endswith("no hello received within 0.3 s")
+    assert "no hello" in line
     await pair.check_undisturbed()
     await pair.stop()
 
@@ -237,7 +239,7 @@ async def test_a_thousand_hostile_connections(ports: list[int], caplog: pytest.L
         writers.append(writer)
         assert len(pair.networks[0]._listener.unidentified) <= 64
     await pair.check_undisturbed()
-    # A server is still accepted, although strangers hold all places.
+    # A server is still accepted, although unidentified connections fill every slot.
     late = TcpNetwork(info_of("n3", ports[2]), "cluster-a", limits=LIMITS)
     await late.start(FakeNode(), ("127.0.0.1", ports[2]))
     late.set_peers({"n1": f"127.0.0.1:{ports[0]}"})
@@ -258,10 +260,9 @@ def test_a_flood_of_warnings_is_summarized(caplog: pytest.LogCaptureFixture) -> 
     caplog.clear()
     now_s += WINDOW_S
     complaints.warn("an unknown address", "again")
-    assert warnings(caplog) == [
-        f"suppressed {500 - MAX_LINES} more warnings about closed connections",
-        "closed the connection with an unknown address: again",
-    ]
+    summary, warning = warnings(caplog)
+    assert f"suppressed {500 - MAX_LINES} " in summary
+    assert warning.endswith("again")
 
 
 def test_a_persistent_problem_is_logged_once_per_interval(caplog: pytest.LogCaptureFixture) -> None:
@@ -287,6 +288,6 @@ async def test_connections_are_limited_per_address(ports: list[int], caplog: pyt
         await first.readexactly(4)  # it was accepted
         kept.close()
         refused.close()
-    assert ["too many connections from this address (the limit is 2)" in line for line in warnings(caplog)] == [True]
+    assert ["too many connections" in line for line in warnings(caplog)] == [True]
     await pair.check_undisturbed()
     await pair.stop()

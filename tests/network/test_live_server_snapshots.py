@@ -31,7 +31,7 @@ async def cluster(tmp_path: Path, ports: list[int]) -> AsyncIterator[Cluster]:
 async def write(cluster: Cluster, numbers: range) -> None:
     """Write the keys with these numbers from 30 clients, to all servers in turn.
 
-    On a busy machine a leader can be replaced meanwhile, so a write is sent again until it is acknowledged.
+    On a busy machine a leader can be replaced at any time, so a write is retried until it is acknowledged.
     """
     ids = sorted(cluster.servers)
 
@@ -103,7 +103,7 @@ async def test_a_server_that_was_away_for_too_long_catches_up_by_a_snapshot(
 
 
 async def test_a_new_disk_is_filled_by_a_snapshot(cluster: Cluster) -> None:
-    """No server has the beginning of the log any more."""
+    """No server has the start of the log anymore."""
     await cluster.start("n1", "n2")
     await cluster.leader()
     await write(cluster, range(200))

@@ -1,4 +1,4 @@
-"""Tests of the conclusions from a broken link: the peer has restarted, is silent, or has ended."""
+"""Tests of the conclusions from a broken link: the peer has restarted, is silent, or has exited."""
 
 from __future__ import annotations
 
@@ -37,14 +37,14 @@ async def test_a_peer_that_was_never_up_is_not_gone(peers: Peers, caplog: pytest
     assert a.node.refused == []
 
 
-class Fickle:
-    """A peer n2 that greets its first `polite` callers, then closes. If `silent`, later callers get no answer."""
+class FlakyPeer:
+    """A peer n2 that completes `handshakes` handshakes and disconnects. If `silent`, later connections hang."""
 
-    def __init__(self, port: int, polite: int, *, silent: bool = False) -> None:
+    def __init__(self, port: int, handshakes: int, *, silent: bool = False) -> None:
         self.port = port
-        self.polite = polite
+        self.handshakes = handshakes
         self.silent = silent
-        self.callers = 0
+        self.connections = 0
         self.server: asyncio.Server | None = None
 
     async def start(self) -> None:
@@ -55,42 +55,42 @@ class Fickle:
         stop_listening(self.server)
 
     async def _answer(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        self.callers += 1
+        self.connections += 1
         with closing(writer):
-            if self.callers <= self.polite:
+            if self.connections <= self.handshakes:
                 writer.write(encode_hello(Hello("c", info_of("n2", self.port))))
             elif self.silent:
                 await reader.read()
 
 
 async def test_a_peer_that_hangs_up_at_once_keeps_nobody_busy(peers: Peers) -> None:
-    fickle = Fickle(peers.ports[1], polite=1000)
-    await fickle.start()
-    began = asyncio.get_running_loop().time()
+    flaky = FlakyPeer(peers.ports[1], handshakes=1000)
+    await flaky.start()
+    started = asyncio.get_running_loop().time()
     a = await peers.start("n1", knows="n2", limits=RpcLimits(reconnect_min_s=0.05, reconnect_max_s=0.05))
     await connected(a, links=12)
     # Of the 11 redials, one in each 0.05 s may have been immediate; the others waited for at least 0.025 s.
-    assert asyncio.get_running_loop().time() - began >= 0.15
+    assert asyncio.get_running_loop().time() - started >= 0.15
     assert a.node.refused == []
-    fickle.stop_listening()
+    flaky.stop_listening()
 
 
 async def test_a_peer_that_was_still_dying_is_known_later(peers: Peers) -> None:
-    fickle = Fickle(peers.ports[1], polite=1)
-    await fickle.start()
+    flaky = FlakyPeer(peers.ports[1], handshakes=1)
+    await flaky.start()
     a = await peers.start("n1", knows="n2")
-    await eventually(lambda: fickle.callers >= 2, "it was dialled again, and hung up without a word")
+    await eventually(lambda: flaky.connections >= 2, "the peer was redialed and closed the connection")
     assert a.node.refused == []
-    fickle.stop_listening()
+    flaky.stop_listening()
     await eventually(lambda: a.node.refused == ["n2"])
 
 
 async def test_a_peer_that_is_only_silent_is_not_gone(peers: Peers) -> None:
-    fickle = Fickle(peers.ports[1], polite=1, silent=True)
-    await fickle.start()
+    flaky = FlakyPeer(peers.ports[1], handshakes=1, silent=True)
+    await flaky.start()
     limits = RpcLimits(reconnect_min_s=0.01, reconnect_max_s=0.01, handshake_timeout_s=0.5)
     a = await peers.start("n1", knows="n2", limits=limits)
-    await eventually(lambda: fickle.callers >= 3)
+    await eventually(lambda: flaky.connections >= 3)
     assert a.node.lost == ["n2"]
     assert a.node.refused == []
-    fickle.stop_listening()
+    flaky.stop_listening()

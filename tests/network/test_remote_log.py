@@ -21,10 +21,10 @@ WANTED = LogRequest(CLUSTER, "DEBUG", as_json=True, location=False)
 
 
 async def test_lines_are_streamed_until_the_reader_leaves(peers: Peers) -> None:
-    told = await peers.start("n1")
+    member = await peers.start("n1")
     async with aclosing(follow_log(peers.addresses["n1"], WANTED, None)) as windows:
         assert await anext(windows) == b""
-        (tap,) = told.node.taps
+        (tap,) = member.node.taps
         assert tap.wanted == WANTED
         tap.text = b"one\n"
         async for text in windows:
@@ -36,37 +36,37 @@ async def test_lines_are_streamed_until_the_reader_leaves(peers: Peers) -> None:
 
 
 async def test_the_stream_ends_when_the_server_stops(peers: Peers) -> None:
-    told = await peers.start("n1")
+    member = await peers.start("n1")
     windows = follow_log(peers.addresses["n1"], WANTED, None)
     await anext(windows)
-    await told.network.stop()
+    await member.network.stop()
     async with asyncio.timeout(30):
         assert b"".join([text async for text in windows]) == b""
-    assert told.node.taps[0].closed
+    assert member.node.taps[0].closed
 
 
 async def test_a_silent_server_times_out(ports: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(remote_log, "SILENT_S", 0.01)
-    over = asyncio.Event()
+    finished = asyncio.Event()
 
     async def mute(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with closing(writer):
-            await over.wait()
+            await finished.wait()
 
     server = await asyncio.start_server(mute, "127.0.0.1", ports[0])
     with pytest.raises(TimeoutError):
         await anext(follow_log(f"127.0.0.1:{ports[0]}", WANTED, None))
-    over.set()
+    finished.set()
     stop_listening(server)
     await server.wait_closed()
 
 
 async def test_servers_that_do_not_stream_their_log(peers: Peers, ports: list[int]) -> None:
-    told = await peers.start("n1")
+    member = await peers.start("n1")
     stranger = LogRequest("other", "INFO", as_json=False, location=False)
     with pytest.raises(ProtocolViolation):
         await anext(follow_log(peers.addresses["n1"], stranger, None))
-    assert not told.node.taps
+    assert not member.node.taps
     with pytest.raises(ConnectionRefusedError):
         await anext(follow_log(f"127.0.0.1:{ports[2]}", WANTED, None))
 
@@ -81,19 +81,19 @@ async def test_servers_that_do_not_stream_their_log(peers: Peers, ports: list[in
     ],
 )
 async def test_an_invalid_request_closes_the_connection(peers: Peers, first: bytes) -> None:
-    told = await peers.start("n1")
+    member = await peers.start("n1")
     reader, writer = await asyncio.open_connection("127.0.0.1", peers.ports[0])
     writer.write(frame(first))
     assert not await reader.read()
     writer.close()
-    assert not told.node.taps
+    assert not member.node.taps
 
 
 async def test_a_second_request_closes_the_connection(peers: Peers) -> None:
-    told = await peers.start("n1")
+    member = await peers.start("n1")
     reader, writer = await asyncio.open_connection("127.0.0.1", peers.ports[0])
     writer.write(encode_log_request(WANTED) + frame(b""))
     async with asyncio.timeout(30):
         assert len(FrameDecoder().feed(await reader.read())) <= 1
     writer.close()
-    await eventually(lambda: told.node.taps[0].closed)
+    await eventually(lambda: member.node.taps[0].closed)

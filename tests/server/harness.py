@@ -1,4 +1,4 @@
-"""A node with fake ports: the test plays the disk, the network, the clock and the peers. A `World` connects several."""
+"""A node with fake ports: the test controls its disk, network, clock, and peers. A `World` connects several."""
 
 from __future__ import annotations
 
@@ -43,8 +43,8 @@ class Recorder:
         for part in state:
             whole += part
             yield
-        if whole == b"spoilt":
-            raise ValueError("it is spoilt")
+        if whole == b"corrupt":
+            raise ValueError("it is corrupt")
         self.commands = whole.split(b"|") if whole else []
 
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
@@ -247,7 +247,7 @@ class Station:
         return [message for message in left if isinstance(message, kind)]
 
 
-# one server; the test plays its peers
+# one server; the test acts as its peers
 
 
 def follower_of_b(**node_settings: Any) -> Station:
@@ -386,7 +386,7 @@ class World:
             self.stations[src].turn()
 
     def crash(self, id: str) -> None:
-        """Restart the server after a power cut: unsynced writes are lost."""
+        """Restart the server after power loss: unsynced writes are lost."""
         for other in self.stations:
             if other != id:
                 self.cut(id, other)
@@ -423,7 +423,7 @@ class World:
 
     def leader(self) -> Station:
         self.run(5.0)
-        for _ in range(100):  # removed servers that have not learnt of it may disturb the others
+        for _ in range(100):  # removed servers that have not learned of it may disturb the others
             leaders = [station for station in self.stations.values() if station.node.raft.role == LEADER]
             if len(leaders) == 1:
                 return leaders[0]

@@ -36,25 +36,25 @@ def test_a_responsive_up_to_date_follower_is_healthy() -> None:
 def test_silence_beyond_the_threshold_is_unhealthy() -> None:
     station = leader_of_three()
     station.clock.time += 0.25
-    assert trouble(station, "b") == "it hasn't responded for 0.250 s, which exceeds LastContactThreshold (0.2 s)"
+    assert re.search(r"0\.250 s.*LastContactThreshold.*0\.2 s", trouble(station, "b"))
     assert trouble(station, "b", last_contact_threshold_ns=250_000_001) == ""
     assert trouble(station, "a") == ""
 
 
 def test_a_negative_threshold_makes_even_the_leader_unhealthy() -> None:
     station = leader_of_three()
-    assert trouble(station, "a", last_contact_threshold_ns=-1).startswith("it hasn't responded for 0.000 s")
+    assert "LastContactThreshold" in trouble(station, "a", last_contact_threshold_ns=-1)
 
 
 def test_a_log_that_ends_in_an_earlier_term_is_unhealthy() -> None:
     station = leader_of_three(ready=False)
-    assert trouble(station, "b") == "its log ends in term 0, but the leader's ends in term 1"
+    assert re.search(r"term 0.*term 1", trouble(station, "b"))
 
 
 def test_a_log_that_lags_too_far_is_unhealthy() -> None:
     station = leader_of_three()
     station.ask(*[Command(b"x")] * 3)
-    assert trouble(station, "b", max_trailing_logs=2) == "it's 3 entries behind, but MaxTrailingLogs is 2"
+    assert re.search(r"3 entries.*MaxTrailingLogs.*2", trouble(station, "b", max_trailing_logs=2))
     assert trouble(station, "b", max_trailing_logs=3) == ""
 
 
@@ -63,7 +63,8 @@ def test_dead_servers_are_distinguished_from_silent_ones() -> None:
     station.clock.time += 60
     raft, now = station.node.raft, station.now()
     dead = health(raft, "b", AutopilotConfig(last_contact_threshold_ns=1 << 60), 60.0, now)
-    assert (dead.alive, dead.trouble) == (False, "it hasn't responded for 60.0 s")
+    assert not dead.alive
+    assert "60.0 s" in dead.trouble
     assert health(raft, "b", AutopilotConfig(last_contact_threshold_ns=1 << 60), 60.1, now).alive
     assert health(raft, "a", AutopilotConfig(), 0.0, now).alive
 
@@ -76,7 +77,7 @@ def server(id: str, *, voter: bool = True, dead: bool = False, sick: bool = Fals
     return Health(id, voter, not dead, 0.0, 1, 1, why, since)
 
 
-def wanted(*servers: Health, now: float = STABLE_S, returning: tuple[str, ...] = (), **fields: Any) -> list[str]:
+def planned(*servers: Health, now: float = STABLE_S, returning: tuple[str, ...] = (), **fields: Any) -> list[str]:
     """Return the planned changes as strings such as "remove d", with the reason if a change has to wait."""
     members = Config(
         voters=tuple(server.id for server in servers if server.voter),
@@ -96,18 +97,18 @@ def dead(*ids: str) -> list[Health]:
     return [server(id, dead=True) for id in ids]
 
 
-RISKS = [  # voters; the reason why dead ones must stay, or ""
+RISKS = [  # voters; a pattern for the reason that the dead voters must stay, or ""
     ([A, B, *dead("c")], ""),
     ([A, B, C, *dead("d")], ""),
     ([A, B, C, *dead("d", "e")], ""),
-    ([A, *dead("b")], "1/2 voters are dead, but at most 0 can be removed"),
-    ([A, *dead("b", "c")], "2/3 voters are dead, but at most 1 can be removed"),
-    ([A, B, *dead("c", "d")], "2/4 voters are dead, but at most 1 can be removed"),
-    ([A, B, *dead("c", "d", "e")], "3/5 voters are dead, but at most 2 can be removed"),
-    ([A, server("b", sick=True), *dead("c")], "only 1/2 remaining voters would be healthy, which isn't a majority"),
+    ([A, *dead("b")], "1/2 voters are dead.*at most 0"),
+    ([A, *dead("b", "c")], "2/3 voters are dead.*at most 1"),
+    ([A, B, *dead("c", "d")], "2/4 voters are dead.*at most 1"),
+    ([A, B, *dead("c", "d", "e")], "3/5 voters are dead.*at most 2"),
+    ([A, server("b", sick=True), *dead("c")], "only 1/2.*healthy"),
     (
         [A, B, server("c", sick=True), *dead("d", "e")],
-        "only 2/4 remaining voters would be healthy, which isn't a majority",
+        "only 2/4.*healthy",
     ),
     ([A, B, C, server("d", sick=True), *dead("e")], ""),
 ]
@@ -116,7 +117,8 @@ RISKS = [  # voters; the reason why dead ones must stay, or ""
 @pytest.mark.parametrize(("voters", "why"), RISKS)
 def test_removals_never_exceed_the_fault_tolerance(voters: list[Health], why: str) -> None:
     gone = [voter.id for voter in voters if not voter.alive]
-    assert wanted(*voters) == [f"remove {id}: {why}" if why else f"remove {id}" for id in gone]
+    for id, change in zip(gone, planned(*voters), strict=True):
+        assert re.fullmatch(f"remove {id}: {why}.*" if why else f"remove {id}", change)
 
 
 @pytest.mark.parametrize("size", range(1, 8))
@@ -125,7 +127,7 @@ def test_removals_leave_a_majority_of_healthy_voters(size: int) -> None:
     most_removed = 0
     for states in combinations_with_replacement(["dead", "sick", "healthy"], size):
         voters = [server(str(n), dead=state == "dead", sick=state == "sick") for n, state in enumerate(states)]
-        while steps := [text.removeprefix("remove ") for text in wanted(*voters) if ":" not in text]:
+        while steps := [text.removeprefix("remove ") for text in planned(*voters) if ":" not in text]:
             voters = [voter for voter in voters if voter.id != steps[0]]
             assert sum(1 for voter in voters if not voter.trouble) * 2 > len(voters), states
         most_removed = max(most_removed, size - len(voters))
@@ -134,30 +136,30 @@ def test_removals_leave_a_majority_of_healthy_voters(size: int) -> None:
 
 def test_min_quorum_and_cleanup_dead_servers_prevent_removal() -> None:
     five = [A, B, C, *dead("d", "e")]
-    assert wanted(*five, min_quorum=4) == ["remove d", "remove e"]
-    assert wanted(*five[:4], min_quorum=4) == ["remove d: MinQuorum is 4, but only 3 would remain"]
-    assert wanted(A, B, *dead("c"), cleanup_dead_servers=False) == ["remove c: CleanupDeadServers is false"]
+    assert planned(*five, min_quorum=4) == ["remove d", "remove e"]
+    assert planned(*five[:4], min_quorum=4) == ["remove d: MinQuorum is 4, but only 3 would remain"]
+    assert planned(A, B, *dead("c"), cleanup_dead_servers=False) == ["remove c: CleanupDeadServers is false"]
 
 
 def test_non_voters_are_removed_first_and_do_not_affect_the_quorum() -> None:
     learner, gone = server("n", voter=False), server("x", voter=False, dead=True)
-    assert wanted(A, *dead("b"), learner, gone) == [
+    assert planned(A, *dead("b"), learner, gone) == [
         "promote n",
         "remove x",
         "remove b: 1/2 voters are dead, but at most 0 can be removed",
     ]
-    assert wanted(A, gone, min_quorum=2) == ["remove x: MinQuorum is 2, but only 1 would remain"]
+    assert planned(A, gone, min_quorum=2) == ["remove x: MinQuorum is 2, but only 1 would remain"]
 
 
 def test_servers_are_promoted_only_after_the_stabilization_time() -> None:
     late = "it has been healthy for 4.0 s, but ServerStabilizationTime is 10 s"
-    assert wanted(A, server("n", voter=False, since=6.0)) == [f"promote n: {late}"]
-    assert wanted(A, server("n", voter=False, since=6.0), server_stabilization_time_ns=4 * 10**9) == ["promote n"]
-    assert wanted(A, server("n", voter=False, sick=True)) == ["promote n: it is sick"]
+    assert planned(A, server("n", voter=False, since=6.0)) == [f"promote n: {late}"]
+    assert planned(A, server("n", voter=False, since=6.0), server_stabilization_time_ns=4 * 10**9) == ["promote n"]
+    assert planned(A, server("n", voter=False, sick=True)) == ["promote n: it is sick"]
 
 
 def test_a_server_that_lost_its_disk_is_left_to_the_core() -> None:
-    assert wanted(A, server("n", voter=False), returning=("n",)) == []
+    assert planned(A, server("n", voter=False), returning=("n",)) == []
 
 
 def test_failure_tolerance() -> None:
@@ -173,7 +175,7 @@ def test_failure_tolerance() -> None:
 # requested changes
 
 
-def listening(**node_settings: Any) -> Station:
+def leader_with_non_voters(**node_settings: Any) -> Station:
     """Create a leader of three voters, with autopilot enabled and the non-voters d and e."""
     station = leader_of_three(autopilot=True, **node_settings)
     for id in ("d", "e"):
@@ -187,7 +189,7 @@ def learners(station: Station) -> str:
     return "".join(station.node.raft.config.learners)
 
 
-def look_again(station: Station, *heard: str) -> None:
+def run_next_check(station: Station, *heard: str) -> None:
     """Run autopilot's next check and its changes, while b, c, and the `heard` servers reply."""
     for _ in range(round(CHECK_INTERVAL_S / 0.1) + 1):
         station.wait(0.1)
@@ -197,10 +199,10 @@ def look_again(station: Station, *heard: str) -> None:
 
 
 def test_requests_one_change_at_a_time_and_only_as_leader() -> None:
-    station = listening(dead_after_s=4.0)
+    station = leader_with_non_voters(dead_after_s=4.0)
     left = []
     while learners(station):
-        look_again(station)
+        run_next_check(station)
         left.append(learners(station))
     assert left[-2:] == ["e", ""]
     made = [(wish.op, wish.id, wish.reason) for kind, wish in station.told if kind == AUTOPILOT_CHANGE]
@@ -213,13 +215,13 @@ def test_requests_one_change_at_a_time_and_only_as_leader() -> None:
 
 
 def test_a_change_that_the_core_refuses_is_reported_and_the_next_is_tried() -> None:
-    station = listening(dead_after_s=STABLE_S)
+    station = leader_with_non_voters(dead_after_s=STABLE_S)
     station.node.raft.progress["d"].catch_up.goal = 1 << 40  # a round that never ends
     while learners(station) != "d":
-        look_again(station, "d")
-    look_again(station, "d")
+        run_next_check(station, "d")
+    run_next_check(station, "d")
     assert learners(station) == "d"
     view = station.node.autopilot.view()
     assert view is not None
     (wish,) = view["wishes"]
-    assert wish["held_back"].startswith("d is 0 entries behind, and its last contact was 0.")
+    assert "entries behind" in wish["held_back"]

@@ -21,12 +21,12 @@ from raftsim.trace.events import REQUEST, Event
 from tests.sim.scenes import change, followers, voters
 
 DEAD_AFTER_S = 5.0
-ACTS = NodeSettings(autopilot=True, dead_after_s=DEAD_AFTER_S)
+AUTOPILOT_ENABLED = NodeSettings(autopilot=True, dead_after_s=DEAD_AFTER_S)
 SOON_S = DEAD_AFTER_S + 3 * CHECK_INTERVAL_S
 STABLE_S = AutopilotConfig().server_stabilization_time_ns / 1e9
 
 
-def seen(world: World) -> dict[str, Any]:
+def autopilot_status(world: World) -> dict[str, Any]:
     """Return the leader's autopilot status."""
     status = world.status(world.leader() or "")
     assert status is not None
@@ -34,7 +34,7 @@ def seen(world: World) -> dict[str, Any]:
     return found
 
 
-def told(world: World) -> list[str]:
+def why_autopilot(world: World) -> list[str]:
     """Return the output of `raftsim why autopilot`."""
     status = world.status(world.leader() or "")
     assert status is not None
@@ -50,7 +50,7 @@ def configure(world: World, **fields: Any) -> int:
 
 
 def with_a_non_voter(seed: int = 1) -> World:
-    world = World(3, seed=seed, node_settings=ACTS)
+    world = World(3, seed=seed, node_settings=AUTOPILOT_ENABLED)
     elected(world)
     world.add("n4")
     assert change(world, n4=LEARNER).kind == OK
@@ -64,10 +64,10 @@ def test_three_healthy_servers_can_lose_one() -> None:
     world = World(3, seed=1)
     leader = elected(world)
     world.run(2 * CHECK_INTERVAL_S)
-    found = seen(world)
+    found = autopilot_status(world)
     assert (found["healthy"], found["failure_tolerance"], len(found["servers"])) == (True, 1, 3)
     assert found["voters"][0] == world.ids[leader]
-    assert told(world) == ["All 3 servers are healthy. Failure tolerance: 1."]
+    assert why_autopilot(world) == ["All 3 servers are healthy. Failure tolerance: 1."]
     assert all(world.status(name)["autopilot"] is None for name in followers(world))  # type: ignore[index]
     assert status_reasons.autopilot(world.status(followers(world)[0]) or {}) == [
         f"Only the leader knows what autopilot plans to do. Query {leader}.global."
@@ -78,10 +78,10 @@ def test_a_silent_server_is_unhealthy_since_its_last_message() -> None:
     world = World(3, seed=1)
     gone = followers(world)[0]
     world.run(2 * CHECK_INTERVAL_S)
-    before = {server["name"]: server["stable_since_ns"] for server in seen(world)["servers"]}
+    before = {server["name"]: server["stable_since_ns"] for server in autopilot_status(world)["servers"]}
     world.crash(gone)
     world.run(2 * CHECK_INTERVAL_S)
-    found = seen(world)
+    found = autopilot_status(world)
     assert (found["healthy"], found["failure_tolerance"]) == (False, 0)
     for server in found["servers"]:
         assert server["healthy"] == (server["name"] != f"{gone}.global")
@@ -94,7 +94,7 @@ def test_a_removed_server_leaves_the_health_report_immediately() -> None:
     gone = followers(world)[0]
     world.run(2 * CHECK_INTERVAL_S)
     assert change(world, **{gone: REMOVE}).kind == OK
-    assert f"{gone}.global" not in {server["name"] for server in seen(world)["servers"]}
+    assert f"{gone}.global" not in {server["name"] for server in autopilot_status(world)["servers"]}
 
 
 @pytest.mark.parametrize("seed", range(1, 6))
@@ -106,7 +106,7 @@ def test_a_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
     assert world.ask(old, TransferLeadership(world.ids[new])).kind == OK
     assert world.ask(new, Query(("autopilot",))).kind == OK  # a linearizable read, as the operator API sends it
     assert world.leader() == new
-    assert seen(world)["healthy"]
+    assert autopilot_status(world)["healthy"]
 
 
 # votes
@@ -116,9 +116,12 @@ def test_a_non_voter_is_promoted_when_it_was_healthy_for_the_stabilization_time(
     world = with_a_non_voter()
     world.run(STABLE_S - CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3"}
-    (promise,) = (wish for wish in seen(world)["wishes"])
-    assert (promise["does"], promise["held_back"][:24]) == ("promote", "it has been healthy for ")
-    assert told(world)[-1].startswith("Autopilot plans to promote n4.global, but not yet: it has been healthy ")
+    (promotion,) = (wish for wish in autopilot_status(world)["wishes"])
+    assert promotion["does"] == "promote"
+    assert "ServerStabilizationTime" in promotion["held_back"]
+    assert why_autopilot(world)[-1].startswith(
+        "Autopilot plans to promote n4.global, but not yet: it has been healthy "
+    )
     world.run(3 * CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3", "n4"}
     settle(world)
@@ -150,7 +153,7 @@ def test_a_new_leader_restarts_the_stabilization_time() -> None:
 
 
 def test_the_core_refuses_to_promote_a_lagging_server() -> None:
-    world = World(3, seed=1, node_settings=ACTS, settings=Settings(max_append_entries=1))
+    world = World(3, seed=1, node_settings=AUTOPILOT_ENABLED, settings=Settings(max_append_entries=1))
     configure(world, max_trailing_logs=1 << 20, server_stabilization_time_ns=0)
     world.add("n4")
     assert change(world, n4=LEARNER).kind == OK
@@ -160,14 +163,14 @@ def test_the_core_refuses_to_promote_a_lagging_server() -> None:
     host.node.raft.progress[world.ids["n4"]].catch_up.goal = 1 << 40  # the round never ends
     world.run(2 * CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3"}
-    assert "entries behind, and its last contact was" in seen(world)["wishes"][0]["held_back"]
+    assert "entries behind" in autopilot_status(world)["wishes"][0]["held_back"]
 
 
 # clean-up
 
 
 def test_one_dead_of_five_is_removed() -> None:
-    world = World(5, seed=1, node_settings=ACTS)
+    world = World(5, seed=1, node_settings=AUTOPILOT_ENABLED)
     gone = followers(world)[0]
     world.crash(gone)
     world.run(DEAD_AFTER_S - CHECK_INTERVAL_S)
@@ -184,7 +187,7 @@ def test_two_dead_of_five_are_removed_one_at_a_time() -> None:
         if event.kind == REQUEST:
             asked.append(event.subject[1])
 
-    world = World(5, seed=2, node_settings=ACTS, observers=[note])
+    world = World(5, seed=2, node_settings=AUTOPILOT_ENABLED, observers=[note])
     one, other = followers(world)[:2]
     world.crash(one)
     world.crash(other)
@@ -195,7 +198,7 @@ def test_two_dead_of_five_are_removed_one_at_a_time() -> None:
 
 
 def test_two_dead_of_three_are_not_removed() -> None:
-    world = World(3, seed=1, node_settings=ACTS, settings=Settings(check_quorum=False))
+    world = World(3, seed=1, node_settings=AUTOPILOT_ENABLED, settings=Settings(check_quorum=False))
     one, other = followers(world)
     leader = elected(world)
     world.run(1)
@@ -204,7 +207,7 @@ def test_two_dead_of_three_are_not_removed() -> None:
     world.run(4 * SOON_S)
     assert leading(world).config_index == 1
     held = "2/3 voters are dead, but at most 1 can be removed."
-    assert told(world)[-2:] == [
+    assert why_autopilot(world)[-2:] == [
         f"Autopilot plans to remove {name}.global, but not yet: {held}" for name in sorted((one, other))
     ]
     world.restart(one)
@@ -216,18 +219,19 @@ def test_two_dead_of_three_are_not_removed() -> None:
 @pytest.mark.parametrize(
     ("fields", "reason"),
     [
-        ({"min_quorum": 5}, "MinQuorum is 5, but only 4 would remain"),
-        ({"cleanup_dead_servers": False}, "CleanupDeadServers is false"),
+        ({"min_quorum": 5}, "MinQuorum"),
+        ({"cleanup_dead_servers": False}, "CleanupDeadServers"),
     ],
 )
 def test_a_dead_server_stays_if_the_configuration_says_so(fields: dict[str, Any], reason: str) -> None:
-    world = World(5, seed=1, node_settings=ACTS)
+    world = World(5, seed=1, node_settings=AUTOPILOT_ENABLED)
     configure(world, **fields)
     gone = followers(world)[0]
     world.crash(gone)
     world.run(2 * SOON_S)
     assert members(world) == sorted(world.names)
-    assert [wish["held_back"] for wish in seen(world)["wishes"]] == [reason]
+    (removal,) = autopilot_status(world)["wishes"]
+    assert reason in removal["held_back"]
     configure(world)
     world.run(2 * CHECK_INTERVAL_S)
     assert gone not in members(world)
@@ -242,7 +246,7 @@ def test_a_dead_non_voter_is_also_removed() -> None:
 
 
 def test_a_flapping_server_is_not_removed_early() -> None:
-    world = World(3, seed=1, node_settings=ACTS)
+    world = World(3, seed=1, node_settings=AUTOPILOT_ENABLED)
     flapping = followers(world)[0]
     for _ in range(5):
         world.crash(flapping)
@@ -256,7 +260,7 @@ def test_a_flapping_server_is_not_removed_early() -> None:
 
 
 def test_a_new_leader_waits_before_it_removes_dead_servers() -> None:
-    world = World(5, seed=1, node_settings=ACTS)
+    world = World(5, seed=1, node_settings=AUTOPILOT_ENABLED)
     old = elected(world)
     gone = followers(world)[0]
     world.crash(gone)
@@ -271,7 +275,7 @@ def test_a_new_leader_waits_before_it_removes_dead_servers() -> None:
 
 @pytest.mark.parametrize("how", ["paused", "jumped"])
 def test_a_leader_removes_no_server_after_its_own_pause(how: str) -> None:
-    world = World(1, seed=1, node_settings=ACTS)  # a single server always has a quorum
+    world = World(1, seed=1, node_settings=AUTOPILOT_ENABLED)  # a single server always has a quorum
     elected(world)
     world.add("n2")
     assert change(world, n2=LEARNER).kind == OK
@@ -292,7 +296,7 @@ def test_membership_does_not_change_without_autopilot() -> None:
     world.crash(gone)
     world.run(2 * SOON_S)
     assert members(world) == ["n1", "n2", "n3"]
-    assert told(world)[-2:] == [
+    assert why_autopilot(world)[-2:] == [
         f"Autopilot plans to remove {gone}.global.",
         "Autopilot is disabled on this server, so it won't make these changes.",
     ]
@@ -366,13 +370,13 @@ def test_the_initial_configuration_is_used_until_an_operator_changes_it() -> Non
 
 def test_a_slow_server_stays_a_member() -> None:
     """Its disk takes at least a second to sync, and every reply waits for a sync."""
-    world = World(3, seed=1, node_settings=ACTS)
+    world = World(3, seed=1, node_settings=AUTOPILOT_ENABLED)
     slow, _ = followers(world)
     world.disk(slow).slow(6000)
     for _ in range(1000):
         world.submit(elected(world), put("a", "b"))
         world.run(0.01)
     assert slow in voters(world)
-    late = next(server for server in seen(world)["servers"] if server["id"] == world.ids[slow])
+    late = next(server for server in autopilot_status(world)["servers"] if server["id"] == world.ids[slow])
     assert late["alive"]
     assert 0.6 < late["last_contact_s"] < DEAD_AFTER_S

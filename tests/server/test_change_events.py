@@ -94,10 +94,10 @@ def test_a_replaced_state_is_a_gap_for_every_subscriber() -> None:
     for follower in (behind, up_to_date):
         with pytest.raises(Gap):
             follower.take()
-    anew = follow(events, 5)
-    assert indexes(anew) == []
+    resubscribed = follow(events, 5)
+    assert indexes(resubscribed) == []
     events.changed(change(4))
-    assert indexes(anew) == [4]
+    assert indexes(resubscribed) == [4]
 
 
 def test_batches_per_read_are_limited() -> None:
@@ -166,7 +166,7 @@ def put(number: int, cas: int | None = None) -> bytes:
     return put_command("default", f"a/{number % 5}", {"b": "x", "a": str(number)}, cas, number)
 
 
-def after(commands: list[bytes], far_behind: int = 8, **settings: int) -> harness.Station:
+def follower_with_commands(commands: list[bytes], far_behind: int = 8, **settings: int) -> harness.Station:
     """Create a follower that receives these commands together, all committed. An empty one is a new leader's entry."""
     station = harness.follower_of_b(apply_batch_entries=4, **settings)
     station.node.far_behind = far_behind
@@ -181,11 +181,11 @@ def test_far_behind_the_state_is_the_same_and_subscribers_get_a_gap(events: Even
     commands += [register_command(1), put(4), session_command(10, 1, put(7)), put(8), b"", put(9), put(10), put(3)]
     commands += [set_command(AutopilotConfig(min_quorum=3), None), *(put(5 * number) for number in range(14))]
     follower = follow(events)
-    fast = after(commands)
+    fast = follower_with_commands(commands)
     with pytest.raises(Gap):
         follower.take()
     assert indexes(follow(events)) == list(range(19, 33))
-    slow = after(commands, far_behind=len(commands))
+    slow = follower_with_commands(commands, far_behind=len(commands))
     assert fast.told == slow.told
     states = [b"".join(station.node.router._machine.snapshot()) for station in (fast, slow)]
     assert states[0] == states[1]
@@ -199,7 +199,7 @@ def test_far_behind_the_state_is_the_same_and_subscribers_get_a_gap(events: Even
 )
 def test_far_behind_a_snapshot_waits_for_eight_thresholds(threshold: dict[str, int], eightfold: int) -> None:
     def first_snapshot(count: int, far_behind: int) -> int:
-        return after([put(1)] * count, far_behind, **threshold).saving[0][0].index
+        return follower_with_commands([put(1)] * count, far_behind, **threshold).saving[0][0].index
 
     assert first_snapshot(400, far_behind=400) == 4
     assert first_snapshot(400, far_behind=8) == eightfold
@@ -209,7 +209,7 @@ def test_far_behind_a_snapshot_waits_for_eight_thresholds(threshold: dict[str, i
 @pytest.mark.usefixtures("events")
 def test_far_behind_an_entry_of_another_machine_stops_the_server() -> None:
     with pytest.raises(UnreadableState, match="index 7 isn't a valid command"):
-        after([*map(put, range(5)), b"other", *map(put, range(20))])
+        follower_with_commands([*map(put, range(5)), b"other", *map(put, range(20))])
 
 
 @pytest.mark.usefixtures("events")

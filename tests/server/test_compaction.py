@@ -1,4 +1,4 @@
-"""Snapshots that a server takes of its own machine (paper section 7)."""
+"""Snapshots that a server takes of its state machine (paper section 7)."""
 
 from __future__ import annotations
 
@@ -15,7 +15,6 @@ from tests.server.harness import Station, acknowledge, begin_change, do, followe
 
 THREE = of("a", "b", "c")
 FOUR = simple(THREE, [Change(LEARNER, "d", "host:4")])
-META = SnapshotMeta(5, 1, FOUR, 3)
 
 
 # time
@@ -94,7 +93,7 @@ def lagging(entries: list[Entry]) -> Station:
 
 
 def test_a_server_that_always_lags_takes_snapshots_too() -> None:
-    """It waited until it had applied everything that was committed. Under a steady load its log grew for ever."""
+    """If it waited to apply every committed entry, its log would grow indefinitely under steady load."""
     station = lagging([Entry(1, COMMAND, b"x")] * 9)
     raft = station.node.raft
     for _ in range(20):
@@ -107,7 +106,7 @@ def test_a_server_that_always_lags_takes_snapshots_too() -> None:
 
 
 def test_a_server_that_lags_takes_none_before_a_configuration_that_it_has_not_applied() -> None:
-    """It does not know the configuration before that one any more."""
+    """The server no longer knows the previous configuration."""
     station = lagging([Entry(1, COMMAND, b"x")] * 5 + [Entry(1, CONFIG, FOUR)] + [Entry(1, COMMAND, b"x")] * 5)
     while station.saving == []:
         station.node.turn()

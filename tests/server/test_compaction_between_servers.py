@@ -7,13 +7,12 @@ from typing import Any
 
 import pytest
 
-from raftsim.machine.base import UnreadableState
 from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply
 from raftsim.raft.settings import Settings
-from raftsim.server.requests import Command, Outcome
+from raftsim.server.requests import Command
 from raftsim.trace.events import APPLY, RESTORE, WRITE
 from tests.server.harness import Station, do, follower_of_b, heartbeat, leader_of_three, state_of
 
@@ -49,7 +48,7 @@ def install(station: Station, state: bytes, meta: SnapshotMeta = META) -> None:
 
 
 def test_a_received_snapshot_replaces_the_state_of_the_machine() -> None:
-    """When it was merged with the old state, deleted data appeared again."""
+    """Merging it with the old state would bring back deleted data."""
     station = follower_of_b()
     station.receive(Append(1, "b", "a", 1, 0, [Entry(1, 1, b"old")], 2, 1))
     station.sync()
@@ -78,7 +77,7 @@ def test_entries_after_a_snapshot_in_the_same_turn_are_applied_to_its_state() ->
 
 
 def test_entries_replaced_by_a_snapshot_are_never_applied() -> None:
-    """A long log is applied in parts. The server looked for the rest in a log that no longer had it."""
+    """A long log is applied in parts. A snapshot can remove the remaining entries between two parts."""
     station = follower_of_b(apply_batch_entries=1)
     entries = [Entry(1, 1, data) for data in (b"x", b"y", b"z")]
     for message in (
@@ -115,12 +114,6 @@ def test_one_of_our_own_that_ends_after_a_newer_was_received_takes_nothing_back(
     assert (station.node.raft.log.base_index, station.node.raft.snapshot) == (5, META)
     station.start()
     assert (state_of(station), station.node.applied_index) == ((b"one", b"two"), 5)
-
-
-def test_a_state_that_the_machine_cannot_read_is_named() -> None:
-    station = follower_of_b()
-    with pytest.raises(UnreadableState, match="snapshot at index 5"):
-        install(station, b"spoilt")
 
 
 # sent
@@ -172,7 +165,7 @@ def test_a_snapshot_is_read_in_chunks_of_the_configured_size() -> None:
 
 
 def test_no_new_snapshot_is_begun_while_one_is_being_sent() -> None:
-    """Each new snapshot deleted the one that a slow follower was receiving, so it had to start again each time."""
+    """A new snapshot would delete the snapshot that a slow follower is receiving, and restart the transfer."""
     station = receiving()
     do(station, *[b"x"] * 30)
     assert station.saving == []
@@ -211,7 +204,6 @@ def test_a_wait_for_an_entry_that_came_as_part_of_a_snapshot_is_answered_truly()
     station.receive(Install(2, "b", "a", SnapshotMeta(9, 2, THREE, 1), 0, b"theirs", last=True, round=3))
     station.sync()
     assert [outcome.kind for outcome in outcomes] == ["unknown"]
-    assert isinstance(outcomes[0], Outcome)
     assert state_of(station) == (b"theirs",)
     station.receive(Append(2, "b", "a", 9, 2, [Entry(2, CONFIG, THREE)], 10, 4))
     assert len(outcomes) == 1

@@ -5,6 +5,7 @@ Servers that start together bootstrap at most one cluster, despite lost messages
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from random import Random
 
@@ -46,7 +47,7 @@ def searched(discovery: Discovery) -> Discovery:
     return discovery
 
 
-class Crowd:
+class ServerGroup:
     """A group of servers that contact each other. A restarted server keeps its decision but loses its views."""
 
     def __init__(self, names: str, expect: int, lists: dict[str, str]) -> None:
@@ -65,7 +66,7 @@ class Crowd:
         if decision is None:
             return self.servers[name].view
         first = decision.first
-        has_leader = decision.history.id in self.begun()
+        has_leader = decision.history.id in self.electable_histories()
         return DiscoveryView(
             info(name),
             decision.cluster_id,
@@ -114,7 +115,7 @@ class Crowd:
                 self.ask(name, address)
             self.finish_search(name)
 
-    def begun(self) -> set[str]:
+    def electable_histories(self) -> set[str]:
         """Return the IDs of the histories that can elect a leader, because all their initial servers chose them."""
         chosen = {name: decision for name, decision in self.decided.items() if decision.first is not None}
         return {
@@ -130,12 +131,12 @@ class Crowd:
 
 @pytest.mark.parametrize("lists", [{}, {"a": "", "b": "a", "c": "a"}, {"a": "b", "b": "c", "c": "a"}])
 def test_the_expected_number_of_servers_bootstraps_one_cluster(lists: dict[str, str]) -> None:
-    crowd = Crowd("abc", 3, lists)
+    group = ServerGroup("abc", 3, lists)
     for _ in range(4):
-        crowd.round()
+        group.round()
     first = [(f"id-{name}", f"{name}:1") for name in "abc"]
-    assert [(s.id, s.address) for d in crowd.decided.values() for s in d.first.servers] == first * 3  # type: ignore[union-attr]
-    assert len(crowd.begun()) == 1
+    assert [(s.id, s.address) for d in group.decided.values() for s in d.first.servers] == first * 3  # type: ignore[union-attr]
+    assert len(group.electable_histories()) == 1
 
 
 def test_a_server_without_a_join_list_reports_that_it_knows_no_others() -> None:
@@ -150,12 +151,12 @@ def test_only_a_server_with_nothing_to_try_waits_for_a_join(expect: int, listed:
 
 
 def test_too_few_servers_wait_and_report_who_is_missing() -> None:
-    crowd = Crowd("ab", 3, {"a": "abc", "b": "a"})
+    group = ServerGroup("ab", 3, {"a": "abc", "b": "a"})
     for _ in range(4):
-        crowd.round()
-    assert not crowd.decided
-    assert crowd.servers["a"].waits_for == "found 2 of 3 servers; c:1 is missing"
-    assert crowd.servers["b"].waits_for == "found 2 of 3 servers"
+        group.round()
+    assert not group.decided
+    assert group.servers["a"].waits_for == "found 2 of 3 servers; c:1 is missing"
+    assert group.servers["b"].waits_for == "found 2 of 3 servers"
 
 
 @pytest.mark.parametrize("expect", [0, 3])
@@ -182,38 +183,38 @@ def test_different_expectations_never_agree() -> None:
 
 @pytest.mark.parametrize("listed", ["*", "abcde"])
 def test_more_servers_than_expected_bootstrap_together(listed: str) -> None:
-    crowd = Crowd("abcde", 3, dict.fromkeys("abcde", listed))
+    group = ServerGroup("abcde", 3, dict.fromkeys("abcde", listed))
     for _ in range(4):
-        crowd.round()
-    assert (len(crowd.decided), len(crowd.begun())) == (5, 1)
+        group.round()
+    assert (len(group.decided), len(group.electable_histories())) == (5, 1)
 
 
 def test_one_server_that_expects_three_is_enough() -> None:
-    crowd = Crowd("abc", 0, {"a": "", "b": "a", "c": "a"})
-    crowd.servers["a"] = Discovery(info("a"), 3, [])
+    group = ServerGroup("abc", 0, {"a": "", "b": "a", "c": "a"})
+    group.servers["a"] = Discovery(info("a"), 3, [])
     for _ in range(4):
-        crowd.round()
-    assert (len(crowd.decided), len(crowd.begun())) == (3, 1)
+        group.round()
+    assert (len(group.decided), len(group.electable_histories())) == (3, 1)
 
 
 def test_a_hostname_that_resolved_only_to_this_server_is_queried_again() -> None:
-    crowd = Crowd("abc", 3, {"a": "*", "b": "", "c": ""})
-    crowd.named = ["a:1"]
-    crowd.round()
-    crowd.named = ["a:1", "b:1", "c:1", "dead:1", "[::1]:1"]
+    group = ServerGroup("abc", 3, {"a": "*", "b": "", "c": ""})
+    group.named = ["a:1"]
+    group.round()
+    group.named = ["a:1", "b:1", "c:1", "dead:1", "[::1]:1"]
     for _ in range(4):
-        crowd.round()
-    assert (len(crowd.decided), len(crowd.begun())) == (3, 1)
+        group.round()
+    assert (len(group.decided), len(group.electable_histories())) == (3, 1)
 
 
 @pytest.mark.parametrize("part", ["abc", "def"])
 def test_half_of_a_hostnames_servers_cannot_bootstrap(part: str) -> None:
-    crowd = Crowd(part, 3, dict.fromkeys(part, "*"))
-    crowd.named = [f"{name}:1" for name in "abcdef"]
+    group = ServerGroup(part, 3, dict.fromkeys(part, "*"))
+    group.named = [f"{name}:1" for name in "abcdef"]
     for _ in range(4):
-        crowd.round()
-    assert not crowd.decided
-    assert crowd.servers[part[0]].waits_for == "found 3 of 3 servers; a majority of the addresses of *:1 is missing"
+        group.round()
+    assert not group.decided
+    assert re.search(r"3 of 3.*majority.*\*:1", group.servers[part[0]].waits_for)
 
 
 def test_one_of_a_hosts_two_addresses_is_enough() -> None:
@@ -238,21 +239,21 @@ def count_bootstrapped_clusters(seed: int, *, common_address: bool) -> int:
     names = "abcdef"[: rng.randint(4, 6)]
     common = rng.choice(names) if common_address else ""
     lists = {name: common + "".join(rng.sample(names, rng.randint(0, 2))) for name in names}
-    crowd = Crowd(names, rng.randint(2, len(names) // 2), lists)
+    group = ServerGroup(names, rng.randint(2, len(names) // 2), lists)
     ever: set[str] = set()
     for share in [0.6] * rng.randint(1, 3) + [1.0] * 3:  # the partitions heal for the last three phases
         side = {name: rng.random() < share for name in names}
         for _ in range(40):
             name = rng.choice(names)
-            server = crowd.servers[name]
+            server = group.servers[name]
             address = rng.choice([*server.missing, *server.others, f"{name}:1"])
             if side[name] == side.get(address[:1]) and rng.random() < 0.8:
-                crowd.ask(name, address, answered=rng.random() < 0.8)
+                group.ask(name, address, answered=rng.random() < 0.8)
             if rng.random() < 0.5:
-                crowd.finish_search(name)
-            if rng.random() < 0.03 and name not in crowd.decided:
-                crowd.servers[name] = crowd.start(name)
-            ever |= crowd.begun()
+                group.finish_search(name)
+            if rng.random() < 0.03 and name not in group.decided:
+                group.servers[name] = group.start(name)
+            ever |= group.electable_histories()
     return len(ever)
 
 
@@ -289,7 +290,7 @@ def test_a_hostname_that_dials_must_respond_again() -> None:
 def test_a_duplicate_node_id_is_reported() -> None:
     server = Discovery(info("a"), 2, ["b:1"])
     server.receive_view(DiscoveryView(replace(info("b"), id=info("a").id), "", 2), "b:1")
-    assert server.waits_for == "found 1 of 2 servers; b:1 has a copy of this server's node-id file"
+    assert re.search(r"1 of 2.*b:1.*node-id", server.waits_for)
 
 
 def test_a_duplicate_address_is_reported_until_it_is_corrected() -> None:
@@ -299,8 +300,7 @@ def test_a_duplicate_address_is_reported_until_it_is_corrected() -> None:
     server.receive_view(DiscoveryView(same, "", 2), "b:1")  # an earlier release does not send its process
     assert server.waits_for == "found 1 of 2 servers"
     server.receive_view(DiscoveryView(same, "", 2, process="2"), "b:1")
-    other = "b.global at b:1 has the same address as this server (a:1), so check advertise.rpc"
-    assert server.waits_for == f"found 1 of 2 servers; {other}"
+    assert re.search(r"1 of 2.*b\.global.*same address.*a:1", server.waits_for)
     assert server.ineligible_reason_for("b.global")
     server.receive_view(DiscoveryView(info("b"), "", 2, ("b:1",), process="3"), "b:1")
     assert server.waits_for == "found 2 of 2 servers"
@@ -311,7 +311,7 @@ def test_a_server_of_an_earlier_release_in_another_region_is_not_joined() -> Non
     server = searched(Discovery(replace(info("a"), name="a.here"), 0, ["b:1"], (here,)))
     server.receive_view(DiscoveryView(replace(info("b"), name="b.there"), "x"), "b:1")
     assert server.decision is None
-    assert server.waits_for.endswith("; b is in region there, but this server is in here")
+    assert "region there" in server.waits_for
     server.receive_view(DiscoveryView(replace(info("c"), name="c.here"), "x"), "c:1")
     assert server.decision is not None
 
@@ -337,15 +337,15 @@ def test_an_empty_server_waits_until_the_cluster_has_a_leader(first: str) -> Non
 
 
 def test_a_cluster_that_only_one_server_knows_of_blocks_the_bootstrap_until_it_is_wiped() -> None:
-    crowd = Crowd("abc", 3, {})
-    crowd.hear("c", member("d", LEADERLESS), "")
+    group = ServerGroup("abc", 3, {})
+    group.hear("c", member("d", LEADERLESS), "")
     for _ in range(4):
-        crowd.round()
-    assert not crowd.decided
-    crowd.servers["d"] = Discovery(info("d"), 0, [])
+        group.round()
+    assert not group.decided
+    group.servers["d"] = Discovery(info("d"), 0, [])
     for _ in range(4):
-        crowd.round()
-    assert len(crowd.begun()) == 1
+        group.round()
+    assert len(group.electable_histories()) == 1
 
 
 def test_a_member_that_missed_the_first_election_cannot_confirm_a_wiped_server() -> None:

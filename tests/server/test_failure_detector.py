@@ -113,30 +113,30 @@ def test_members_are_listed_by_name_with_their_own_information() -> None:
     }
 
 
-def of(world: World, name: str, *, seen_by: str) -> str | None:
+def member_status(world: World, name: str, *, seen_by: str) -> str | None:
     return world.members(seen_by).get(name)
 
 
-def everyone_says(world: World, name: str, status: str | None, but: str = "") -> bool:
-    return all(of(world, name, seen_by=other) == status for other in world.alive if other not in (name, but))
+def all_report(world: World, name: str, status: str | None, but: str = "") -> bool:
+    return all(member_status(world, name, seen_by=other) == status for other in world.alive if other not in (name, but))
 
 
 def test_force_leave_of_a_dead_server_reaches_all_and_removes_it(world: World) -> None:
     world.crash("n1")
     world.run(BOUND_S)
     assert world.ask("n2", ForceLeave("n1.global")).kind == OK
-    assert of(world, "n1", seen_by="n2") == "left"
-    assert world.run_until(lambda: everyone_says(world, "n1", "left"), BOUND_S)
+    assert member_status(world, "n1", seen_by="n2") == "left"
+    assert world.run_until(lambda: all_report(world, "n1", "left"), BOUND_S)
     assert world.run_until(lambda: "n1" not in members(world), BOUND_S)
-    assert everyone_says(world, "n1", "left")
+    assert all_report(world, "n1", "left")
 
 
 def test_force_leave_of_a_live_server_has_no_effect(world: World) -> None:
     assert world.ask("n2", ForceLeave("n1.global", prune=True)).kind == OK
-    assert of(world, "n1", seen_by="n2") == "leaving"
-    assert world.run_until(lambda: everyone_says(world, "n1", "alive"), BOUND_S)
+    assert member_status(world, "n1", seen_by="n2") == "leaving"
+    assert world.run_until(lambda: all_report(world, "n1", "alive"), BOUND_S)
     world.run(2 * BOUND_S)
-    assert everyone_says(world, "n1", "alive")
+    assert all_report(world, "n1", "alive")
     assert "n1" in members(world)
 
 
@@ -147,16 +147,16 @@ def test_a_restarted_server_learns_which_servers_have_left(world: World) -> None
     world.run(2 * BOUND_S)
     world.crash("n3")
     world.restart("n3")
-    assert world.run_until(lambda: of(world, "n1", seen_by="n3") == "left", BOUND_S)
+    assert world.run_until(lambda: member_status(world, "n1", seen_by="n3") == "left", BOUND_S)
 
 
 def test_a_pruned_server_is_hidden_until_it_returns(world: World) -> None:
     world.crash("n1")
     world.run(BOUND_S)
     world.ask("n2", ForceLeave("n1.global", prune=True))
-    assert world.run_until(lambda: everyone_says(world, "n1", None), 2 * BOUND_S)
+    assert world.run_until(lambda: all_report(world, "n1", None), 2 * BOUND_S)
     world.restart("n1")
-    assert world.run_until(lambda: everyone_says(world, "n1", "alive"), BOUND_S)
+    assert world.run_until(lambda: all_report(world, "n1", "alive"), BOUND_S)
 
 
 def left(world: World, name: str) -> Outcome:
@@ -174,7 +174,7 @@ def test_a_graceful_leave_transfers_leadership_and_removes_the_server(world: Wor
     assert name not in members(world)
     assert world.leader() not in (None, name)
     world.stop(name)
-    assert world.run_until(lambda: everyone_says(world, name, "left"), BOUND_S)
+    assert world.run_until(lambda: all_report(world, name, "left"), BOUND_S)
 
 
 def test_the_last_server_cannot_leave() -> None:
@@ -202,13 +202,13 @@ def test_the_only_other_server_does_not_refute_a_mark_until_it_returns() -> None
     world.run(SOON_S)
     world.ask("n1", ForceLeave("n2.global"))
     world.run(2 * BOUND_S)
-    assert of(world, "n2", seen_by="n1") == "leaving"
+    assert member_status(world, "n2", seen_by="n1") == "leaving"
     world.ask("n1", ForceLeave("n2.global", prune=True))
-    assert of(world, "n2", seen_by="n1") is None
+    assert member_status(world, "n2", seen_by="n1") is None
     world.crash("n2")
     world.run(BOUND_S)
     world.restart("n2")
-    assert world.run_until(lambda: of(world, "n2", seen_by="n1") == "alive", BOUND_S)
+    assert world.run_until(lambda: member_status(world, "n2", seen_by="n1") == "alive", BOUND_S)
 
 
 # A server that comes back at another address keeps its identity: its id and its data. The cluster finds it.
@@ -216,7 +216,7 @@ def test_the_only_other_server_does_not_refute_a_mark_until_it_returns() -> None
 SPREAD_S = SILENCE_S + 3 * PING_INTERVAL_S
 
 
-def a_world(nodes: int = 3, seed: int = 0) -> World:
+def started_world(nodes: int = 3, seed: int = 0) -> World:
     world = World(nodes, seed=seed, raft_protocol=3)
     elected(world)
     world.start_pings()
@@ -254,7 +254,7 @@ def agree(world: World, name: str, new: str) -> bool:
 
 @pytest.mark.parametrize("leads", [False, True])
 def test_a_server_at_another_address_keeps_its_identity_and_its_vote(leads: bool) -> None:
-    world = a_world()
+    world = started_world()
     name = next(name for name in world.names if (world.leader() == name) == leads)
     voters = leading(world).config.voters
     new = move(world, name)
@@ -264,19 +264,19 @@ def test_a_server_at_another_address_keeps_its_identity_and_its_vote(leads: bool
 
 
 def test_all_servers_move_one_at_a_time_without_data_loss() -> None:
-    world = a_world()
+    world = started_world()
     assert world.ask("n1", put("a", "b")).kind == OK
-    news = {}
+    new_addresses = {}
     for name in world.names:
-        news[name] = move(world, name)
-        assert world.run_until(lambda name=name: agree(world, name, news[name]), SPREAD_S)  # type: ignore[misc]
-    assert {name: address(world, name) for name in members(world)} == news
+        new_addresses[name] = move(world, name)
+        assert world.run_until(lambda name=name: agree(world, name, new_addresses[name]), SPREAD_S)  # type: ignore[misc]
+    assert {name: address(world, name) for name in members(world)} == new_addresses
     assert world.ask("n1", put("a", "c")).kind == OK
 
 
 def test_a_server_at_the_address_of_a_member_does_not_replace_it() -> None:
     """Addresses are reused after rescheduling. The other member has also moved, or comes back elsewhere."""
-    world = a_world()
+    world = started_world()
     voters = leading(world).config.voters
     old = {name: host.info.address for name, host in world.hosts.items()}
     for name in world.names:
@@ -301,7 +301,7 @@ def test_a_server_at_the_address_of_a_member_does_not_replace_it() -> None:
 
 
 def test_a_new_server_at_the_old_address_of_a_member_does_not_replace_it() -> None:
-    world = a_world()
+    world = started_world()
     old = world.hosts["n2"].info.address
     world.crash("n2")
     world.readdress("n2")

@@ -79,7 +79,7 @@ def test_the_leaders_outcome_comes_back_as_it_is(outcome: Outcome) -> None:
 
 
 def test_a_server_that_denies_leading_is_not_asked_again_in_that_term() -> None:
-    """A follower and a deposed leader, which it still took for the leader, sent a request back and forth for ever."""
+    """Otherwise, a follower and a deposed leader would pass the request back and forth indefinitely."""
     station = follower_of_b()
     outcomes, relay = relayed(station, X)
     station.receive(reply(relay, Outcome(REFUSED, reason=NOT_LEADER)))
@@ -176,7 +176,7 @@ def test_after_a_change_of_leader_the_old_one_may_still_answer_but_not_for_long(
 
 
 def test_a_change_ends_with_the_next_leader_if_the_old_one_was_silent() -> None:
-    """It is frozen. Its followers waited five seconds longer."""
+    """The old leader is probably paused, so its followers don't wait for its reply."""
     station = follower_of_b()
     change, _ = relayed(station, X)
     station.wait(station.settings.election_timeout_min_s)
@@ -207,7 +207,7 @@ def test_only_the_server_that_was_asked_can_answer() -> None:
 
 
 def test_answers_meant_for_an_earlier_life_find_nobody() -> None:
-    """When numbers began at 0 after each restart, a new request got a late reply to an old one."""
+    """If request IDs started at 0 after each restart, a new request could get an old request's reply."""
     station = follower_of_b()
     before = [relayed(station, X)[1] for _ in range(20)]
     station.start()
@@ -276,9 +276,9 @@ def test_forwarded_requests_at_a_deposed_leader_are_unknown_or_returned() -> Non
     assert station.node.view.status()["pending_requests"] == 0
 
 
-# A leader whose process is frozen: it keeps its connections and answers nothing. A new leader is elected meanwhile.
+# A paused leader keeps its connections open but doesn't respond, so a new leader is elected.
 #
-# Followers had forwarded requests to the frozen leader. Each one gets its outcome as soon as the new leader is known.
+# Followers had forwarded requests to the paused leader. Each one gets its outcome as soon as the new leader is known.
 
 CHANGES = {
     "write": put("asked", "1"),
@@ -295,8 +295,8 @@ READS = {
 SOON_S = 0.3  # the new leader's first heartbeat, and one round trip for a read
 
 
-def frozen(seed: int) -> tuple[World, str, list[str]]:
-    """A cluster whose leader has just frozen, its name, and its followers."""
+def cluster_with_paused_leader(seed: int) -> tuple[World, str, list[str]]:
+    """A cluster whose leader was just paused, its name, and its followers."""
     world = World(3, seed=seed)
     leader = elected(world)
     assert world.ask(leader, put("before", "1")).kind == OK
@@ -315,31 +315,20 @@ def kinds(asked: list[PendingOutcome]) -> list[str | None]:
 
 
 @pytest.mark.parametrize("seed", range(5))
-@pytest.mark.parametrize("request_", CHANGES.values(), ids=CHANGES)
-def test_a_change_is_unknown_as_soon_as_the_next_leader_is_known(request_: Request, seed: int) -> None:
-    """Clients waited five seconds longer. The frozen leader may have proposed the change, so it is never refused."""
-    world, leader, followers = frozen(seed)
-    asked = [world.submit(name, request_) for name in followers]
+@pytest.mark.parametrize("kind", [*CHANGES, *READS])
+def test_a_change_is_unknown_as_soon_as_the_next_leader_is_known(kind: str, seed: int) -> None:
+    """Reads are retried. The paused leader may have proposed a change, so its outcome is unknown."""
+    world, leader, followers = cluster_with_paused_leader(seed)
+    asked = [world.submit(name, (CHANGES | READS)[kind]) for name in followers]
     world.run(0.3)
     assert kinds(asked) == [None, None]
     next_leader(world, leader)
-    assert kinds(asked) == [UNKNOWN, UNKNOWN]
-
-
-@pytest.mark.parametrize("seed", range(5))
-@pytest.mark.parametrize("request_", READS.values(), ids=READS)
-def test_a_read_is_answered_by_way_of_the_next_leader(request_: Request, seed: int) -> None:
-    world, leader, followers = frozen(seed)
-    asked = [world.submit(name, request_) for name in followers]
-    world.run(0.3)
-    assert kinds(asked) == [None, None]
-    next_leader(world, leader)
-    assert kinds(asked) == [OK, OK]
+    assert kinds(asked) == [UNKNOWN if kind in CHANGES else OK] * 2
 
 
 def test_an_operators_restore_goes_on_with_the_next_leader() -> None:
-    """Its steps can be repeated. Each try that the frozen leader kept for five seconds delayed it as long."""
-    world, leader, followers = frozen(1)
+    """Restore steps are idempotent, so they are retried without waiting for the paused leader."""
+    world, leader, followers = cluster_with_paused_leader(1)
     saved = world.ask(followers[0], ReadState(stale=True)).value
     restore = world.restore(followers[0], saved.parts)
     next_leader(world, leader)
@@ -349,7 +338,7 @@ def test_an_operators_restore_goes_on_with_the_next_leader() -> None:
 
 def test_the_thawed_leader_changes_no_outcome() -> None:
     """It finds the forwarded write in its buffers, and answers a request that has its outcome already."""
-    world, leader, followers = frozen(2)
+    world, leader, followers = cluster_with_paused_leader(2)
     outcomes: list[Outcome] = []
     world.submit(followers[0], put("asked", "1"), outcomes.append)
     next_leader(world, leader)

@@ -19,7 +19,7 @@ from tests.hypothesis_profiles import scaled_examples
 from tests.sim.scenes import followers
 
 TTL_S, DELAY_S = 10.0, 20.0
-DELETED_WITHIN_S = 1.0  # a leader looks in each turn, and its heartbeats bring some
+DELETED_WITHIN_S = 1.0  # a leader checks for expired locks at least once per heartbeat
 
 
 def acquire(world: World, id: str, server: str = "") -> str:

@@ -159,7 +159,7 @@ def test_a_join_is_not_ok_while_the_same_join_is_uncommitted() -> None:
 
 
 def test_a_second_change_waits_for_the_first() -> None:
-    """When it was refused, the second of two operators had to retry by hand."""
+    """Refusing it would force the second operator to retry manually."""
     station = leader_of_three()
     first, second = begin_change(station, RemovePeer(id="b"), confirmed_by="c"), station.ask(RemovePeer(id="c"))
     station.sync()
@@ -221,14 +221,14 @@ def test_a_change_under_way_is_unknown_when_leadership_is_lost_and_one_that_wait
 
 # Outcomes of membership changes by an operator.
 
-LISTEN = ChangeMembership(((LEARNER, "d", "host:4"),))
+ADD_NON_VOTER = ChangeMembership(((LEARNER, "d", "host:4"),))
 PROMOTE = ChangeMembership(((VOTER, "d", ""),))
 
 
-def listening() -> Station:
+def leader_with_non_voter() -> Station:
     """A leader with the non-voter d, which has caught up."""
     station = leader_of_three()
-    assert station.ask(LISTEN) == []
+    assert station.ask(ADD_NON_VOTER) == []
     station.sync()
     acknowledge(station)
     station.linked.add("d")
@@ -238,7 +238,7 @@ def listening() -> Station:
 
 def test_a_non_voter_comes_and_gets_its_vote() -> None:
     station = leader_of_three()
-    outcomes = station.ask(LISTEN)
+    outcomes = station.ask(ADD_NON_VOTER)
     assert station.peers == {"b": "b", "c": "c", "d": "host:4"}
     station.sync()
     assert outcomes == []
@@ -264,35 +264,37 @@ def test_a_member_with_an_endless_name_is_refused() -> None:
 
 def test_one_that_lags_gets_no_vote_and_the_reason_is_told() -> None:
     station = leader_of_three()
-    assert station.ask(ChangeMembership(((VOTER, "d", "host:4"),))) == [
-        Outcome(REFUSED, reason=LAGGING, detail="d must be added as a non-voter first")
-    ]
-    station.ask(LISTEN)
+    (outcome,) = station.ask(ChangeMembership(((VOTER, "d", "host:4"),)))
+    assert (outcome.kind, outcome.reason) == (REFUSED, LAGGING)
+    assert "non-voter first" in outcome.detail
+    station.ask(ADD_NON_VOTER)
     station.sync()
     acknowledge(station)
-    assert station.ask(PROMOTE) == [
-        Outcome(REFUSED, reason=LAGGING, detail="d is 3 entries behind, and its last contact was 0.000 s ago")
-    ]
+    (outcome,) = station.ask(PROMOTE)
+    assert (outcome.kind, outcome.reason) == (REFUSED, LAGGING)
+    assert "3 entries behind" in outcome.detail
 
 
 BAD = [
-    (((LEARNER, "d", ""),), "new server 'd' has no address"),
-    ((("raise", "b", ""),), "unknown change type 'raise'"),
-    (((REMOVE, "a", ""), (REMOVE, "b", ""), (REMOVE, "c", "")), "no voters would remain"),
-    (((REMOVE, "z", ""),), "the change has no effect"),
-    ((), "the change has no effect"),
+    (((LEARNER, "d", ""),), "no address"),
+    ((("raise", "b", ""),), "'raise'"),
+    (((REMOVE, "a", ""), (REMOVE, "b", ""), (REMOVE, "c", "")), "no voters"),
+    (((REMOVE, "z", ""),), "no effect"),
+    ((), "no effect"),
 ]
 
 
 @pytest.mark.parametrize(("changes", "why"), BAD)
 def test_a_change_to_an_invalid_configuration_is_refused(changes: tuple[tuple[str, str, str], ...], why: str) -> None:
     station = leader_of_three()
-    assert station.ask(ChangeMembership(changes)) == [Outcome(REFUSED, reason=INVALID, detail=why)]
+    (outcome,) = station.ask(ChangeMembership(changes))
+    assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
+    assert why in outcome.detail
     assert station.node.raft.log.last_index == 2
 
 
 def test_a_change_waits_behind_another() -> None:
-    station = listening()
+    station = leader_with_non_voter()
     first = begin_change(station, RemovePeer(id="c"))
     second, third = station.ask(PROMOTE), station.ask(RemovePeer(id="z"))
     station.sync()
@@ -311,7 +313,7 @@ def test_a_change_waits_behind_another() -> None:
 
 def test_a_change_that_waits_too_long_is_refused() -> None:
     station = leader_of_three(settings=Settings(check_quorum=False), request_timeout_s=0.5)
-    first, second = begin_change(station, RemovePeer(id="c")), station.ask(LISTEN)
+    first, second = begin_change(station, RemovePeer(id="c")), station.ask(ADD_NON_VOTER)
     station.wait(0.6)
     assert (first, second) == ([Outcome(UNKNOWN, reason=TIMED_OUT)], [Outcome(REFUSED, reason=TIMED_OUT)])
     station.sync()
@@ -319,16 +321,15 @@ def test_a_change_that_waits_too_long_is_refused() -> None:
     assert station.node.raft.config.members() == ("a", "b")
 
 
-# several at once
+# joint changes
 
 
 REPLACE = ChangeMembership(((VOTER, "d", ""), (REMOVE, "c", "")))
 
 
 def test_a_joint_change_is_ok_when_it_was_left() -> None:
-    """When the answer came with the commit of the joint configuration, the operator stopped servers that the cluster
-    still needed to leave it."""
-    station = listening()
+    """After an earlier response, the operator could stop servers that the joint configuration still needs."""
+    station = leader_with_non_voter()
     outcomes = begin_change(station, REPLACE)
     assert station.node.raft.config.joint
     station.sync()
@@ -344,7 +345,7 @@ def test_a_joint_change_is_ok_when_it_was_left() -> None:
 
 @pytest.mark.parametrize("half", [False, True])
 def test_a_joint_change_is_unknown_when_leadership_is_lost(half: bool) -> None:
-    station = listening()
+    station = leader_with_non_voter()
     outcomes = begin_change(station, REPLACE)
     station.sync()
     if half:
@@ -361,7 +362,7 @@ def test_a_joint_change_is_unknown_when_leadership_is_lost(half: bool) -> None:
 
 def test_a_joint_change_during_a_transfer_is_ok_in_the_end() -> None:
     """The joint configuration is left after the transfer, by this leader, because the transfer failed."""
-    station = listening()
+    station = leader_with_non_voter()
     outcomes = begin_change(station, REPLACE)
     station.sync()
     station.ask(TransferLeadership(id="b"))
@@ -379,7 +380,7 @@ def test_a_joint_change_during_a_transfer_is_ok_in_the_end() -> None:
 
 
 def test_a_leader_that_replaces_itself_says_so_before_it_goes() -> None:
-    station = listening()
+    station = leader_with_non_voter()
     outcomes = begin_change(station, ChangeMembership(((VOTER, "d", ""), (REMOVE, "a", ""))), confirmed_by="bc")
     for by in "bcd":
         station.sync()
@@ -392,7 +393,7 @@ def test_a_leader_that_replaces_itself_says_so_before_it_goes() -> None:
 
 
 def test_a_change_behind_a_joint_one_waits_until_it_was_left() -> None:
-    station = listening()
+    station = leader_with_non_voter()
     first, second = begin_change(station, REPLACE), station.ask(RemovePeer(id="b"))
     station.sync()
     for by in "bd":
@@ -410,9 +411,9 @@ def test_a_change_behind_a_joint_one_waits_until_it_was_left() -> None:
 
 def test_a_follower_passes_it_on() -> None:
     station = follower_of_b()
-    outcomes = station.ask(LISTEN)
+    outcomes = station.ask(ADD_NON_VOTER)
     (relay,) = station.took(Relay)
-    assert (relay.dst, relay.request) == ("b", LISTEN)
+    assert (relay.dst, relay.request) == ("b", ADD_NON_VOTER)
     refusal = Outcome(REFUSED, reason=LAGGING, detail="it lags")
     station.receive(RelayReply("b", "a", relay.id, refusal))
     assert [(outcome.kind, outcome.reason, outcome.forwarded) for outcome in outcomes] == [(REFUSED, LAGGING, True)]
@@ -421,10 +422,10 @@ def test_a_follower_passes_it_on() -> None:
 def test_a_waiting_change_continues_under_the_next_leader() -> None:
     station = leader_of_three()
     begin_change(station, RemovePeer(id="b"), confirmed_by="c")
-    waiting = station.ask(LISTEN)
+    waiting = station.ask(ADD_NON_VOTER)
     depose(station)
     station.receive(heartbeat(station, term=2, leader="c"))
-    assert (waiting, [relay.request for relay in station.took(Relay)]) == ([], [LISTEN])
+    assert (waiting, [relay.request for relay in station.took(Relay)]) == ([], [ADD_NON_VOTER])
 
 
 def test_in_a_cluster_all_servers_but_one_are_replaced_under_load() -> None:

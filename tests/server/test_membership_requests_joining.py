@@ -1,4 +1,4 @@
-"""A server that joins by way of any member."""
+"""A server that joins through any member."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ SOON_S = SILENCE_S + 3 * PING_INTERVAL_S
 UUID = "11111111-1111-4111-8111-111111111111"
 
 
-def a_world(*, autopilot: bool = False) -> World:
+def started_world(*, autopilot: bool = False) -> World:
     world = World(3, seed=0, raft_protocol=3, node_settings=NodeSettings(autopilot=autopilot))
     elected(world)
     world.start_pings()
@@ -30,7 +30,7 @@ def join(world: World, name: str) -> Join:
 
 
 def test_a_new_server_joins_as_a_non_voter_by_way_of_follower() -> None:
-    world = a_world()
+    world = started_world()
     world.add("n4")
     assert world.ask(follower(world), join(world, "n4")).kind == OK
     assert members(world) == ["n1", "n2", "n3", "n4"]
@@ -39,14 +39,14 @@ def test_a_new_server_joins_as_a_non_voter_by_way_of_follower() -> None:
 
 
 def test_the_autopilot_promotes_a_joined_server() -> None:
-    world = a_world(autopilot=True)
+    world = started_world(autopilot=True)
     world.add("n4")
     assert world.ask("n1", join(world, "n4")).kind == OK
     assert world.run_until(lambda: world.ids["n4"] in leading(world).config.voters, 30)
 
 
 def test_a_member_that_joins_again_changes_nothing() -> None:
-    world = a_world()
+    world = started_world()
     index = leading(world).config_index
     for name in world.names:
         assert world.ask(follower(world), join(world, name)).kind == OK
@@ -54,7 +54,7 @@ def test_a_member_that_joins_again_changes_nothing() -> None:
 
 
 def test_a_removed_server_can_join_again() -> None:
-    world = a_world()
+    world = started_world()
     name = follower(world)
     leaving = world.leave(name)
     assert world.run_until(lambda: leaving.outcome is not None, SOON_S)
@@ -67,7 +67,7 @@ def test_a_removed_server_can_join_again() -> None:
 
 
 def test_a_server_without_its_data_takes_the_place_at_its_address() -> None:
-    world = a_world()
+    world = started_world()
     name = follower(world)
     world.crash(name)
     address = world.hosts[name].info.address
@@ -86,7 +86,7 @@ def test_the_last_voter_keeps_its_place() -> None:
 
 
 def test_a_join_without_a_leader_fails() -> None:
-    world = a_world()
+    world = started_world()
     world.add("n4")
     world.partition([["n1"], ["n2"], ["n3"]])
     world.run(SOON_S)
@@ -99,7 +99,7 @@ def test_a_join_without_a_leader_fails() -> None:
 
 @pytest.mark.parametrize("seed", range(20))
 def test_servers_join_leave_and_move_in_a_bad_network(seed: int) -> None:
-    """All invariants are checked; afterwards all members agree and go on."""
+    """All invariants are checked; afterwards all members agree and accept writes."""
     world = World(3, seed=seed, raft_protocol=3)
     elected(world)
     world.start_pings()
@@ -123,8 +123,8 @@ def test_servers_join_leave_and_move_in_a_bad_network(seed: int) -> None:
 
 
 def test_a_removed_server_without_its_data_joins_as_a_new_one() -> None:
-    """It begins with the first configuration, in which it is a voter, but it is no witness of the cluster's past."""
-    world = a_world(autopilot=True)
+    """It starts with the initial configuration, in which it's a voter, but it has none of the cluster's history."""
+    world = started_world(autopilot=True)
     name = follower(world)
     assert world.ask(world.leader() or "", RemovePeer(id=world.ids[name])).kind == OK
     world.wipe(name)
@@ -137,7 +137,7 @@ def test_a_removed_server_without_its_data_joins_as_a_new_one() -> None:
 
 def test_only_a_server_that_was_removed_while_it_was_cut_off_seeks_its_cluster() -> None:
     """A running server that an operator removed stays outside."""
-    world = a_world()
+    world = started_world()
     world.add("n4")
     assert world.ask("n1", join(world, "n4")).kind == OK
     away, gone = (name for name in world.names if name != world.leader() and name != "n4")

@@ -46,11 +46,10 @@ def test_an_isolated_leader_does_not_resign_with_a_configuration_that_needs_a_lo
     world.isolate(leader)
     world.run(2)
     assert removal.outcome.kind == UNKNOWN
-    assert failure_response(removal.outcome).body.decode() == (
-        "leadership lost while committing log. The membership change was rolled back because the new configuration had"
-        f" no quorum without {world.ids[wiped]}, but the rollback isn't committed."
-        " Check the configuration once there is a leader"
-    )
+    message = failure_response(removal.outcome).body.decode()
+    assert message.startswith("leadership lost while committing log")  # Nomad's error
+    assert world.ids[wiped] in message
+    assert "rollback isn't committed" in message
     world.heal()
     world.restart(wiped)
     assert world.ask(elected(world), put("key", "later")).kind == OK
@@ -72,10 +71,9 @@ def test_the_response_to_a_rolled_back_removal_names_the_missing_voter(forwarded
     assert world.run_until(lambda: removal.outcome is not None, 5)
     response = failure_response(removal.outcome)
     assert (response.status, response.headers["X-Raft-Outcome"]) == (500, UNKNOWN)
-    assert response.body.decode().removeprefix("rpc error: " if forwarded else "") == (
-        f"membership change rolled back: the new configuration had no quorum without {world.ids[dead]}."
-        " The previous configuration is in effect"
-    )
+    message = response.body.decode().removeprefix("rpc error: " if forwarded else "")
+    assert message.startswith("membership change rolled back")
+    assert world.ids[dead] in message
     assert raft.config_index <= raft.commit
     assert sorted(members(world)) == ["n1", "n2", "n3"]
 

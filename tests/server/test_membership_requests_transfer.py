@@ -1,4 +1,4 @@
-"""Transfer of leadership by an operator: possible targets, outcomes, and requests of clients meanwhile."""
+"""Transfer of leadership by an operator: possible targets, outcomes, and concurrent client requests."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ from tests.server.harness import ALL, Station, World, acknowledge, confirm, foll
 THREE = of("a", "b", "c")
 
 
-def handed(target: str) -> Outcome:
+def transferred_to(target: str) -> Outcome:
     own, other = ({"id": id, "address": id} for id in ("a", target))
     return Outcome(OK, {"noop": target == "a", "from": own, "to": other})
 
@@ -70,24 +70,24 @@ def test_it_is_ok_when_leadership_was_given_up(request_: TransferLeadership) -> 
     assert [message.dst for message in station.took(TimeoutNow)] == ["b"]
     assert outcomes == []
     taken_by(station, "b")
-    assert outcomes == [handed("b")]
+    assert outcomes == [transferred_to("b")]
     assert station.node.raft.role == FOLLOWER
 
 
 @pytest.mark.parametrize("request_", [TransferLeadership(id="a"), TransferLeadership(address="a")])
 def test_to_the_leader_itself_is_nothing_to_do(request_: TransferLeadership) -> None:
     station = leader_of_three()
-    assert station.ask(request_) == [handed("a")]
+    assert station.ask(request_) == [transferred_to("a")]
     assert (station.took(TimeoutNow), station.node.raft.transfer_target) == ([], None)
 
 
-NOBODY = [
+NON_MEMBERS = [
     (TransferLeadership(id="z"), {"id": "z"}),
     (TransferLeadership(address="host:9"), {"address": "host:9"}),
 ]
 
 
-@pytest.mark.parametrize(("request_", "wanted"), NOBODY)
+@pytest.mark.parametrize(("request_", "wanted"), NON_MEMBERS)
 def test_a_server_that_is_no_member_is_not_found(request_: TransferLeadership, wanted: dict[str, str]) -> None:
     assert leader_of_three().ask(request_) == [Outcome(REFUSED, reason=NOT_FOUND, detail=wanted)]
 
@@ -131,7 +131,7 @@ def test_one_at_a_time() -> None:
     for request in (TransferLeadership(id="b"), TransferLeadership(id="c"), TransferLeadership()):
         assert station.ask(request) == [Outcome(REFUSED, reason=TRANSFERRING, detail="to b")]
     taken_by(station, "b")
-    assert first == [handed("b")]
+    assert first == [transferred_to("b")]
 
 
 def test_not_taken_within_an_election_timeout_it_is_given_up_and_may_be_tried_again() -> None:
@@ -143,7 +143,7 @@ def test_not_taken_within_an_election_timeout_it_is_given_up_and_may_be_tried_ag
     assert outcomes == [Outcome(UNKNOWN, reason=NOT_TAKEN, detail="b")]  # b may get the TimeoutNow now
     again = station.ask(TransferLeadership(id="c"))
     taken_by(station, "c")
-    assert again == [handed("c")]
+    assert again == [transferred_to("c")]
     assert len(outcomes) == 1
 
 
@@ -171,7 +171,7 @@ def test_a_leader_that_resigns_meanwhile_has_not_handed_over(told: bool, kind: s
 
 @pytest.mark.parametrize("how", ["stopped", "out of time"])
 def test_an_interrupted_transfer_is_unknown(how: str) -> None:
-    """After `refused`, an operator relied on the old leader, although another one had taken over at that moment."""
+    """After `refused`, an operator would rely on the old leader, although the target may have taken over."""
     station = leader_of_three(request_timeout_s=0.5)
     outcomes = station.ask(TransferLeadership(id="b"))
     if how == "stopped":

@@ -25,7 +25,7 @@ from tests.server.harness import (
 
 
 def test_promises_leave_after_their_write_and_in_order() -> None:
-    """When a reply was sent before its write was durable, the next power cut made it false."""
+    """Otherwise, power loss could erase an entry that the server has acknowledged."""
     station = follower_of_b()
     station.receive(Append(1, "b", "a", 1, 0, [Entry(1, 0)], 0, 1))
     station.receive(Append(1, "b", "a", 2, 1, [Entry(1, 0)], 0, 2))
@@ -56,19 +56,12 @@ def test_a_vote_waits_for_the_disk_too() -> None:
 
 
 def test_a_group_of_inputs_is_one_drain() -> None:
-    """Three requests of one turn: one write, and one message for each follower."""
+    """Three requests share one write and one append per follower. The appends don't wait for the leader's disk."""
     station = leader_of_three()
     station.ask(Command(b"1"), Command(b"2"), Command(b"3"))
     assert [len(write.entries) for write in station.unsynced] == [3]
     appends = station.took(Append)
     assert [(append.dst, len(append.entries)) for append in appends] == [("b", 3), ("c", 3)]
-
-
-def test_a_leaders_appends_do_not_wait_for_its_own_disk() -> None:
-    station = leader_of_three()
-    station.ask(Command(b"1"))
-    assert len(station.unsynced) == 1
-    assert len(station.took(Append)) == 2
 
 
 def test_the_timer_is_set_for_the_earliest_deadline() -> None:
@@ -120,7 +113,7 @@ def test_links_go_to_the_members_of_the_configuration_in_force() -> None:
 
 
 def test_a_server_being_removed_keeps_its_link_until_it_was_told() -> None:
-    """When the link was closed at once, a removed server never learned of its removal and kept starting elections."""
+    """Otherwise, the server would never learn of its removal, and would keep starting elections."""
     station = leader_of_three()
     begin_change(station, RemovePeer(id="c"))
     assert station.node.raft.config.voters == ("a", "b")

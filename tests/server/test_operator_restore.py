@@ -103,8 +103,8 @@ def test_nothing_happens_if_a_part_is_missing() -> None:
     begin, one, two, last = all_steps([b"abcdef"], 11)
     for order in ((begin, two), (begin, one, last), (begin, last)):
         servers = RestoringMachine()
-        said = [servers.apply(step) for step in order]
-        assert said == [""] * (len(order) - 1) + ["part of the state is missing"]
+        refusal = [servers.apply(step) for step in order]
+        assert refusal == [""] * (len(order) - 1) + ["part of the state is missing"]
         assert servers.machine.commands == [b"old"]
         assert servers.apply(last) != ""
 
@@ -128,10 +128,10 @@ def test_a_step_without_a_begin_step() -> None:
 
 def test_an_invalid_state_changes_nothing() -> None:
     servers = RestoringMachine()
-    assert [servers.apply(step) for step in all_steps([b"spoilt"], 11)] == [
+    assert [servers.apply(step) for step in all_steps([b"corrupt"], 11)] == [
         "",
         "",
-        "invalid state for this state machine: it is spoilt",
+        "invalid state for this state machine: it is corrupt",
     ]
     assert servers.machine.commands == [b"old"]
     assert servers.staging.replaced == 0
@@ -150,21 +150,22 @@ def test_a_malformed_step_changes_nothing(data: bytes) -> None:
 def test_the_size_of_a_restore_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(operator_restore, "PART_BYTES", 4)
     monkeypatch.setattr(operator_restore, "MAX_BYTES", 8)
-    assert [RestoringMachine().apply(step) for step in all_steps([b"12345678"], 11)[:1]] == [""]
+    at_limit = RestoringMachine()
+    assert [at_limit.apply(step) for step in all_steps([b"12345678"], 11)] == [""] * 4
     servers = RestoringMachine()
-    said = [servers.apply(step) for step in all_steps([b"12345678", b"9"], 11)]
-    assert said == ["", "", "", "the state is larger than 8 bytes", SUPERSEDED]
+    refusal = [servers.apply(step) for step in all_steps([b"12345678", b"9"], 11)]
+    assert refusal == ["", "", "", "the state is larger than 8 bytes", SUPERSEDED]
     assert not servers.staging.in_progress(servers.index)
 
 
 def test_the_length_of_a_restore_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(operator_restore, "MAX_ENTRIES", 5)
     begin, one, last = all_steps([b"abc"], 11)
-    for end, said in ((15, ""), (16, SUPERSEDED)):
+    for end, refusal in ((15, ""), (16, SUPERSEDED)):
         servers = RestoringMachine()
         assert servers.apply(begin) == servers.apply(one) == ""
         servers.index = end - 1
-        assert servers.apply(last) == said
+        assert servers.apply(last) == refusal
     assert not servers.staging.in_progress(16)
 
 

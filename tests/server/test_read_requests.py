@@ -35,7 +35,7 @@ from raftsim.sim.world import World
 from tests.server.harness import ALL, Station, acknowledge, follower_of_b, leader_of_three
 from tests.server.test_operator_restore import alone, ask
 
-# Dissertation 6.4: a follower gets a read index from the leader and answers by itself.
+# Dissertation 6.4: a follower gets a read index from the leader and serves the read locally.
 
 
 def answer(station: Station, relay: Relay, index: int) -> None:
@@ -244,13 +244,13 @@ class Client:
         node = world.hosts[name].node
         assert node is not None
         self._node = node
-        node.request(WAITS, self.hear)
+        node.request(WAITS, self.record)
 
-    def hear(self, outcome: Outcome) -> None:
+    def record(self, outcome: Outcome) -> None:
         self.outcomes.append(outcome)
 
-    def go(self) -> None:
-        self._node.clients_gone([self.hear])
+    def disconnect(self) -> None:
+        self._node.clients_gone([self.record])
 
 
 @pytest.mark.parametrize("leads", [True, False])
@@ -264,9 +264,9 @@ def test_a_disconnected_client_frees_its_slot_immediately(leads: bool) -> None:
     world.run(1)
     assert first.outcomes == []
     assert [(outcome.kind, outcome.reason) for outcome in second.outcomes] == [(REFUSED, BUSY)]
-    first.go()
+    first.disconnect()
     third = Client(world, name)
-    third.go()  # before it begins to watch
+    third.disconnect()  # before its query starts waiting
     world.run(1)
     fourth = Client(world, name)
     world.run(1)

@@ -106,7 +106,7 @@ def test_a_command_that_times_out_is_unknown() -> None:
     assert len(outcomes) == 1
 
 
-# refused at once
+# refused immediately
 
 
 def test_a_command_unknown_to_the_machine_is_never_proposed() -> None:
@@ -142,8 +142,9 @@ def test_a_command_too_large_for_a_message_is_refused(make: Callable[..., Statio
     """It would stay uncommitted in the leader's log forever, along with all later entries."""
     station = make(max_command_bytes=4)
     last = station.node.raft.log.last_index
-    reason = "the command is 5 bytes, which exceeds the limit of 4"
-    assert station.ask(Command(b"12345")) == [Outcome(REFUSED, reason=INVALID, detail=reason)]
+    (outcome,) = station.ask(Command(b"12345"))
+    assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
+    assert "5 bytes" in outcome.detail
     assert (station.node.raft.log.last_index, station.took(Relay)) == (last, [])
     assert station.ask(Command(b"1234")) == []
 

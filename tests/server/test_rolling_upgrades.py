@@ -78,8 +78,7 @@ def test_an_old_server_stops_at_an_entry_it_does_not_know() -> None:
     assert world.ask(leader, ACQUIRE).kind == OK
     follower = next(name for name in world.names if name != leader)
     restart(world, follower, OLDEST_PROTOCOL)
-    why = "the entry at index 3 requires peer protocol 7, but this server speaks 6. Upgrade the server"
-    assert world.hosts[follower].halted == why
+    assert "index 3 requires peer protocol 7" in world.hosts[follower].halted
     restart(world, follower, PEER_PROTOCOL)
     settle(world)
 

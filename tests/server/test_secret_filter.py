@@ -1,4 +1,4 @@
-"""Events of a cluster with ACLs as its page gets them: readable, and without secrets."""
+"""Events of a cluster with ACLs as the web UI gets them: readable, and without secrets."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ show = SecretFilter(b"key")
 
 
 def leaks(subject: object) -> bool:
-    """Whether the event that is sent to the page has a secret, as text or in a command."""
+    """Whether the event that is sent to the web UI has a secret, as text or in a command."""
     shown = json.dumps(show(plain(subject)))
     return any(secret in shown or secret.encode().hex() in shown for secret in (VALUE, SECRET))
 
@@ -87,13 +87,13 @@ def test_there_are_no_secrets(subject: object) -> None:
 
 
 def test_commands_stay_readable() -> None:
-    told = [
+    descriptions = [
         command(show(plain(Entry(1, COMMAND, data)))["data"]) for data in (PUT, bootstrap_command(0, UUID, SECRET, 1))
     ]
-    assert told[0].startswith('put default app/db {"password":"')
-    assert told[1] == "an internal command (acl)"
+    assert descriptions[0].startswith('put default app/db {"password":"')
+    assert descriptions[1] == "an internal command (acl)"
     session = show(plain(Command(session_command(5, 6, PUT))))["data"]
-    assert command(session) == told[0]
+    assert command(session) == descriptions[0]
     other = show(plain(Command(b"something else")))["data"]
     assert command(other) == "a 14-byte command"
 

@@ -159,6 +159,6 @@ def test_a_server_that_stops_lets_go_of_the_file() -> None:
 
 
 def test_an_invalid_state_is_found_in_its_first_bad_slice() -> None:
-    station = installed(b"spoilt")
+    station = installed(b"corrupt")
     with pytest.raises(UnreadableState, match="snapshot at index 5"):
         station.turn()

@@ -33,9 +33,9 @@ def cluster(tmp_path: Path) -> Iterator[LocalCluster]:
         cluster.destroy()
 
 
-def in_the_clear(port: int, said: bytes) -> bytes:
+def send_plaintext(port: int, request: bytes) -> bytes:
     with socket.create_connection(("127.0.0.1", port), PATIENCE_S) as connection:
-        connection.sendall(said)
+        connection.sendall(request)
         return connection.makefile("rb").read()
 
 
@@ -66,10 +66,10 @@ async def test_a_cluster_elects_replicates_and_survives(cluster: LocalCluster) -
     wait_until(lambda: cluster.status()[-1].term)  # The new server reopens its RPC port when it joins.
 
     for node in cluster.plan.nodes:
-        assert in_the_clear(node.http_port, b"GET /v1/vars HTTP/1.1\r\n\r\n") == PLAIN
-        assert in_the_clear(node.rpc_port, b"\0\0\0\1x") == encode_refusal("TLS is required")
+        assert send_plaintext(node.http_port, b"GET /v1/vars HTTP/1.1\r\n\r\n") == PLAIN
+        assert send_plaintext(node.rpc_port, b"\0\0\0\1x") == encode_refusal("TLS is required")
         api = f"the API is at https://{node.http_address}\n".encode()
-        assert in_the_clear(node.rpc_port, b"GET /v1/vars HTTP/1.1\r\n\r\n").endswith(api)
+        assert send_plaintext(node.rpc_port, b"GET /v1/vars HTTP/1.1\r\n\r\n").endswith(api)
 
 
 def test_only_the_owner_can_read_keys(cluster: LocalCluster) -> None:

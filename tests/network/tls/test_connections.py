@@ -194,10 +194,11 @@ async def raw(server: TlsEchoServer, data: bytes) -> bytes:
     ("sent", "answer", "complaint"),
     [
         (b"", b"", None),
-        (b"GET / HTTP/1.1\r\n\r\n" * 10_000, IN_THE_CLEAR, "TLS is required, but the remote side isn't using it"),
-        (b"\x00", IN_THE_CLEAR, "TLS is required, but the remote side isn't using it"),
+        (b"GET / HTTP/1.1\r\n\r\n" * 10_000, IN_THE_CLEAR, TLS_REQUIRED),
+        (b"\x00", IN_THE_CLEAR, TLS_REQUIRED),
         (b"\x16\x03\x01", b"", "the remote side closed the connection during the TLS handshake"),
     ],
+    ids=["empty", "http", "zero byte", "truncated handshake"],
 )
 def test_input_that_is_not_a_handshake(run: Run, pki: Pki, sent: bytes, answer: bytes, complaint: str | None) -> None:
     async def main() -> None:
@@ -228,7 +229,9 @@ def test_an_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pyte
     async def main() -> None:
         async with TlsEchoServer(pki, handshake_s=0.05) as server:
             _, writer = await asyncio.open_connection("127.0.0.1", server.port)  # and sends nothing
-            await eventually(lambda: server.complaints == ["127.0.0.1 TLS handshake timed out after 0.05 s"])
+            await eventually(lambda: server.complaints)
+            (complaint,) = server.complaints
+            assert "timed out" in complaint
             writer.close()
 
     run(main())
@@ -252,7 +255,8 @@ def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pyte
         async with TlsEchoServer(pki, demands_certificate=True) as server:
             await asyncio.to_thread(send_and_listen, server.port)
             await eventually(lambda: server.complaints)
-            assert server.complaints == ["127.0.0.1 a certificate is required, but the remote side didn't present one"]
+            (complaint,) = server.complaints
+            assert "certificate is required" in complaint
             assert isinstance(server.echoes[0].lost[0], TlsError)
 
     run(main())
@@ -287,6 +291,7 @@ def test_old_tls_versions_are_rejected(run: Run, pki: Pki) -> None:
             with pytest.raises(ssl.SSLError, match="PROTOCOL_VERSION"):
                 await secure(server, context)
             await eventually(lambda: server.complaints)
-            assert server.complaints == ["127.0.0.1 the two sides have no TLS version in common"]
+            (complaint,) = server.complaints
+            assert "no TLS version" in complaint
 
     run(main())

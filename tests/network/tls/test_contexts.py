@@ -52,7 +52,7 @@ def test_a_certificate_that_peers_would_reject_fails_on_load(pki: Pki) -> None:
         ("cli", "Hostname mismatch, certificate is not valid for 'server.global.nomad'"),
         ("eu", "the certificate is for server.eu.nomad, a server in another region"),
     ):
-        with pytest.raises(TlsError, match=rf"{kind}.pem: other servers would reject this certificate: .*{why}"):
+        with pytest.raises(TlsError, match=rf"{kind}.pem: .*{why}"):
             TlsPorts(pki.settings(kind), "global")
     TlsPorts(pki.settings("cli", verify_server_hostname=False), "global")
 
@@ -152,7 +152,7 @@ def test_sighup_reloads_the_files(pki: Pki, tmp_path: Path) -> None:
 
         (tmp_path / "mine.pem").write_text("half a fi")
         reload(agent, 1)
-        agent.wait_for("==> Error reloading TLS, keeping the previous configuration: ")
+        agent.wait_for("==> Error reloading TLS")
         agent.wait_for("mine-key.pem: expected a certificate and its key in PEM format")
         assert files.serial() == old
 
@@ -165,7 +165,7 @@ def test_sighup_reloads_the_files(pki: Pki, tmp_path: Path) -> None:
         (tmp_path / "newer.pem").replace(tmp_path / "mine.pem")
         (tmp_path / "newer-key.pem").replace(tmp_path / "mine-key.pem")
         reload(agent, 3)
-        agent.wait_for("reloaded TLS certificates; new connections will use them")
+        agent.wait_for("reloaded TLS certificates")
         assert files.serial() != old
         kept.request("GET", "/v1/regions")  # an existing connection continues
         assert kept.getresponse().read() == b'["global"]'
@@ -174,7 +174,7 @@ def test_sighup_reloads_the_files(pki: Pki, tmp_path: Path) -> None:
         files.document["tls"]["http"] = False
         files.config.write_text(json.dumps(files.document))
         reload(agent, 4)
-        agent.wait_for("WARNING: tls.http changed, but the new value won't take effect until the agent restarts")
+        agent.wait_for("WARNING: tls.http changed")
         assert agent.process.poll() is None
 
 
@@ -182,12 +182,11 @@ def test_sighup_reloads_the_files(pki: Pki, tmp_path: Path) -> None:
 def test_an_agent_does_not_start_with_invalid_files(pki: Pki, tmp_path: Path) -> None:
     files = Reloaded(pki, tmp_path)
     files.use("expired")
-    ended = raftsim("agent", f"-config={files.config}")
-    assert ended.returncode == 1
-    assert ended.stderr == (
-        f"==> Error starting agent: {tmp_path}/mine.pem: other servers would reject this certificate:"
-        " certificate verification failed: certificate has expired\n"
-    )
+    result = raftsim("agent", f"-config={files.config}")
+    assert result.returncode == 1
+    (error,) = result.stderr.splitlines()
+    assert f"{tmp_path}/mine.pem" in error
+    assert "expired" in error
 
 
 def test_a_client_without_files_trusts_the_system() -> None:

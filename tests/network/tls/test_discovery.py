@@ -24,7 +24,7 @@ from tests.network.test_identity_claims import Process
 from tests.network.tls.pki import Pki
 
 
-def knocking(pki: Pki, kind: str = "server") -> TlsPorts:
+def dialer_tls(pki: Pki, kind: str = "server") -> TlsPorts:
     return TlsPorts(pki.settings(kind, verify_server_hostname=False), "global")
 
 
@@ -37,10 +37,10 @@ async def refused(address: str, tls: TlsPorts | None) -> str:
 async def test_a_server_only_responds_to_other_servers(pki: Pki, peers: Peers, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     await peers.start("n1", tls=TlsPorts(pki.settings(), "global"))
-    address, question = peers.addresses["n1"], DiscoveryRequest(DiscoveryView(info_of("n9", 1)))
-    assert await ask_server(address, question, knocking(pki)) == Answer(question.view, "nobody is at home")
-    assert "the certificate is valid for client.global.nomad" in await refused(address, knocking(pki, "client"))
-    assert "certificate" in await refused(address, knocking(pki, "expired"))
+    address, request = peers.addresses["n1"], DiscoveryRequest(DiscoveryView(info_of("n9", 1)))
+    assert await ask_server(address, request, dialer_tls(pki)) == Answer(request.view, "fake refusal")
+    assert "client.global.nomad" in await refused(address, dialer_tls(pki, "client"))
+    assert "certificate" in await refused(address, dialer_tls(pki, "expired"))
     assert "TLS is required" in await refused(address, None)
 
 
@@ -48,14 +48,14 @@ async def test_a_server_without_a_cluster_only_responds_to_other_servers(
     pki: Pki, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
-    assembly = Discovery(info_of("n1", ports[0]), 2, [])
-    gathering = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings(), "global"))
-    deciding = await discovering(gathering, ports[0])
+    discovery = Discovery(info_of("n1", ports[0]), 2, [])
+    port = DiscoveryPort(discovery, 60, lambda _: None, TlsPorts(pki.settings(), "global"))
+    deciding = await discovering(port, ports[0])
     address = f"127.0.0.1:{ports[0]}"
-    assert "the certificate is valid for client.global.nomad" in await refused(address, knocking(pki, "client"))
+    assert "client.global.nomad" in await refused(address, dialer_tls(pki, "client"))
     assert "TLS is required" in await refused(address, None)
     assert not deciding.done()
-    answer = await ask_server(address, DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), knocking(pki))
+    answer = await ask_server(address, DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), dialer_tls(pki))
     assert answer.view.cluster_id == ""
     assert await asyncio.wait_for(deciding, 20) == Decision("c", History("c"), None)
 
@@ -68,22 +68,20 @@ def server(region: str) -> RegionServer:
 
 
 async def test_a_server_can_only_claim_the_region_in_its_certificate(pki: Pki, ports: list[int]) -> None:
-    assembly = Discovery(info_of("n1", ports[0]), 0, [], (server("global"),))
-    port = DiscoveryPort(assembly, 60, lambda _: None, TlsPorts(pki.settings("server"), "global"))
+    discovery = Discovery(info_of("n1", ports[0]), 0, [], (server("global"),))
+    port = DiscoveryPort(discovery, 60, lambda _: None, TlsPorts(pki.settings("server"), "global"))
     waiting = await discovering(port, ports[0])
-    abroad = TlsPorts(pki.settings("eu"), "eu")
+    other_region = TlsPorts(pki.settings("eu"), "eu")
 
     async def ask(region: str) -> str:
         view = DiscoveryView(info_of("n2", ports[1]), "c", regional=(server(region),))
-        answer = await ask_server(f"127.0.0.1:{ports[0]}", DiscoveryRequest(view), abroad)
+        answer = await ask_server(f"127.0.0.1:{ports[0]}", DiscoveryRequest(view), other_region)
         return answer.view.region
 
     assert await ask("eu") == "global"
-    with pytest.raises(
-        ProtocolViolation, match=r"the certificate is for server\.eu\.nomad, a server in another region"
-    ):
+    with pytest.raises(ProtocolViolation, match=r"server\.eu\.nomad.*another region"):
         await ask("global")
-    assert assembly.decision is None
+    assert discovery.decision is None
     waiting.cancel()
     await asyncio.wait({waiting})
 
@@ -94,12 +92,12 @@ async def test_a_server_can_only_claim_the_region_in_its_certificate(pki: Pki, p
 async def test_with_tls_and_a_key_a_server_that_restarted_is_accepted(ports: list[int], pki: Pki) -> None:
     """The new process's connection waits while the previous process is queried over TLS."""
     key = ClusterKey(b"k" * 32)
-    first = Process("n1", ports[0], tls=knocking(pki), key=key)
+    first = Process("n1", ports[0], tls=dialer_tls(pki), key=key)
     await first.start(n2=ports[1])
     for _ in range(2):
-        second = Process("n2", ports[1], tls=knocking(pki), key=key)
+        second = Process("n2", ports[1], tls=dialer_tls(pki), key=key)
         await second.start(n1=ports[0])
-        await eventually(lambda: second.network.send(vote("n2", "n1")))  # noqa: B023 - called at once
+        await eventually(lambda: second.network.send(vote("n2", "n1")))  # noqa: B023 - called immediately
         await eventually(lambda: first.received)
         assert second.taken == []
         await second.network.stop()

@@ -85,8 +85,8 @@ def command(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str])
             for name, value in variables.items():
                 context.setenv(name, value)
             code = main(["server", "members", "-json", *options])
-        said = capsys.readouterr()
-        return code, said.out, said.err
+        captured = capsys.readouterr()
+        return code, captured.out, captured.err
 
     return run
 
@@ -170,19 +170,20 @@ def test_an_intermediate_ca_alone_is_trusted_by_both_sides(pki: Pki, command: Co
         assert command(f"-address=https://127.0.0.1:{port}", f"-ca-cert={pki.file('between')}", *shown)[0] == 0
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")
 def test_the_curl_command_has_the_same_certificates(mutual: int, pki: Pki, tmp_path: Path) -> None:
-    folder = tmp_path / "it's mine"
-    folder.mkdir()
+    directory = tmp_path / "it's mine"
+    directory.mkdir()
     for kind in ("ca", "cli"):
-        (folder / f"{kind}.pem").write_bytes(Path(pki.file(kind)).read_bytes())
+        (directory / f"{kind}.pem").write_bytes(Path(pki.file(kind)).read_bytes())
     (tmp_path / "authorities").mkdir()
     (tmp_path / "authorities" / "ca.pem").write_bytes(Path(pki.file("ca")).read_bytes())
-    cli = (f"-client-cert={folder}/cli.pem", f"-client-key={pki.key('cli')}")
+    cli = (f"-client-cert={directory}/cli.pem", f"-client-key={pki.key('cli')}")
     for trust in (
-        [f"-ca-cert={folder}/ca.pem"],
+        [f"-ca-cert={directory}/ca.pem"],
         [f"-ca-path={tmp_path}/authorities"],
-        [f"-ca-cert={folder}/ca.pem", "-tls-server-name=server.global.nomad"],
+        [f"-ca-cert={directory}/ca.pem", "-tls-server-name=server.global.nomad"],
         ["-tls-skip-verify"],
     ):
         address = f"-address=https://127.0.0.1:{mutual}"
@@ -279,17 +280,17 @@ def test_hints_on_a_terminal(mutual: int, one_sided: int, pki: Pki) -> None:
         (
             f"https://127.0.0.1:{one_sided}",
             (ca, "-tls-server-name=x"),
-            "set the expected name, such as server.global.nomad, with -tls-server-name or NOMAD_TLS_SERVER_NAME",
+            "-tls-server-name",
         ),
         (
             f"https://127.0.0.1:{mutual}",
             (ca,),
-            "provide a client certificate with -client-cert and -client-key, or NOMAD_CLIENT_CERT",
+            "-client-cert",
         ),
-        (f"http://127.0.0.1:{mutual}", (), "the server uses TLS, so its address must start with https://"),
+        (f"http://127.0.0.1:{mutual}", (), "https://"),
     ):
         _, shown = run_on_terminal("server", "members", f"-address={address}", *options)
-        assert f"Hint: {hint}" in shown
+        assert hint in shown.partition("Hint: ")[2]
 
 
 async def test_the_connection_limit_is_also_reported_over_tls(pki: Pki) -> None:

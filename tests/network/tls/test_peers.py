@@ -27,7 +27,7 @@ SERVER = "not server.global.nomad"
 BAD = "rejected the certificate or handshake"
 
 
-class Unnamed(TlsPorts):
+class WithoutCertificate(TlsPorts):
     """A server that dials without a certificate."""
 
     def dial_peer(self, above: asyncio.Protocol, *, refusal: Callable[[str], bytes]) -> TlsLayer:
@@ -46,11 +46,11 @@ def lines(caplog: pytest.LogCaptureFixture) -> list[str]:
     return Lines()
 
 
-async def good(pki: Pki, peers: Peers, id: str, knows: str) -> Member:
+async def start_trusted(pki: Pki, peers: Peers, id: str, knows: str) -> Member:
     return await peers.start(id, knows=knows, tls=TlsPorts(pki.settings(), "global"))
 
 
-async def told(lines: list[str], *patterns: str) -> None:
+async def wait_for_logs(lines: list[str], *patterns: str) -> None:
     def missing() -> list[str]:
         return [pattern for pattern in patterns if not any(re.search(pattern, line) for line in lines)]
 
@@ -60,14 +60,14 @@ async def told(lines: list[str], *patterns: str) -> None:
         raise AssertionError(f"{missing()} is not in {list(lines)}") from None
 
 
-def nothing_came_through(*members: Member) -> None:
+def assert_not_connected(*members: Member) -> None:
     for member in members:
         assert member.node.seen == []
         assert member.node.received == []
 
 
 async def test_servers_with_the_same_ca_connect(pki: Pki, peers: Peers) -> None:
-    one, two = [await good(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
+    one, two = [await start_trusted(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
     messages = [vote("n1", "n2", term) for term in range(1, 500)]
     for message in messages:
@@ -105,21 +105,21 @@ async def test_a_certificate_not_for_a_server_in_this_cluster_is_rejected_both_w
     verdict: str,
 ) -> None:
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")  # otherwise the server would refuse to start
-    one = await good(pki, peers, "n1", "n2")
+    one = await start_trusted(pki, peers, "n1", "n2")
     wrong = TlsPorts(pki.settings(kind, ca=ca, verify_server_hostname=False), "global")
     two = await peers.start("n2", knows="n1", tls=wrong)
     addresses = peers.addresses
     verdict = verdict if kind != "foreign" else "(unable to get local issuer|self-signed certificate)"
     objection = objection if kind != "foreign" else f"certificate verification failed: {verdict}"
-    await told(
+    await wait_for_logs(
         lines,
         # n1 dials
-        rf"closed the connection with 'n2' at {addresses['n2']}: certificate verification failed: {verdict}",
-        rf"closed the connection with 127\.0\.0\.1:\d+: the remote side {BAD}",  # n2 accepts
-        rf"closed the connection with 127\.0\.0\.1:\d+: {objection}",  # n1 accepts
-        rf"closed the connection with 'n1' at {addresses['n1']}: the remote side rejected",  # n2 dials
+        rf"'n2' at {addresses['n2']}: certificate verification failed: {verdict}",
+        rf"with 127\.0\.0\.1:\d+: the remote side {BAD}",  # n2 accepts
+        rf"with 127\.0\.0\.1:\d+: {objection}",  # n1 accepts
+        rf"'n1' at {addresses['n1']}: the remote side rejected",  # n2 dials
     )
-    nothing_came_through(one, two)
+    assert_not_connected(one, two)
 
 
 async def test_a_server_from_another_region_is_rejected_both_ways(
@@ -127,60 +127,60 @@ async def test_a_server_from_another_region_is_rejected_both_ways(
 ) -> None:
     """Its Nomad-style certificate also includes the server name for the "global" region."""
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
-    one = await good(pki, peers, "n1", "n2")
+    one = await start_trusted(pki, peers, "n1", "n2")
     strange = TlsPorts(pki.settings("eu", verify_server_hostname=False), "global")
     two = await peers.start("n2", knows="n1", tls=strange)
     addresses = peers.addresses
     why = r"the certificate is for server\.eu\.nomad, a server in another region, not server\.global\.nomad"
-    await told(
+    await wait_for_logs(
         lines,
         rf"'n2' at {addresses['n2']}: {why}",
-        rf"closed the connection with 127\.0\.0\.1:\d+: the remote side rejected the connection: '{why}'",
-        rf"closed the connection with 127\.0\.0\.1:\d+: {why}",
+        rf"with 127\.0\.0\.1:\d+: the remote side rejected the connection: '{why}'",
+        rf"with 127\.0\.0\.1:\d+: {why}",
         rf"'n1' at {addresses['n1']}: the remote side rejected the connection: '{why}'",
     )
-    nothing_came_through(one, two)
+    assert_not_connected(one, two)
 
 
 async def test_a_cluster_in_another_region_rejects_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await peers.start("n1", knows="n2", tls=TlsPorts(pki.settings("eu"), "eu"))
     two = await peers.start("n2", knows="n1", tls=TlsPorts(pki.settings(), "global"))
     addresses = peers.addresses
-    await told(
+    await wait_for_logs(
         lines,
         rf"'n2' at {addresses['n2']}: certificate verification failed: Hostname mismatch.*'server\.eu\.nomad'",
-        rf"closed the connection with 127\.0\.0\.1:\d+: the remote side {BAD}",
-        r"closed the connection with 127\.0\.0\.1:\d+: the certificate is valid for .*, not server\.eu\.nomad",
+        rf"with 127\.0\.0\.1:\d+: the remote side {BAD}",
+        r"with 127\.0\.0\.1:\d+: the certificate is valid for .*, not server\.eu\.nomad",
         rf"'n1' at {addresses['n1']}: the certificate is for server\.eu\.nomad, a server in another region",
     )
-    nothing_came_through(one, two)
+    assert_not_connected(one, two)
 
 
 async def test_a_server_without_a_certificate_is_rejected(pki: Pki, peers: Peers, lines: list[str]) -> None:
-    one = await good(pki, peers, "n1", "")
-    two = await peers.start("n2", knows="n1", tls=Unnamed(pki.settings(), "global"))
-    await told(
+    one = await start_trusted(pki, peers, "n1", "")
+    two = await peers.start("n2", knows="n1", tls=WithoutCertificate(pki.settings(), "global"))
+    await wait_for_logs(
         lines,
-        r"closed the connection with 127\.0\.0\.1:\d+: "
+        r"with 127\.0\.0\.1:\d+: "
         "a certificate is required, but the remote side didn't present one",
         rf"'n1' at {peers.addresses['n1']}: the remote side requires a client certificate",
     )
-    nothing_came_through(one, two)
+    assert_not_connected(one, two)
 
 
 async def test_a_plaintext_server_is_rejected_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
-    one = await good(pki, peers, "n1", "n2")
+    one = await start_trusted(pki, peers, "n1", "n2")
     two = await peers.start("n2", knows="n1")
     addresses = peers.addresses
-    await told(
+    await wait_for_logs(
         lines,
         rf"'n2' at {addresses['n2']}: "
         "the remote side (closed the connection during the TLS handshake|isn't using TLS)",
-        r"closed the connection with 127\.0\.0\.1:\d+: received an unexpected TLS handshake",
-        r"closed the connection with 127\.0\.0\.1:\d+: TLS is required, but the remote side isn't using it",
+        r"with 127\.0\.0\.1:\d+: received an unexpected TLS handshake",
+        r"with 127\.0\.0\.1:\d+: TLS is required, but the remote side isn't using it",
         rf"'n1' at {addresses['n1']}: the remote side rejected the connection: 'TLS is required'",
     )
-    nothing_came_through(one, two)
+    assert_not_connected(one, two)
 
 
 async def test_without_hostname_verification_the_ca_is_enough(pki: Pki, peers: Peers) -> None:
@@ -192,18 +192,18 @@ async def test_without_hostname_verification_the_ca_is_enough(pki: Pki, peers: P
 
 
 async def test_a_stopped_peer_is_detected_with_tls(pki: Pki, peers: Peers) -> None:
-    one, two = [await good(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
+    one, two = [await start_trusted(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
     await peers.stop("n2")
     await eventually(lambda: "n2" in one.node.lost and "n2" in one.node.refused)
 
 
 async def test_a_thousand_unidentified_connections_do_not_lock_out_peers(pki: Pki, peers: Peers) -> None:
-    one = await good(pki, peers, "n1", "")
+    one = await start_trusted(pki, peers, "n1", "")
     writers = [(await asyncio.open_connection("127.0.0.1", one.port))[1] for _ in range(400)]
     for number, writer in enumerate(writers):
         writer.write((b"", b"\x16", b"\x16\x03\x01\x02\x00\x01", b"GET / HTTP/1.1\r\n\r\n")[number % 4])
-    two = await good(pki, peers, "n2", "n1")
+    two = await start_trusted(pki, peers, "n2", "n1")
     await connected(two)
     for writer in writers:
         writer.close()
@@ -219,7 +219,7 @@ async def ask(port: int, tls: ClientTls | None) -> str:
 async def test_the_python_client_can_present_a_certificate_for_any_role(
     pki: Pki, peers: Peers, lines: list[str]
 ) -> None:
-    one = await good(pki, peers, "n1", "")
+    one = await start_trusted(pki, peers, "n1", "")
     known = ClientTls(ca_file=pki.file("ca"), cert_file=pki.file("cli"), key_file=pki.key("cli"))
     async with Client([f"127.0.0.1:{one.port}"], tls=known) as client:
         await client.query(("get", "default", "a"))
@@ -235,7 +235,7 @@ async def test_the_python_client_can_present_a_certificate_for_any_role(
     )
     assert "Hostname mismatch" in await ask(one.port, misnamed)
     assert len(one.node.asked) == 1
-    await told(lines, "the remote side didn't present one", "TLS is required, but")
+    await wait_for_logs(lines, "the remote side didn't present one", "TLS is required, but")
 
 
 def test_peers_require_at_least_tls_1_2(pki: Pki) -> None:

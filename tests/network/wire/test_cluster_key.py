@@ -50,7 +50,7 @@ async def test_servers_that_accept_each_other(peers: Peers, first: ClusterKey, s
     assert a.network.send(vote("n1", "n2"))
     await received(b, vote("n1", "n2"))
     question = question_of(peers.ports[1])
-    assert (await ask_server(peers.addresses["n1"], question, None, second)).refusal == "nobody is at home"
+    assert (await ask_server(peers.addresses["n1"], question, None, second)).refusal == "fake refusal"
     log = follow_log(peers.addresses["n1"], WANTED, None, second)
     assert await anext(log) == b""
     a.node.taps[0].text = b"a line\n"

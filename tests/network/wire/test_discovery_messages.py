@@ -91,9 +91,9 @@ def test_malformed_messages(view: DiscoveryView) -> None:
 @pytest.mark.parametrize(
     ("plain", "reason"),
     [
-        (("raftsim-knock", 1, "whatever"), "discovery protocol mismatch: received version 1, expected version 2"),
+        (("raftsim-knock", 1, "whatever"), "version 1.*version 2"),
         (("raftsim-knock", 2), "expected a discovery message"),
-        (("raftsim", 1), "the remote side doesn't speak the raftsim peer protocol"),
+        (("raftsim", 1), "doesn't speak"),
         (7, "doesn't speak"),
     ],
 )

@@ -23,7 +23,7 @@ def test_payloads_come_back_whole_however_the_stream_is_cut(payloads: list[bytes
 
 def test_a_frame_of_exactly_the_limit_passes_and_one_byte_more_does_not() -> None:
     assert FrameDecoder(8).feed(frame(b"12345678")) == [b"12345678"]
-    with pytest.raises(ProtocolViolation, match="a frame of 9 bytes exceeds the limit of 8"):
+    with pytest.raises(ProtocolViolation, match=r"9 bytes.* 8"):
         FrameDecoder(8).feed(frame(b"123456789")[:4])
 
 

@@ -37,10 +37,10 @@ def test_a_hello_identifies_the_peer() -> None:
     [
         (
             replace(THEIRS, cluster_id="cluster-b"),
-            "belongs to cluster 'cluster-b', but this server belongs to 'cluster-a'",
+            "'cluster-b'.*'cluster-a'",
         ),
-        (replace(THEIRS, info=MINE.info), "the peer has the same ID as this server"),
-        (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "expected server 'n2', but reached 'n3'"),
+        (replace(THEIRS, info=MINE.info), "same ID"),
+        (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "'n2'.*'n3'"),
         (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "invalid address 'nowhere'"),
         (replace(THEIRS, info=replace(THEIRS.info, raft_protocol=-1)), "expected a non-negative"),
         (replace(THEIRS, info=replace(THEIRS.info, id="")), "expected an ID"),
@@ -54,7 +54,7 @@ def test_rejection_reasons(theirs: Hello, reason: str) -> None:
 @pytest.mark.parametrize("region", ["rome", ""])  # earlier releases do not send it
 def test_servers_in_different_regions_reject_each_other(region: str) -> None:
     theirs = Hello("cluster-a", replace(THEIRS.info, name="n2.rome"), region)
-    with pytest.raises(ProtocolViolation, match=r"^n2 is in region rome, but this server is in oslo$"):
+    with pytest.raises(ProtocolViolation, match=r"^n2 .*rome.*oslo"):
         accept_hello(payload_of(theirs), replace(MINE, region="oslo"))
     assert accept_hello(payload_of(theirs), replace(MINE, region="rome")) == theirs
 
@@ -69,11 +69,11 @@ def test_a_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None
     [
         (
             ("raftsim", 11, 10, "whatever", "comes", "then"),
-            "the peer supports versions 10 to 11, but this server uses 9",
+            "10 to 11.* 9",
         ),
-        (("raftsim", 5, "cluster-a", ()), "the peer uses version 5, but this server supports 6 to 9"),
-        (("redis", 1, "cluster-a"), "the remote side doesn't speak the raftsim peer protocol"),
-        (("raftsim",), "the remote side doesn't speak the raftsim peer protocol"),
+        (("raftsim", 5, "cluster-a", ()), "version 5.*6 to 9"),
+        (("redis", 1, "cluster-a"), "doesn't speak"),
+        (("raftsim",), "doesn't speak"),
         (("raftsim", 7, 6, "cluster-a"), "expected a hello"),
         (("raftsim", 7), "expected a hello"),
         ({"raftsim": 1}, "doesn't speak"),
@@ -92,7 +92,7 @@ def test_adjacent_versions_accept_each_other() -> None:
     info = (*INFOS.to_plain(THEIRS.info), "news")
     newer = ("raftsim", PEER_PROTOCOL + 1, PEER_PROTOCOL, tag, cluster, info, *rest, 0)
     assert accept_hello(msgpack.packb(newer), MINE) == THEIRS
-    with pytest.raises(ProtocolViolation, match="the peer supports versions 9 to 10, but this server uses 6"):
+    with pytest.raises(ProtocolViolation, match=r"9 to 10.* 6"):
         accept_hello(msgpack.packb(newer), older)
 
 

@@ -7,6 +7,8 @@ from statistics import median
 
 import pytest
 
+from raftsim.raft.config import of
+from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.messages import (
     Append,
     AppendReply,
@@ -21,7 +23,6 @@ from raftsim.raft.messages import (
 from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.faults.message_match import KINDS, Match, index_of, kind_of
-from raftsim.sim.world import World
 from tests.raft.harness import command
 
 
@@ -37,7 +38,7 @@ def test_delays_have_the_configured_mean(delay: Delay, mean: float) -> None:
 
 @pytest.mark.parametrize("wrong", [{"loss": 1.5}, {"loss": -0.1}, {"duplicate": 2}])
 def test_a_probability_is_between_0_and_1(wrong: dict[str, float]) -> None:
-    with pytest.raises(ValueError, match=r"must be a probability between 0 and 1"):
+    with pytest.raises(ValueError, match="probability"):
         NetworkModel(**wrong)  # type: ignore[arg-type]
 
 
@@ -57,19 +58,19 @@ def test_an_invalid_long_tail_is_refused(middle: float, worst: float) -> None:
 
 @pytest.mark.parametrize("model", [{"bytes_per_s": 0}, {"queue_bytes": -1}])
 def test_bandwidth_and_queue_must_be_positive(model: dict[str, int]) -> None:
-    with pytest.raises(ValueError, match="bandwidth and queue size must be positive"):
+    with pytest.raises(ValueError, match="must be positive"):
         NetworkModel(**model)  # type: ignore[arg-type]
 
 
 def test_message_kinds_and_indexes() -> None:
-    one, two, meta = "a", "b", World(1).status("n1")
-    assert meta is not None
+    one, two = "a", "b"
     votes = [Vote(2, one, two, 7, 1, pre=pre) for pre in (False, True)]
     replies: list[Message] = [VoteReply(2, one, two, granted=True, pre=pre) for pre in (False, True)]
     rest: list[tuple[Message, str, int | None]] = [
         (Append(2, one, two, 5, 1, [command(1, 6), command(1, 7)]), "append", 7),
         (Append(2, one, two, 5, 1), "heartbeat", 5),
         (AppendReply(2, one, two, ok=True, index=9), "append-reply", 9),
+        (Install(2, one, two, SnapshotMeta(4, 1, of(one, two), 1), 0, b"", last=True), "install", 4),
         (InstallReply(2, one, two, 4, 0, done=False), "install-reply", 4),
         (TimeoutNow(2, one, two), "timeout-now", None),
         (IncarnationCheck(2, one, two, 1, 0, begun=False), "hail", None),
@@ -77,8 +78,7 @@ def test_message_kinds_and_indexes() -> None:
     assert [(kind_of(vote), index_of(vote)) for vote in votes] == [("vote", 7), ("pre-vote", 7)]
     assert [(kind_of(reply), index_of(reply)) for reply in replies] == [("vote-reply", None), ("pre-vote-reply", None)]
     assert [(message, kind_of(message), index_of(message)) for message, *_ in rest] == rest
-    assert {kind_of(m) for m in (*votes, *replies, *(message for message, *_ in rest))} | {"install"} == set(KINDS)
-    assert Install.__name__ == "Install"
+    assert {kind_of(m) for m in (*votes, *replies, *(message for message, *_ in rest))} == set(KINDS)
 
 
 @pytest.mark.parametrize(

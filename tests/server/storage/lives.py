@@ -26,7 +26,7 @@ class Compact:
 
 @dataclass
 class Installed:
-    """The protocol knows that a received snapshot is durable. From now on its log begins after it."""
+    """The protocol knows that a received snapshot is durable. From now on its log starts after it."""
 
 
 Op = list[Write] | Save | Compact | Installed
@@ -73,15 +73,15 @@ class Model:
                 if step.index > self.snapshot_index:
                     self.snapshot = step
             case Installed():
-                self.stand_on_snapshot()
+                self.reset_to_snapshot()
 
-    def stand_on_snapshot(self) -> None:
+    def reset_to_snapshot(self) -> None:
         if self.snapshot is not None and self.term_at(self.snapshot.index) != self.snapshot.term:
             self.base, self.entries = (self.snapshot.index, self.snapshot.term), []
 
     def restarted(self) -> Model:
         after = deepcopy(self)
-        after.stand_on_snapshot()
+        after.reset_to_snapshot()
         if after.snapshot is not None and after.hard.term < after.snapshot.term:
             after.hard = HardState(after.snapshot.term)
         return after

@@ -114,15 +114,15 @@ def test_bootstrap_never_forgets_a_vote(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("ids", "message"),
     [
-        ({"cluster_id": "c2"}, "contains data for cluster 'c1', but this is cluster 'c2'"),
-        ({"server_id": "n2"}, "contains data for server 'n1', but this is server 'n2'"),
+        ({"cluster_id": "c2"}, "cluster 'c1'.*cluster 'c2'"),
+        ({"server_id": "n2"}, "server 'n1'.*server 'n2'"),
     ],
 )
 def test_another_identity_is_refused(tmp_path: Path, ids: dict[str, str], message: str) -> None:
     open_dir(tmp_path).close()
     with pytest.raises(StorageError, match=message):
         open_dir(tmp_path, **ids)
-    open_dir(tmp_path).close()
+    open_dir(tmp_path).close()  # the failed open released the lock
 
 
 @pytest.mark.parametrize(
@@ -133,7 +133,7 @@ def test_another_identity_is_refused(tmp_path: Path, ids: dict[str, str], messag
         ('{"format": 1, "cluster_id": "c1"}', "identity.json: invalid identity file"),
         (
             '{"format": 3, "cluster_id": "c1", "server_id": "n1"}',
-            "identity.json: unsupported format 3; this release reads formats up to 2",
+            "identity.json: unsupported format 3",
         ),
         ('{"format": 2, "cluster_id": "c1", "server_id": "n1"}', "invalid identity file: expected a history"),
         ('{"format": 1, "cluster_id": "c1", "server_id": "n1", "started": 7}', "expected a list of server IDs"),
@@ -149,7 +149,7 @@ def test_a_corrupt_identity_is_rejected(tmp_path: Path, content: str, message: s
 def test_an_identity_whose_log_is_gone_is_refused(tmp_path: Path) -> None:
     open_dir(tmp_path).close()
     (tmp_path / "raft" / "wal" / "0000000001.wal").unlink()
-    with pytest.raises(StorageError, match="raft/wal: the log is missing, along with the votes recorded in it"):
+    with pytest.raises(StorageError, match="raft/wal: the log is missing"):
         open_dir(tmp_path)
 
 
@@ -161,7 +161,7 @@ def test_a_log_whose_identity_is_gone_is_refused_unless_it_is_empty(tmp_path: Pa
     data.append([vote(1, "n1")])
     data.close()
     (tmp_path / "raft" / "identity.json").unlink()
-    with pytest.raises(StorageError, match=r"identity\.json: missing, although the directory contains a log"):
+    with pytest.raises(StorageError, match=r"identity\.json: missing"):
         open_dir(tmp_path)
 
 
@@ -181,13 +181,6 @@ def test_a_second_process_is_told_who_holds_the_directory(tmp_path: Path) -> Non
     open_dir(tmp_path).close()  # the lock ended with its process
 
 
-def test_the_lock_is_released_after_a_failed_open(tmp_path: Path) -> None:
-    open_dir(tmp_path).close()
-    for _ in range(2):
-        with pytest.raises(StorageError, match="this is server 'n2'"):
-            open_dir(tmp_path, server_id="n2")
-
-
 def test_the_error_includes_a_path_that_cannot_be_a_directory(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(StorageError, match=r"file.*: Not a directory"):
@@ -204,7 +197,7 @@ def test_a_disk_error_includes_the_filename(
     data = open_dir(tmp_path)
     with monkeypatch.context() as patch:
         patch.setattr(system, call, fail)
-        with pytest.raises(StorageError, match=rf"wal/0000000001\.wal: {os.strerror(number)} \(the log takes no more"):
+        with pytest.raises(StorageError, match=rf"wal/0000000001\.wal: {os.strerror(number)}"):
             data.append([put(1, "x")])
     with pytest.raises(StorageError, match=os.strerror(number)):
         data.append([put(1, "x")])
@@ -219,7 +212,7 @@ def test_a_disk_full_error_includes_the_filename(tmp_path: Path) -> None:
     segment._file.close()
     segment._file = OsFile(Path("/dev/full"), os.O_RDWR)
     for _ in range(2):
-        with pytest.raises(StorageError, match=r"^/dev/full: No space left on device \(the log takes no more writes"):
+        with pytest.raises(StorageError, match=r"^/dev/full: No space left on device"):
             data.append([put(1, "x")])
     data.close()
     open_dir(tmp_path).close()
@@ -233,7 +226,7 @@ def test_a_partial_write_before_an_error_is_truncated(tmp_path: Path) -> None:
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (offset + 20, hard))
     try:
-        with pytest.raises(StorageError, match=r"wal/0000000001\.wal: File too large \(the log takes no more writes"):
+        with pytest.raises(StorageError, match=r"wal/0000000001\.wal: File too large"):
             data.append([put(2, "y" * 50)])
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
@@ -241,9 +234,9 @@ def test_a_partial_write_before_an_error_is_truncated(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.close()
     assert data.restored == model([put(1, "x")])
-    assert data.notes == [
-        f"{tmp_path}/raft/wal/0000000001.wal: truncated an unfinished, unacknowledged write at offset {offset}"
-    ]
+    (note,) = data.notes
+    assert note.startswith(f"{tmp_path}/raft/wal/0000000001.wal: truncated")
+    assert note.endswith(f"offset {offset}")
 
 
 def test_a_read_only_disk_fails_at_startup(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

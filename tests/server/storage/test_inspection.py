@@ -72,11 +72,11 @@ def test_a_tail_that_is_being_written_is_left_alone(tmp_path: Path) -> None:
 
 
 def test_concurrent_writes_and_compaction_are_never_reported_as_corruption(tmp_path: Path) -> None:
-    data, enough = open_dir(tmp_path), Event()
+    data, stop = open_dir(tmp_path), Event()
     reached = [0]
 
     def work() -> None:
-        while not enough.is_set():
+        while not stop.is_set():
             index = reached[0] + 1
             data.append([put(index, "d" * 900)])
             reached[0] = index
@@ -96,7 +96,7 @@ def test_concurrent_writes_and_compaction_are_never_reported_as_corruption(tmp_p
         while reached[0] < 45:
             assert worker.is_alive()
     finally:
-        enough.set()
+        stop.set()
         worker.join()
         data.close()
 
@@ -117,9 +117,9 @@ def test_corruption_is_reported_as_it_would_be_at_startup(tmp_path: Path) -> Non
     content = bytearray(segment.read_bytes())
     content[frames_in(OsDirectory(segment.parent), 1)[1][0]] ^= 1
     segment.write_bytes(content)
-    with pytest.raises(StorageError) as told:
+    with pytest.raises(StorageError) as inspected:
         inspect(tmp_path)
     with pytest.raises(StorageError) as refused:
         open_dir(tmp_path)
-    assert str(told.value) == str(refused.value)
-    assert "corrupt at offset" in str(told.value)
+    assert str(inspected.value) == str(refused.value)
+    assert "corrupt at offset" in str(inspected.value)

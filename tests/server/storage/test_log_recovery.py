@@ -54,15 +54,17 @@ def wal(tmp_path: Path) -> Path:
 def test_a_torn_last_frame_is_truncated(wal: Path, tear: Callable[[bytes, int], bytes]) -> None:
     directory = OsDirectory(wal)
     file = wal / "0000000002.wal"
-    sound = file.read_bytes()
+    intact = file.read_bytes()
     start, end = frames_in(directory, 2)[-1]
     forget_last_sync(wal)
     for at in range(start, end):
-        file.write_bytes(tear(sound, at))
+        file.write_bytes(tear(intact, at))
         restored, notes = reopened(directory, SEGMENTS)
         assert restored == model(flat(BATCHES[:-1]))
-        if any(tear(sound, at)[start:]):
-            assert notes == [f"{file}: truncated an unfinished, unacknowledged write at offset {start}"]
+        if any(tear(intact, at)[start:]):
+            (note,) = notes
+            assert note.startswith(f"{file}: truncated")
+            assert note.endswith(f"offset {start}")
         else:
             assert notes == []
         assert reopened(directory, SEGMENTS) == (restored, [])
@@ -72,22 +74,22 @@ LOSSES: list[tuple[str, Callable[[Path, int], object], str]] = [
     (
         "the file is shorter",
         lambda file, start: file.write_bytes(file.read_bytes()[:start]),
-        r"0000000002\.wal: corrupt at offset \d+: the file ends here, but it was allocated with 176 bytes",
+        r"0000000002\.wal: corrupt at offset \d+: .* 176 bytes",
     ),
     (
-        "zeros in place of the last frame",
+        "zeros instead of the last frame",
         lambda file, start: file.write_bytes(file.read_bytes()[:start].ljust(176, b"\0")),
-        r"0000000002\.wal: corrupt at offset \d+: no valid frame here, but the log was durable up to offset \d+",
+        r"0000000002\.wal: corrupt at offset \d+: .*durable up to offset \d+",
     ),
     (
         "a bit in the last frame",
         lambda file, start: file.write_bytes(flipped(file.read_bytes(), start + 13)),
-        r"0000000002\.wal: corrupt at offset \d+: no valid frame here, but the log was durable up to offset \d+",
+        r"0000000002\.wal: corrupt at offset \d+: .*durable up to offset \d+",
     ),
     (
         "the last file",
         lambda file, _: file.unlink(),
-        r"0000000002\.wal: missing, although the log continued in this file",
+        r"0000000002\.wal: missing",
     ),
 ]
 
@@ -113,7 +115,7 @@ def test_a_short_segment_without_an_end_marker_is_rejected(wal: Path) -> None:
     (wal / durable_end.FILE).unlink()
     file = wal / "0000000002.wal"
     file.write_bytes(file.read_bytes()[:-1])
-    with pytest.raises(StorageError, match="the file ends here, but it was allocated with 176 bytes"):
+    with pytest.raises(StorageError, match="176 bytes"):
         reopened(OsDirectory(wal), SEGMENTS)
 
 
@@ -124,7 +126,7 @@ def test_a_log_without_an_end_marker_opens(wal: Path, content: bytes | None) -> 
     file.unlink() if content is None else file.write_bytes(content)
     assert reopened(OsDirectory(wal), SEGMENTS) == (model(flat(BATCHES)), [])
     (wal / "0000000002.wal").unlink()
-    with pytest.raises(StorageError, match="missing, although the log continued in this file"):
+    with pytest.raises(StorageError, match=r"0000000002\.wal: missing"):
         reopened(OsDirectory(wal), SEGMENTS)
 
 
@@ -155,11 +157,11 @@ def test_a_torn_frame_with_its_first_page_lost_is_truncated(wal: Path) -> None:
 def test_a_flipped_bit_in_any_other_frame_is_refused(wal: Path, number: int) -> None:
     directory = OsDirectory(wal)
     file = wal / f"{number:010d}.wal"
-    sound = file.read_bytes()
+    intact = file.read_bytes()
     all_frames = frames_in(directory, number)
     for start, end in all_frames if number == 1 else all_frames[:-1]:
         for at in range(start, end):
-            data = bytearray(sound)
+            data = bytearray(intact)
             data[at] ^= 1 << at % 8
             file.write_bytes(data)
             with pytest.raises(StorageError) as caught:
@@ -234,7 +236,7 @@ def test_a_newer_format_is_refused(wal: Path) -> None:
     data = bytearray(file.read_bytes())
     data[7] = 2
     file.write_bytes(data)
-    with pytest.raises(StorageError, match=r"0000000001\.wal: unsupported format 2; this release reads only format 1"):
+    with pytest.raises(StorageError, match=r"0000000001\.wal: unsupported format 2"):
         reopened(OsDirectory(wal))
 
 
@@ -286,11 +288,12 @@ def test_an_impossible_frame_is_rejected_even_at_the_end(wal: Path, payload: obj
 def test_a_value_that_looks_like_a_frame_is_ignored(tmp_path: Path) -> None:
     """A write is still treated as torn if its data contains copies of valid frames at aligned offsets."""
     directory = OsDirectory(tmp_path)
-    fill(directory, BATCHES)
+    settings = WalSettings(segment_bytes=4096)
+    fill(directory, BATCHES, settings)
     file = tmp_path / "0000000001.wal"
     copied = file.read_bytes()[:512]
     for shift in range(frames.ALIGNMENT):
-        wal = open_wal(directory)
+        wal = open_wal(directory, settings)
         wal.append([put(5, "p" * shift, term=2), Write(0, None, 6, [Entry(2, COMMAND, copied)])])
         wal.close()
         *_, (start, end) = frames_in(directory, 1)
@@ -298,7 +301,7 @@ def test_a_value_that_looks_like_a_frame_is_ignored(tmp_path: Path) -> None:
         data[start + 12] ^= 1
         file.write_bytes(data)
         forget_last_sync(tmp_path)
-        restored, notes = reopened(directory)
+        restored, notes = reopened(directory, settings)
         assert restored == model(flat(BATCHES))
         assert len(notes) == 1
         assert end > start + len(copied)

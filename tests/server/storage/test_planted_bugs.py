@@ -22,7 +22,7 @@ from tests.server.storage.lives import meta_of
 WRITES = [vote(1, "a"), *(put(index, "d" * 40) for index in range(1, 11))]
 
 
-def a_power_cut_after_acknowledged_writes() -> None:
+def check_power_loss_after_acknowledged_writes() -> None:
     """B38: a write is acknowledged before the sync."""
     for seed in range(20):
         disk = CrashDisk()
@@ -37,7 +37,7 @@ def append_without_sync(segment: Segment, payload: bytes) -> None:
     segment._offset += len(frame)
 
 
-def a_sync_that_fails_once() -> None:
+def check_transient_sync_failure() -> None:
     """B40: the error of a sync is ignored, or the sync is repeated and succeeds without writing."""
     disk = CrashDisk()
     wal = open_wal(disk)
@@ -68,7 +68,7 @@ def append_and_ignore(segment: Segment, payload: bytes) -> None:
         append_whole(segment, payload)
 
 
-def a_bit_flipped_in_the_middle() -> None:
+def check_bit_flip_in_middle_of_log() -> None:
     """B42: a corrupt, acknowledged frame is treated as torn, and is truncated along with all later frames.
 
     As in logs written by 0.1.0, there's no end marker.
@@ -82,7 +82,7 @@ def a_bit_flipped_in_the_middle() -> None:
         reopened(disk)
 
 
-def a_received_snapshot_contradicts_the_log() -> None:
+def check_conflicting_snapshot() -> None:
     """B47: entries after a snapshot are kept though the log conflicts with it."""
     disk = CrashDisk()
     meta = meta_of(5, 2)
@@ -91,7 +91,7 @@ def a_received_snapshot_contradicts_the_log() -> None:
     assert reopened(disk, SMALL)[0] == Restored(HardState(2), [], 5, 2, meta)
 
 
-def the_newest_snapshot_rots_after_compaction() -> None:
+def check_corrupt_snapshot_after_compaction() -> None:
     """B49: the log is compacted beyond the index that the older snapshot covers."""
     disk = CrashDisk()
     wal = open_wal(disk, SMALL)
@@ -107,18 +107,18 @@ def the_newest_snapshot_rots_after_compaction() -> None:
     assert found.entries == model(WRITES).entries[found.base_index :]
 
 
-def whatever_the_log_holds(restored: Restored, index: int) -> int | None:
+def term_ignoring_conflicts(restored: Restored, index: int) -> int | None:
     held = restored.base_index < index <= restored.base_index + len(restored.entries)
     return restored.snapshot.term if held and restored.snapshot else None
 
 
 BUGS: list[tuple[Callable[[], None], object, str, object]] = [
-    (a_power_cut_after_acknowledged_writes, Segment, "append", append_without_sync),
-    (a_sync_that_fails_once, Segment, "append", append_and_try_again),
-    (a_sync_that_fails_once, Segment, "append", append_and_ignore),
-    (a_bit_flipped_in_the_middle, Image, "frame_begun_later", lambda _: False),
-    (a_received_snapshot_contradicts_the_log, log_recovery, "_term_at", whatever_the_log_holds),
-    (the_newest_snapshot_rots_after_compaction, Snapshots, "covered", 9),
+    (check_power_loss_after_acknowledged_writes, Segment, "append", append_without_sync),
+    (check_transient_sync_failure, Segment, "append", append_and_try_again),
+    (check_transient_sync_failure, Segment, "append", append_and_ignore),
+    (check_bit_flip_in_middle_of_log, Image, "frame_begun_later", lambda _: False),
+    (check_conflicting_snapshot, log_recovery, "_term_at", term_ignoring_conflicts),
+    (check_corrupt_snapshot_after_compaction, Snapshots, "covered", 9),
 ]
 
 

@@ -24,7 +24,7 @@ SERVERS = (Server("a", "127.0.0.1:1"), Server("b", "127.0.0.1:2"))
 TAKEN = SnapshotMeta(41, 3, Config(voters=("a",), learners=("b",), servers=SERVERS), 7)
 LIMIT = 8 << 20
 READING = "failed to read snapshot file: failed reading snapshot: "
-CUT = f"{READING}unexpected EOF"
+TRUNCATED = f"{READING}unexpected EOF"
 INTEGRITY = "failed to read snapshot file: failed checking integrity of snapshot: "
 
 
@@ -96,46 +96,46 @@ def test_the_order_of_the_files_is_free_and_gzip_may_come_in_parts() -> None:
 
 
 GOOD = meta()
-SOUND = [(META, GOOD), (STATE, b"state"), (SUMS, sums((META, GOOD), (STATE, b"state")))]
-WRONG = [
+VALID = [(META, GOOD), (STATE, b"state"), (SUMS, sums((META, GOOD), (STATE, b"state")))]
+INVALID = [
     (b"", "failed to decompress snapshot: EOF"),
     (b"this is no gzip", "failed to decompress snapshot: gzip: invalid header"),
     (archive()[:5], "failed to decompress snapshot: unexpected EOF"),
-    (archive()[:12], CUT),
+    (archive()[:12], TRUNCATED),
     (gzip.compress(b"junk" * 400), f"{READING}archive/tar: invalid tar header"),
-    (packed([("other", b"x"), *SOUND]), 'failed to read snapshot file: unexpected file "other" in snapshot'),
-    (packed([SOUND[0], *SOUND]), f'failed to read snapshot file: unexpected file "{META}" in snapshot'),
-    (packed([(META, b"{nope"), *SOUND[1:]]), None),
-    (packed([(META, b"[]"), *SOUND[1:]]), None),
-    (packed([(META, meta(Index=-1)), *SOUND[1:]]), None),
-    (packed([(META, meta(Size="5")), *SOUND[1:]]), None),
-    (packed([(META, b"[" * 100_000), *SOUND[1:]]), None),
-    (packed([SOUND[0], (STATE, b"stale"), SOUND[2]]), f'{INTEGRITY}hash check failed for "{STATE}"'),
-    (packed(SOUND[1:]), f'{INTEGRITY}hash check failed for "{META}"'),
-    (packed(SOUND[:2]), f'{INTEGRITY}file missing for "{META}"'),
-    (packed([*SOUND[:2], (SUMS, sums((META, GOOD)))]), f'{INTEGRITY}file missing for "{STATE}"'),
+    (packed([("other", b"x"), *VALID]), 'failed to read snapshot file: unexpected file "other" in snapshot'),
+    (packed([VALID[0], *VALID]), f'failed to read snapshot file: unexpected file "{META}" in snapshot'),
+    (packed([(META, b"{nope"), *VALID[1:]]), None),
+    (packed([(META, b"[]"), *VALID[1:]]), None),
+    (packed([(META, meta(Index=-1)), *VALID[1:]]), None),
+    (packed([(META, meta(Size="5")), *VALID[1:]]), None),
+    (packed([(META, b"[" * 100_000), *VALID[1:]]), None),
+    (packed([VALID[0], (STATE, b"stale"), VALID[2]]), f'{INTEGRITY}hash check failed for "{STATE}"'),
+    (packed(VALID[1:]), f'{INTEGRITY}hash check failed for "{META}"'),
+    (packed(VALID[:2]), f'{INTEGRITY}file missing for "{META}"'),
+    (packed([*VALID[:2], (SUMS, sums((META, GOOD)))]), f'{INTEGRITY}file missing for "{STATE}"'),
     (
-        packed([*SOUND[:2], (SUMS, sums(("other", GOOD), (STATE, b"state")))]),
+        packed([*VALID[:2], (SUMS, sums(("other", GOOD), (STATE, b"state")))]),
         f'{INTEGRITY}list missing hash for "other"',
     ),
     (packed([(SUMS, sums((META, b""), (STATE, b"")))]), None),
-    (packed(SOUND, after=bytes(1024) + b"more"), "4 unread uncompressed bytes remain"),
-    (packed(SOUND, after=bytes(100)), CUT),
+    (packed(VALID, after=bytes(1024) + b"more"), "4 unread uncompressed bytes remain"),
+    (packed(VALID, after=bytes(100)), TRUNCATED),
     (archive(described=meta(Version=9)), "Raft error when restoring snapshot: unsupported snapshot version 9"),
     (
         archive(described=meta(Size=6)),
         "Raft error when restoring snapshot: failed to write snapshot, size didn't match (5 != 6)",
     ),
-    (packed([(SUMS, bytes(5000)), *SOUND[:2]]), f"{READING}{SUMS} is larger than 4096 bytes"),
-    (packed([(META, bytes(2 << 20)), *SOUND[1:]]), f"{READING}{META} is larger than 1048576 bytes"),
+    (packed([(SUMS, bytes(5000)), *VALID[:2]]), f"{READING}{SUMS} is larger than 4096 bytes"),
+    (packed([(META, bytes(2 << 20)), *VALID[1:]]), f"{READING}{META} is larger than 1048576 bytes"),
 ]
 
 
-@pytest.mark.parametrize(("data", "text"), WRONG, ids=range(len(WRONG)))
+@pytest.mark.parametrize(("data", "text"), INVALID, ids=range(len(INVALID)))
 def test_what_is_wrong_with_it(data: bytes, text: str | None) -> None:
-    said = refused(data)
-    assert said == text or (
-        text is None and said.startswith("failed to read snapshot file: failed to decode snapshot metadata: ")
+    message = refused(data)
+    assert message == text or (
+        text is None and message.startswith("failed to read snapshot file: failed to decode snapshot metadata: ")
     )
 
 
@@ -151,8 +151,8 @@ def test_it_is_refused_wherever_a_byte_of_what_is_in_it_is_another_one() -> None
     for name in (META.encode(), STATE.encode(), SUMS.encode()):
         start = plain.index(name)
         for place in [start, start + 124, start + 148, start + 156, *range(start + 512, start + 517)]:
-            damaged = plain[:place] + bytes([plain[place] ^ 1]) + plain[place + 1 :]
-            refused(gzip.compress(damaged))
+            corrupt = plain[:place] + bytes([plain[place] ^ 1]) + plain[place + 1 :]
+            refused(gzip.compress(corrupt))
 
 
 def test_it_is_refused_wherever_a_compressed_byte_is_another_one() -> None:
@@ -171,5 +171,5 @@ def test_a_little_that_stands_for_a_lot_is_given_up_early() -> None:
 
 def test_what_follows_is_counted_up_to_a_bound(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(snapshot_archive, "MAX_TRAILING_BYTES", 1 << 20)
-    said = refused(packed(SOUND, after=bytes(8 << 20)))
-    assert said == "1048576 unread uncompressed bytes remain"
+    message = refused(packed(VALID, after=bytes(8 << 20)))
+    assert message == "1048576 unread uncompressed bytes remain"

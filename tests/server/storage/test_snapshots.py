@@ -97,7 +97,7 @@ def test_a_snapshot_being_loaded_outlives_its_replacement(tmp_path: Path) -> Non
 
 
 def test_snapshots_are_saved_concurrently_with_appends(tmp_path: Path) -> None:
-    """One thread reads the state while another one appends. They wait for each other after each part."""
+    """One thread reads the state while a second thread appends. They wait for each other after each part."""
     data = open_dir(tmp_path)
     data.append([put(1, "first")])
     written = [put(1, "first")]

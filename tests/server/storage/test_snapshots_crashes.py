@@ -107,5 +107,5 @@ def test_power_loss_in_a_random_run(seed: int, powers: list[int]) -> None:
             disk.crash(rng)
         disk.power = None  # otherwise only the process was killed, and the page cache survives
         model = check_start(disk, model, in_flight)
-        disk.crash(rng)  # the state that a start reported must survive another power cut
+        disk.crash(rng)  # the state that a start reported must survive another power loss
         model = check_start(disk, model, [])

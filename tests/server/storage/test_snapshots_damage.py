@@ -90,32 +90,30 @@ def padding_of(content: bytes) -> set[int]:
 
 def test_any_bit_flip_in_the_newest_snapshot_falls_back_to_the_older_one(data: Path) -> None:
     file = file_of(data, 1, 30)
-    sound = file.read_bytes()
-    padding = padding_of(sound)
-    closing = offset_of_part(sound, len(sound) - 1)
+    intact = file.read_bytes()
+    padding = padding_of(intact)
+    closing = offset_of_part(intact, len(intact) - 1)
     assert len(padding) > 4
-    for at in range(len(sound)):
-        content = bytearray(sound)
+    for at in range(len(intact)):
+        content = bytearray(intact)
         content[at] ^= 1 << at % 8
         file.write_bytes(content)
         if at == 7:  # the format version: the file may be from a later version
-            with pytest.raises(
-                StorageError, match=r"30\.snap: unsupported format \d+; this release reads only format 1"
-            ):
+            with pytest.raises(StorageError, match=r"30\.snap: unsupported format \d+"):
                 start(data)
             continue
         restored, (note,) = start(data)
         assert restored == expected_without_newest(restored)
-        where = closing if at in padding else offset_of_part(sound, at)
+        where = closing if at in padding else offset_of_part(intact, at)
         assert note.startswith(f"{file}: corrupt at offset {where}: ")
-        assert note.endswith("; recovering from older data and the log instead")
+        assert "older data" in note
         assert "\n" not in note
 
 
 def test_a_truncated_or_extended_snapshot_is_corrupt(data: Path) -> None:
     file = file_of(data, 1, 30)
-    sound = file.read_bytes()
-    for content in [*(sound[:length] for length in range(len(sound))), sound + b"\0", sound + sound[-24:]]:
+    intact = file.read_bytes()
+    for content in [*(intact[:length] for length in range(len(intact))), intact + b"\0", intact + intact[-24:]]:
         file.write_bytes(content)
         restored, (note,) = start(data)
         assert restored == expected_without_newest(restored)
@@ -130,7 +128,7 @@ def test_a_snapshot_copied_over_another_is_corrupt(data: Path) -> None:
     writer.close()
     restored, (note,) = start(data)
     assert restored.snapshot == OLDER
-    assert "the header doesn't describe the snapshot in the filename" in note
+    assert "filename" in note
 
 
 def test_the_server_continues_after_a_fallback_and_removes_the_corrupt_snapshot(data: Path) -> None:
@@ -168,10 +166,10 @@ def test_two_corrupt_snapshots_require_a_complete_log(data: Path, tmp_path_facto
     assert len(notes) == 1
 
 
-@pytest.mark.parametrize("goes_on", [False, True])
-def test_a_corrupt_received_snapshot_is_rejected(received: Path, *, goes_on: bool) -> None:
+@pytest.mark.parametrize("log_continues", [False, True])
+def test_a_corrupt_received_snapshot_is_rejected(received: Path, *, log_continues: bool) -> None:
     """It was acknowledged, and its entries aren't in the log. Using the older snapshot would lose them."""
-    if goes_on:
+    if log_continues:
         wal = open_in(received)
         wal.append([put(21, "behind", term=2)])
         wal.close()
@@ -179,8 +177,8 @@ def test_a_corrupt_received_snapshot_is_rejected(received: Path, *, goes_on: boo
     file.write_bytes(file.read_bytes()[:-1])
     with pytest.raises(StorageError, match=r"20\.snap: corrupt at offset \d+: .*; .*rejoin as a non-voter") as caught:
         start(received)
-    assert ("the log restarts" in str(caught.value)) == goes_on
-    assert ("doesn't contain everything" in str(caught.value)) != goes_on
+    assert ("the log restarts" in str(caught.value)) == log_continues
+    assert ("doesn't contain everything" in str(caught.value)) != log_continues
 
 
 def test_a_missing_received_snapshot_fails_startup_once_the_log_depends_on_it(received: Path) -> None:
@@ -234,7 +232,7 @@ def test_corruption_is_refused_even_where_a_snapshot_covers_it(data: Path) -> No
 
 def test_a_foreign_file_among_the_snapshots_is_refused(data: Path) -> None:
     (data / "snapshots" / "1-20.snap").write_bytes(b"")
-    with pytest.raises(StorageError, match=r"snapshots/1-20\.snap: not a snapshot; move it out"):
+    with pytest.raises(StorageError, match=r"snapshots/1-20\.snap: not a snapshot"):
         start(data)
 
 

@@ -124,14 +124,14 @@ def test_after_a_failure_the_log_takes_nothing_more(operation: str) -> None:
     disk.failing.clear()
     syncs = disk.syncs
     for _ in range(2):
-        with pytest.raises(StorageError, match=r"Input/output error \(the log takes no more writes until"):
+        with pytest.raises(StorageError, match=r"Input/output error.*no more writes"):
             wal.append([put(2, "b")])
     assert disk.syncs == syncs, "a failed sync is never tried again"
     assert reopened(disk)[0] in (model([put(1, "a")]), model([put(1, "a"), put(2, "b")]))
 
 
 def test_what_a_failed_sync_left_in_the_page_cache_is_made_durable_by_the_next_start() -> None:
-    """The kernel has marked the page as clean, so another sync alone would do nothing."""
+    """The kernel has marked the cached data as clean, so another sync alone would do nothing."""
     disk = CrashDisk()
     wal = open_wal(disk)
     disk.failing["sync"] = errno.EIO
@@ -249,11 +249,11 @@ def test_a_vote_survives_the_segment_it_was_written_in(tmp_path: Path) -> None:
 
 
 def test_entries_that_a_kept_segment_replaces_below_its_beginning() -> None:
-    """The log was cut back into a segment that is removed later. The replacing entries must survive."""
+    """The log was truncated into a segment that is removed later. The replacing entries must survive."""
     disk = CrashDisk()
     wal = open_wal(disk, SMALL)
     wal.append([put(1, *"abcde", hard=HardState(1))])
-    wal.append([put(6, "x" * 150)])  # goes to the second segment, which begins after index 5
+    wal.append([put(6, "x" * 150)])  # goes to the second segment, which starts after index 5
     assert disk.wal.names() == ["0000000001.wal", "0000000002.wal", durable_end.FILE]
     wal.append([put(4, "D", "E", "F", term=2, hard=HardState(2))])
     for index in (5, 6):

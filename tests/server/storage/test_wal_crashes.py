@@ -76,8 +76,8 @@ def test_power_loss_at_every_byte(seed: int) -> None:
         matching_prefix(open_wal(disk, SMALL).restored, flat(FIXED[:acknowledged]), flat(in_flight))
 
 
-@pytest.mark.parametrize("goes_on", [False, True])
-def test_kill_at_every_byte_then_power_loss(*, goes_on: bool) -> None:
+@pytest.mark.parametrize("writes_again", [False, True])
+def test_kill_at_every_byte_then_power_loss(*, writes_again: bool) -> None:
     """After a kill, startup may read data that is only in the page cache. It must make that data durable."""
     for power in range(power_of_whole_run()):
         disk = CrashDisk()
@@ -85,7 +85,7 @@ def test_kill_at_every_byte_then_power_loss(*, goes_on: bool) -> None:
         write_until_cut(disk, FIXED, SMALL)
         disk.power = None
         wal = open_wal(disk, SMALL)
-        if goes_on:
+        if writes_again:
             wal.append([vote(9, "z")])
             wal.restored.hard = HardState(9, "z")
         disk.crash(Random(power))
@@ -131,7 +131,7 @@ def test_power_loss_in_a_random_run(batches: list[Batch], failures: int, seed: i
         done = matching_prefix(found, known, in_flight)
         rest = in_flight[len(done) - len(known) :]
         todo = [batch for batch in (rest, *todo[acknowledged + 1 :]) if batch]
-        disk.crash(rng)  # the state that a start reported must survive another power cut
+        disk.crash(rng)  # the state that a start reported must survive another power loss
         assert open_wal(disk, settings).restored == found
     assert found == model(flat(batches))
 
@@ -139,14 +139,14 @@ def test_power_loss_in_a_random_run(batches: list[Batch], failures: int, seed: i
 # A disk error in every operation.
 
 RECEIVED = meta_of(30, 2)
-LIFE: list[Op] = [
+SETUP: list[Op] = [
     [vote(1, "a")],
     *([put(index, "d" * 40)] for index in range(1, 21)),
     Save(meta_of(8, 1)),
     Save(meta_of(16, 1)),
     [Write(0, HardState(2), chunk=Chunk(RECEIVED, 0, state_of(RECEIVED)[:20], last=False))],
 ]
-DOINGS: dict[str, Op] = {
+ACTIONS: dict[str, Op] = {
     "append": [put(21, "e")],
     "append to a new segment": [put(21, "e" * 200)],
     "save a snapshot": Save(meta_of(20, 1)),
@@ -154,7 +154,7 @@ DOINGS: dict[str, Op] = {
     "receive the last of a snapshot": [Write(0, None, chunk=Chunk(RECEIVED, 20, state_of(RECEIVED)[20:], last=True))],
     "compact": Compact(20),
 }
-NEEDED: dict[str, dict[str, int]] = {  # for each operation: the failing calls and their errors
+FAILING_CALLS: dict[str, dict[str, int]] = {  # for each operation: the failing calls and their errors
     "append": {"write": errno.ENOSPC, "sync": errno.EIO},
     "append to a new segment": {"create": errno.EROFS, "write": errno.EIO, "sync": errno.EIO, "rename": errno.EIO},
     "save a snapshot": {"create": errno.EROFS, "write": errno.ENOSPC, "sync": errno.EIO, "rename": errno.EIO},
@@ -164,25 +164,25 @@ NEEDED: dict[str, dict[str, int]] = {  # for each operation: the failing calls a
 }
 
 
-def lived(disk: CrashDisk) -> tuple[Wal, Model]:
+def populated_wal(disk: CrashDisk) -> tuple[Wal, Model]:
     wal, model = open_wal(disk, SMALL), Model()
-    for op in LIFE:
+    for op in SETUP:
         perform(wal, op)
         for step in steps(op):
             model.take(step)
     return wal, model
 
 
-@pytest.mark.parametrize("power_cut", [False, True])
+@pytest.mark.parametrize("power_loss", [False, True])
 @pytest.mark.parametrize(
-    ("doing", "operation", "number"),
-    [(doing, operation, number) for doing, needed in NEEDED.items() for operation, number in needed.items()],
+    ("action", "operation", "number"),
+    [(action, operation, number) for action, needed in FAILING_CALLS.items() for operation, number in needed.items()],
 )
-def test_disk_failure(doing: str, operation: str, number: int, *, power_cut: bool) -> None:
+def test_disk_failure(action: str, operation: str, number: int, *, power_loss: bool) -> None:
     disk = CrashDisk()
-    wal, model = lived(disk)
+    wal, model = populated_wal(disk)
     disk.failing[operation] = number
-    op = DOINGS[doing]
+    op = ACTIONS[action]
     with pytest.raises((StorageError, OSError), match=os.strerror(number)):
         perform(wal, op)
     disk.failing.clear()
@@ -194,7 +194,7 @@ def test_disk_failure(doing: str, operation: str, number: int, *, power_cut: boo
         model.take(put(21, "after"))
     wal.close()
     assert disk.open_files == 0
-    if power_cut:
+    if power_loss:
         disk.crash(Random(1))
     wal = open_wal(disk, SMALL)
     after_crash(model, [op], wal.restored)
@@ -210,7 +210,7 @@ def test_disk_failure(doing: str, operation: str, number: int, *, power_cut: boo
 def test_disk_failure_at_startup(operation: str, number: int) -> None:
     """Startup fails, and the next startup recovers everything."""
     disk = CrashDisk()
-    wal, model = lived(disk)
+    wal, model = populated_wal(disk)
     wal.close()
     disk.failing[operation] = number
     with pytest.raises(StorageError, match=os.strerror(number)):
