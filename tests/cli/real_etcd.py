@@ -24,9 +24,9 @@ def _free_port() -> int:
 
 
 class Etcd:
-    """A cluster. Each member has a name, its URLs, a folder and, while it runs, a process.
+    """An etcd cluster. Each member has a name, URLs, a directory, and a process if it's running.
 
-    `certificates`: for clients that connect with TLS, the options of etcd by their names in etcdctl.
+    `certificates` holds the TLS options for client connections, keyed by their names in etcdctl.
     """
 
     def __init__(
@@ -64,7 +64,7 @@ class Etcd:
             )
 
     def new_member(self, name: str) -> str:
-        """Reserve the URLs of a further member; its peer URL."""
+        """Reserve URLs for a new member, and return its peer URL."""
         self.clients[name] = f"{self.scheme}://127.0.0.1:{_free_port()}"
         self.peers[name] = f"http://127.0.0.1:{_free_port()}"
         return self.peers[name]
@@ -87,12 +87,12 @@ class Etcd:
         self.kill(*self.processes)
 
     def ctl(self, *words: str, by: str = "e1", check: bool = True) -> str:
-        """Run etcdctl against one member; its output. `check`: a failure raises CalledProcessError."""
+        """Run etcdctl against one member and return its output. With `check`, a failure raises CalledProcessError."""
         command = ["etcdctl", f"--endpoints={self.clients[by]}", *self.login, *words]
         return subprocess.run(command, check=check, capture_output=True, text=True, env=_ENVIRONMENT, timeout=30).stdout
 
     def status(self, name: str) -> dict[str, Any]:
-        """The status of one member; empty if it does not answer."""
+        """Return a member's status, which is empty if it doesn't respond."""
         try:
             answer: list[dict[str, dict[str, Any]]] = json.loads(self.ctl("endpoint", "status", "-w", "json", by=name))
         except (subprocess.SubprocessError, ValueError):
@@ -100,7 +100,7 @@ class Etcd:
         return answer[0]["Status"] if answer else {}
 
     def await_leader(self, *names: str) -> str:
-        """Wait until these members, by default all that run, name the same leader; its name."""
+        """Wait until these members (by default, all running ones) agree on a leader, and return its name."""
         asked = names or tuple(self.processes)
 
         def leaders() -> set[int]:

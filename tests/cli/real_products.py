@@ -36,7 +36,7 @@ _ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.st
 
 
 class Refused(Exception):
-    """The product does not take a step."""
+    """Raised when the product rejects a step."""
 
 
 def wait_until(condition: Callable[[], object], within_s: float = PATIENCE_S) -> None:
@@ -55,7 +55,7 @@ class Servers:
     token_header: str
     variables: tuple[str, str]  # of the address and of the token
     a_write: tuple[str, Any]  # path and body
-    stopped_s = 45.0  # writes that stand still for so long have stopped
+    stopped_s = 45.0  # a stall this long is treated as an outage
     raft_configuration = "/v1/operator/raft/configuration"
 
     def __init__(self, folder: Path, count: int = 3, **options: Any) -> None:
@@ -81,13 +81,13 @@ class Servers:
         self.stop()
 
     def prepare(self) -> None:
-        """Wait until every server has a vote and all name the same leader."""
+        """Wait until every server is a voter and all agree on a leader."""
         wait_until(lambda: [one.get("Voter") for one in self.members()] == [True] * len(self.numbers))
         self.await_leader(*self.numbers)
         assert self.writes(PATIENCE_S)
 
     def configuration(self, k: int) -> dict[str, Any]:
-        """That of raftsim's adapter with the product's default times. No relay stands between these servers."""
+        """Return the adapter's configuration, with the product's default timeouts and no relays."""
         election_s = float(FACTS[self.program].election[0].removesuffix("s"))
         spec = ClusterSpec(self.count, autopilot=True, election_timeout_min_s=election_s, program=self.program)
         nodes: dict[int, ProductNode] = {}
@@ -143,7 +143,7 @@ class Servers:
             return 0, b""
 
     def ask(self, name: str, path: str, body: Any = None, method: str = "GET", timeout_s: float = 5) -> Any:
-        """The decoded answer, of any status; None if the server does not answer."""
+        """Return the decoded response for any status, or None if the server doesn't respond."""
         status, text = self.request(name, path, body, method, timeout_s)
         try:
             return json.loads(text)
@@ -163,8 +163,10 @@ class Servers:
 
     @contextmanager
     def pauses(self) -> Iterator[list[float]]:
-        """Write to each of the present servers ten times a second. Then the list has the longest time between two
-        acknowledgements."""
+        """Write to every current server ten times a second.
+
+        On exit, the list holds the longest gap between two acknowledgments.
+        """
         times: list[float] = []
         over = Event()
 
@@ -188,11 +190,11 @@ class Servers:
         longest.append(max((late - early for early, late in pairwise(sorted(times))), default=0.0))
 
     def environment(self, name: str) -> dict[str, str]:
-        """The variables with which the tools of the product ask this server."""
+        """Return the environment variables that point the product's CLI at this server."""
         return {**_ENVIRONMENT, **dict(zip(self.variables, (self.address(name), self.token), strict=True))}
 
     def type(self, command: str, name: str) -> str:
-        """The output of a command that asks this server. Raises Refused."""
+        """Run a command against this server and return its output. Raises Refused."""
         done = subprocess.run(command.split(), env=self.environment(name), capture_output=True, text=True, check=False)
         if done.returncode:
             raise Refused(f"{command}: {(done.stderr or done.stdout).strip()[:200]}")
@@ -232,16 +234,16 @@ class Servers:
             self.start(name)
 
     def member(self, name: str, via: str) -> dict[str, Any]:
-        """The server in the Raft configuration that `via` tells; empty if it is not there."""
+        """Return the server's entry in the Raft configuration on `via`, or an empty dictionary."""
         return next((one for one in self.members(via) if self._name(one["Address"]) == name), {})
 
     def members(self, name: str = "n1") -> list[dict[str, Any]]:
-        """The Raft configuration; empty if the server does not tell it."""
+        """Return the Raft configuration, or an empty list if it's unavailable."""
         answer = self.ask(name, self.raft_configuration)
         return answer["Servers"] or [] if isinstance(answer, dict) and "Servers" in answer else []
 
     def leader(self, name: str) -> str:
-        """The leader that this server names, "" for none."""
+        """Return the leader that this server reports, or an empty string."""
         return self._name(self.ask(name, "/v1/status/leader"))
 
     def _name(self, address: Any) -> str:
@@ -249,7 +251,7 @@ class Servers:
         return f"n{int(port) - _RPC}" if port.isdecimal() else ""
 
     def await_leader(self, *names: str) -> str:
-        """Wait until these servers name the same running leader; its name."""
+        """Wait until these servers agree on a running leader, and return its name."""
         wait_until(lambda: len(found := {self.leader(name) for name in names}) == 1 and found <= self.processes.keys())
         return self.leader(names[0])
 

@@ -13,10 +13,10 @@ from tests.cli.terminal import TIMEOUT_S
 
 @contextmanager
 def scripted(*connections: Sequence[bytes], path: str = "") -> Iterator[tuple[str, list[bytes]]]:
-    """Serve one connection after the other; its address, and the requests as they came.
+    """Serve the connections in order. Yield the address and the list of received requests.
 
     A connection has a response for each of its requests, and ends after the last one, or when the client closes it.
-    `path` is that of a Unix socket.
+    If `path` is set, listen on that Unix socket.
     """
     requests: list[bytes] = []
     listening = socket.create_server(path, family=socket.AF_UNIX) if path else socket.create_server(("127.0.0.1", 0))

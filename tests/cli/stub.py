@@ -46,7 +46,7 @@ class Stub:
         return [(entry.method, entry.target) for entry in self.requests if entry.target != "/v1/raftsim/status"]
 
     def on(self, method: str, path: str, body: object = "", status: int = 200, **headers: str) -> None:
-        """Set the answer: a text as it is, any other value as JSON. If `path` has a query, that must match, too."""
+        """Set a response. Bodies other than strings and bytes become JSON. A query in `path` must also match."""
         self._answers[method, path] = (status, body if isinstance(body, str | bytes) else json.dumps(body), headers)
 
     def close(self) -> None:

@@ -1,6 +1,6 @@
 """Runs commands in a pipe or on a pseudo-terminal, as forks of a process that has imported `raftsim`.
 
-`COMMAND` begins a command line with a Python process of its own.
+`COMMAND` starts a new interpreter instead.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The tree of commands: wrong usage, and help with 80 columns, one layout and examples everywhere."""
+"""Usage errors, and the layout and examples of every command's help."""
 
 import re
 
@@ -11,14 +11,14 @@ from tests.cli.terminal import run
 
 
 @pytest.mark.parametrize("args", [["operator"], ["operator", "raft"], ["var"]])
-def test_a_group_alone_shows_its_help_as_an_error(args: list[str]) -> None:
+def test_group_without_a_subcommand_prints_help_and_fails(args: list[str]) -> None:
     code, out, err = run(*args)
     assert (code, out) == (1, "")
     assert err == run(*args, "-help").out
     assert err.startswith(" ".join(["Usage: raftsim", *args]))
 
 
-def test_the_help_fits_one_screen_and_points_to_the_full_list() -> None:
+def test_help_fits_one_screen_and_points_to_the_full_list() -> None:
     code, out, err = run()
     assert (code, out) == (1, "")
     assert err == run("-help").out
@@ -28,7 +28,7 @@ def test_the_help_fits_one_screen_and_points_to_the_full_list() -> None:
 
 
 @pytest.mark.parametrize("args", [["help", "-all"], ["-help", "--all"]])
-def test_the_full_help_lists_every_command(args: list[str]) -> None:
+def test_full_help_lists_every_command(args: list[str]) -> None:
     code, out, _ = run(*args)
     assert code == 0
     assert re.findall(r"^ {4}([a-z-]+) ", out, re.MULTILINE) == list(command_tree.raftsim.lazy)
@@ -47,7 +47,7 @@ def test_help_with_a_command(path: list[str]) -> None:
 
 
 @pytest.mark.parametrize("flag", ["-h", "-help", "--help"])
-def test_help_is_a_success(flag: str) -> None:
+def test_help_exits_with_0(flag: str) -> None:
     code, out, err = run("operator", "raft", "list-peers", flag)
     assert (code, err) == (0, "")
     assert out.startswith("Usage: raftsim operator raft list-peers [options]\n")
@@ -64,11 +64,11 @@ def test_help_is_a_success(flag: str) -> None:
         (["var", "get"], 1, "This command takes one argument: <path>", "raftsim var get"),
     ],
 )
-def test_wrong_usage_points_to_the_help(args: list[str], code: int, first: str, path: str) -> None:
+def test_usage_error_points_to_the_help(args: list[str], code: int, first: str, path: str) -> None:
     assert run(*args) == (code, "", f"{first}\nFor additional help try '{path} -help'\n")
 
 
-def test_wrong_usage_has_the_code_of_its_command(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_usage_exit_code_is_per_command(monkeypatch: pytest.MonkeyPatch) -> None:
     probe = command_tree.raftsim.get_command(None, "version")  # type: ignore[arg-type]
     monkeypatch.setattr(probe, "usage_code", 2)
     assert main(["version", "-x"]) == 2
@@ -78,8 +78,8 @@ HELPS = helps()
 
 
 @pytest.mark.parametrize("path", HELPS)
-def test_every_command_prints_its_help(path: str, capsys: pytest.CaptureFixture[str]) -> None:
-    """tests/docs/test_commands.py has the approved texts: those of the page."""
+def test_every_command_prints_well_formed_help(path: str, capsys: pytest.CaptureFixture[str]) -> None:
+    """tests/docs/test_commands.py compares the help with the manual."""
     assert main([*path.split()[1:], "-help"]) == 0
     text = capsys.readouterr().out
     assert text == HELPS[path]
@@ -90,7 +90,7 @@ def test_every_command_prints_its_help(path: str, capsys: pytest.CaptureFixture[
         assert "\n\nExamples:\n\n" in text
 
 
-def test_examples_name_commands_that_exist() -> None:
+def test_examples_use_existing_commands() -> None:
     lines = [line for text in HELPS.values() for line in text.split("\n") if line.startswith("      $ ")]
     assert len(lines) > len(HELPS) / 2
     for line in lines:

@@ -1,4 +1,4 @@
-"""`raftsim version` names the form of simulations. Only commands that simulate choose one, and no import does."""
+"""`raftsim version` reports which build runs simulations. Importing a module never selects the build."""
 
 import json
 import subprocess
@@ -21,22 +21,22 @@ print(chosen)
 """
 
 
-def test_no_import_chooses_a_form() -> None:
+def test_imports_do_not_select_the_compiled_build() -> None:
     found = subprocess.run([sys.executable, "-c", IMPORTS], capture_output=True, text=True, check=True)
     assert found.stdout == "[]\n"
 
 
 @pytest.mark.parametrize("args", [["version"], ["-v"], ["-version"], ["--version"]])
-def test_the_version(args: list[str], tmp_path: Path) -> None:
+def test_version(args: list[str], tmp_path: Path) -> None:
     assert run(*args, RAFTSIM_HOME=str(tmp_path)) == (0, f"raftsim v{__version__}\n", "Simulations: pure Python\n")
 
 
-def test_the_version_is_the_same_with_an_option() -> None:
-    """Without one, the command does not load click."""
+def test_version_fast_path_matches_the_full_command() -> None:
+    """Without options, the command does not load click."""
     assert run("version", "-json=false") == run("version")
 
 
 @pytest.mark.parametrize("flag", ["-json", "--json"])
-def test_the_version_as_json(flag: str, tmp_path: Path) -> None:
+def test_version_as_json(flag: str, tmp_path: Path) -> None:
     found = json.loads(run("version", flag, RAFTSIM_HOME=str(tmp_path)).out)
     assert found == {"Version": __version__, "Simulations": "pure Python"}

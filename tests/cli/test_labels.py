@@ -26,7 +26,7 @@ def test_every_rare_event_has_a_label() -> None:
     assert set(coverage.LABELS) == set(coverage.FACTS)
 
 
-def test_the_sweep_report_shows_labels() -> None:
+def test_sweep_report_shows_labels() -> None:
     counts = {"done": 1, "passed": 1, "failed": 0, "vacuous": 0}
     seen = {coverage.DUPLICATED: {"seeds": 1, "first_seed": 0}}
     sweep = {"subject": "swarm", "seeds": [0, 0], **counts, "failures": [], "seen": seen}

@@ -84,7 +84,7 @@ def buggy(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.usefixtures("buggy")
-def test_a_bug_leaves_its_traceback_in_a_file(
+def test_internal_error_saves_its_traceback(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path / "home"))
@@ -99,7 +99,7 @@ def test_a_bug_leaves_its_traceback_in_a_file(
 
 
 @pytest.mark.usefixtures("buggy")
-def test_a_bug_whose_traceback_cannot_be_saved(
+def test_internal_error_reports_an_unwritable_crash_file(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     (tmp_path / "file").touch()

@@ -21,7 +21,7 @@ signal.pause()
 
 
 @pytest.mark.parametrize("damage", [RAW_MODE, r"printf '\033[?1049h'", r"printf '\033[?25l'"])
-def test_a_changed_terminal_is_not_restored(damage: str) -> None:
+def test_changed_terminal_is_not_restored(damage: str) -> None:
     with PseudoTerminal(["sh", "-c", f"read line; {damage}; echo changed; read line"]) as terminal:
         assert terminal.is_restored
         terminal.type("\n")
@@ -35,7 +35,7 @@ def test_leaving_the_alternate_screen_shows_the_earlier_output() -> None:
         assert terminal.transcript == "before\nafter"
 
 
-def test_a_frame_appears_only_once_it_is_complete() -> None:
+def test_frame_appears_only_once_it_is_complete() -> None:
     with PseudoTerminal(["sh", "-c", r"printf 'old\033[?2026h\rnew'; read line; printf '\033[?2026l'"]) as terminal:
         terminal.wait_until(lambda: b"new" in terminal.output)
         assert terminal.transcript == "old"
@@ -43,7 +43,7 @@ def test_a_frame_appears_only_once_it_is_complete() -> None:
         terminal.wait_for("^new$")
 
 
-def test_the_program_sees_a_resize_and_ctrl_c() -> None:
+def test_program_sees_a_resize_and_ctrl_c() -> None:
     with PseudoTerminal([sys.executable, "-c", PRINT_SIZE]) as terminal:
         terminal.resize(100, 30)
         terminal.type("\n")

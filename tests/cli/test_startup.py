@@ -56,7 +56,7 @@ def test_client_commands_load_nothing_heavy(stub: Stub, args: list[str]) -> None
     assert not modules & {"http.client", "email", "ssl", "cryptography", "rich"}
 
 
-def test_commands_that_match_nomad_load_no_terminal_layout(stub: Stub) -> None:
+def test_nomad_compatible_commands_do_not_import_terminal_layout(stub: Stub) -> None:
     stub.on("GET", "/v1/operator/raft/configuration", {"Servers": []})
     modules = imported("operator", "raft", "list-peers", NOMAD_ADDR=stub.address)
     assert not modules & {"rich", "raftsim.cli.printing.word_wrap", "raftsim.cli.printing.fitted_table"}
@@ -68,7 +68,7 @@ def test_help_loads_no_command() -> None:
     assert not modules & {"raftsim.api_client.client", "raftsim.local_cluster", "raftsim.scenario", "raftsim.agent"}
 
 
-def test_a_command_loads_none_of_its_neighbours(stub: Stub) -> None:
+def test_command_does_not_import_sibling_commands(stub: Stub) -> None:
     stub.on("GET", "/v1/operator/raft/configuration", {"Servers": []})
     modules = imported("operator", "raft", "list-peers", NOMAD_ADDR=stub.address)
     commands = {name: entry for name, entry in {**operator.lazy, **raft.lazy}.items() if name != "raft"}
@@ -76,7 +76,7 @@ def test_a_command_loads_none_of_its_neighbours(stub: Stub) -> None:
     assert not modules & {entry.target.partition(":")[0] for entry in commands.values()}
 
 
-def test_a_plain_run_loads_no_code_for_traces_reports_or_histories() -> None:
+def test_plain_run_loads_no_code_for_traces_reports_or_histories() -> None:
     modules = imported("run", "leader-crash", "-seed=1")
     assert "raftsim.sim.world" in modules
     assert not modules & {
@@ -89,7 +89,7 @@ def test_a_plain_run_loads_no_code_for_traces_reports_or_histories() -> None:
     }
 
 
-def test_a_plain_run_uses_lazy_dataclasses() -> None:
+def test_plain_run_uses_lazy_dataclasses() -> None:
     code = """
 import sys, dataclasses
 from raftsim.cli.main import main

@@ -17,7 +17,7 @@ def thresholds() -> Iterator[tuple[int, ...]]:
     gc.set_threshold(*usual)
 
 
-def test_the_first_collection_restores_the_thresholds(thresholds: tuple[int, ...]) -> None:
+def test_first_collection_restores_the_thresholds(thresholds: tuple[int, ...]) -> None:
     callbacks = list(gc.callbacks)
     postpone_first_collection()
     assert gc.get_threshold()[0] == STARTUP_OBJECTS
@@ -26,7 +26,7 @@ def test_the_first_collection_restores_the_thresholds(thresholds: tuple[int, ...
     assert gc.callbacks == callbacks
 
 
-def test_a_commands_own_thresholds_are_kept() -> None:
+def test_custom_thresholds_are_preserved() -> None:
     postpone_first_collection()
     gc.set_threshold(12_345)
     gc.collect(0)

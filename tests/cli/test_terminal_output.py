@@ -86,7 +86,7 @@ def test_output_fits_80_columns(command: str, files: Path) -> None:
     assert_fits(shown(command, files))
 
 
-def test_output_about_a_live_cluster_fits_80_columns(tmp_path: Path) -> None:
+def test_live_cluster_output_fits_80_columns(tmp_path: Path) -> None:
     home = str(tmp_path / "state")
     try:
         started = shown("cluster start -http-port=0 -rpc-port=0", tmp_path)
@@ -104,7 +104,7 @@ def test_output_about_a_live_cluster_fits_80_columns(tmp_path: Path) -> None:
 
 @pytest.mark.live
 @pytest.mark.parametrize("options", ["-plain -rpc-port=0", "-time=virtual"])
-def test_the_plain_demo_fits_80_columns(options: str, tmp_path: Path) -> None:
+def test_plain_demo_fits_80_columns(options: str, tmp_path: Path) -> None:
     with PseudoTerminal([*COMMAND, "demo", "-http-port=0", *options.split()], RAFTSIM_HOME=str(tmp_path)) as terminal:
         terminal.wait_for("Press Ctrl-C")
         terminal.type(CTRL_C)
@@ -112,7 +112,7 @@ def test_the_plain_demo_fits_80_columns(options: str, tmp_path: Path) -> None:
         assert_fits(terminal.output.decode())
 
 
-def test_a_scenario_cannot_control_the_terminal(tmp_path: Path) -> None:
+def test_scenario_text_escapes_control_characters(tmp_path: Path) -> None:
     (tmp_path / "mine.yaml").write_text('name: mine\nabout: "A \\e]0;title\\a"\nsteps:\n  - wait: 1s\n')
     assert r"A \x1b]0;title\x07" in shown("run mine.yaml", tmp_path)
 
@@ -142,7 +142,7 @@ def test_color_settings(command: str, variables: dict[str, str], is_colored: boo
     assert ("\x1b[" in shown(command, tmp_path, **variables)) == is_colored
 
 
-def test_output_that_matches_nomad_is_the_same_on_a_terminal(stub: Stub, tmp_path: Path) -> None:
+def test_nomad_compatible_output_is_unchanged_on_a_terminal(stub: Stub, tmp_path: Path) -> None:
     peer = {
         "ID": "x" * 60,
         "Node": "n1",
@@ -158,7 +158,7 @@ def test_output_that_matches_nomad_is_the_same_on_a_terminal(stub: Stub, tmp_pat
 
 
 @pytest.mark.skipif(not shutil.which("less"), reason="less isn't installed")
-def test_a_long_page_opens_in_less(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_long_page_opens_in_less(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("PAGER", raising=False)
     with PseudoTerminal([*COMMAND, "guide", "commands"], LESS="-X", LESSHISTFILE="-") as terminal:
         terminal.wait_for("^:$")
@@ -170,11 +170,11 @@ def test_a_long_page_opens_in_less(monkeypatch: pytest.MonkeyPatch) -> None:
         assert "Error" not in terminal.transcript
 
 
-def test_a_pager_can_quit_without_reading(tmp_path: Path) -> None:
+def test_pager_can_quit_without_reading(tmp_path: Path) -> None:
     pager = shlex.join([sys.executable, "-c", "print('paged')"])
     assert shown("guide commands", tmp_path, PAGER=pager) == "paged\n"
 
 
 @pytest.mark.parametrize("pager", ["no-such-pager", "false", "unbalanced '"])
-def test_the_page_is_printed_if_the_pager_fails(pager: str, tmp_path: Path) -> None:
+def test_page_is_printed_if_the_pager_fails(pager: str, tmp_path: Path) -> None:
     assert shown("guide limits", tmp_path, PAGER=pager, NO_COLOR="1").startswith("Limits\n======\n")

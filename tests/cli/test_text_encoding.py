@@ -54,7 +54,7 @@ def test_arguments_are_utf_8_in_an_ascii_locale(stub: Stub) -> None:
     assert json.loads(stub.requests[-1].body)["Items"] == {"word": WORD}
 
 
-def test_a_locked_job_gets_its_arguments_and_the_original_environment(stub: Stub) -> None:
+def test_locked_job_gets_its_arguments_and_the_original_environment(stub: Stub) -> None:
     for target in (ACQUIRE, RENEW, RELEASE):
         stub.on("PUT", target, HELD)
     job = f"echo {WORD} $PYTHONUTF8"

@@ -1,4 +1,4 @@
-"""The planted bug that each scenario finds, and the checker that reports it."""
+"""The mutant that each scenario detects, and the checker that reports it."""
 
 from __future__ import annotations
 

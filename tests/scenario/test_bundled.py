@@ -64,7 +64,7 @@ each_scenario = pytest.mark.parametrize("file", FILES, ids=lambda file: file.ste
 
 
 @each_scenario
-def test_a_bundled_file_has_a_description_a_source_and_final_conditions(file: Path) -> None:
+def test_scenario_has_metadata_and_passes(file: Path) -> None:
     scenario = load(str(file))
     assert scenario.name == file.stem
     assert scenario.about
@@ -76,7 +76,7 @@ def test_a_bundled_file_has_a_description_a_source_and_final_conditions(file: Pa
 
 @pytest.fixture(scope="module")
 def processes() -> Iterator[list[Popen[str]]]:
-    """Two processes with different hash seeds, which play all scenarios in the same order."""
+    """Start two processes with different hash seeds, which run all scenarios in the same order."""
     command = [sys.executable, "-m", "raftsim", "run", *map(str, FILES), "-seed=7", "-json"]
     with ExitStack() as stack:
         found = []
@@ -88,7 +88,7 @@ def processes() -> Iterator[list[Popen[str]]]:
 
 
 @each_scenario
-def test_a_run_passes_and_is_the_same_in_any_process(file: Path, processes: list[Popen[str]]) -> None:
+def test_run_is_deterministic_across_processes(file: Path, processes: list[Popen[str]]) -> None:
     one, two = (_report_on(file, process) for process in processes)
     assert one["verdict"] == PASS, one["reason"]
     assert one == two
@@ -103,7 +103,7 @@ def _report_on(file: Path, process: Popen[str]) -> dict[str, Any]:
 
 
 @pytest.mark.parametrize("name", ["stale-candidate", "split-vote", "two-operators"])
-def test_the_replay_line_repeats_a_run(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_replay_command_reproduces_the_run(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     file = str(SCENARIOS / f"{name}.yaml")
     assert main(["run", file]) == 0
     replay = capsys.readouterr().out.splitlines()[-1].removeprefix("Replay: raftsim ")
@@ -114,7 +114,7 @@ def test_the_replay_line_repeats_a_run(name: str, capsys: pytest.CaptureFixture[
 
 @each_scenario
 @pytest.mark.soak
-def test_a_scenario_passes_in_virtual_time_with_any_seed(file: Path) -> None:
+def test_scenario_passes_with_many_seeds(file: Path) -> None:
     scenario = load(str(file))
     for seed in range(SEEDS):
         report = play_simulated(scenario, seed, lambda _: None)
@@ -123,7 +123,7 @@ def test_a_scenario_passes_in_virtual_time_with_any_seed(file: Path) -> None:
 
 @pytest.mark.parametrize("file", list(live_scenarios()))
 @pytest.mark.live
-def test_a_scenario_passes_on_real_servers(file: Path) -> None:
+def test_scenario_passes_on_live_servers(file: Path) -> None:
     scenario = load(str(file))
     lines: list[Line] = []
     report = play_live(scenario, seed=1, slack=10.0, tell=lines.append)
@@ -139,7 +139,7 @@ def test_every_lecture_passes(name: str) -> None:
         assert report.verdict == PASS, f"seed {seed}: {report.reason}"
 
 
-def test_they_follow_the_paper() -> None:
+def test_lectures_are_in_paper_order() -> None:
     assert len(LECTURES) == len(list(SCENARIOS.glob("lectures/*.yaml")))
     scenes = ["election", "split-vote", "replication", "conflict", "figure-8", "membership", "reads"]
     assert list(LECTURES) == [f"lectures/{scene}" for scene in scenes]
@@ -149,8 +149,8 @@ OUTAGES = SECTIONS["Famous outages"].split()
 DURATION = re.compile(r"([Nn]o leader|stalled) for ([\d.,]+).(ms|s)")
 
 
-def lost_s(command: str, capsys: pytest.CaptureFixture[str]) -> tuple[float, float]:
-    """Play a scenario: the seconds without a leader, and the longest time without a write."""
+def downtime_s(command: str, capsys: pytest.CaptureFixture[str]) -> tuple[float, float]:
+    """Run a scenario, and return the seconds without a leader and the longest write stall."""
     assert main([*shlex.split(command.removeprefix("raftsim ")), "-seed=1", "-json"]) == 0
     story = json.loads(capsys.readouterr().out)["story"]
     times = {
@@ -160,16 +160,16 @@ def lost_s(command: str, capsys: pytest.CaptureFixture[str]) -> tuple[float, flo
 
 
 @pytest.mark.parametrize("name", OUTAGES)
-def test_the_command_in_the_file_changes_the_outcome(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_suggested_command_changes_the_outage(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     hint = HINT.search(load(str(FOLDER / f"{name}.yaml")).text)
     assert hint is not None
     assert hint[3] == name
-    played, changed = lost_s(f"raftsim run {name}", capsys), lost_s(hint[2], capsys)
-    worse, better = (played, changed) if hint[1] == "Prevent it" else (changed, played)
+    original, changed = downtime_s(f"raftsim run {name}", capsys), downtime_s(hint[2], capsys)
+    worse, better = (original, changed) if hint[1] == "Prevent it" else (changed, original)
     assert any(long > 0.4 and long > 3 * short for long, short in zip(worse, better, strict=True)), (worse, better)
 
 
-def nothing(*_: Any, **__: Any) -> None: ...
+def no_op(*_: Any, **__: Any) -> None: ...
 
 
 @pytest.mark.parametrize(
@@ -181,15 +181,15 @@ def nothing(*_: Any, **__: Any) -> None: ...
         ("remove-dead-peer", (Host, "crash"), "is still up"),
     ],
 )
-def test_a_fault_that_is_made_ineffective_makes_a_run_vacuous(
+def test_disabled_fault_makes_the_run_vacuous(
     name: str, fault: tuple[type, str], reason: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     scenario = load(str(SCENARIOS / f"{name}.yaml"))
-    report = play_simulated(scenario, 1, nothing)
+    report = play_simulated(scenario, 1, no_op)
     assert report.verdict == PASS
     assert report.faults
     assert all(count for _, count in report.faults)
-    monkeypatch.setattr(*fault, nothing)
-    report = play_simulated(scenario, 1, nothing)
+    monkeypatch.setattr(*fault, no_op)
+    report = play_simulated(scenario, 1, no_op)
     assert report.verdict == VACUOUS, report.reason
     assert reason in report.reason

@@ -19,7 +19,7 @@ from raftsim.scenario.runner import play_simulated
 from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED
 
 PROGRAM = '''\
-"""Leaders fall one after the other. The cluster goes on."""
+"""Leaders crash one at a time. The cluster recovers."""
 
 HEAD = {"cluster": {"nodes": 5}, "clients": [{"name": "app", "count": 2}]}
 
@@ -35,7 +35,7 @@ def scenario(c):
 '''
 
 
-def test_every_step_of_the_language_is_a_method() -> None:
+def test_every_step_has_a_documented_method() -> None:
     missing = [verb for verb in VERBS if not (getattr(Cluster, verb).__doc__ or "").strip()]
     assert not missing
 
@@ -94,12 +94,12 @@ def test_failures_raise_exceptions() -> None:
         other.finish()
 
 
-def test_a_program_is_a_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_python_file_runs_as_a_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "falling_leaders.py"
     file.write_text(PROGRAM)
     assert main(["run", str(file), "-seed=3"]) == 0
     out = capsys.readouterr().out
-    assert out.startswith("falling-leaders  Leaders fall one after the other  (seed 3, virtual time)\n")
+    assert out.startswith("falling-leaders  Leaders crash one at a time  (seed 3, virtual time)\n")
     assert out.count("ok\n") >= 5
     first, second = (play_simulated(parse(PROGRAM, str(file)), 3, lambda _: None) for _ in range(2))
     assert first.verdict == PASS
@@ -118,7 +118,7 @@ def test_a_program_is_a_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[s
         (("    c.expect({", "    c.heal()\n    c.expect({"), VACUOUS, 0, "heal all: no server was isolated"),
     ],
 )  # fmt: skip
-def test_verdicts_of_programs(change: tuple[str, str], verdict: str, line: int, reason: str) -> None:
+def test_python_scenario_verdicts(change: tuple[str, str], verdict: str, line: int, reason: str) -> None:
     report = play_simulated(parse(PROGRAM.replace(*change), "my.py"), 3, lambda _: None)
     assert (report.verdict, report.line) == (verdict, line), report.reason
     assert reason in report.reason
@@ -146,7 +146,7 @@ def test_invalid_programs_are_rejected(text: str, problem: str) -> None:
     assert problem in str(bad.value)
 
 
-def test_a_trace_from_a_program_is_not_replayed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_trace_from_a_program_is_not_replayed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file, trace = tmp_path / "my.py", str(tmp_path / "x.jsonl")
     file.write_text(PROGRAM)
     assert main(["run", str(file), "-seed=3", f"-trace={trace}"]) == 0
@@ -229,7 +229,7 @@ def test_async_and_generator_functions_are_rejected(body: str) -> None:
         parse(f"\n{body}\n", "x.py")
 
 
-def test_steps_accept_the_parameter_name_of_earlier_releases() -> None:
+def test_steps_accept_the_legacy_parameter_name() -> None:
     cluster = Cluster.simulated({})
     assert not cluster.holds(wish={"leader": "one"})
     cluster.until(wish={"leader": "one"})

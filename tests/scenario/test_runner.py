@@ -17,7 +17,7 @@ from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, PASS, UNREACHABLE, VACUOUS, VIOLATED
 from raftsim.server.requests import OK, Outcome
 from raftsim.server.status_types import ServerStatus
-from tests.scenario.steps.test_fault_actions import HEAD, ends
+from tests.scenario.steps.test_fault_actions import HEAD, simulate
 
 
 @pytest.mark.parametrize(
@@ -86,13 +86,13 @@ from tests.scenario.steps.test_fault_actions import HEAD, ends
     ],
 )
 def test_verdicts(steps: str, verdict: str, line: int, reason: str) -> None:
-    report = ends(steps)
+    report = simulate(steps)
     assert (report.verdict, report.line) == (verdict, line)
     assert reason in report.reason
 
 
-def test_background_writes_are_read_back_with_any_outcome() -> None:
-    report = ends(
+def test_background_writes_with_unknown_outcomes_are_verified() -> None:
+    report = simulate(
         "  - put: {count: 40, clients: 4, keys: 8}\n    wait: false\n  - until: {committed: '>= 10'}\n"
         "  - crash: leader\n    as: old\n  - until: {leader: one, not: [old]}\n  - check: {acked: present}\n"
     )
@@ -101,7 +101,7 @@ def test_background_writes_are_read_back_with_any_outcome() -> None:
     assert 0 < report.writes["unknown"] < report.writes[OK]
 
 
-class Forgetful(SimTarget):
+class LossyTarget(SimTarget):
     """A cluster that has lost one variable."""
 
     def submit(self, name: str, ask: ClientRequest) -> Ticket:
@@ -114,9 +114,9 @@ class Done:
     outcome = Outcome(OK, {"variable": None})
 
 
-def test_an_acknowledged_write_that_is_lost_is_a_violation() -> None:
+def test_lost_acknowledged_write_is_a_violation() -> None:
     scenario = parse(HEAD + "  - put: 3\n  - check: {acked: present}\n", "x.yaml")
-    report = runner.run(scenario, Forgetful(scenario, 1), 1, lambda _: None)
+    report = runner.run(scenario, LossyTarget(scenario, 1), 1, lambda _: None)
     assert report.verdict == VIOLATED
     assert "scenario/put-1/key-1 = 1-1 was lost" in report.reason
     assert report.judge == DURABILITY
@@ -138,7 +138,7 @@ class CachingTarget(SimTarget):
 
 
 @pytest.mark.parametrize("ending", ["  - check: {leader: none}\n", "expect: [{leader: none}]\n"])
-def test_conditions_never_use_statuses_from_before_the_last_step(ending: str) -> None:
+def test_conditions_never_use_stale_statuses(ending: str) -> None:
     scenario = parse(HEAD + "  - crash: leader\n" + ending, "x.yaml")
     report = runner.run(scenario, CachingTarget(scenario, 1), 1, lambda _: None)
     assert report.expectations >= 1
@@ -154,7 +154,7 @@ class Broken(SimTarget):
         return super().statuses()
 
 
-def test_an_invariant_violation_fails_the_run() -> None:
+def test_invariant_violation_fails_the_run() -> None:
     scenario = parse(HEAD + "  - run: 5s\n", "x.yaml")
     report = runner.run(scenario, Broken(scenario, 1), 1, lambda _: None)
     assert (report.verdict, report.line, report.judge) == (VIOLATED, 5, "election safety")
@@ -165,7 +165,7 @@ def test_an_invariant_violation_fails_the_run() -> None:
     assert [line for line, _ in report.taken] == [3, 5]
 
 
-def test_a_report_separates_the_problem_from_the_cluster_state() -> None:
+def test_report_separates_the_problem_from_the_cluster_state() -> None:
     report = play_simulated(parse(HEAD + "  - check: {leader: none}\n", "x.yaml"), 1, lambda _: None)
     assert report.violation is None
     assert report.detail == report.problem
@@ -175,7 +175,7 @@ def test_a_report_separates_the_problem_from_the_cluster_state() -> None:
     assert report.reason.endswith(report.state)
 
 
-def test_a_cluster_that_does_not_start(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_startup_failure_is_reported_as_unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
     def refuses(*_: object) -> NoReturn:
         raise TargetError("n1 did not start: no space left on device")
 
@@ -184,7 +184,7 @@ def test_a_cluster_that_does_not_start(monkeypatch: pytest.MonkeyPatch) -> None:
     assert (report.verdict, report.reason) == (UNREACHABLE, "n1 did not start: no space left on device")
 
 
-def test_the_output_shows_the_selected_servers() -> None:
+def test_output_shows_the_selected_servers() -> None:
     lines: list[Line] = []
     text = HEAD + "  - isolate: leader\n    as: old\n  - until: {leader: one, not: [old]}\n    as: new\n  - heal: all\n"
     report = play_simulated(parse(text, "x.yaml"), 7, lines.append)
@@ -201,26 +201,26 @@ def test_the_output_shows_the_selected_servers() -> None:
     assert [line.role for line in lines].count("leader") == 2
 
 
-def test_scenarios_that_need_the_simulator() -> None:
+def test_simulator_only_settings_are_detected() -> None:
     text = "name: x\nsettings: {stickiness: false}\nnetwork: {loss: 1%}\ndisks: {save: [1s, 2s]}\nsteps: [{run: 1s}]\n"
     assert only_simulated(parse(text, "x")) == ["disks.save", "settings.stickiness"]
 
 
-LEFT = "name: x\nviolates: something\nsteps:\n  - until: {leader: one}\n    as: first\n"
+REPRODUCER = "name: x\nviolates: something\nsteps:\n  - until: {leader: one}\n    as: first\n"
 
 
-def test_leaving_the_path_to_a_violation_passes() -> None:
+def test_reproducer_passes_when_its_steps_do_not_apply() -> None:
     """Neither an empty hold nor a restart with no server down makes the run vacuous or invalid."""
     lines: list[Line] = []
     steps = "  - hold: {kind: install}\n    as: some\n  - deliver: some\n    count: 1\n  - restart: first\n"
-    report = play_simulated(parse(LEFT + steps, "x.yaml"), 7, lines.append)
+    report = play_simulated(parse(REPRODUCER + steps, "x.yaml"), 7, lines.append)
     assert (report.verdict, report.reason) == (PASS, "")
     assert [line.text for line in lines if line.text.startswith("skipped: 'first' doesn't match any server")]
-    assert ends(steps).verdict == INVALID
+    assert simulate(steps).verdict == INVALID
 
 
-def test_another_failure_on_the_path_to_a_violation_is_reported() -> None:
-    report = play_simulated(parse(LEFT + "  - check: {term: '> 90'}\n", "x.yaml"), 7, lambda _: None)
+def test_reproducer_reports_unrelated_failures() -> None:
+    report = play_simulated(parse(REPRODUCER + "  - check: {term: '> 90'}\n", "x.yaml"), 7, lambda _: None)
     assert report.verdict == VIOLATED
 
 

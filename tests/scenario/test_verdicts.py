@@ -12,7 +12,7 @@ def scenario_of(steps, rest=""):
     return parse(f"name: x\nsteps: [{{until: {{leader: one}}}}, {steps}]\n{rest}", "x")
 
 
-def test_requests_that_nothing_verified_are_not_evidence():
+def test_unverified_requests_are_reported_as_unchecked():
     checked, unchecked = evidence(play_simulated(scenario_of("{put: 3}, {get: {count: 2, every: 1ms}}"), 1, print))
     assert checked == "Checked: 3 expectations"
     assert "lost writes" in unchecked
@@ -25,7 +25,7 @@ def test_read_backs_and_expected_values_are_counted():
     assert checked.endswith("7 acknowledged writes, by reading back 3 keys; the value of 1 read")
 
 
-def test_a_history_counts_its_completed_reads_and_writes():
+def test_history_counts_its_completed_reads_and_writes():
     report = play_simulated(scenario_of("{run: 2s}, {crash: all}, {run: 1s}", "clients: [{name: a}]"), 1, print)
     functions = [operation.function for operation in report.histories["a"] if operation.returned is not None]
     checked, unchecked = evidence(report)
@@ -33,13 +33,13 @@ def test_a_history_counts_its_completed_reads_and_writes():
     assert "stale reads" not in unchecked
 
 
-def test_a_timeout_includes_the_slack():
+def test_timeout_includes_the_slack():
     scenario = scenario_of("{until: {leader: none}, within: 1s}")
     target = SimTarget(scenario, 1)
     target.slack = 5.0
     assert run(scenario, target, 1, print).problem.endswith("timed out after 5 s (1 s times 5)")
 
 
-def test_writes_that_a_restore_discarded_are_not_counted():
+def test_writes_discarded_by_restore_are_not_counted():
     scenario = scenario_of("{save: a}, {put: 5}, {restore: a}, {put: 2}", "expect: {acked: present}")
     assert play_simulated(scenario, 1, print).checked.acknowledged_writes == 2

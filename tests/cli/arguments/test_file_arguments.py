@@ -1,4 +1,4 @@
-"""No command replaces a file that it reads, files with secrets are for their owner, and a bad trace is one line."""
+"""Commands protect their input files, restrict files with secrets, and report corrupt traces."""
 
 import os
 import re
@@ -24,7 +24,7 @@ SCENARIO = "name: mine\nsteps:\n  - until: {leader: one}\n  - check: {elections:
     ],
     ids=lambda value: value[0] if isinstance(value, tuple) else "",
 )
-def test_the_input_stays(
+def test_input_file_is_not_overwritten(
     command: tuple[str, ...], option: str, folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     Path("mine.yaml").write_text(SCENARIO)
@@ -35,7 +35,7 @@ def test_the_input_stays(
 
 
 @pytest.mark.parametrize(("acl", "mode"), [("true", 0o600), ("false", 0o644)])
-def test_traces_and_reports_with_tokens(acl: str, mode: int, folder: Path) -> None:
+def test_output_files_are_private_with_acls(acl: str, mode: int, folder: Path) -> None:
     Path("acl.yaml").write_text(f"name: acl\ncluster: {{acl: {acl}}}\nsteps:\n  - until: {{leader: one}}\n")
     umask = os.umask(0o022)
     try:
@@ -48,7 +48,7 @@ def test_traces_and_reports_with_tokens(acl: str, mode: int, folder: Path) -> No
 
 
 @pytest.mark.parametrize("args", [["replay"], ["explain"], ["diff"], *(["export", form] for form in FORMATS)])
-def test_a_bad_file_is_one_line(
+def test_truncated_trace_gives_a_one_line_error(
     args: list[str], crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     bad = tmp_path / "bad.jsonl.gz"

@@ -1,4 +1,4 @@
-"""Arguments in Go's style, read by a small command, and the layout of help texts."""
+"""Go-style option parsing, and help layout."""
 
 from __future__ import annotations
 
@@ -31,45 +31,45 @@ def read(*args: str) -> dict[str, Any]:
         return found
 
 
-def complaint(*args: str) -> str:
+def usage_error(*args: str) -> str:
     with pytest.raises(click.UsageError) as caught:
         read(*args)
     return caught.value.format_message()
 
 
-def test_nothing_given_gives_the_defaults() -> None:
+def test_defaults() -> None:
     assert read() == {"as_json": False, "peer_id": None, "count": None, "settings": (), "out": None, "words": ()}
 
 
 @pytest.mark.parametrize("word", ["-json", "--json", "-json=1", "-json=t", "--json=TRUE", "-json=True", "-json=T"])
-def test_a_boolean_is_switched_on(word: str) -> None:
+def test_boolean_true_forms(word: str) -> None:
     assert read(word)["as_json"] is True
 
 
 @pytest.mark.parametrize("word", ["-json=0", "-json=f", "--json=false", "-json=FALSE", "-json=False", "-json=F"])
-def test_a_boolean_is_switched_off(word: str) -> None:
+def test_boolean_false_forms(word: str) -> None:
     assert read("-json", word)["as_json"] is False
 
 
-def test_a_boolean_takes_no_word_after_it() -> None:
+def test_boolean_does_not_consume_the_next_argument() -> None:
     assert read("-json", "false") == {**read("-json"), "words": ("false",)}
 
 
 @pytest.mark.parametrize("args", [["-peer-id=a=b"], ["--peer-id=a=b"], ["-peer-id", "a=b"], ["--id", "a=b"]])
-def test_a_value_in_every_form(args: list[str]) -> None:
+def test_option_value_forms(args: list[str]) -> None:
     assert read(*args)["peer_id"] == "a=b"
 
 
-def test_a_value_may_look_like_an_option() -> None:
+def test_value_may_look_like_an_option() -> None:
     assert read("-peer-id", "-json") == {**read(), "peer_id": "-json"}
     assert read("-peer-id", "-help")["peer_id"] == "-help"
 
 
-def test_an_empty_value_is_a_value() -> None:
+def test_empty_value_is_preserved() -> None:
     assert read("-peer-id=")["peer_id"] == ""
 
 
-def test_an_empty_setting_is_its_default_but_an_empty_name_is_not() -> None:
+def test_empty_value_uses_the_default_except_for_name() -> None:
     @click.command("settings", cls=GoCommand)
     @option("region", value="R", envvar="PROBE_REGION", default="", help="")
     @option("config", value="PATH", multiple=True, help="")
@@ -83,7 +83,7 @@ def test_an_empty_setting_is_its_default_but_an_empty_name_is_not() -> None:
     assert CliRunner().invoke(settings, args, env={"PROBE_REGION": "eu"}, catch_exceptions=False).exit_code == 0
 
 
-def test_a_tilde_is_the_home_directory_in_a_path(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_tilde_is_expanded_only_in_paths(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("HOME", "/home/me")
     assert read("-out=~/a/", "-peer-id=~/a", "~/a") == {
@@ -96,7 +96,7 @@ def test_a_tilde_is_the_home_directory_in_a_path(monkeypatch: pytest.MonkeyPatch
     assert read("-out=~")["out"] == "~"
 
 
-def test_the_last_value_wins_unless_all_are_kept() -> None:
+def test_last_value_wins_unless_the_option_is_repeatable() -> None:
     assert read("-count=1", "-count", "2", "-set=a=1", "--set", "b=2") == {
         **read(),
         "count": 2,
@@ -104,7 +104,7 @@ def test_the_last_value_wins_unless_all_are_kept() -> None:
     }
 
 
-def test_options_stand_anywhere_until_two_dashes() -> None:
+def test_options_can_be_interspersed_until_double_dash() -> None:
     assert read("a", "-count=3", "-", "--", "-json", "--", "b") == {
         **read(),
         "count": 3,
@@ -112,7 +112,7 @@ def test_options_stand_anywhere_until_two_dashes() -> None:
     }
 
 
-def test_an_option_overrides_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_option_overrides_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PROBE_COUNT", "7")
     assert read()["count"] == 7
     assert read("-count=8")["count"] == 8
@@ -129,8 +129,8 @@ def test_an_option_overrides_the_environment(monkeypatch: pytest.MonkeyPatch) ->
         (["-count=x"], "Invalid value for -count: 'x' is not a valid integer."),
     ],
 )
-def test_wrong_options_are_named(args: list[str], message: str) -> None:
-    assert complaint(*args) == message
+def test_invalid_option_errors(args: list[str], message: str) -> None:
+    assert usage_error(*args) == message
 
 
 @pytest.mark.parametrize(
@@ -145,7 +145,7 @@ def test_wrong_options_are_named(args: list[str], message: str) -> None:
         (["<a>", "<b>..."], [], "This command takes at least one argument: <a> <b>..."),
     ],
 )
-def test_the_number_of_arguments(arguments: list[str], args: list[str], message: str) -> None:
+def test_argument_count_errors(arguments: list[str], args: list[str], message: str) -> None:
     params: list[click.Parameter] = [
         click.Argument(
             [f"p{i}"],
@@ -161,13 +161,13 @@ def test_the_number_of_arguments(arguments: list[str], args: list[str], message:
     assert caught.value.format_message() == message
 
 
-def test_a_lazy_command_is_imported_on_its_first_use() -> None:
+def test_lazy_command_is_imported_on_its_first_use() -> None:
     group = GoGroup("top", lazy={"probe": Lazy(f"{__name__}:probe", "Probe")})
     with group.make_context("top", ["probe", "-count=1", "x"]) as ctx:
         assert group.invoke(ctx) == {**read(), "count": 1, "words": ("x",)}
 
 
-def test_a_group_accepts_aliases_but_not_unknown_commands() -> None:
+def test_group_accepts_aliases_but_not_unknown_commands() -> None:
     group = GoGroup("top", commands={"probe": probe}, aliases={"poke": "probe"})
     with group.make_context("top", ["poke"]) as ctx:
         assert group.invoke(ctx) == read()
@@ -175,7 +175,7 @@ def test_a_group_accepts_aliases_but_not_unknown_commands() -> None:
         group.invoke(ctx)
 
 
-def test_prose_is_filled_and_indented_lines_are_kept() -> None:
+def test_help_wraps_prose_and_preserves_indented_lines() -> None:
     text = """First line
     and second.
 
@@ -185,12 +185,12 @@ def test_prose_is_filled_and_indented_lines_are_kept() -> None:
     assert help_text.prose(text) == "  First line and second.\n\n    kept   as\n    it is"
 
 
-def test_a_summary_is_the_first_sentence_without_its_full_stop() -> None:
+def test_summary_is_the_first_sentence_without_a_period() -> None:
     assert help_text.summary("Do a\n    thing. Well.\n\nMore.") == "Do a thing"
     assert help_text.summary("Do it.\n\nMore.") == "Do it"
 
 
-def test_a_long_summary_stays_in_its_column() -> None:
+def test_long_summary_stays_in_its_column() -> None:
     lines = help_text.commands({"All:": {"a": "word " * 20, "bc": "short"}}).split("\n")
     assert lines[0] == "All:"
     assert lines[1].startswith("    a     word word")

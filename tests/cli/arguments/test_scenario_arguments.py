@@ -28,7 +28,7 @@ def test_bundled_scenarios_are_found_by_name_in_any_directory(folder: Path, caps
     assert capsys.readouterr().out.endswith("Replay: raftsim run remove-leader -seed=3\n")
 
 
-def test_an_unknown_name_is_answered_with_the_nearest(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_unknown_scenario_suggests_the_closest_name(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "outage.yaml").write_text("name: outage\nsteps: [{run: 1s}]\n")
     for name, error in (
         ("remove-laeder", "remove-laeder:1:1: error: scenario not found (did you mean remove-leader?)"),

@@ -48,7 +48,7 @@ def test_candidates(line: str, offered: list[str]) -> None:
     assert sorted(candidates(raftsim, line)) == offered
 
 
-def test_scenarios(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_completes_scenario_names(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Offers the scenarios of ./scenarios and those that come with raftsim."""
     (tmp_path / "scenarios").mkdir()
     for name in ("my-own.yaml", "leader-crash.yaml", "other.txt"):
@@ -61,7 +61,7 @@ def test_scenarios(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert candidates(raftsim, "raftsim sweep swa") == ["swarm"]
 
 
-def test_clusters_and_their_nodes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_completes_cluster_and_server_names(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     assert candidates(raftsim, "raftsim cluster node kill ") == []
     for name, nodes in (("one", 1), ("three", 3)):
@@ -77,7 +77,7 @@ def test_text_after_the_cursor_is_ignored() -> None:
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
-def test_the_shell_accepts_the_script(shell: str) -> None:
+def test_completion_script_is_printed(shell: str) -> None:
     code, out, err = run("completion", shell)
     assert (code, err) == (0, "")
     assert "raftsim" in out

@@ -34,7 +34,7 @@ def sent(stub: Stub) -> tuple[str, dict[str, Any]]:
     return request.target, json.loads(request.body)
 
 
-def test_a_saved_variable_can_be_restored(stub: Stub, tmp_path: Path) -> None:
+def test_saved_variable_can_be_restored(stub: Stub, tmp_path: Path) -> None:
     """The saved modify index is used as the check index, unless the variable is written to a different location."""
     stub.on("GET", PATH, CHANGED)
     stub.on("PUT", PATH, CHANGED)
@@ -54,7 +54,7 @@ def test_a_saved_variable_can_be_restored(stub: Stub, tmp_path: Path) -> None:
             assert sent(stub) == (target, document)
 
 
-def test_a_specification_in_hcl(stub: Stub, tmp_path: Path) -> None:
+def test_put_reads_an_hcl_specification(stub: Stub, tmp_path: Path) -> None:
     stub.on("PUT", PATH, VARIABLE)
     spec = tmp_path / "db.nv.hcl"
     spec.write_text("\ufeff" + HCL)
@@ -63,7 +63,7 @@ def test_a_specification_in_hcl(stub: Stub, tmp_path: Path) -> None:
     assert document["Items"] == {"color": "red", "a.b": "9", "cert": "one\ntwo\n", "key": "three\n  four\n", "new": "1"}
 
 
-def test_a_specification_on_standard_input(stub: Stub) -> None:
+def test_put_reads_a_specification_from_stdin(stub: Stub) -> None:
     stub.on("PUT", PATH, VARIABLE)
     for args, text in [
         (["-"], '{"path": "app/config", "ITEMS": {"a": "1"}, "Lock": null}'),
@@ -90,12 +90,12 @@ def test_a_specification_on_standard_input(stub: Stub) -> None:
         (["@/nowhere/x.hcl"], "", "Error opening file: /nowhere/x.hcl: No such file or directory"),
     ],
 )
-def test_a_bad_specification_is_rejected(args: list[str], text: str, error: str) -> None:
+def test_bad_specification_is_rejected(args: list[str], text: str, error: str) -> None:
     ended = run("var", "put", *args, stdin=text)
     assert (ended.code, ended.out, ended.err[: len(error)]) == (1, "", error)
 
 
-def test_values_survive_hcl(stub: Stub, tmp_path: Path) -> None:
+def test_hcl_round_trip(stub: Stub, tmp_path: Path) -> None:
     items = {"a b": 'quo"te\\', "x": "${y} é\n\t😀", "": "#", "true": "1"}
     stub.on("GET", PATH, {**VARIABLE, "Items": items})
     stub.on("PUT", PATH, VARIABLE)
@@ -108,8 +108,8 @@ def test_init_writes_an_example_that_put_accepts(stub: Stub, tmp_path: Path, mon
     monkeypatch.chdir(tmp_path)
     stub.on("PUT", "/v1/var/x", VARIABLE)
     for args, name in ([], "spec.nv.hcl"), (["-out=json"], "spec.nv.json"), (["-quiet", "my.hcl"], "my.hcl"):
-        said = "" if name == "my.hcl" else f"Example variable specification written to {name}\n"
-        assert run("var", "init", *args) == (0, said, "")
+        message = "" if name == "my.hcl" else f"Example variable specification written to {name}\n"
+        assert run("var", "init", *args) == (0, message, "")
         assert run("var", "put", "x", f"@{name}", NOMAD_ADDR=stub.address).code == 0
         assert sent(stub)[1]["Items"] == {"key1": "value 1", "key2": "value 2"}
     assert run("var", "init")[::2] == (1, 'File "spec.nv.hcl" already exists\n')

@@ -80,7 +80,7 @@ def test_bootstrap(stub: Stub) -> None:
     assert sent(stub) == {"BootstrapSecret": ID}
 
 
-def test_a_second_bootstrap_fails(stub: Stub) -> None:
+def test_second_bootstrap_fails(stub: Stub) -> None:
     stub.on("PUT", "/v1/acl/bootstrap", "ACL bootstrap already done (reset index: 8)", 400)
     done = run("acl", "bootstrap", NOMAD_ADDR=stub.address)
     text = "Error bootstrapping: Unexpected response code: 400 (ACL bootstrap already done (reset index: 8))\n"
@@ -142,7 +142,7 @@ def test_token_info(stub: Stub, args: list[str], path: str) -> None:
     assert stub.requests[-1].headers["X-Nomad-Token"] == "mine"
 
 
-def test_own_policies(stub: Stub) -> None:
+def test_policy_self(stub: Stub) -> None:
     stub.on("GET", "/v1/acl/policy/self", [{"Name": "readers"}])
     stub.on("GET", "/v1/acl/token/self", CLIENT)
     assert run("acl", "policy", "self", NOMAD_ADDR=stub.address).out.splitlines() == [
@@ -204,7 +204,7 @@ def test_permission_denied(stub: Stub, args: list[str], prefix: str) -> None:
 @pytest.mark.parametrize(
     "args", [["token", "info"], ["token", "list", "x"], ["policy", "apply", "x"], ["token", "create", "-type=x"]]
 )
-def test_wrong_usage(args: list[str]) -> None:
+def test_usage_errors(args: list[str]) -> None:
     done = run("acl", *args)
     assert (done.code, done.out) == (1, "")
     assert f"For additional help try 'raftsim acl {args[0]} {args[1]} -help'" in done.err

@@ -33,7 +33,7 @@ Modify Index = 4
     assert deleted == (0, f"ACL role {ID} successfully deleted\n", "")
 
 
-def test_an_update_of_a_role_adds_policies_or_replaces_all(stub: Stub) -> None:
+def test_role_update_merges_or_replaces_policies(stub: Stub) -> None:
     path = f"/v1/acl/role/{ID}"
     stub.on("GET", path, {"ID": ID, "Name": "viewer", "Description": "d", "Policies": [{"Name": "a"}]})
     stub.on("PUT", path, {})

@@ -21,9 +21,7 @@ def measured(**changes: Any) -> dict[str, Any]:
     return status(times(30, 1, 2, 3, 4, 5), times(30, 1, 2, 3, 4, 250), times(30, 1, 2, 4, 8, 9)) | changes
 
 
-def test_the_table_has_one_recommended_row_and_its_keys_can_be_copied(
-    stub: Stub, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_recommended_row_matches_the_printed_configuration(stub: Stub, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["advise", f"-address={stub.address}", "-latency=10ms..20ms", "-pause=0s", *FEW]) == 0
     assert stub.requests == [], "-latency replaces the measurement"
     printed = capsys.readouterr().out
@@ -45,8 +43,8 @@ def test_json_does_not_depend_on_the_process_count(capsys: pytest.CaptureFixture
     assert (found["Servers"], found["Failed"], found["MeasuredBy"], found["Trials"]) == (5, 2, None, 60)
     assert found["Write"] == {"Min": 0.001, "Max": 0.003}
     (best,) = (row for row in found["Rows"] if row["Recommended"])
-    told = found["Configuration"]["raftsim"]["election_timeout_min"]
-    assert check_value("test", "raftsim.election_timeout_min", told) == pytest.approx(best["TimeoutMin"])
+    expected = found["Configuration"]["raftsim"]["election_timeout_min"]
+    assert check_value("test", "raftsim.election_timeout_min", expected) == pytest.approx(best["TimeoutMin"])
 
 
 def test_latencies_come_from_the_leader(stub: Stub, capsys: pytest.CaptureFixture[str]) -> None:
@@ -57,7 +55,7 @@ def test_latencies_come_from_the_leader(stub: Stub, capsys: pytest.CaptureFixtur
     assert found["Latency"]["Fast"] == 0.0005
     assert found["Latency"]["Slow"] == 0.004
     assert found["Write"] == {"Min": 0.001, "Max": 0.003}
-    assert found["Pause"] == 0.25, "nothing took longer, and it must not cost a leader its role"
+    assert found["Pause"] == 0.25, "the longest measured delay must not trigger an election"
 
 
 def test_options_replace_measured_values(stub: Stub, capsys: pytest.CaptureFixture[str]) -> None:
@@ -69,7 +67,7 @@ def test_options_replace_measured_values(stub: Stub, capsys: pytest.CaptureFixtu
 
 
 @pytest.mark.parametrize(
-    ("answer", "told"),
+    ("response", "expected"),
     [
         (measured(configuration={"servers": [{"voter": True}]}), "is the only voter"),
         (status(NEVER, times(3, 1, 2, 3, 4, 5), NEVER), "has measured 3 of the 20 round trips needed"),
@@ -78,19 +76,19 @@ def test_options_replace_measured_values(stub: Stub, capsys: pytest.CaptureFixtu
     ],
 )
 def test_measurement_errors(
-    stub: Stub, answer: object, told: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    stub: Stub, response: object, expected: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("raftsim.measure.cluster_latencies.PATIENCE_S", -1.0)
-    stub.on("GET", f"{PATH}?leader=true", answer)
+    stub.on("GET", f"{PATH}?leader=true", response)
     assert main(["advise", f"-address={stub.address}"]) == 1
     error = capsys.readouterr().err
     assert error.startswith("Error measuring the cluster: ")
-    assert told in error
+    assert expected in error
     assert error.count("\n") == 1
 
 
 @pytest.mark.parametrize(
-    ("words", "told"),
+    ("words", "expected"),
     [
         (["-latency=0ms"], "greater than zero, got '0ms'"),
         (["-latency=fast"], "'fast'"),
@@ -100,11 +98,13 @@ def test_measurement_errors(
         (["-latency=1ms", "-failed=2"], "2 of 3 servers down"),
     ],
 )
-def test_invalid_values_get_a_one_line_error(words: list[str], told: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_values_get_a_one_line_error(
+    words: list[str], expected: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main(["advise", *words]) == 2
     out, err = capsys.readouterr()
     assert (out, err.count("\n")) == ("", 1)
-    assert told in err
+    assert expected in err
 
 
 @pytest.mark.parametrize("words", [["-trials=1"], ["-servers=many"], ["-j=0"], ["now"]])

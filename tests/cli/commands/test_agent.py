@@ -30,7 +30,7 @@ def started(*arguments: str) -> AgentConfig:
     return load(*sources(values.pop("config"), values), dev=dev, nomad=nomad)
 
 
-def test_options_without_effect_are_warnings() -> None:
+def test_ignored_options_produce_warnings() -> None:
     given = IGNORED.split()
     names = {word.partition("=")[0] for word in given if word.startswith("-")}
     warnings = started("-nomad", "-dev", *given).warnings
@@ -39,7 +39,7 @@ def test_options_without_effect_are_warnings() -> None:
     assert any("consul.token" in warning for warning in warnings)
 
 
-def test_a_client_is_not_started() -> None:
+def test_client_is_not_started() -> None:
     [warning] = started("-nomad", "-dev", "-client").warnings
     assert "client.enabled" in warning
 
@@ -47,12 +47,12 @@ def test_a_client_is_not_started() -> None:
 @pytest.mark.parametrize(
     "form", [["-join=10.0.0.1:4648", "--join=10.0.0.2"], ["-join", "10.0.0.1:4648", "-join", "10.0.0.2"]]
 )
-def test_join_has_the_addresses_of_servers_as_in_nomad(form: list[str]) -> None:
+def test_join_accepts_addresses_in_nomad_mode(form: list[str]) -> None:
     config = started("-nomad", "-server", "-data-dir=/d", *form)
     assert (config.retry_join, config.retry_max, config.join) == (("10.0.0.1:4648", "10.0.0.2:4647"), 1, False)
     assert started("-server", "-data-dir=/d", "-join").join
 
 
-def test_every_way_to_start_a_dev_agent() -> None:
+def test_dev_flag_variants_enable_dev_mode() -> None:
     for mode in ("-dev-connect", "-dev-consul", "-dev-vault"):
         assert started("-nomad", mode).dev

@@ -17,7 +17,7 @@ from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_unt
 from tests.local_cluster import conftest
 
 pytestmark = pytest.mark.live
-home = conftest.home  # every test gets its own state folder
+home = conftest.home  # every test gets its own state directory
 
 
 def ok(*args: str) -> str:
@@ -26,7 +26,7 @@ def ok(*args: str) -> str:
     return result.stdout
 
 
-def refused(*args: str) -> str:
+def error_of(*args: str) -> str:
     result = raftsim("cluster", *args)
     assert result.returncode == 1
     message = result.stderr.partition("Hint: ")[0]
@@ -70,7 +70,7 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert (dead["pid"], dead["process"], dead["role"], dead["term"]) == (None, "dead", None, None)
     wait_until(lambda: leader() not in {None, first})
     assert "-" in ok("status")
-    assert "not running" in refused("node", "kill", first)
+    assert "not running" in error_of("node", "kill", first)
     running = next(node for node in nodes() if node["pid"])
     assert ok("env") == f"export NOMAD_ADDR=http://{running['http_address']}\n"
     assert ok("node", "restart", first) == f"Restarted {first}\n"
@@ -78,24 +78,24 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert nodes()[1]["process"] == "paused"
     assert ok("node", "resume", "n2") == "Resumed n2\n"
     assert "entering leader state" in ok("logs", first)
-    message = refused("logs", "n7")
+    message = error_of("logs", "n7")
     assert "'n7'" in message
     assert "n1, n2, n3" in message
 
     ok("node", "kill", "n3")
     assert ok("start").startswith("==> Cluster default: 1 of 3 servers started")
-    assert "already exists with different options (-nodes)" in refused("start", "-nodes=5")
+    assert "already exists with different options (-nodes)" in error_of("start", "-nodes=5")
 
     pids = [node["pid"] for node in nodes()]
     assert ok("stop") == "Stopped cluster default\n"
     assert not any(alive(pid) for pid in pids)
     assert ok("stop") == "Stopped cluster default\n"
-    assert "no leader" in refused("node", "pause", "leader")
+    assert "no leader" in error_of("node", "pause", "leader")
     assert ok("start").startswith("==> Cluster default: 3 of 3 servers started")
     assert get(f"127.0.0.1:{http}", "/v1/raftsim/status")[0] == 200
     assert ok("destroy") == "Destroyed cluster default\n"
     assert not list((home / "clusters").iterdir())
-    assert "'default' not found" in refused("status")
+    assert "'default' not found" in error_of("status")
 
 
 def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
@@ -103,7 +103,7 @@ def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     ok("start", "-name=one", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}", "-raft-protocol=3")
     assert get(f"127.0.0.1:{http}", "/v1/operator/raft/configuration")[0] == 200
     assert ok("start").startswith("==> Cluster one: 0 of 1 servers started")  # the only one
-    message = refused("start", "-name=two", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
+    message = error_of("start", "-name=two", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
     assert f"port {min(http, rpc)}" in message
     assert "raftsim cluster stop -name=one" in message
     assert [path.name for path in (home / "clusters").iterdir()] == ["one"]
@@ -117,13 +117,13 @@ def test_destroy_keeps_a_custom_data_directory(tmp_path: Path) -> None:
 
 
 def test_invalid_cluster_name() -> None:
-    assert refused("start", "-name=../x").startswith("invalid cluster name '../x'")
+    assert error_of("start", "-name=../x").startswith("invalid cluster name '../x'")
 
 
 # `raftsim advise`
 
 
-def test_a_running_cluster_is_measured() -> None:
+def test_advise_measures_a_running_cluster() -> None:
     """Any server can be queried. The leader's measurements are plausible for a single host, and the advice is valid."""
     ok("start", "-http-port=0", "-rpc-port=0")
     follower = next(node["http_address"] for node in nodes() if node["name"] != leader())
@@ -173,12 +173,12 @@ def test_add_promote_demote_and_replace_with_a_fourth_server(raft_protocol: int)
     assert started[0].startswith("Started n4 ")
     waiting = nodes()[3]
     new = waiting["rpc_address"]
-    told = why(waiting["http_address"])
-    assert "doesn't belong to a cluster yet" in told
+    diagnosis = why(waiting["http_address"])
+    assert "doesn't belong to a cluster yet" in diagnosis
     assert "n4.global" not in members(address)
     assert "must be added as a non-voter first" in peers(address, "promote-peer", f"-peer-id={waiting['id']}").stderr
 
-    advice = started[1] if raft_protocol == 2 else told  # both must work
+    advice = started[1] if raft_protocol == 2 else diagnosis  # both must work
     add = advice.partition(" raftsim ")[2].splitlines()[0].split()
     assert raftsim(*add, env={"NOMAD_ADDR": f"http://{address}"}).returncode == 0
     wait_until(lambda: members(address).get("n4.global") is False)
@@ -221,7 +221,7 @@ def test_wiped_server_is_detected_and_rejoins(home: Path) -> None:
 
 def test_why_explains_the_outage_after_losing_two_of_three_disks() -> None:
     start(2)
-    assert "'n9'" in refused("node", "wipe", "n9")
+    assert "'n9'" in error_of("node", "wipe", "n9")
     for name in ("n2", "n3", "n3"):  # wiping an empty disk also succeeds
         assert ok("node", "wipe", name) == f"Wiped {name}\n"
     for name in ("n2", "n3"):
@@ -238,13 +238,13 @@ def test_why_reports_a_full_disk_and_suggests_working_commands() -> None:
     LocalCluster.open(existing_cluster(None)).nodes[full["name"]].change_faults({"disk": {"room": 0}}, NO_CREDENTIALS)
     raftsim("var", "put", "a", "b=c", env={"NOMAD_ADDR": f"http://{address}"})  # fails if the leader's disk is full
     wait_until(lambda: next(node for node in nodes() if node["name"] == full["name"])["process"] == "dead")
-    told = why(address)
-    assert f"{full['name']} stopped: " in told
-    assert "No space left on device" in told
+    diagnosis = why(address)
+    assert f"{full['name']} stopped: " in diagnosis
+    assert "No space left on device" in diagnosis
     for node in nodes():
         if node["process"] != "dead":
             ok("node", "kill", node["name"])
-    ok("node", "restart", "n1")  # it has met none of the others since
+    ok("node", "restart", "n1")  # it hasn't contacted any peer since the restart
     command = why(nodes()[0]["http_address"]).partition("raftsim cluster ")[2].splitlines()[0]
     assert command.startswith("node restart n")
     ok(*command.split())
@@ -259,18 +259,18 @@ def leader_of_new_cluster(raft_protocol: int) -> str:
     return str(leader["http_address"])
 
 
-def asked(address: str, path: str) -> Any:
+def get_json(address: str, path: str) -> Any:
     code, body = get(address, path)
     return json.loads(body) if code in (200, 429) else None
 
 
 def statuses(address: str) -> dict[str, str]:
-    return {member["Name"]: member["Status"] for member in asked(address, "/v1/agent/members")["Members"]}
+    return {member["Name"]: member["Status"] for member in get_json(address, "/v1/agent/members")["Members"]}
 
 
 def configured(address: str) -> dict[str, str]:
     """Return the addresses in the Raft configuration, keyed by name."""
-    found = asked(address, "/v1/operator/raft/configuration")
+    found = get_json(address, "/v1/operator/raft/configuration")
     return {server["Node"]: server["Address"] for server in found["Servers"]} if found else {}
 
 
@@ -278,7 +278,7 @@ def a_follower() -> dict[str, Any]:
     return next(node for node in nodes() if node["role"] == "follower")
 
 
-def test_a_dead_server_is_forced_to_leave_and_a_leader_leaves(home: Path) -> None:
+def test_force_leave_and_graceful_leader_leave(home: Path) -> None:
     address = leader_of_new_cluster(2)
     victim = a_follower()
     name = f"{victim['name']}.global"
@@ -300,11 +300,11 @@ def test_a_dead_server_is_forced_to_leave_and_a_leader_leaves(home: Path) -> Non
     target = f"-peer-address={leaving['rpc_address']}"
     to_leave = raftsim("operator", "raft", "transfer-leadership", target, env={"NOMAD_ADDR": f"http://{other}"})
     assert to_leave.returncode == 0, to_leave.stderr
-    wait_until(lambda: asked(other, "/v1/status/leader") == leaving["rpc_address"])
+    wait_until(lambda: get_json(other, "/v1/status/leader") == leaving["rpc_address"])
     os.kill(next(node["pid"] for node in nodes() if node["name"] == leaving["name"]), signal.SIGTERM)
     wait_until(lambda: set(configured(other)) == {f"{staying['name']}.global"})
     wait_until(lambda: statuses(other)[f"{leaving['name']}.global"] == "left")
-    assert asked(other, "/v1/status/leader") == staying["rpc_address"]
+    assert get_json(other, "/v1/status/leader") == staying["rpc_address"]
     assert "raftsim.agent: left the cluster" in (config.parent / "agent.log").read_text()
 
 
@@ -315,9 +315,9 @@ def test_readdressed_server_keeps_its_identity() -> None:
     moved = ok("node", "readdress", follower["name"]).split()[-1]
     assert moved != follower["rpc_address"]
     wait_until(lambda: configured(address) == before | {name: moved})
-    members = asked(address, "/v1/agent/members")["Members"]
+    members = get_json(address, "/v1/agent/members")["Members"]
     assert {f"{member['Addr']}:{member['Port']}" for member in members} == set(configured(address).values())
-    found = asked(address, "/v1/operator/autopilot/health")["Servers"]
+    found = get_json(address, "/v1/operator/autopilot/health")["Servers"]
     assert {server["Name"]: server["Address"] for server in found} == configured(address)
     assert follower["id"] in {server["ID"] for server in found}
     put = raftsim("var", "put", "a", "b=c", env={"NOMAD_ADDR": f"http://{follower['http_address']}"})

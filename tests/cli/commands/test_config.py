@@ -33,9 +33,9 @@ def test_files_are_checked_together(good: Path, tmp_path: Path, capsys: pytest.C
     other = tmp_path / "times.toml"
     other.write_text('[raftsim]\nheartbeat_interval = "2s"\n')
     assert main(["config", "validate", str(good), str(other)]) == 1
-    told = capsys.readouterr().err
-    assert told.startswith(f"{other}:2: raftsim.heartbeat_interval must be less than raftsim.election_timeout_min")
-    assert told.endswith("\nConfiguration is invalid\n")
+    output = capsys.readouterr().err
+    assert output.startswith(f"{other}:2: raftsim.heartbeat_interval must be less than raftsim.election_timeout_min")
+    assert output.endswith("\nConfiguration is invalid\n")
 
 
 def test_all_errors_and_warnings_are_printed(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -56,7 +56,7 @@ def test_all_errors_and_warnings_are_printed(tmp_path: Path, capsys: pytest.Capt
     ]
 
 
-def test_nothing_to_check(good: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_validate_without_configuration_files(good: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["config", "validate"]) == 1
     assert capsys.readouterr().err == "Must specify at least one config file or directory\n"
     empty = tmp_path / "empty"
@@ -65,7 +65,7 @@ def test_nothing_to_check(good: Path, tmp_path: Path, capsys: pytest.CaptureFixt
     assert capsys.readouterr().err == f"No configuration loaded from {empty}\n"
 
 
-def test_an_incomplete_configuration_is_invalid(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_incomplete_configuration_is_invalid(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "part.json"
     file.write_text('{"name": "n1"}')
     assert main(["config", "validate", str(file)]) == 1
@@ -131,12 +131,12 @@ def test_errors_do_not_leak_secrets(text: str, tmp_path: Path, capsys: pytest.Ca
     assert "topsecret" not in error
 
 
-def test_an_invalid_configuration_is_not_shown(capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_configuration_is_not_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["config", "show", "-dev", "-raft-protocol=7"]) == 1
-    told = capsys.readouterr()
-    assert told.out == ""
-    assert "command line: server.raft_protocol" in told.err
-    assert "got 7" in told.err
+    output = capsys.readouterr()
+    assert output.out == ""
+    assert "command line: server.raft_protocol" in output.err
+    assert "got 7" in output.err
 
 
 SERVER = 'data_dir = "data"\nname = "n1"\nserver {\n  enabled = true\n  bootstrap_expect = %d\n}\n'
@@ -146,14 +146,14 @@ SERVER = 'data_dir = "data"\nname = "n1"\nserver {\n  enabled = true\n  bootstra
 @pytest.mark.parametrize("key", ["rpc", "http"])
 def test_unusable_advertise_address(tmp_path: Path, capsys: pytest.CaptureFixture[str], key: str, address: str) -> None:
     file = tmp_path / "any.hcl"
-    for expect in (3, 1):  # a server that begins alone may stay alone
+    for expect in (3, 1):  # a single-server cluster may never need peers
         file.write_text(f'advertise {{\n  {key} = "{address}"\n}}\n' + SERVER % expect)
         assert main(["config", "validate", str(file)]) == (expect != 1)
         assert f"{file}:2: advertise.{key}: other hosts can't connect to {address}" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(
-    ("more", "code", "mistake"),
+    ("more", "code", "warning"),
     [
         ('region = "golbal"', 0, 'region: golbal: did you mean "global"?'),
         ('region = "global-2"', 0, ""),
@@ -167,15 +167,15 @@ def test_unusable_advertise_address(tmp_path: Path, capsys: pytest.CaptureFixtur
         ('raftsim {\n  servers = [{name = "n2", address = "10.0.0.1:4647"}]\n}', 1, "isn't in the list"),
     ],
 )
-def test_settings_that_leave_a_server_without_peers(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], more: str, code: int, mistake: str
+def test_validate_reports_settings_that_prevent_joining(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], more: str, code: int, warning: str
 ) -> None:
     file = tmp_path / "n1.hcl"
     file.write_text(SERVER % 3 + more)
     assert main(["config", "validate", str(file)]) == code
-    told = capsys.readouterr().err
-    assert mistake in told
-    assert bool(told) == bool(mistake)
+    output = capsys.readouterr().err
+    assert warning in output
+    assert bool(output) == bool(warning)
 
 
 def test_empty_option_is_ignored(good: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -195,7 +195,9 @@ def test_empty_option_is_ignored(good: Path, capsys: pytest.CaptureFixture[str])
         """addresses: {http: '127.0.0.1 {{ GetAllInterfaces | include "name" "none0" | attr "address" }}'}""",
     ],
 )
-def test_only_the_agent_needs_the_interfaces(good: Path, line: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_missing_interface_fails_only_at_agent_startup(
+    good: Path, line: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     good.write_text(f"{GOOD}{line}\nraftsim: {{servers: [address: '10.9.9.9:4647']}}\n")
     assert main(["config", "validate", str(good)]) == 0
     assert capsys.readouterr().err.endswith("(may be valid on another host)\n")
@@ -222,14 +224,16 @@ def test_error_is_reported_despite_a_missing_interface(
 
 
 @pytest.mark.parametrize(
-    ("entry", "told"),
+    ("entry", "output"),
     [
         ("exec=/bin/discover -key=hidden", "exec= isn't supported"),
         ("secret_access_key=hidden provider=aws tag_key=a", "cloud auto-join isn't supported"),
     ],
 )
-def test_other_ways_to_find_servers(good: Path, entry: str, told: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_unsupported_discovery_methods_are_rejected(
+    good: Path, entry: str, output: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main(["config", "show", f"-config={good}", f"-retry-join={entry}"]) == 1
     error = capsys.readouterr().err
-    assert told in error
+    assert output in error
     assert "hidden" not in error

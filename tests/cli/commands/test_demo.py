@@ -15,9 +15,9 @@ from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_unt
 from tests.local_cluster import conftest
 
 pytestmark = pytest.mark.live
-home = conftest.home  # every test gets its own state folder
+home = conftest.home  # every test gets its own state directory
 
-running = partial(processes.running, real=True)  # its servers live and die with the process itself
+running = partial(processes.running, real=True)  # the servers must exit with this process
 ANY_PORTS = ("-http-port=0", "-rpc-port=0")
 
 
@@ -36,7 +36,7 @@ def is_free(port: int) -> bool:
     return True
 
 
-def test_the_first_five_minutes(home: Path) -> None:
+def test_demo_lifecycle(home: Path) -> None:
     http, rpc = free_base_ports(3)
     with running("demo", f"-http-port={http}", f"-rpc-port={rpc}") as demo:
         demo.wait_for("Ctrl-C to stop")
@@ -68,7 +68,7 @@ def test_the_first_five_minutes(home: Path) -> None:
     assert all(is_free(port + 10 * i) for port in (http, rpc) for i in range(3))
 
 
-def test_an_isolated_leader_is_reported_as_in_cluster_status() -> None:
+def test_isolated_leader_events_are_printed() -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")
         leader = raftsim("cluster", "node", "isolate", "leader").stdout.split()[1]
@@ -89,7 +89,7 @@ def test_killed_demo_leaves_no_server_running(home: Path) -> None:
         demo.end(signal.SIGKILL)
     wait_until(lambda: not any(alive(pid) for pid in nodes))
     (left,) = (home / "clusters").iterdir()
-    assert raftsim("cluster", "destroy").returncode == 1, "who names none destroys none but the default"
+    assert raftsim("cluster", "destroy").returncode == 1, "without -name, only the default cluster is destroyed"
     assert raftsim("cluster", "destroy", f"-name={left.name}").returncode == 0
     assert not left.exists()
 
@@ -106,22 +106,22 @@ def test_new_demo_replaces_a_killed_one(home: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("moment", "number"),
+    ("trigger", "number"),
     [
         ("==> Starting raftsim demo", signal.SIGINT),
         ("    n3", signal.SIGINT),
         ("==> Leader elected", signal.SIGTERM),
     ],
 )
-def test_interrupt_during_startup_cleans_up(home: Path, moment: str, number: signal.Signals) -> None:
+def test_interrupt_during_startup_cleans_up(home: Path, trigger: str, number: signal.Signals) -> None:
     with running("demo", *ANY_PORTS) as demo:
-        demo.wait_for(moment)
+        demo.wait_for(trigger)
         assert demo.end(number) == 0
     assert demo.lines[-1] == "==> Stopping..."
     assert not list((home / "clusters").iterdir())
 
 
-def test_a_second_ctrl_c_does_not_wait(home: Path) -> None:
+def test_second_ctrl_c_forces_shutdown(home: Path) -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")
         nodes = pids()
@@ -174,7 +174,7 @@ def test_port_conflict_with_another_demo_is_reported() -> None:
         assert demo.end(signal.SIGINT) == 0
 
 
-def test_a_scenario_in_virtual_time() -> None:
+def test_demo_runs_a_scenario_in_virtual_time() -> None:
     options = ("-time=virtual", "-scenario=leader-crash", "-seed=1", "-http-port=0")
     with running("demo", *options) as demo:
         demo.wait_for("crash leader = ")
@@ -202,7 +202,7 @@ def test_a_scenario_in_virtual_time() -> None:
         ),
     ],
 )
-def test_invalid_demo_is_explained(home: Path, args: tuple[str, ...], expected: str) -> None:
+def test_invalid_options_are_rejected(home: Path, args: tuple[str, ...], expected: str) -> None:
     result = raftsim("demo", *args)
     assert result.returncode == 1
     assert expected in result.stderr.splitlines()[0]

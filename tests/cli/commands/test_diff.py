@@ -11,7 +11,7 @@ from raftsim.cli.main import main
 from tests.cli.terminal import CRASH
 
 
-def test_two_traces(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_diff_shows_the_first_difference(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     same, other = tmp_path / "same.jsonl", tmp_path / "other.jsonl"
     assert main(["run", CRASH, "-seed=5", f"-trace={same}", "-json"]) == 0
     lines = same.read_text().splitlines(keepends=True)
@@ -34,7 +34,7 @@ def test_two_traces(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[st
     assert half > 8
 
 
-def test_one_trace_ends_before_the_other(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_diff_reports_a_shorter_trace(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     *lines, end = gzip.decompress(Path(crash).read_bytes()).splitlines(keepends=True)
     shorter = tmp_path / "shorter.jsonl"
     ending = json.loads(end) | {"events": len(lines) - 2}

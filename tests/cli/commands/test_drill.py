@@ -30,11 +30,11 @@ DRILL = (*COMMAND, "drill", "lost-quorum", SHORT_WARMUP, "-http-port=0", "-rpc-p
         (Progress(has_leader=True, accepts_writes=True, healthy_peers=2, peers=2), "has recovered"),
     ],
 )
-def test_progress_says_what_is_left(progress, text):
+def test_progress_describes_the_remaining_work(progress, text):
     assert text in describe_progress(progress)
 
 
-def test_free_ports_replace_default_ports_that_are_taken(tmp_path, monkeypatch, capsys):
+def test_drill_falls_back_to_free_ports(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     monkeypatch.setattr("raftsim.local_cluster.port_conflicts.PORT_STEP", 0)  # only the first ports are reserved
     http_port, rpc_port = free_ports("127.0.0.1", 2)
@@ -51,7 +51,7 @@ def test_free_ports_replace_default_ports_that_are_taken(tmp_path, monkeypatch, 
 
 
 @pytest.mark.live
-def test_a_drill_reports_each_stage_of_the_repair(tmp_path):
+def test_drill_reports_each_stage_of_the_repair(tmp_path):
     home = {"RAFTSIM_HOME": str(tmp_path)}
     with PseudoTerminal(DRILL, **home) as terminal:
         terminal.wait_for("Your goal: within 15m")
@@ -76,7 +76,7 @@ def test_a_drill_reports_each_stage_of_the_repair(tmp_path):
 
 
 @pytest.mark.live
-def test_giving_up_shows_the_debrief(tmp_path):
+def test_ctrl_c_shows_the_debrief(tmp_path):
     with PseudoTerminal(DRILL, RAFTSIM_HOME=str(tmp_path)) as terminal:
         terminal.wait_for("Time 00:")
         terminal.type(CTRL_C)
@@ -89,7 +89,7 @@ def test_giving_up_shows_the_debrief(tmp_path):
 
 
 @pytest.mark.linux
-def test_a_drill_warns_about_premises_that_the_product_lacks(programs, tmp_path):
+def test_drill_warns_about_unmet_product_requirements(programs, tmp_path):
     ended = run(
         "drill",
         "leader-isolated",

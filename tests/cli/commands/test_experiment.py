@@ -1,4 +1,4 @@
-"""`raftsim experiment`: its output, its picture and its exit codes."""
+"""`raftsim experiment`: output, SVG charts, and exit codes."""
 
 import json
 from functools import partial
@@ -10,7 +10,7 @@ from raftsim.cli.main import main
 from raftsim.measure.published.figure16 import FIGURE_16
 
 
-def test_the_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_experiment_is_deterministic_and_writes_svg(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     picture = tmp_path / "curves.svg"
     command = partial(main, ["experiment", "figure16", "-trials=4", "-j=2", "-json", f"-svg={picture}"])
     code = command()
@@ -22,18 +22,18 @@ def test_the_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None
     assert capsys.readouterr().out == first
 
 
-def test_figures_outside_their_bounds_end_the_command_with_1(capsys: pytest.CaptureFixture[str]) -> None:
+def test_out_of_bounds_result_exits_with_1(capsys: pytest.CaptureFixture[str]) -> None:
     """One trial is not enough for a mean within the bounds."""
     assert main(["experiment", "figure16", "-trials=1", "-j=1"]) == 1
     assert "OUTSIDE" in capsys.readouterr().out
 
 
-def test_no_curves_no_picture(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_svg_is_rejected_without_curves(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["experiment", "split-votes", "-trials=1", "-j=1", f"-svg={tmp_path / 'x.svg'}"]) == 2
     assert "no curves" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("words", [["figure17"], ["figure16", "-trials=0"], ["figure16", "-j=0"], []])
-def test_bad_options_are_refused(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
+def test_bad_options_are_rejected(words: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["experiment", *words]) == 2
     assert capsys.readouterr().err

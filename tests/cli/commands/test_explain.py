@@ -21,13 +21,13 @@ def test_key_events(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     first, *lines, last = capsys.readouterr().out.splitlines()
     assert first == f"{CRASH} (seed 5)"
     assert re.fullmatch(r"[\d,]+ events; pass", last)
-    told = [line[19:] for line in lines]
+    events = [line[19:] for line in lines]
     for text in ("is the leader in term 1", "is the leader in term 2", "is killed"):
-        assert sum(text in line for line in told) == 1
-    assert [line for line in told if re.fullmatch(r"n\d commits up to entry 100 as leader in term 2", line)]
+        assert sum(text in line for line in events) == 1
+    assert [line for line in events if re.fullmatch(r"n\d commits up to entry 100 as leader in term 2", line)]
 
 
-def test_the_causes_of_an_event(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_event_causes_are_listed(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     records = [json.loads(line) for line in gzip.decompress(Path(crash).read_bytes()).splitlines()[1:-1]]
     first = next(record for record in records if record["kind"] == REQUEST)["fields"][0]
     answer = next(record for record in records if record["kind"] == OUTCOME and record["fields"][0] == first)
@@ -51,7 +51,7 @@ def test_the_causes_of_an_event(crash: str, capsys: pytest.CaptureFixture[str]) 
     assert seqs == sorted(seqs, reverse=True)
 
 
-def test_an_unknown_event(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_unknown_event_is_rejected(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["explain", crash, "9999999"]) == 2
     assert "event 9999999 not found" in capsys.readouterr().err
     assert main(["explain", crash, "0"]) == 2
@@ -106,7 +106,7 @@ def test_ui_serves_the_timeline():
             address = server.stdout.readline().split()[-1]
             answer = ask(address, "/ui/")
             assert b"The leader n3 stood still" in answer.body
-            assert answer.headers["Content-Security-Policy"] == "frame-ancestors 'none'"  # the page has the rest
+            assert answer.headers["Content-Security-Policy"] == "frame-ancestors 'none'"  # the HTML sets the rest
             assert ask(address, "/ui/", Host="evil.example").status == 421
         finally:
             server.send_signal(signal.SIGINT)

@@ -32,7 +32,7 @@ def test_scenario_is_written_run_and_reported(
     assert "FAIL" in capsys.readouterr().out
 
 
-def test_without_a_violation_nothing_is_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_no_scenario_is_written_without_a_violation(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "found.yaml"
     assert main(["explore", "-terms=1", "-entries=0", "-reachable", f"-scenario={file}"]) == 0
     assert "always             a leader can still be elected" in capsys.readouterr().out

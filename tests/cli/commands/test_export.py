@@ -28,7 +28,7 @@ def test_one_variable_is_exported_as_a_knossos_register(crash: str, capsys: pyte
 
 
 @pytest.mark.parametrize("form", FORMATS)
-def test_an_export_goes_to_the_terminal_or_to_a_file(
+def test_export_writes_to_stdout_or_a_file(
     form: str, crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["export", form, crash]) == 0
@@ -39,7 +39,7 @@ def test_an_export_goes_to_the_terminal_or_to_a_file(
     assert not capsys.readouterr().out
 
 
-def test_an_unknown_format(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_unknown_format_is_rejected(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["export", "pdf", crash]) == 2
     assert f'Unknown format "pdf". Supported formats: {", ".join(FORMATS)}' in capsys.readouterr().err
 

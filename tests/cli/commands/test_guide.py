@@ -30,7 +30,7 @@ OLD_TOPICS = """
 """
 
 
-def test_the_index_has_every_topic_once(capsys: pytest.CaptureFixture[str]) -> None:
+def test_index_lists_every_topic_once(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide"]) == 0
     listed = re.findall(r"^  ([a-z0-9-]+)", capsys.readouterr().out, re.MULTILINE)
     assert sorted(listed) == sorted(TOPICS)
@@ -44,7 +44,7 @@ def test_the_index_has_every_topic_once(capsys: pytest.CaptureFixture[str]) -> N
     ]
 
 
-def test_a_page_is_rendered_as_plain_text() -> None:
+def test_page_is_rendered_as_plain_text() -> None:
     text = """\
 # Turn *it* on
 
@@ -101,7 +101,7 @@ End
 
 
 @pytest.mark.parametrize("topic", TOPICS)
-def test_every_topic_can_be_read(topic: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_every_topic_renders(topic: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", topic]) == 0
     title, line, *rest = capsys.readouterr().out.splitlines()
     assert line == "=" * len(title)
@@ -118,7 +118,7 @@ def shown(words: str, capsys: pytest.CaptureFixture[str]) -> str:
     return out if out.startswith("Pages matching") else out.partition("\n")[0]
 
 
-def test_partial_name_is_enough(capsys: pytest.CaptureFixture[str]) -> None:
+def test_partial_topic_name_matches(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", "lost-quorum"]) == 0
     out = capsys.readouterr().out
     assert out.startswith("Recover from quorum loss\n=")
@@ -182,7 +182,7 @@ def test_topics_from_old_releases_open_a_single_page(topic: str) -> None:
     assert len(manual.search(topic)) == 1
 
 
-def test_a_section_is_shown_alone(capsys: pytest.CaptureFixture[str]) -> None:
+def test_single_section_is_shown(capsys: pytest.CaptureFixture[str]) -> None:
     for words in ("templates", "commands#templates"):
         assert main(["guide", words]) == 0
         out = capsys.readouterr().out
@@ -213,7 +213,7 @@ def test_indented_code_keeps_its_lines() -> None:
     assert markdown_text.render(page, {}, 80) == page
 
 
-def test_a_block_quote_keeps_its_marker_on_every_line() -> None:
+def test_block_quote_keeps_its_marker_on_every_line() -> None:
     page = "> **Careful.** This note is\n> longer than one line.\n"
     assert markdown_text.render(page, {}, 30) == "> Careful. This note is longer\n> than one line.\n"
 
@@ -231,7 +231,7 @@ def test_every_moved_topic_points_to_an_existing_section(old_name: str, referenc
     assert not heading or manual.section(manual.visible_text(TOPICS[page]), heading)
 
 
-def test_the_repair_guide_starts_with_the_repair(capsys: pytest.CaptureFixture[str]) -> None:
+def test_repair_guide_starts_with_the_repair(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", "lost-quorum"]) == 0
     assert "    raftsim cluster node restart NODE" in capsys.readouterr().out.splitlines()[:12]
 

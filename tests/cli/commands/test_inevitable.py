@@ -26,8 +26,8 @@ def test_failure_is_avoidable_until_the_step_that_causes_it(tmp_path: Path, caps
     file = tmp_path / "too-soon.yaml"
     file.write_text(TOO_SOON)
     assert main(["inevitable", str(file), "-seed=3"]) == 0
-    told = [line[17:].lstrip(" 0123456789") for line in capsys.readouterr().out.splitlines()]
-    assert told[1:-1] == [
+    lines = [line[17:].lstrip(" 0123456789") for line in capsys.readouterr().out.splitlines()]
+    assert lines[1:-1] == [
         "all cut links are healed",
         "The run can still pass from here if the remaining steps are skipped.",
         "n1 is killed",

@@ -106,7 +106,7 @@ def test_stdin(crash):
 
 
 @pytest.mark.parametrize("mutant", ["log-without-limit", "command-too-large"])
-def test_a_trace_is_checked_against_the_limits_of_its_run(mutant, tmp_path, capsys):
+def test_trace_is_checked_against_the_limits_of_its_run(mutant, tmp_path, capsys):
     trace = tmp_path / "run.jsonl"
     assert main(["run", str(trap_file(CATALOGUE[mutant])), "-seed=1", f"-mutant={mutant}", f"-trace={trace}"]) == 1
     header, *events, ending = map(json.loads, trace.read_text().splitlines())
@@ -126,7 +126,7 @@ def test_a_trace_is_checked_against_the_limits_of_its_run(mutant, tmp_path, caps
     assert check(old_header, passed) == (0, None, ["bounded queues"])
 
 
-def test_a_header_omits_the_usual_limits_because_earlier_releases_reject_them(crash, capsys):
+def test_header_omits_default_limits_for_compatibility(crash, capsys):
     with open_decompressed(crash) as file:
         assert not json.loads(file.readline()).keys() & {"command_bytes", "pending_requests"}
     assert main(["judge", "-json", crash]) == 0
@@ -145,7 +145,7 @@ def test_a_header_omits_the_usual_limits_because_earlier_releases_reject_them(cr
         ([("write", [1, 2], 0, 1), ("write", [3, 4], 2, 3), ("read", [1, 2], 4, 5)], 0, "assumes -pairs=keys"),
     ],
 )
-def test_a_result_that_depends_on_a_default_has_a_warning(events, code, warning, tmp_path, capsys):
+def test_ambiguous_default_produces_a_warning(events, code, warning, tmp_path, capsys):
     lines = [
         json.dumps({"process": process, "type": kind, "f": function, "value": value, "time": time})
         for process, (function, value, *times) in enumerate(events)
@@ -157,7 +157,7 @@ def test_a_result_that_depends_on_a_default_has_a_warning(events, code, warning,
     assert warning in errors if warning else not errors
 
 
-def test_an_initial_value_of_null_is_nil(tmp_path):
+def test_initial_value_of_null_is_nil(tmp_path):
     (tmp_path / "history.txt").write_text("0 :invoke :read nil\n0 :ok :read nil\n")
     assert main(["judge", "-initial=null", str(tmp_path / "history.txt")]) == 0
 

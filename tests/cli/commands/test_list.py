@@ -1,4 +1,4 @@
-"""`raftsim list` and its stored titles. `python -m tests.cli.commands.test_list` writes them anew."""
+"""`raftsim list` and its stored titles. `python -m tests.cli.commands.test_list` regenerates them."""
 
 from __future__ import annotations
 
@@ -22,12 +22,12 @@ def titles() -> dict[str, object]:
     return {checksum(paths[name]): summarize(name) for name in sorted(paths)}
 
 
-def test_stored_titles_are_those_of_the_files() -> None:
-    """A file that has changed since is read again, so it only costs time."""
+def test_cached_titles_match_the_files() -> None:
+    """A stale entry only costs time, because a changed file is parsed again."""
     stored, found = json.loads(FILE.read_text()), titles()
     same = stored.keys() & found.keys()
     assert {key: stored[key] for key in same} == {key: found[key] for key in same}
-    assert len(same) > len(found) / 2, "python -m tests.cli.commands.test_list writes them anew"
+    assert len(same) > len(found) / 2, "run: python -m tests.cli.commands.test_list"
 
 
 def test_only_changed_scenarios_are_read(
@@ -45,7 +45,7 @@ def test_only_changed_scenarios_are_read(
     assert rows["changed"] == "read" != rows["same"]
 
 
-def test_the_list_describes_each_scenario(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_list_describes_each_scenario(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "scenarios").mkdir()
     (folder / "scenarios" / "bridge.yaml").write_text("name: bridge\nabout: Mine. Yes.\nsteps: [{run: 1s}]\n")
     (folder / "scenarios" / "bad.yaml").write_text("name: bad\n")

@@ -10,7 +10,7 @@ from tests.cli.stub import Stub
 from tests.cli.terminal import run
 
 PATH = "/v1/agent/monitor"
-ODD = "Error monitoring the log: the response doesn't match Nomad's API\n"
+MALFORMED_ERROR = "Error monitoring the log: the response doesn't match Nomad's API\n"
 
 
 def frame(text: bytes) -> str:
@@ -36,9 +36,9 @@ def test_query_parameters(stub: Stub) -> None:
 @pytest.mark.parametrize(
     "body", ["[]", "nothing of the kind", '{"Data":', '{"Data":"x"}', '{"Data":7}', '{"Data":"a' + "a" * (2 << 20)]
 )
-def test_an_answer_without_log_frames_is_an_error(stub: Stub, body: str) -> None:
+def test_malformed_frames_are_an_error(stub: Stub, body: str) -> None:
     stub.on("GET", PATH, body)
-    assert run("monitor", NOMAD_ADDR=stub.address) == (1, "", ODD)
+    assert run("monitor", NOMAD_ADDR=stub.address) == (1, "", MALFORMED_ERROR)
 
 
 def test_errors(stub: Stub) -> None:

@@ -15,7 +15,7 @@ from tests.cli.terminal import run
 ID = "commit-prior-term"
 
 
-def test_all_are_listed_without_being_run() -> None:
+def test_list_shows_every_mutant() -> None:
     done = run("mutants", "-list", "-json")
     assert [row["Mutant"] for row in json.loads(done.out)] == list(CATALOGUE)
 

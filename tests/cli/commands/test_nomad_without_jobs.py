@@ -42,7 +42,7 @@ Modify Index                  = 5
 """
 
 
-def test_the_configuration_of_the_schedulers(stub: Stub) -> None:
+def test_scheduler_get_config(stub: Stub) -> None:
     stub.on("GET", SCHEDULER, {"Index": 5, "SchedulerConfig": CONFIG})
     assert run(*GET_CONFIG, NOMAD_ADDR=stub.address) == (0, SHOWN, "")
     template = "-t={{.SchedulerConfig.SchedulerAlgorithm}}"
@@ -51,7 +51,7 @@ def test_the_configuration_of_the_schedulers(stub: Stub) -> None:
     assert shown == {"Index": 5, "SchedulerConfig": CONFIG, "LastIndex": 0, "RequestTime": 0}
 
 
-def test_a_change_keeps_the_other_settings_and_names_the_index(stub: Stub) -> None:
+def test_scheduler_set_config_merges_and_uses_cas(stub: Stub) -> None:
     stub.on("GET", SCHEDULER, {"Index": 5, "SchedulerConfig": CONFIG})
     stub.on("PUT", SCHEDULER, {"Index": 6, "Updated": True})
     flags = ("-scheduler-algorithm=spread", "-preempt-system-scheduler", "false", "-pause-eval-broker")
@@ -65,11 +65,11 @@ def test_a_change_keeps_the_other_settings_and_names_the_index(stub: Stub) -> No
     }
 
 
-def test_a_change_of_another_version_fails(stub: Stub) -> None:
+def test_scheduler_set_config_fails_on_index_mismatch(stub: Stub) -> None:
     stub.on("GET", SCHEDULER, {"Index": 5, "SchedulerConfig": CONFIG})
     stub.on("PUT", SCHEDULER, {"Index": 6, "Updated": False})
-    said = "Scheduler configuration could not be atomically updated, please try again\n"
-    assert run(*SET_CONFIG, "-check-index=5", NOMAD_ADDR=stub.address) == (1, said, "")
+    expected = "Scheduler configuration could not be atomically updated, please try again\n"
+    assert run(*SET_CONFIG, "-check-index=5", NOMAD_ADDR=stub.address) == (1, expected, "")
     before = len(stub.requests)
     code, _, err = run(*SET_CONFIG, "-check-index=4", NOMAD_ADDR=stub.address)
     assert (code, err) == (1, "Error performing check index set: check-index 4 is not the current index 5\n")
@@ -80,14 +80,14 @@ def test_a_change_of_another_version_fails(stub: Stub) -> None:
     ("command", "path"),
     [(["gc"], "/v1/system/gc"), (["reconcile", "summaries"], "/v1/system/reconcile/summaries")],
 )
-def test_the_upkeep_of_jobs_is_silent(stub: Stub, command: list[str], path: str) -> None:
+def test_system_commands_print_nothing(stub: Stub, command: list[str], path: str) -> None:
     stub.on("PUT", path)
     assert run("system", *command, NOMAD_ADDR=stub.address) == (0, "", "")
     assert stub.asked == [("PUT", path)]
 
 
-def test_there_are_no_jobs(stub: Stub) -> None:
-    """A real Nomad server may have some, so that the command does not speak for it."""
+def test_status_reports_no_jobs(stub: Stub) -> None:
+    """A real Nomad server may have jobs, so the command rejects it."""
     stub.on("GET", "/v1/status/leader", '"127.0.0.1:4647"')
     code, out, err = run("status", NOMAD_ADDR=stub.address)
     assert (code, out) == (0, "No running jobs\n")
@@ -101,9 +101,7 @@ def test_there_are_no_jobs(stub: Stub) -> None:
 @pytest.mark.parametrize(
     "command", [("operator", "raft", "list-peers"), ("operator", "autopilot", "get-config"), GET_CONFIG]
 )
-def test_surplus_arguments_of_commands_that_only_read_are_ignored_as_by_nomad(
-    stub: Stub, command: tuple[str, ...]
-) -> None:
+def test_read_only_commands_ignore_extra_arguments(stub: Stub, command: tuple[str, ...]) -> None:
     stub.on("GET", SCHEDULER, {"Index": 5, "SchedulerConfig": CONFIG})
     stub.on("GET", "/v1/operator/raft/configuration", {"Index": 1, "Servers": []})
     stub.on("GET", "/v1/operator/autopilot/configuration", {"MinQuorum": 0})
@@ -115,7 +113,7 @@ def test_surplus_arguments_of_commands_that_only_read_are_ignored_as_by_nomad(
 
 
 @pytest.mark.parametrize(
-    ("line", "code", "said"),
+    ("line", "code", "expected"),
     [
         ("eval list", 0, "No evals found\n"),
         ("deployment status", 0, "No deployments found\n"),
@@ -133,13 +131,13 @@ def test_surplus_arguments_of_commands_that_only_read_are_ignored_as_by_nomad(
         ("deploy", 127, 'Unknown command "deploy".'),
     ],
 )
-def test_commands_about_what_does_not_exist_say_so(stub: Stub, line: str, code: int, said: str) -> None:
+def test_unsupported_resource_commands(stub: Stub, line: str, code: int, expected: str) -> None:
     stub.on("GET", "/v1/status/leader", '"127.0.0.1:4647"')
     found = run(*line.split(), NOMAD_ADDR=stub.address)
-    assert (found.code, (found.err if code else found.out)[: len(said)]) == (code, said)
+    assert (found.code, (found.err if code else found.out)[: len(expected)]) == (code, expected)
 
 
-def test_a_real_nomad_may_have_what_raftsim_has_not(stub: Stub) -> None:
+def test_job_commands_reject_a_real_nomad_server(stub: Stub) -> None:
     stub.on("GET", "/v1/status/leader", '"127.0.0.1:4647"')
     stub.raftsim = False
     code, out, err = run("job", "status", "-json", f"-address={stub.address}")
@@ -160,7 +158,7 @@ def test_namespaces(stub: Stub) -> None:
     assert json.loads(stub.requests[-1].body) == {"Name": "new", "Description": ""}
 
 
-def test_a_rotation_of_the_root_key(stub: Stub) -> None:
+def test_root_key_rotation(stub: Stub) -> None:
     key = {"KeyID": "8c971cf8-7d04-0f23-c84a-2b3a775ac4d9", "State": "active", "CreateTime": 10**18, "PublishTime": 0}
     stub.on("PUT", "/v1/operator/keyring/rotate?full=false", {"Index": 9, "Key": key})
     rotated = run("operator", "root", "keyring", "rotate", "-now", NOMAD_ADDR=stub.address)
@@ -168,19 +166,19 @@ def test_a_rotation_of_the_root_key(stub: Stub) -> None:
     assert run("operator", "root", "keyring", "rotate", NOMAD_ADDR=stub.address).code == 1
 
 
-def test_certificates_are_checked_with_http_too(stub: Stub) -> None:
+def test_ca_file_is_validated_for_http_addresses(stub: Stub) -> None:
     found = run("server", "members", "-ca-cert=/nowhere.pem", NOMAD_ADDR=stub.address)
     message = "Error initializing client: Error loading CA File: open /nowhere.pem: no such file or directory\n"
     assert found == (1, "", message)
 
 
-def test_keys_that_templates_cannot_use_directly(stub: Stub) -> None:
+def test_var_put_warns_about_template_unsafe_keys(stub: Stub) -> None:
     stub.on("PUT", "/v1/var/a?cas=0", {"Path": "a", "ModifyIndex": 1, "Items": {}})
     err = run("var", "put", "-out=none", "a", "my key=1", "b-c=2", "ok_1=3", NOMAD_ADDR=stub.address).err
     assert err.startswith('Variable Warnings:\n2 warnings:\n\n* "my key" contains characters [" "] that require')
 
 
-def test_root_key_commands_say_that_nothing_is_encrypted(stub: Stub) -> None:
+def test_root_key_commands_warn_that_data_is_unencrypted(stub: Stub) -> None:
     stub.on("PUT", "/v1/operator/keyring/rotate?full=true", {"Index": 9, "Key": {"KeyID": "k", "State": "active"}})
     stub.on("DELETE", "/v1/operator/keyring/key/k?force=true", {"Index": 10})
     for arguments in (("rotate", "-now", "-full"), ("remove", "-force", "k")):

@@ -12,12 +12,12 @@ from tests.cli.terminal import environment, run, run_on_terminal
 from tests.network.helpers import reserved_ports
 
 
-def test_the_body_is_printed_for_any_status(stub: Stub) -> None:
+def test_body_is_printed_for_any_status(stub: Stub) -> None:
     stub.on("GET", "/v1/x", "no newline", status=500)
     assert run("operator", "api", "-X", "GET", "/v1/x", NOMAD_ADDR=stub.address) == (0, "no newline", "")
 
 
-def test_without_a_pipe_the_method_is_get(stub: Stub) -> None:
+def test_method_defaults_to_get_without_piped_input(stub: Stub) -> None:
     stub.on("GET", "/v1/x", "found")
     assert run_on_terminal("operator", "api", "v1/x", NOMAD_ADDR=stub.address) == (0, "found")
     assert stub.asked == [("GET", "/v1/x")]
@@ -95,7 +95,7 @@ def test_query_does_not_need_to_be_encoded(stub: Stub, typed: str, sent: str) ->
     ],
     ids=str,
 )
-def test_the_curl_command_sends_the_same_request(stub: Stub, options: list[str], variables: dict[str, str]) -> None:
+def test_curl_command_sends_the_same_request(stub: Stub, options: list[str], variables: dict[str, str]) -> None:
     host = stub.address.removeprefix("http://")
     stub.on("PUT", "/v1/x", "done")
     given = {"NOMAD_ADDR": stub.address, **{name: value.format(host=host) for name, value in variables.items()}}
@@ -181,7 +181,7 @@ def test_errors(stub: Stub, args: list[str], message: str) -> None:
     assert stub.asked == []
 
 
-def test_no_server_at_the_address() -> None:
+def test_connection_refused() -> None:
     with reserved_ports(1) as [closed]:
         address = f"http://127.0.0.1:{closed}"
         code, out, err = run("operator", "api", "-X=GET", "/v1/x", NOMAD_ADDR=address)

@@ -1,4 +1,4 @@
-"""`raftsim operator autopilot` against a scripted server: the texts, the streams, the exit codes."""
+"""`raftsim operator autopilot` against a scripted server: messages, output streams, and exit codes."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def server(number: int, **other: Any) -> dict[str, Any]:
     }
 
 
-WELL = {
+HEALTHY = {
     "FailureTolerance": 0,
     "Healthy": True,
     "Leader": "id4",
@@ -77,7 +77,7 @@ id5  <none>     127.0.0.1:4657  alive       1.0      false   true   true     45.
 """  # noqa: E501, W291
 
 
-def test_the_configuration_in_eight_lines(stub: Stub) -> None:
+def test_get_config(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, CONFIG)
     assert run(*COMMAND, "get-config", NOMAD_ADDR=stub.address) == (0, SHOWN, "")
     code, out, err = run(*COMMAND, "get-config", "-json", "-stale", NOMAD_ADDR=stub.address)
@@ -119,26 +119,26 @@ def test_set_config_sends_the_changed_keys_with_the_index(
     assert json.loads(stub.requests[-1].body) == {**CONFIG, **changed}
 
 
-def test_a_concurrent_change_is_a_conflict(stub: Stub) -> None:
+def test_concurrent_change_is_a_conflict(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, CONFIG)
     stub.on("PUT", CONFIGURATION, "false")
     again = "Configuration could not be atomically updated, please try again\n"
     assert run(*COMMAND, "set-config", "-min-quorum=3", NOMAD_ADDR=stub.address) == (1, again, "")
 
 
-def test_errors_of_set_config(stub: Stub) -> None:
+def test_set_config_errors(stub: Stub) -> None:
     failed = "Unexpected response code: 500 (No cluster leader)\n"
     stub.on("GET", CONFIGURATION, "No cluster leader", status=500)
     change = (*COMMAND, "set-config", "-last-contact-threshold=5")
-    told = f"Error querying for Autopilot configuration: {failed}"
-    assert run(*change, NOMAD_ADDR=stub.address) == (1, "", told)
+    expected = f"Error querying for Autopilot configuration: {failed}"
+    assert run(*change, NOMAD_ADDR=stub.address) == (1, "", expected)
     stub.on("GET", CONFIGURATION, {})
-    told = "Error querying for Autopilot configuration: the response doesn't match Nomad's API\n"
-    assert run(*change, NOMAD_ADDR=stub.address) == (1, "", told)
+    expected = "Error querying for Autopilot configuration: the response doesn't match Nomad's API\n"
+    assert run(*change, NOMAD_ADDR=stub.address) == (1, "", expected)
     stub.on("GET", CONFIGURATION, CONFIG)
     stub.on("PUT", CONFIGURATION, "No cluster leader", status=500)
-    told = f"Error setting Autopilot configuration: {failed}"
-    assert run(*change, NOMAD_ADDR=stub.address) == (1, "", told)
+    expected = f"Error setting Autopilot configuration: {failed}"
+    assert run(*change, NOMAD_ADDR=stub.address) == (1, "", expected)
 
 
 @pytest.mark.parametrize("flag", ["-min-quorum=-1", "-max-trailing-logs=many", "-cleanup-dead-servers=perhaps"])
@@ -149,14 +149,14 @@ def test_invalid_values_are_not_sent(stub: Stub, flag: str) -> None:
     assert stub.requests == []
 
 
-def test_health_is_a_table(stub: Stub) -> None:
-    stub.on("GET", HEALTH, WELL)
+def test_health_output(stub: Stub) -> None:
+    stub.on("GET", HEALTH, HEALTHY)
     assert run(*COMMAND, "health", NOMAD_ADDR=stub.address) == (0, TABLE, "")
     code, out, _ = run(*COMMAND, "health", "-json", NOMAD_ADDR=stub.address)
-    assert (code, json.loads(out)) == (0, WELL)
+    assert (code, json.loads(out)) == (0, HEALTHY)
 
 
-def test_an_unhealthy_cluster_is_an_error(stub: Stub) -> None:
+def test_unhealthy_cluster_is_an_error(stub: Stub) -> None:
     stub.on("GET", HEALTH, '{"Healthy":false}', status=429)
     error = f'{QUERY_FAILED}429 ({{"Healthy":false}})\n'
     assert run(*COMMAND, "health", NOMAD_ADDR=stub.address) == (1, "", error)

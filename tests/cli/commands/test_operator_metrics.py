@@ -6,7 +6,7 @@ from tests.cli.stub import Stub
 from tests.cli.terminal import run
 
 
-def test_metrics_are_printed_as_the_server_sends_them(stub: Stub) -> None:
+def test_metrics_are_printed_verbatim(stub: Stub) -> None:
     stub.on("GET", "/v1/metrics", '{"Gauges":[]}')
     stub.on("GET", "/v1/metrics?format=prometheus", "# HELP a a\na 1.0\n")
     command = ("operator", "metrics")

@@ -55,7 +55,7 @@ def test_peers_as_json(stub: Stub, dash: str) -> None:
     assert out == json.dumps(REPLY, indent=4) + "\n"
 
 
-def test_peers_through_a_template(stub: Stub) -> None:
+def test_list_peers_with_a_template(stub: Stub) -> None:
     stub.on("GET", CONFIGURATION, REPLY)
     leader = "{{range .Servers}}{{if .Leader}}{{.Address}}{{end}}{{end}}"
     assert run("operator", "raft", "list-peers", f"-t={leader}", NOMAD_ADDR=stub.address) == (0, "127.0.0.1:4647\n", "")
@@ -72,7 +72,7 @@ def test_peers_through_a_template(stub: Stub) -> None:
         (["-t={{.}}", "-json"], "-json and -t can't be used together"),
     ],
 )
-def test_a_bad_template_is_an_error(stub: Stub, flags: list[str], message: str) -> None:
+def test_bad_template_is_an_error(stub: Stub, flags: list[str], message: str) -> None:
     stub.on("GET", CONFIGURATION, REPLY)
     error = f"Error formatting the data: {message}\n"
     assert run("operator", "raft", "list-peers", *flags, NOMAD_ADDR=stub.address) == (1, "", error)
@@ -110,7 +110,7 @@ def test_proxy_receives_credentials(stub: Stub, login: str, in_address: str, exp
     assert [request.headers["Authorization"] for request in stub.requests] == [expected]
 
 
-def test_a_server_behind_a_unix_socket(socket_directory: Path) -> None:
+def test_unix_socket_address(socket_directory: Path) -> None:
     path = socket_directory / "api.sock"
     address = f"unix://{path}"
     refused = run("operator", "raft", "list-peers", NOMAD_ADDR=address)
@@ -148,7 +148,7 @@ def test_empty_configuration_prints_only_the_header(stub: Stub) -> None:
         (200, '{"Servers": [1]}', "the response doesn't match Nomad's API"),
     ],
 )
-def test_an_error_is_one_line_on_stderr(stub: Stub, status: int, body: str, error: str) -> None:
+def test_error_is_one_line_on_stderr(stub: Stub, status: int, body: str, error: str) -> None:
     stub.on("GET", CONFIGURATION, body, status)
     code, out, err = run("operator", "raft", "list-peers", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
@@ -165,13 +165,13 @@ def test_an_error_is_one_line_on_stderr(stub: Stub, status: int, body: str, erro
         (["-peer-address=127.0.0.1:4667"], "address=127.0.0.1%3A4667", 'Removed peer with address "127.0.0.1:4667"\n'),
     ],
 )
-def test_a_peer_is_removed(stub: Stub, flags: list[str], target: str, text: str) -> None:
+def test_remove_peer(stub: Stub, flags: list[str], target: str, text: str) -> None:
     stub.on("DELETE", PEER)
     assert run("operator", "raft", "remove-peer", *flags, NOMAD_ADDR=stub.address) == (0, text, "")
     assert stub.asked == [("DELETE", f"{PEER}?{target}")]
 
 
-def test_a_removal_by_address_in_raft_protocol_3(stub: Stub) -> None:
+def test_remove_peer_by_address_in_raft_protocol_3(stub: Stub) -> None:
     """The server requires the ID, so the command looks it up."""
     stub.on("DELETE", f"{PEER}?address=127.0.0.1%3A4647", "not supported in the current raft protocol version", 400)
     stub.on("GET", CONFIGURATION, {"Index": 1, "Servers": [{"ID": "a-b", "Address": "127.0.0.1:4647"}]})
@@ -183,7 +183,7 @@ def test_a_removal_by_address_in_raft_protocol_3(stub: Stub) -> None:
     assert 'no server has the address "127.0.0.1:4647"' in run(*args, NOMAD_ADDR=stub.address).err
 
 
-def test_a_removal_as_json(stub: Stub) -> None:
+def test_remove_peer_json_output(stub: Stub) -> None:
     stub.on("DELETE", PEER)
     _, out, _ = run("operator", "raft", "remove-peer", "-peer-id=x", "-json", NOMAD_ADDR=stub.address)
     assert json.loads(out) == {"Removed": {"ID": "x"}}
@@ -212,7 +212,7 @@ def test_exactly_one_peer_option_is_required(stub: Stub, flags: list[str], error
     assert not stub.requests
 
 
-def test_a_server_that_is_not_raftsim_is_never_changed(stub: Stub) -> None:
+def test_remove_peer_rejects_a_real_nomad_server(stub: Stub) -> None:
     stub.raftsim = False
     stub.on("DELETE", PEER)
     stub.on("GET", CONFIGURATION, REPLY)
@@ -223,7 +223,7 @@ def test_a_server_that_is_not_raftsim_is_never_changed(stub: Stub) -> None:
     assert run("operator", "raft", "list-peers", NOMAD_ADDR=stub.address).code == 0
 
 
-def test_a_real_nomad_is_changed_when_that_is_allowed(stub: Stub) -> None:
+def test_allow_real_nomad_permits_remove_peer(stub: Stub) -> None:
     stub.raftsim = False
     stub.on("DELETE", PEER)
     args = ("operator", "raft", "remove-peer", "-peer-id=x", "-allow-real-nomad")
@@ -255,7 +255,7 @@ SERVERS = [
 
 
 @pytest.mark.parametrize(
-    ("words", "change", "told"),
+    ("words", "change", "expected_output"),
     [
         (
             ("add-peer", f"-peer-address={ADDRESS}"),
@@ -279,13 +279,15 @@ SERVERS = [
         ),
     ],
 )
-def test_one_change(stub: Stub, words: tuple[str, ...], change: dict[str, str], told: str) -> None:
+def test_add_promote_and_demote_peer(
+    stub: Stub, words: tuple[str, ...], change: dict[str, str], expected_output: str
+) -> None:
     stub.on("PUT", MEMBERS_PATH)
-    assert run(*PREFIX, *words, NOMAD_ADDR=stub.address) == (0, told, "")
+    assert run(*PREFIX, *words, NOMAD_ADDR=stub.address) == (0, expected_output, "")
     assert json.loads(stub.requests[-1].body) == {"changes": [change]}
 
 
-def test_several_are_replaced_in_one_step(stub: Stub) -> None:
+def test_replace_peers_sends_one_request(stub: Stub) -> None:
     stub.on("GET", MEMBERS_PATH, {"servers": SERVERS})
     stub.on("PUT", MEMBERS_PATH)
     words = ("replace-peers", "-old=n2", "-old=n3.global", f"-new={ADDRESS}")
@@ -304,7 +306,7 @@ def test_several_are_replaced_in_one_step(stub: Stub) -> None:
 
 
 @pytest.mark.parametrize(
-    ("words", "told"),
+    ("words", "expected_output"),
     [
         (("add-peer",), "Error adding peer: an address is required for the peer to add\n"),
         (("promote-peer",), "Error promoting peer: an address or id is required for the peer\n"),
@@ -312,22 +314,22 @@ def test_several_are_replaced_in_one_step(stub: Stub) -> None:
         (("replace-peers",), "Error replacing peers: specify the peers to replace with -old and -new\n"),
     ],
 )
-def test_invalid_arguments_are_not_sent(stub: Stub, words: tuple[str, ...], told: str) -> None:
-    assert run(*PREFIX, *words, NOMAD_ADDR=stub.address) == (1, "", told)
+def test_invalid_arguments_are_not_sent(stub: Stub, words: tuple[str, ...], expected_output: str) -> None:
+    assert run(*PREFIX, *words, NOMAD_ADDR=stub.address) == (1, "", expected_output)
     assert stub.requests == []
 
 
 def test_only_members_can_be_replaced(stub: Stub) -> None:
     stub.on("GET", MEMBERS_PATH, {"servers": SERVERS})
-    told = 'Error replacing peers: "n9" doesn\'t match exactly one member\n'
-    assert run(*PREFIX, "replace-peers", "-old=n9", NOMAD_ADDR=stub.address) == (1, "", told)
+    expected_output = 'Error replacing peers: "n9" doesn\'t match exactly one member\n'
+    assert run(*PREFIX, "replace-peers", "-old=n9", NOMAD_ADDR=stub.address) == (1, "", expected_output)
 
 
 def test_lagging_server_is_rejected_with_a_reason(stub: Stub) -> None:
     why = f"request rejected, nothing was changed: {ADDRESS} is 30 entries behind, and its last contact was 0.010 s ago"
     stub.on("PUT", MEMBERS_PATH, why, status=500)
-    told = f"Error promoting peer: Unexpected response code: 500 ({why})\n"
-    assert run(*PREFIX, "promote-peer", f"-peer-id={ADDRESS}", NOMAD_ADDR=stub.address) == (1, "", told)
+    expected_output = f"Error promoting peer: Unexpected response code: 500 ({why})\n"
+    assert run(*PREFIX, "promote-peer", f"-peer-id={ADDRESS}", NOMAD_ADDR=stub.address) == (1, "", expected_output)
 
 
 # compaction
@@ -349,13 +351,13 @@ trailing_bytes              99
 """
 
 
-def test_without_options_the_policy_is_shown(stub: Stub) -> None:
+def test_compaction_shows_the_policy(stub: Stub) -> None:
     stub.on("GET", COMPACTION_PATH, POLICY)
     assert run(*COMMAND, NOMAD_ADDR=stub.address) == (0, SHOWN, "")
     assert stub.asked == [("GET", COMPACTION_PATH)]
 
 
-def test_specified_options_are_changed(stub: Stub) -> None:
+def test_compaction_updates_only_the_given_options(stub: Stub) -> None:
     stub.on("PUT", COMPACTION_PATH, POLICY)
     code, out, err = run(*COMMAND, "-threshold-entries=100", "-trailing-entries=0", "-json", NOMAD_ADDR=stub.address)
     assert (code, json.loads(out), err) == (0, POLICY, "")
@@ -370,7 +372,9 @@ def test_invalid_numbers_are_not_sent(stub: Stub, word: str) -> None:
     assert stub.requests == []
 
 
-def test_server_error(stub: Stub) -> None:
+def test_compaction_server_error(stub: Stub) -> None:
     stub.on("PUT", COMPACTION_PATH, "trailing_entries must be between 0 and 9", status=400)
-    told = "Error changing the policy: Unexpected response code: 400 (trailing_entries must be between 0 and 9)\n"
-    assert run(*COMMAND, "-trailing-entries=99", NOMAD_ADDR=stub.address) == (1, "", told)
+    expected_output = (
+        "Error changing the policy: Unexpected response code: 400 (trailing_entries must be between 0 and 9)\n"
+    )
+    assert run(*COMMAND, "-trailing-entries=99", NOMAD_ADDR=stub.address) == (1, "", expected_output)

@@ -82,7 +82,7 @@ def test_info_accepts_the_data_server_or_raft_directory(tmp_path: Path, shown: A
 
 
 @pytest.mark.parametrize("name", ["info", "logs", "state"])
-def test_a_directory_without_raft_data(tmp_path: Path, shown: Any, name: str) -> None:
+def test_directory_without_raft_data(tmp_path: Path, shown: Any, name: str) -> None:
     for path in (tmp_path, tmp_path / "missing"):
         assert shown(name, path) == (1, "", f"no raft store (raft.db or wal/) found in {path}\n")
     for paths in ([], [tmp_path, tmp_path]):
@@ -164,7 +164,7 @@ def test_unreadable_entries_are_warnings_at_the_end(tmp_path: Path, shown: Any) 
     assert "MessagePack" in err
 
 
-def test_a_joint_configuration_and_a_non_voter(tmp_path: Path, shown: Any) -> None:
+def test_logs_show_joint_configuration_and_non_voter(tmp_path: Path, shown: Any) -> None:
     joint = enter_joint(of(A, B), [Change("remove", B), Change("voter", C, C), Change("learner", "d", "d:1")])
     fill(tmp_path, [Entry(1, CONFIG, joint)], of(A, B))
     body = json.loads(shown("logs", tmp_path)[1].splitlines()[1])["Body"]
@@ -205,7 +205,7 @@ def test_state_starts_from_a_snapshot(tmp_path: Path, shown: Any, *, sessions: b
     assert json.loads(shown("state", "-last-index=5", tmp_path)[1])["Variables"] == expected
 
 
-def test_an_operators_restore_is_in_the_state(tmp_path: Path, shown: Any) -> None:
+def test_state_includes_a_snapshot_restore(tmp_path: Path, shown: Any) -> None:
     machine = standard_machine()
     machine.apply(1, put_command("default", "back", {"a": "1"}, None, 5))
     requests, entries = restore_steps(machine.snapshot(), saved_index=900), list(LOG)
@@ -225,7 +225,7 @@ def test_an_operators_restore_is_in_the_state(tmp_path: Path, shown: Any) -> Non
     assert "back" not in out
 
 
-def test_state_at_an_index_that_was_compacted(tmp_path: Path, shown: Any) -> None:
+def test_state_at_a_compacted_index_fails(tmp_path: Path, shown: Any) -> None:
     data = DataDir.open(tmp_path / "server", cluster_id="c1", server_id=A)
     data.save_snapshot(SnapshotMeta(50, 1, of(A), 1), Sessions(Variables()).snapshot())
     data.append([Write(1, HardState(1, A))])
@@ -239,7 +239,7 @@ def test_state_at_an_index_that_was_compacted(tmp_path: Path, shown: Any) -> Non
 # peers-json
 
 
-def test_peers_of_a_stopped_server(tmp_path: Path, shown: Any) -> None:
+def test_peers_json_from_a_data_directory(tmp_path: Path, shown: Any) -> None:
     fill(tmp_path, [Entry(1, CONFIG, of(A, C))])
     assert shown("peers-json", f"-data-dir={tmp_path}") == (0, f'[\n  "{A}",\n  "{C}"\n]\n', "")
 
@@ -269,7 +269,7 @@ def test_non_voter_is_omitted_from_a_list_of_addresses(tmp_path: Path, shown: An
     assert f"omitted {B}" in err
 
 
-def test_peers_of_a_running_server(stub: Stub, shown: Any) -> None:
+def test_peers_json_from_a_running_server(stub: Stub, shown: Any) -> None:
     servers = [{"ID": ID_A, "Address": A, "Voter": True}, {"ID": ID_B, "Address": B, "Voter": False}]
     stub.on("GET", "/v1/operator/raft/configuration", {"Servers": servers})
     code, out, err = shown("peers-json", f"-address={stub.address}")
@@ -279,7 +279,7 @@ def test_peers_of_a_running_server(stub: Stub, shown: Any) -> None:
 
 
 @pytest.mark.live
-def test_the_data_of_a_running_server(tmp_path: Path) -> None:
+def test_data_directory_is_readable_while_the_server_runs(tmp_path: Path) -> None:
     args = ("agent", "-dev", f"-data-dir={tmp_path}", "-http-port=0", "-rpc-port=0")
     with running(*args) as agent:
         agent.wait_for("agent started!")

@@ -53,7 +53,7 @@ def test_save(stub: Stub, here: Path, digest: str) -> None:
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address) == (1, "", exists)
 
 
-def test_a_name_with_the_time_in_it(stub: Stub, here: Path) -> None:
+def test_save_defaults_to_a_timestamped_filename(stub: Stub, here: Path) -> None:
     stub.on("GET", PATH, SAVED, Digest=DIGEST)
     code, out, _ = run("operator", "snapshot", "save", NOMAD_ADDR=stub.address)
     [path] = here.iterdir()
@@ -71,7 +71,7 @@ def test_a_name_with_the_time_in_it(stub: Stub, here: Path) -> None:
         ("md5=AAAA", "unsupported checksum format"),
     ],
 )
-def test_a_file_with_a_wrong_digest_is_not_kept(stub: Stub, here: Path, digest: str, problem: str) -> None:
+def test_save_discards_the_file_on_digest_mismatch(stub: Stub, here: Path, digest: str, problem: str) -> None:
     stub.on("GET", PATH, SAVED, Digest=digest)
     error = f"Failed to get snapshot file: {problem}\n"
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
@@ -86,7 +86,7 @@ def test_a_file_with_a_wrong_digest_is_not_kept(stub: Stub, here: Path, digest: 
     ],
     ids=["from a restarted 0.3.0 server", "no archive"],
 )
-def test_a_useless_file_is_not_kept(stub: Stub, here: Path, body: bytes, problem: str) -> None:
+def test_save_discards_an_empty_or_invalid_snapshot(stub: Stub, here: Path, body: bytes, problem: str) -> None:
     stub.on("GET", PATH, body, Digest="sha-256=" + base64.b64encode(sha256(body).digest()).decode())
     code, _, error = run("operator", "snapshot", "save", "-stale", "it.snap", NOMAD_ADDR=stub.address)
     assert code == 1
@@ -94,7 +94,7 @@ def test_a_useless_file_is_not_kept(stub: Stub, here: Path, body: bytes, problem
     assert list(here.iterdir()) == []
 
 
-def test_an_error_leaves_no_file(stub: Stub, here: Path) -> None:
+def test_error_leaves_no_file(stub: Stub, here: Path) -> None:
     stub.on("GET", PATH, "No path to region", status=500)
     error = "Failed to get snapshot file: Unexpected response code: 500 (No path to region)\n"
     assert run("operator", "snapshot", "save", "it.snap", NOMAD_ADDR=stub.address) == (1, "", error)
@@ -161,7 +161,7 @@ NONE = "open none.snap: no such file or directory"
         ("redact", ["none.snap"], f"Error opening snapshot file: {NONE}"),
     ],
 )
-def test_wrong_usage(command: str, args: list[str], error: str) -> None:
+def test_usage_errors(command: str, args: list[str], error: str) -> None:
     code, out, said = run("operator", "snapshot", command, *args)
     assert (code, out, said.splitlines()[0]) == (1, "", error)
 
@@ -242,7 +242,7 @@ def test_redact(here: Path) -> None:
     assert document["SnapshotMeta"]["Version"] == VERSION
 
 
-def test_save_without_secrets(stub: Stub, here: Path) -> None:
+def test_save_leaves_no_file_if_redaction_fails(stub: Stub, here: Path) -> None:
     stub.on("GET", PATH, SAVED, Digest=DIGEST)
     code, out, err = run("operator", "snapshot", "save", "-redact", "it.snap", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
@@ -250,7 +250,7 @@ def test_save_without_secrets(stub: Stub, here: Path) -> None:
     assert list(here.iterdir()) == []
 
 
-def test_a_failed_redaction_leaves_the_file_unchanged(here: Path) -> None:
+def test_failed_redaction_leaves_the_file_unchanged(here: Path) -> None:
     data = archive(b"another program's")
     (here / "it.snap").write_bytes(data)
     code, _, error = run("operator", "snapshot", "redact", "it.snap")
@@ -258,7 +258,7 @@ def test_a_failed_redaction_leaves_the_file_unchanged(here: Path) -> None:
     assert [path.read_bytes() for path in here.iterdir()] == [data]
 
 
-def test_an_archive_of_another_program(here: Path) -> None:
+def test_foreign_archive_supports_inspect_but_not_state(here: Path) -> None:
     (here / "it.snap").write_bytes(archive(b"another program's"))
     out = run("operator", "snapshot", "inspect", "it.snap")[1]
     assert "State  1      17 B\n" in out
@@ -279,7 +279,7 @@ def test_an_archive_of_another_program(here: Path) -> None:
     ],
     ids=["empty", "cut", "nothing in it"],  # names for the cases, whose bytes contain a time
 )
-def test_a_damaged_file(here: Path, data: bytes, problem: str) -> None:
+def test_corrupt_archive_is_rejected(here: Path, data: bytes, problem: str) -> None:
     (here / "it.snap").write_bytes(data)
     expected = (1, "", f"Error inspecting snapshot: {problem}\n")
     assert run("operator", "snapshot", "inspect", "it.snap") == expected

@@ -57,17 +57,17 @@ def test_unsafe_plan(mine: str, tmp_path: Path, capsys: Capture) -> None:
         ("4. promote n6", "tolerates 1", True),
     ]
     times = [step["time_s"] for step in planned["steps"]]
-    assert times == sorted(set(times))  # each step has a moment of its own
+    assert times == sorted(set(times))  # each step has a distinct time
     assert [(step["step"], step["status"]) for step in failure["steps"]] == [("stop n2, n1 fails", "writes stop")]
     assert (order["safe"], [step["safe"] for step in order["steps"]]) == (True, [True] * 5)
 
 
-def test_the_safe_order_is_safe(mine: str, capsys: Capture) -> None:
+def test_suggested_order_is_safe(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=add n6; promote n6; remove n2; stop n2", "-seeds=2", "-j=2"]) == 0
     assert capsys.readouterr().out.startswith("SAFE:")
 
 
-def test_a_suggestion_with_more_servers(mine: str, capsys: Capture) -> None:
+def test_suggest_adds_servers(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2; start n2", "-seeds=1", "-suggest"]) == 1
     out = capsys.readouterr().out
     assert "\n    add n4; promote n4; add n5" in out
@@ -92,7 +92,7 @@ def test_rejected_steps_show_the_cluster_response(mine: str, tmp_path: Path, cap
     assert risk.startswith("If n1 fails right after step 1, writes stop")
 
 
-def test_json_and_the_steps_of_a_file(mine: str, tmp_path: Path, capsys: Capture) -> None:
+def test_json_output_for_steps_from_a_file(mine: str, tmp_path: Path, capsys: Capture) -> None:
     out = tmp_path / "shortest.yaml"
     Path(mine).write_text(f"{Path(mine).read_text()}  - put: 3\n  - stop: n3\n")
     assert main(["plan", mine, "-json", "-seeds=1", f"-out={out}"]) == 1
@@ -106,7 +106,7 @@ def test_json_and_the_steps_of_a_file(mine: str, tmp_path: Path, capsys: Capture
     assert "put: 3" not in out.read_text()
 
 
-def test_a_cluster_without_a_majority(mine: str, tmp_path: Path, capsys: Capture) -> None:
+def test_cluster_without_quorum_is_an_outage(mine: str, tmp_path: Path, capsys: Capture) -> None:
     Path(mine).write_text(
         "name: mine\ncluster: {nodes: [{id: n1}, {id: n2, up: false}, {id: n3, up: false}]}\nsteps: [{start: n3}]\n"
     )
@@ -120,7 +120,7 @@ def test_a_cluster_without_a_majority(mine: str, tmp_path: Path, capsys: Capture
     assert replay(out.splitlines()) == 1
 
 
-def test_servers_are_up_after_a_lost_quorum(mine: str, capsys: Capture) -> None:
+def test_running_servers_are_reported_after_quorum_loss(mine: str, capsys: Capture) -> None:
     nodes = "[{id: a}, {id: b}, {id: c, up: false}, {id: d, up: false}]"
     Path(mine).write_text(f"name: mine\ncluster: {{nodes: {nodes}}}\nsteps: [{{start: c}}]\n")
     assert main(["plan", mine, "-json", "-seeds=1", "-j=1"]) == 1
@@ -153,7 +153,7 @@ def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys
     assert result["assumed_outcome"] == "safe"
 
 
-def test_running_nomad_server_leaves(mine: str, capsys: Capture) -> None:
+def test_running_nomad_server_must_leave_instead_of_being_removed(mine: str, capsys: Capture) -> None:
     Path(mine).write_text("name: mine\ncluster: {nodes: 3, product: nomad}\nsteps: [{run: 1s}]\n")
     assert main(["plan", mine, "-seeds=1", "-j=1", "-runbook", "-do=add n4; promote n4; remove n3; stop n3"]) == 1
     out = capsys.readouterr().out
@@ -205,7 +205,7 @@ def test_verdict_is_printed_without_a_state_directory(
 
 
 @pytest.mark.parametrize("option", ["-out=week.yaml", "-report=week.html"])
-def test_the_plan_is_not_overwritten(mine: str, monkeypatch: pytest.MonkeyPatch, capsys: Capture, option: str) -> None:
+def test_plan_is_not_overwritten(mine: str, monkeypatch: pytest.MonkeyPatch, capsys: Capture, option: str) -> None:
     monkeypatch.chdir(Path(mine).parent)
     file = Path("week.yaml" if "out" in option else "week.json")
     file.write_text(Path(mine).read_text())
@@ -249,7 +249,7 @@ def test_repeated_do_flags_are_honored(mine: str, capsys: Capture) -> None:
     assert "OUTAGE: writes stop at step 2 (stop n3)" in capsys.readouterr().out
 
 
-def test_the_replay_shows_the_outage_rather_than_an_earlier_risk(mine: str, capsys: Capture) -> None:
+def test_replay_shows_the_outage_rather_than_an_earlier_risk(mine: str, capsys: Capture) -> None:
     assert main(["plan", mine, "-do=stop n2; stop n3; start n2; start n3", "-seeds=1", "-j=1", "-json"]) == 1
     result = json.loads(capsys.readouterr().out)
     assert (result["outcome"], result["step"], result["worst_step"]) == ("outage", 1, 2)

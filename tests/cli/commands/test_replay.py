@@ -16,7 +16,7 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
 
 
-def test_replay_needs_no_scenario_file(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_replay_works_without_the_scenario_file(crash: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["replay", crash]) == 0
     assert re.fullmatch(r"SAME    leader-crash \(seed 5\): pass, digest [0-9a-f]{32}\n", capsys.readouterr().out)
 

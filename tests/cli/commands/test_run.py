@@ -30,7 +30,7 @@ SIMULATED = "name: simulated\nsettings: {stickiness: false}\ndisks: {save: [1s, 
 
 @pytest.fixture
 def files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A folder with scenarios below the working directory."""
+    """Create a scenarios directory in the working directory."""
     folder = tmp_path / "scenarios"
     folder.mkdir()
     for text in (PASSES, VIOLATED, VACUOUS, SIMULATED):
@@ -79,7 +79,7 @@ def test_json_output(capsys: pytest.CaptureFixture[str]) -> None:
         (["passes", "nonexistent"], 2),
     ],
 )
-def test_the_exit_code_is_that_of_the_worst_verdict(
+def test_exit_code_reflects_the_worst_verdict(
     names: list[str], code: int, files: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert files.is_dir()
@@ -88,7 +88,7 @@ def test_the_exit_code_is_that_of_the_worst_verdict(
     assert out.count("Replay: ") == (0 if code == 2 else len(names))
 
 
-def test_the_account_of_a_run(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_text_output(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["run", "violated", "-seed=5"]) == 1
     out, err = capsys.readouterr()
     lines = out.splitlines()
@@ -106,7 +106,7 @@ def test_the_account_of_a_run(files: Path, capsys: pytest.CaptureFixture[str]) -
 
 
 @pytest.mark.parametrize("name", ["my run (1).yaml", "it's & that.yaml"])
-def test_a_run_can_be_repeated_by_its_last_line(name: str, files: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_replay_command_is_shell_quoted(name: str, files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (files / name).write_text("name: a\nsteps:\n  - until: {leader: one}\n")
     for command in (["run", "-seed=5"], ["show", "-seed=5"]):
         assert main([*command, f"{files}/{name}"]) == 0
@@ -114,7 +114,7 @@ def test_a_run_can_be_repeated_by_its_last_line(name: str, files: Path, capsys: 
         assert shlex.split(again) == ["raftsim", "run", f"{files}/{name}", "-seed=5"]
 
 
-def test_all_scenarios_run_in_parallel_with_short_output(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_parallel_runs_match_individual_runs(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """The files hide the bundled scenarios of the same names, so that only they are run."""
     own = sorted(path.stem for path in files.glob("*.yaml"))
     assert main(["run", *own, "-seed=5", "-json"]) == 1
@@ -126,7 +126,7 @@ def test_all_scenarios_run_in_parallel_with_short_output(files: Path, capsys: py
         assert {**alone, "wall_s": 0} == {**reports[name], "wall_s": 0}
 
 
-def test_all_means_the_listed_scenarios(
+def test_run_all_runs_every_listed_scenario(
     files: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(library, "bundled_directory", lambda _: files / "none")
@@ -155,7 +155,7 @@ def test_junit_output(files: Path) -> None:
     assert "Replay: raftsim run scenarios/violated.yaml -seed=5" in (suite[1][0].text or "")
 
 
-def test_a_run_that_is_stopped_proves_nothing(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_run_stopped_by_until_is_inconclusive(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert files.is_dir()
     assert main(["run", "simulated", "-seed=5", "-until=300ms"]) == 3
     lines = capsys.readouterr().out.splitlines()
@@ -165,7 +165,7 @@ def test_a_run_that_is_stopped_proves_nothing(files: Path, capsys: pytest.Captur
     assert main(["run", "simulated", "-seed=5", "-until=1m"]) == 0
 
 
-def test_virtual_time_at_the_speed_of_the_clock(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_speed_and_watch_pace_the_run_without_changing_it(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Neither the speed nor the display changes the run."""
     assert files.is_dir()
     reports = {}
@@ -189,7 +189,7 @@ def test_watch_view_in_a_terminal() -> None:
     assert "\nPASS  " in pictures[-1]
 
 
-def test_a_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     seeds = set()
     for _ in range(2):
         assert main(["run", f"{files}/passes.yaml", "-json"]) == 0
@@ -221,7 +221,7 @@ def test_a_random_seed_is_printed(files: Path, capsys: pytest.CaptureFixture[str
         ),
     ],
 )
-def test_invalid_arguments_are_refused_before_any_run(
+def test_invalid_arguments_are_rejected_before_any_run(
     args: list[str], message: str, files: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["run", *args]) == 2
@@ -232,7 +232,7 @@ def test_invalid_arguments_are_refused_before_any_run(
 
 
 # A file among the temporary files, or a line of the output, at which the signal is sent.
-MOMENTS = {
+TRIGGERS = {
     "a directory": "raftsim-run-*",
     "a configuration": "raftsim-run-*/cluster/n1/agent.json",
     "a process": "raftsim-run-*/cluster/n1/pid",
@@ -243,13 +243,11 @@ MOMENTS = {
 
 @pytest.mark.live
 @pytest.mark.parametrize(
-    ("moment", "number"),
-    [*((moment, signal.SIGINT) for moment in MOMENTS), ("a process", signal.SIGTERM), ("a run", signal.SIGKILL)],
+    ("trigger", "number"),
+    [*((trigger, signal.SIGINT) for trigger in TRIGGERS), ("a process", signal.SIGTERM), ("a run", signal.SIGKILL)],
 )
 @pytest.mark.linux
-def test_a_live_run_leaves_nothing_behind_whenever_it_is_stopped(
-    moment: str, number: signal.Signals, tmp_path: Path
-) -> None:
+def test_interrupted_live_run_cleans_up(trigger: str, number: signal.Signals, tmp_path: Path) -> None:
     scenario = tmp_path / "long.yaml"
     scenario.write_text(
         "name: long\ncluster: {nodes: 1}\nclients: [{name: app}]\nsteps:\n  - until: {leader: one}\n"
@@ -260,8 +258,8 @@ def test_a_live_run_leaves_nothing_behind_whenever_it_is_stopped(
     with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout is not None
-            if MOMENTS[moment]:
-                wait_for(lambda: list(tmp_path.glob(MOMENTS[moment])))
+            if TRIGGERS[trigger]:
+                wait_for(lambda: list(tmp_path.glob(TRIGGERS[trigger])))
             else:
                 assert any(line.endswith("run 3600 s\n") for line in process.stdout)
             process.send_signal(number)
@@ -292,7 +290,7 @@ def wait_for(condition: Callable[[], object]) -> None:
         time.sleep(0.002)
 
 
-def test_a_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_trace_does_not_change_the_run(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["run", CRASH, "-seed=5", "-json"]) == 0
     report = json.loads(capsys.readouterr().out)
     ending = json.loads(gzip.decompress(Path(crash).read_bytes()).splitlines()[-1])

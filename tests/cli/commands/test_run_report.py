@@ -25,7 +25,7 @@ def work(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-def test_a_page_and_its_data(work: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_report_writes_html_and_json(work: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["run", "passes.yaml", "-seed=5", "-report=run.html"]) == 0
     assert capsys.readouterr().out.splitlines()[-2:] == [
         "Replay: raftsim run passes.yaml -seed=5",
@@ -43,7 +43,7 @@ def test_a_page_and_its_data(work: Path, capsys: pytest.CaptureFixture[str]) -> 
     assert sorted(path.name for path in work.iterdir()) == ["passes.yaml", "run.html", "run.json"]
 
 
-def test_several_runs_with_a_planted_bug(work: Path) -> None:
+def test_report_covers_multiple_runs_with_a_mutant(work: Path) -> None:
     """The runs use other processes, and only these have the bug."""
     files = [f"{SCENARIOS}/figure-8.yaml", "passes.yaml"]
     assert main(["run", *files, "-seed=17", "-mutant=commit-prior-term", "-report=run.html", "-json"]) == 1
@@ -55,8 +55,8 @@ def test_several_runs_with_a_planted_bug(work: Path) -> None:
 
 
 @pytest.mark.live
-def test_a_report_on_real_servers(work: Path) -> None:
-    """No trace has all events of real servers: the page shows the steps and the observations."""
+def test_live_run_report(work: Path) -> None:
+    """Live runs have no trace, so the report shows only steps and observations."""
     assert main(["run", "passes.yaml", "-live", "-slack=10", "-report=run.html"]) == 0
     (run,) = json.loads((work / "run.json").read_text())["runs"]
     assert run["trace"] is None
@@ -65,7 +65,7 @@ def test_a_report_on_real_servers(work: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("wish", "message"),
+    ("option", "message"),
     [
         ("-report=run.txt", "-report: the filename must end in .html, got 'run.txt'"),
         ("-report=nowhere/run.html", "-report: can't write nowhere/run.html: the directory nowhere doesn't exist"),
@@ -73,18 +73,18 @@ def test_a_report_on_real_servers(work: Path) -> None:
         ("-junit=folder.html", "-junit: can't write folder.html: it's a directory"),
     ],
 )
-def test_reports_that_cannot_be_written(
-    wish: str, message: str, work: Path, capsys: pytest.CaptureFixture[str]
+def test_unwritable_report_path_is_rejected(
+    option: str, message: str, work: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """The command fails before any run."""
     (work / "folder.html").mkdir()
-    assert main(["run", "passes.yaml", wish]) == 2
+    assert main(["run", "passes.yaml", option]) == 2
     out, err = capsys.readouterr()
     assert message in err
     assert not out
 
 
-def test_the_summary_counts_an_outage_after_the_last_event(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_summary_counts_an_outage_after_the_last_event(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     scenario = tmp_path / "stop.yaml"
     scenario.write_text(
         "name: stop\ncluster: {nodes: 3, election: [5s, 10s]}\nsettings: {fast_failover: false}\n"

@@ -8,7 +8,7 @@ from raftsim.cli.main import main
 from raftsim.scenario.library import names
 
 
-def test_a_new_scenario_passes(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_new_scenario_passes(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["new", "my-outage"]) == 0
     assert "raftsim run my-outage.yaml" in capsys.readouterr().out
     assert main(["check", "my-outage.yaml"]) == 0
@@ -41,7 +41,7 @@ def test_check_reports_every_error_with_its_location(folder: Path, capsys: pytes
     assert places[3:] == ["3 errors, see 'raftsim guide scenario-language' for the syntax"]
 
 
-def test_a_scenario_is_drawn(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_show_draws_a_timeline(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "cut.yaml").write_text(
         "name: cut\nsteps:\n  - until: {leader: one}  # soon\n  - isolate: leader\n  - run: 4s\n  - heal: all\n"
         "  - crash: n1\n  - run: 4s\n"
@@ -58,7 +58,7 @@ def test_a_scenario_is_drawn(folder: Path, capsys: pytest.CaptureFixture[str]) -
     assert lines[-1] == "Replay: raftsim run cut.yaml -seed=3"
 
 
-def test_run_that_fails_immediately_is_still_drawn(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_show_handles_an_immediate_failure(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "short.py").write_text("def scenario(c):\n    c.fly()\n")
     assert main(["check", "short.py"]) == 0
     assert "ok, Python" in capsys.readouterr().out

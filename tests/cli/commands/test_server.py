@@ -1,4 +1,4 @@
-"""`raftsim server members` and `agent-info` against a scripted server: the texts, the streams, the exit codes."""
+"""`raftsim server members` and `agent-info` against a scripted server: messages, streams, and exit codes."""
 
 from __future__ import annotations
 
@@ -58,13 +58,13 @@ def test_members_are_listed_by_region_datacenter_and_name(stub: Stub) -> None:
 
 
 @pytest.mark.parametrize("flag", ["-verbose", "--verbose", "-detailed"])
-def test_the_verbose_form_has_protocol_and_tags(stub: Stub, flag: str) -> None:
+def test_verbose_members_include_protocol_and_tags(stub: Stub, flag: str) -> None:
     stub.on("GET", MEMBERS, ALONE)
     stub.on("GET", LEADER, '"127.0.0.1:4647"')
     assert run("server", "members", flag, NOMAD_ADDR=stub.address) == (0, VERBOSE, "")
 
 
-def test_members_as_json_are_a_sorted_list_and_tell_the_leader(stub: Stub) -> None:
+def test_members_json_is_sorted_and_marks_the_leader(stub: Stub) -> None:
     stub.on("GET", MEMBERS, REPLY)
     stub.on("GET", LEADER, '"[::1]:4657"')
     code, out, err = run("server", "members", "-json", NOMAD_ADDR=stub.address)
@@ -78,14 +78,14 @@ def test_members_as_json_are_a_sorted_list_and_tell_the_leader(stub: Stub) -> No
     ]
 
 
-def test_members_as_json_need_no_leader(stub: Stub) -> None:
+def test_members_json_works_without_a_leader(stub: Stub) -> None:
     stub.on("GET", MEMBERS, ALONE)
     stub.on("GET", LEADER, "No cluster leader", 500)
     only = member("n1.global", 4647, Leader="false")
     assert run("server", "members", "-json", NOMAD_ADDR=stub.address) == (0, json.dumps([only], indent=4) + "\n", "")
 
 
-def test_without_a_leader_members_are_shown_and_the_command_fails(stub: Stub) -> None:
+def test_members_prints_the_table_and_fails_without_a_leader(stub: Stub) -> None:
     stub.on("GET", MEMBERS, REPLY)
     stub.on("GET", LEADER, "No cluster leader", 500)
     code, out, err = run("server", "members", NOMAD_ADDR=stub.address)
@@ -111,7 +111,7 @@ def test_without_a_leader_members_are_shown_and_the_command_fails(stub: Stub) ->
         (200, '{"Members": [{"Tags": 1}], "stats": {"raft": 1}}', "the response doesn't match Nomad's API"),
     ],
 )
-def test_an_error_is_one_line_on_stderr(
+def test_error_is_one_line_on_stderr(
     stub: Stub, command: tuple[str, ...], path: str, prefix: str, status: int, body: str, error: str
 ) -> None:
     stub.on("GET", path, body, status)
@@ -119,7 +119,7 @@ def test_an_error_is_one_line_on_stderr(
 
 
 @pytest.mark.parametrize("command", [("server", "members"), ("agent-info",)])
-def test_there_are_no_arguments(command: tuple[str, ...]) -> None:
+def test_extra_arguments_are_rejected(command: tuple[str, ...]) -> None:
     code, out, err = run(*command, "extra")
     assert (code, out) == (1, "")
     assert err.startswith("This command takes no arguments\n")
@@ -128,7 +128,7 @@ def test_there_are_no_arguments(command: tuple[str, ...]) -> None:
 INFO = {"config": {}, "stats": {"raft": {"term": "3", "applied_index": "16"}, "nomad": {"server": "true"}}}
 
 
-def test_agent_info_is_sorted_blocks(stub: Stub) -> None:
+def test_agent_info_is_sorted(stub: Stub) -> None:
     stub.on("GET", SELF, INFO)
     expected = "nomad\n  server = true\nraft\n  applied_index = 16\n  term = 3\n"
     assert run("agent-info", NOMAD_ADDR=stub.address) == (0, expected, "")
@@ -143,16 +143,16 @@ def joined(count: int, error: str = "", warning: str = "") -> dict[str, Any]:
     return {"error": error, "num_joined": count, "warning": warning}
 
 
-def test_join_says_how_many_servers_were_met(stub: Stub) -> None:
+def test_join_reports_the_server_count(stub: Stub) -> None:
     stub.on("PUT", JOIN, joined(2))
     assert run("server", "join", "a:1", "b:2", NOMAD_ADDR=stub.address) == (0, "Joined 2 servers successfully\n", "")
     assert stub.asked[-1] == ("PUT", f"{JOIN}?address=a%3A1&address=b%3A2")
     stub.on("PUT", JOIN, joined(1, warning="beware"))
-    said = "Joined 1 servers successfully but got warning: beware\n"
-    assert run("server", "join", "a:1", NOMAD_ADDR=stub.address) == (0, said, "")
+    message = "Joined 1 servers successfully but got warning: beware\n"
+    assert run("server", "join", "a:1", NOMAD_ADDR=stub.address) == (0, message, "")
 
 
-def test_errors_of_join(stub: Stub) -> None:
+def test_join_errors(stub: Stub) -> None:
     stub.on("PUT", JOIN, joined(0, "1 error occurred:\n\t* failed to reach a:1\n\n"))
     code, out, err = run("server", "join", "a:1", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
@@ -171,7 +171,7 @@ def test_force_leave_is_silent(stub: Stub) -> None:
     assert (code, err.splitlines()[0]) == (1, "This command takes one argument: <node>")
 
 
-def test_a_force_leave_that_failed(stub: Stub) -> None:
+def test_force_leave_error(stub: Stub) -> None:
     stub.on("PUT", FORCE_LEAVE, "timed out broadcasting node removal", status=500)
-    said = "Error force-leaving server n1: Unexpected response code: 500 (timed out broadcasting node removal)\n"
-    assert run("server", "force-leave", "n1", NOMAD_ADDR=stub.address) == (1, "", said)
+    message = "Error force-leaving server n1: Unexpected response code: 500 (timed out broadcasting node removal)\n"
+    assert run("server", "force-leave", "n1", NOMAD_ADDR=stub.address) == (1, "", message)

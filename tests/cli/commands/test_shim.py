@@ -33,11 +33,11 @@ def test_shim_reports_a_version_and_runs_commands(nomad: str) -> None:
 
 
 def test_shim_only_overwrites_its_own_file(nomad: str, tmp_path: Path) -> None:
-    folder = Path(nomad).parent
-    assert run("shim", str(folder)).code == 0
-    assert [path.name for path in folder.iterdir()] == ["nomad"]
+    directory = Path(nomad).parent
+    assert run("shim", str(directory)).code == 0
+    assert [path.name for path in directory.iterdir()] == ["nomad"]
     Path(nomad).write_text("#!/bin/sh\necho real\n")
-    code, out, err = run("shim", str(folder))
+    code, out, err = run("shim", str(directory))
     assert (code, out) == (1, "")
     assert f"{nomad} already exists" in err
     assert "real" in Path(nomad).read_text()
@@ -73,9 +73,9 @@ def test_agent_starts_the_way_test_suites_expect(nomad: str, tmp_path: Path) -> 
             assert (server["RaftProtocol"], len(server["ID"])) == ("3", 36)
         finally:
             agent.send_signal(signal.SIGINT)
-        said, _ = agent.communicate(timeout=PATIENCE_S)
+        output, _ = agent.communicate(timeout=PATIENCE_S)
     assert agent.returncode == 1  # like Nomad, unless leave_on_interrupt is set
-    assert "of_the_future: unknown key" in said
+    assert "of_the_future: unknown key" in output
 
 
 def _serves(port: int) -> bool:

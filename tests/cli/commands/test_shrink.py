@@ -20,7 +20,7 @@ Patch = pytest.MonkeyPatch
 MUTANT = "count-own-unsynced"
 TOO_MUCH = """
 name: too-much
-about: A new leader is there at once, or so we hope.
+about: A new leader is expected immediately.
 steps:
   - until: {leader: one}
     within: 5s
@@ -69,7 +69,7 @@ def test_written_file_fails_the_same_check(file: Path, capsys: pytest.CaptureFix
     assert summary.startswith("SHRUNK  from 3 steps to 3 in ")
 
 
-def test_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_output(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["shrink", file.name, "-seed=3", "-json"]) == 0
     found = json.loads(capsys.readouterr().out)
     text = found.pop("scenario")
@@ -89,7 +89,7 @@ def test_as_json(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     }
 
 
-def test_the_same_input_gives_the_same_file_in_any_process(file: Path) -> None:
+def test_shrink_is_deterministic_across_processes(file: Path) -> None:
     texts = []
     for hash_seed in ("1", "2"):
         command = [sys.executable, "-m", "raftsim", "shrink", file.name, "-seed=3", "-budget=12"]
@@ -99,7 +99,7 @@ def test_the_same_input_gives_the_same_file_in_any_process(file: Path) -> None:
     assert texts[0] == texts[1]
 
 
-def test_the_best_result_is_written_when_the_budget_is_spent_or_at_ctrl_c(
+def test_partial_result_is_written_on_budget_exhaustion_or_ctrl_c(
     file: Path, monkeypatch: Patch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["shrink", file.name, "-seed=3", "-budget=2", "-o", "some.yaml"]) == 0
@@ -159,7 +159,7 @@ def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: 
         (["swarm", "-seed=0", "-storm=1s"], 3, "swarm: seed 0 doesn't cause a violation"),
     ],
 )
-def test_a_run_that_cannot_be_shrunk(
+def test_shrink_errors(
     args: list[str], code: int, message: str, file: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     file.with_name("well.yaml").write_text("name: well\nsteps:\n  - until: {leader: one}\n")

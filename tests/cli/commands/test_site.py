@@ -1,4 +1,4 @@
-"""`raftsim site`. tests/web/browser/test_site.py looks at the page."""
+"""`raftsim site`. tests/web/browser/test_site.py checks the generated site in a browser."""
 
 from __future__ import annotations
 
@@ -17,19 +17,19 @@ RUN = "lectures/election"
 
 @pytest.fixture(autouse=True)
 def _one_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Playing all of them takes many seconds."""
+    """Limit the site to one scenario, because running them all is slow."""
     monkeypatch.setattr(tour_runs, "run_names", lambda: [RUN])
 
 
-def files(folder: Path) -> dict[str, bytes]:
-    return {str(path.relative_to(folder)): path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+def files(directory: Path) -> dict[str, bytes]:
+    return {str(path.relative_to(directory)): path.read_bytes() for path in directory.rglob("*") if path.is_file()}
 
 
-def test_a_site_is_written_and_replaced(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    folder = tmp_path / "new" / "my site"
-    assert main(["site", str(folder)]) == 0
-    assert f"python3 -m http.server 0 -b 127.0.0.1 -d '{folder}'" in capsys.readouterr().out
-    first = files(folder)
+def test_site_is_written_and_replaced(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    directory = tmp_path / "new" / "my site"
+    assert main(["site", str(directory)]) == 0
+    assert f"python3 -m http.server 0 -b 127.0.0.1 -d '{directory}'" in capsys.readouterr().out
+    first = files(directory)
     assert {*first} == {"SHA256SUMS", "icon.svg", "index.html", "page.css", "page.js", f"tour/{RUN}.jsonl.gz"}
     assert gzip.decompress(first[f"tour/{RUN}.jsonl.gz"]) == play_tour.play(RUN)
     assert str(Path.cwd()).encode() not in gzip.decompress(first[f"tour/{RUN}.jsonl.gz"])
@@ -37,15 +37,15 @@ def test_a_site_is_written_and_replaced(tmp_path: Path, capsys: pytest.CaptureFi
         f"{hashlib.sha256(content).hexdigest()}  {name}" for name, content in first.items() if name != "SHA256SUMS"
     ]
     assert sorted(first["SHA256SUMS"].decode().splitlines()) == sorted(checksums)  # the format of `sha256sum --check`
-    (folder / ".git").mkdir()
-    (folder / ".git" / "HEAD").write_text("main")
-    (folder / ".nojekyll").touch()
-    (folder / "page.css").unlink()
-    assert main(["site", str(folder)]) == 0
-    assert files(folder) == {**first, ".git/HEAD": b"main", ".nojekyll": b""}
+    (directory / ".git").mkdir()
+    (directory / ".git" / "HEAD").write_text("main")
+    (directory / ".nojekyll").touch()
+    (directory / "page.css").unlink()
+    assert main(["site", str(directory)]) == 0
+    assert files(directory) == {**first, ".git/HEAD": b"main", ".nojekyll": b""}
 
 
-def test_files_of_an_earlier_release_are_removed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stale_files_are_removed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tour_runs, "run_names", lambda: [RUN, "lectures/reads"])
     assert main(["site", str(tmp_path)]) == 0
     monkeypatch.setattr(tour_runs, "run_names", lambda: [RUN])
@@ -53,7 +53,7 @@ def test_files_of_an_earlier_release_are_removed(tmp_path: Path, monkeypatch: py
     assert [name for name in files(tmp_path) if name.startswith("tour/")] == [f"tour/{RUN}.jsonl.gz"]
 
 
-def test_files_of_the_user_are_kept(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_user_files_are_preserved(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["site", str(tmp_path)]) == 0
     index = tmp_path / "index.html"
     index.write_text(index.read_text().replace("raftsim", "our course"))
@@ -67,7 +67,7 @@ def test_files_of_the_user_are_kept(tmp_path: Path, capsys: pytest.CaptureFixtur
     assert main(["site", str(tmp_path)]) == 0
 
 
-def test_a_folder_that_cannot_be_written(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_unwritable_directory_is_rejected(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "file").touch()
     for path in (tmp_path / "file", tmp_path / "file" / "site"):
         assert main(["site", str(path)]) == 2

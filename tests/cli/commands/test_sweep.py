@@ -17,7 +17,7 @@ from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
 from tests.cli.terminal import CRASH as SCENARIO
 
 VACUOUS_SCENARIO = """
-name: nobody-there
+name: double-crash
 steps:
   - crash: n1
   - crash: n1
@@ -31,7 +31,7 @@ def home(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "home"
 
 
-def test_a_sweep_that_passes(home: Path, capsys: Capture) -> None:
+def test_passing_sweep(home: Path, capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=0..4", "-j=2"]) == 0
     out = capsys.readouterr().out
     assert "PASS  leader-crash: 5 of 5 seeds passed, 0 failed, 0 vacuous" in out
@@ -48,7 +48,7 @@ def test_json(capsys: Capture) -> None:
     assert set(found["seen"]).isdisjoint(found["never_seen"])
 
 
-def test_one_seed_of_the_swarm_prints_its_random_choices(capsys: Capture) -> None:
+def test_single_swarm_seed_prints_its_random_choices(capsys: Capture) -> None:
     assert main(["sweep", "swarm", "-seeds=9..9", "-j=1"]) == 0
     out = capsys.readouterr().out
     drawn = next(line for line in out.splitlines() if line.startswith("Random choices: "))
@@ -56,14 +56,14 @@ def test_one_seed_of_the_swarm_prints_its_random_choices(capsys: Capture) -> Non
     assert "Digest: " in out
 
 
-def test_a_single_number_selects_one_seed(capsys: Capture) -> None:
+def test_single_number_selects_one_seed(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=3", "-j=1", "-json"]) == 0
     out, err = capsys.readouterr()
     assert json.loads(out)["seeds"] == [3, 3]
     assert "-seeds=0..2" in err
 
 
-def test_failures_have_a_command_to_replay_them(tmp_path: Path, capsys: Capture) -> None:
+def test_failures_include_a_replay_command(tmp_path: Path, capsys: Capture) -> None:
     arguments = [
         "-executor=tests.bughunt.sweep.planted:clumsy",
         f"-dir={tmp_path / 'x'}",
@@ -80,8 +80,8 @@ def test_failures_have_a_command_to_replay_them(tmp_path: Path, capsys: Capture)
     assert (suite.get("tests"), suite.get("failures"), len(suite)) == ("3", "3", 3)
 
 
-def test_a_report_of_failures(tmp_path: Path, capsys: Capture) -> None:
-    """With a report of the smallest seed beside it."""
+def test_report_links_to_the_first_failing_seed(tmp_path: Path, capsys: Capture) -> None:
+    """The lowest failing seed gets a separate report."""
     scenario, page = tmp_path / "too-much.yaml", tmp_path / "sweep.html"
     scenario.write_text("name: too-much\nsteps:\n  - until: {leader: one}\nexpect: {voters: 4}\n")
     assert main(["sweep", str(scenario), "-seeds=5..7", "-j=1", f"-report={page}"]) == 1
@@ -93,10 +93,10 @@ def test_a_report_of_failures(tmp_path: Path, capsys: Capture) -> None:
     assert (run["facts"]["verdict"], run["facts"]["replay"]) == ("violated", f"raftsim run {scenario} -seed=5")
 
 
-def test_a_report_of_the_swarm(tmp_path: Path) -> None:
+def test_swarm_report(tmp_path: Path) -> None:
     """The test reports a seed as if it had failed."""
     subject, tally = Swarm(0.5), Tally()
-    tally.add(Result(3, FAILED, "liveness", "nobody leads"))
+    tally.add(Result(3, FAILED, "liveness", "no leader"))
     sweep_report.write_sweep_report(
         str(tmp_path / "sweep.html"), subject, sweep_output.plain(subject, range(3, 4), tally, 1.0)
     )
@@ -107,12 +107,12 @@ def test_a_report_of_the_swarm(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("keep", "files"), [("all", 2), ("failures", 0), ("none", 0)])
-def test_the_option_keep(keep: str, files: int, tmp_path: Path) -> None:
+def test_keep_option(keep: str, files: int, tmp_path: Path) -> None:
     assert main(["sweep", SCENARIO, "-seeds=0..1", "-j=1", f"-keep={keep}", f"-dir={tmp_path}"]) == 0
     assert len(list(tmp_path.glob("seed-*.json"))) == files
 
 
-def test_an_interrupted_sweep_prints_its_results_and_can_be_resumed(capsys: Capture) -> None:
+def test_interrupted_sweep_prints_its_results_and_can_be_resumed(capsys: Capture) -> None:
     words = ["sweep", SCENARIO, "-seeds=0..6"]
     assert main([*words, "-executor=tests.bughunt.sweep.planted:interrupted"]) == 130
     out = capsys.readouterr().out
@@ -129,7 +129,7 @@ def test_an_interrupted_sweep_prints_its_results_and_can_be_resumed(capsys: Capt
     }
 
 
-def test_nothing_to_resume(capsys: Capture) -> None:
+def test_resume_requires_a_matching_sweep(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-resume"]) == 2
     assert "nothing to resume" in capsys.readouterr().err
     assert main(["sweep", SCENARIO, "-seeds=1", "-j=1"]) == 0
@@ -138,13 +138,13 @@ def test_nothing_to_resume(capsys: Capture) -> None:
     assert "fields: seeds" in capsys.readouterr().err
 
 
-def test_workers_that_die(capsys: Capture) -> None:
+def test_worker_crash_exits_with_4(capsys: Capture) -> None:
     assert main(["sweep", SCENARIO, "-seeds=0..3", "-executor=tests.bughunt.sweep.planted:dying"]) == 4
     assert "the workers failed" in capsys.readouterr().err
 
 
-def test_a_vacuous_scenario(tmp_path: Path, capsys: Capture) -> None:
-    file = tmp_path / "nobody-there.yaml"
+def test_vacuous_scenario_exits_with_3(tmp_path: Path, capsys: Capture) -> None:
+    file = tmp_path / "double-crash.yaml"
     file.write_text(VACUOUS_SCENARIO)
     assert main(["sweep", str(file), "-seeds=0..2", "-j=1"]) == 3
     assert "VACUOUS  3 seeds: vacuous: crash #: # was already down" in capsys.readouterr().out
@@ -182,13 +182,13 @@ def test_junit_escapes_any_text() -> None:
     assert CRASH.replay(7) == "raftsim run leader-crash.yaml -seed=7"
 
 
-def test_a_folder_that_cannot_be_written(tmp_path: Path, capsys: Capture) -> None:
+def test_unwritable_directory_is_rejected(tmp_path: Path, capsys: Capture) -> None:
     (tmp_path / "file").touch()
     assert main(["sweep", "leader-crash", "-seeds=1", f"-dir={tmp_path}/file/sweep"]) == 2
     assert "Use -dir" in capsys.readouterr().err
 
 
-def test_a_long_sweep_suggests_compiling_once(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
+def test_long_sweep_suggests_compiling_once(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
     monkeypatch.delenv("NOMAD_CLI_SHOW_HINTS", raising=False)
     monkeypatch.setattr("raftsim.cli.compiled_form._ESTIMATE_AFTER_S", 0.0)
     monkeypatch.setattr("raftsim.cli.compiled_form._BUILD_S", 1e-9)

@@ -50,7 +50,7 @@ def test_template_does_not_overwrite_a_file(tmp_path, capsys) -> None:
     assert mine.read_text() == "# done"
 
 
-def test_the_command_explains_the_shortest_run(tmp_path) -> None:
+def test_command_explains_the_shortest_run(tmp_path) -> None:
     (tmp_path / "boss.py").write_text(SOURCE)
     arguments = ("test", "boss.py:Boss", "-j=1", "-trace=run.jsonl", "-json")
     home = {**os.environ, "RAFTSIM_HOME": str(tmp_path / "home")}

@@ -23,19 +23,19 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-class Said:
+class TlsCommand:
     def __init__(self, capsys: pytest.CaptureFixture[str]) -> None:
         self._capsys = capsys
 
     def __call__(self, line: str) -> tuple[int, str, str]:
         code = main(["tls", *line.split()])
-        said = self._capsys.readouterr()
-        return code, said.out, said.err
+        captured = self._capsys.readouterr()
+        return code, captured.out, captured.err
 
 
 @pytest.fixture
-def tls(capsys: pytest.CaptureFixture[str]) -> Said:
-    return Said(capsys)
+def tls(capsys: pytest.CaptureFixture[str]) -> TlsCommand:
+    return TlsCommand(capsys)
 
 
 def lines(*texts: str) -> str:
@@ -48,7 +48,7 @@ def rows(shown: tuple[int, str, str]) -> dict[str, str]:
     return dict(re.split(r"  +", line, maxsplit=1) for line in out.splitlines())
 
 
-def test_files_and_output_match_nomad(tls: Said, here: Path) -> None:
+def test_files_and_output_match_nomad(tls: TlsCommand, here: Path) -> None:
     assert tls("ca create") == (
         0,
         "==> CA certificate saved to: nomad-agent-ca.pem\n==> CA certificate key saved to: nomad-agent-ca-key.pem\n",
@@ -88,7 +88,7 @@ def test_files_and_output_match_nomad(tls: Said, here: Path) -> None:
     assert {mode for name, mode in modes.items() if "-key" in name} == {0o600}
 
 
-def test_contents_of_the_certificates(tls: Said) -> None:
+def test_certificate_fields(tls: TlsCommand) -> None:
     tls("ca create -common-name=Ours -country=FI -organization=Us -days=10")
     ca = rows(tls("ca info nomad-agent-ca.pem"))
     assert list(ca) == ["Serial Number", "Issuer CN", "Common Name", "Expiry Date", "Permitted DNS Domains"]
@@ -111,7 +111,7 @@ def test_contents_of_the_certificates(tls: Said) -> None:
     assert cli["Issuer CN"] == "Ours"
 
 
-def test_region_comes_from_the_environment(tls: Said, here: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_region_comes_from_the_environment(tls: TlsCommand, here: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NOMAD_REGION", "us")
     tls("ca create")
     tls("cert create -server")
@@ -120,7 +120,7 @@ def test_region_comes_from_the_environment(tls: Said, here: Path, monkeypatch: p
     assert (here / "eu-server-nomad.pem").exists()
 
 
-def test_ca_with_name_constraints(tls: Said) -> None:
+def test_ca_with_name_constraints(tls: TlsCommand) -> None:
     assert tls("ca create -name-constraint -domain=example.com -additional-domain=example.org")[0] == 0
     ca = rows(tls("ca info example.com-agent-ca.pem"))
     assert ca["Permitted DNS Domains"] == "[example.com localhost nomad example.org]"
@@ -132,7 +132,7 @@ def test_ca_with_name_constraints(tls: Said) -> None:
     assert "sign for example.net" in err
 
 
-def test_openssl_agrees(tls: Said) -> None:
+def test_certificates_pass_a_strict_tls_handshake(tls: TlsCommand) -> None:
     tls("ca create")
     tls("cert create -server")
     context = client_context(
@@ -154,7 +154,7 @@ def test_openssl_agrees(tls: Said) -> None:
             sides.append(side)
 
 
-def test_nothing_is_overwritten(tls: Said, here: Path) -> None:
+def test_existing_files_are_not_overwritten(tls: TlsCommand, here: Path) -> None:
     tls("ca create")
     before = (here / "nomad-agent-ca.pem").read_bytes()
     assert tls("ca create") == (1, "", "CA certificate file 'nomad-agent-ca.pem' already exists\n")
@@ -188,7 +188,7 @@ def test_nothing_is_overwritten(tls: Said, here: Path) -> None:
         ("cert info /dev/null", "Error reading certificate file: no valid PEM certificate found"),
     ],
 )
-def test_invalid_arguments(tls: Said, here: Path, line: str, error: str) -> None:
+def test_invalid_arguments(tls: TlsCommand, here: Path, line: str, error: str) -> None:
     code, out, err = tls(line)
     assert (code, out) == (1, "")
     assert err.startswith(error)
@@ -211,7 +211,7 @@ def test_invalid_arguments(tls: Said, here: Path, line: str, error: str) -> None
         ),
     ],
 )
-def test_names_that_the_authority_may_not_sign(tls: Said, here: Path, line: str, error: str) -> None:
+def test_cert_create_rejects_invalid_names_and_ca_files(tls: TlsCommand, here: Path, line: str, error: str) -> None:
     tls("ca create")
     tls("cert create -cli")
     code, out, err = tls(line)
@@ -220,7 +220,7 @@ def test_names_that_the_authority_may_not_sign(tls: Said, here: Path, line: str,
     assert not (here / "global-server-nomad.pem").exists()
 
 
-def test_missing_library_error_mentions_the_extra(tls: Said, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_library_error_mentions_the_extra(tls: TlsCommand, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "raftsim.network.tls.certificates", None)
     monkeypatch.delattr("raftsim.network.tls.certificates", raising=False)
     code, out, err = tls("ca create")

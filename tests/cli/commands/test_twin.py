@@ -47,7 +47,7 @@ def test_only_get_requests_are_sent_and_the_token_is_not_saved(stub: Stub, tmp_p
     assert "already exists" in capsys.readouterr().err
 
 
-def test_cluster_without_a_leader_is_queried_again(stub: Stub, capsys: Capture) -> None:
+def test_leaderless_cluster_is_queried_with_stale(stub: Stub, capsys: Capture) -> None:
     stub.on("GET", "/v1/catalog/datacenters", ["rome"])
     stub.on("GET", CONFIGURATION, "No cluster leader", status=500)
     stub.on("GET", f"{CONFIGURATION}?stale=true", samples.CONSUL_CONFIGURATION)
@@ -158,7 +158,7 @@ def test_empty_file_is_an_error_only_if_it_is_the_only_input(tmp_path: Path, cap
     assert f"Warning: {alarms} is empty." in capsys.readouterr().err
 
 
-def test_plan_cannot_tell_without_a_member_list(tmp_path: Path, capsys: Capture) -> None:
+def test_plan_is_inconclusive_without_a_member_list(tmp_path: Path, capsys: Capture) -> None:
     members, file = tmp_path / "members.txt", tmp_path / "mine.yaml"
     members.write_text(samples.NOMAD_MEMBERS.replace("failed", "alive "))
     assert main(["twin", str(members), f"-out={file}"]) == 0

@@ -93,16 +93,16 @@ def test_put_checks_the_index_unless_forced(stub: Stub, flags: list[str], query:
     assert stub.asked == [("PUT", f"{PATH}{query}")]
 
 
-def test_put_on_a_terminal_says_what_it_did(stub: Stub) -> None:
+def test_put_prints_a_confirmation_on_a_terminal(stub: Stub) -> None:
     stub.on("PUT", PATH, VARIABLE)
     args = ("var", "put", "app/config", "color=blue")
-    said = 'Created variable "app/config" with modify index 7\n'
-    assert run_on_terminal(*args, NOMAD_ADDR=stub.address) == (0, said)
+    message = 'Created variable "app/config" with modify index 7\n'
+    assert run_on_terminal(*args, NOMAD_ADDR=stub.address) == (0, message)
     assert run_on_terminal(*args, "-out=table", NOMAD_ADDR=stub.address) == (0, TABLE)
-    assert run(*args, "-out=none", NOMAD_ADDR=stub.address).out == said
+    assert run(*args, "-out=none", NOMAD_ADDR=stub.address).out == message
 
 
-def test_put_takes_values_from_files_and_from_standard_input(stub: Stub, tmp_path: Path) -> None:
+def test_put_reads_values_from_files_and_stdin(stub: Stub, tmp_path: Path) -> None:
     stub.on("PUT", PATH, VARIABLE)
     (tmp_path / "cert").write_text("line\nline\n")
     pairs = (f"cert=@{tmp_path}/cert", "key=-", r"user=\@me", "url=a=b")
@@ -129,12 +129,12 @@ def test_put_rejects_bad_pairs(stub: Stub, pairs: list[str], error: str) -> None
     assert not stub.requests
 
 
-def test_put_needs_data() -> None:
+def test_put_requires_data() -> None:
     failed = (1, "", "Must supply data\nFor additional help try 'raftsim var put -help'\n")
     assert run("var", "put", "app/config") == failed
 
 
-def test_a_conflict_is_explained(stub: Stub) -> None:
+def test_conflict_is_explained(stub: Stub) -> None:
     stub.on("PUT", PATH, CHANGED, 409)
     code, out, err = run("var", "put", "-check-index=7", "app/config", "a=1", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
@@ -149,7 +149,7 @@ def test_a_conflict_is_explained(stub: Stub) -> None:
     ]
 
 
-def test_a_conflict_without_a_variable_is_an_error_like_others(stub: Stub) -> None:
+def test_conflict_without_a_variable_is_a_generic_error(stub: Stub) -> None:
     stub.on("DELETE", PATH, "gone", 409)
     failed = (1, "", "Error purging variable: Unexpected response code: 409 (gone)\n")
     assert run("var", "purge", "app/config", NOMAD_ADDR=stub.address) == failed
@@ -164,8 +164,8 @@ def test_get_is_a_table_on_a_terminal_and_json_in_a_pipe(stub: Stub) -> None:
     assert run_on_terminal(*args, "--json", NOMAD_ADDR=stub.address) == (0, SHOWN)
 
 
-def test_a_variable_is_laid_out_as_by_nomad(stub: Stub) -> None:
-    """Order, indentation and columns, so that a script or a diff has the same lines of both."""
+def test_output_format_matches_nomad(stub: Stub) -> None:
+    """Order, indentation, and columns match, so scripts work with both tools."""
     stub.on("GET", PATH, VARIABLE)
     stub.on("PUT", PATH, VARIABLE)
     for command in ["get", "app/config"], ["put", "app/config", "a=1"]:
@@ -173,13 +173,13 @@ def test_a_variable_is_laid_out_as_by_nomad(stub: Stub) -> None:
         assert run("var", *command, "-out=hcl", NOMAD_ADDR=stub.address) == (0, HCL, "")
 
 
-def test_get_shows_a_later_change(stub: Stub) -> None:
+def test_get_shows_the_modify_time(stub: Stub) -> None:
     stub.on("GET", PATH, CHANGED)
     shown = run("var", "get", "-out=table", "app/config", NOMAD_ADDR=stub.address).out
     assert "Modify Time = 2026-01-02T04:04:05Z\nCheck Index = 12\n" in shown
 
 
-def test_get_of_one_item_has_no_newline(stub: Stub) -> None:
+def test_get_item_has_no_trailing_newline(stub: Stub) -> None:
     stub.on("GET", PATH, VARIABLE)
     assert run("var", "get", "-item=color", "app/config", NOMAD_ADDR=stub.address) == (0, "blue", "")
     failed = (1, "", 'Variable does not contain "shape" item\n')
@@ -192,7 +192,7 @@ def test_get_a_missing_variable(stub: Stub) -> None:
 
 
 @pytest.mark.parametrize("body", ["[]", '{"Items": [1]}'])
-def test_get_with_a_malformed_answer(stub: Stub, body: str) -> None:
+def test_get_rejects_a_malformed_response(stub: Stub, body: str) -> None:
     stub.on("GET", PATH, body)
     failed = (1, "", "Error retrieving variable: the response doesn't match Nomad's API\n")
     assert run("var", "get", "app/config", NOMAD_ADDR=stub.address) == failed
@@ -212,14 +212,14 @@ def test_list_is_sorted(stub: Stub) -> None:
     assert run("var", "list", NOMAD_ADDR=stub.address).out == as_json(entries)
 
 
-def test_list_passes_the_filter_on(stub: Stub) -> None:
+def test_list_forwards_the_filter(stub: Stub) -> None:
     stub.on("GET", "/v1/vars", [])
     assert run("var", "list", "-filter=Path contains db", "app/", NOMAD_ADDR=stub.address).out == "[]\n"
     assert stub.asked == [("GET", "/v1/vars?prefix=app%2F&filter=Path+contains+db")]
 
 
 @pytest.mark.parametrize("body", ["[]", "null"])
-def test_list_of_nothing(stub: Stub, body: str) -> None:
+def test_empty_list(stub: Stub, body: str) -> None:
     stub.on("GET", "/v1/vars", body)
     assert run_on_terminal("var", "list", NOMAD_ADDR=stub.address) == (0, "No matching variables found\n")
     assert run("var", "list", NOMAD_ADDR=stub.address).out == "[]\n"
@@ -243,23 +243,23 @@ def test_purge(stub: Stub) -> None:
         ("18446744073709551616", 'Invalid -check-index value "18446744073709551616": out of range for uint64'),
     ],
 )
-def test_a_check_index_is_a_uint64(index: str, error: str) -> None:
+def test_check_index_must_be_a_uint64(index: str, error: str) -> None:
     code, _, err = run("var", "purge", "-check-index", index, "app/config")
     assert (code, err.splitlines()[0]) == (1, error)
 
 
-def test_a_path_is_quoted(stub: Stub) -> None:
+def test_path_is_url_encoded(stub: Stub) -> None:
     stub.on("GET", "/v1/var/a%20b/%C3%A9%3F", VARIABLE)
     assert run("var", "get", "a b/é?", NOMAD_ADDR=stub.address).code == 0
 
 
 @pytest.mark.parametrize("command", [["put", "a", "k=v"], ["get", "a"], ["purge", "a"]])
-def test_one_variable_needs_one_namespace(command: list[str]) -> None:
+def test_wildcard_namespace_is_rejected(command: list[str]) -> None:
     failed = (1, "", 'The wildcard namespace ("*") is not valid for this command.\n')
     assert run("var", *command, NOMAD_NAMESPACE="*") == failed
 
 
-def test_a_write_is_not_sent_to_another_server_than_raftsim(stub: Stub) -> None:
+def test_writes_reject_a_real_nomad_server(stub: Stub) -> None:
     stub.raftsim = False
     for command in (["put", "app/config", "k=v"], ["purge", "app/config"]):
         code, _, err = run("var", *command, NOMAD_ADDR=stub.address)
@@ -268,7 +268,7 @@ def test_a_write_is_not_sent_to_another_server_than_raftsim(stub: Stub) -> None:
     assert stub.asked == []
 
 
-def test_output_through_a_template(stub: Stub) -> None:
+def test_template_output(stub: Stub) -> None:
     stub.on("GET", PATH, VARIABLE)
     stub.on("PUT", PATH, VARIABLE)
     stub.on("GET", "/v1/vars", [VARIABLE])
@@ -281,14 +281,14 @@ def test_output_through_a_template(stub: Stub) -> None:
     assert both == (1, "", "Error formatting the data: -json and -t can't be used together\n")
 
 
-def test_a_list_in_pages(stub: Stub) -> None:
+def test_list_pagination(stub: Stub) -> None:
     stub.on("GET", "/v1/vars?per_page=1&next_token=default.b", [VARIABLE])
     done = run("var", "list", "-per-page=1", "-page-token=default.b", "-t", "{{len .}}", NOMAD_ADDR=stub.address)
     assert done == (0, "1\n", "")
     assert run("var", "list", "-per-page=-1", NOMAD_ADDR=stub.address).code == 1
 
 
-def test_a_path_with_empty_parts_is_cleaned_by_the_server(stub: Stub) -> None:
+def test_put_follows_a_path_cleanup_redirect(stub: Stub) -> None:
     stub.on("PUT", "/v1/var/app//config", status=307, Location="/v1/var/app/config")
     stub.on("PUT", PATH, VARIABLE)
     ended = run("var", "put", "app//config", "size=9", NOMAD_ADDR=stub.address)

@@ -1,4 +1,4 @@
-"""`raftsim var lock` against a scripted server: its requests, and the end of the command that it runs."""
+"""`raftsim var lock` against a scripted server: its requests, and how it stops the child process."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def start(server: Stub, *args: str) -> subprocess.Popen[str]:
     )
 
 
-def ended(process: subprocess.Popen[str]) -> tuple[int, str, str]:
+def wait_for_exit(process: subprocess.Popen[str]) -> tuple[int, str, str]:
     out, err = process.communicate(timeout=TIMEOUT_S)
     return process.returncode, out, err
 
@@ -49,7 +49,7 @@ def wait_until_ready(process: subprocess.Popen[str]) -> None:
     assert process.stdout.readline() == "ready\n"
 
 
-def asked(server: Stub) -> list[str]:
+def request_targets(server: Stub) -> list[str]:
     return [target for _, target in server.asked]
 
 
@@ -57,69 +57,69 @@ def sent(server: Stub, target: str) -> Any:
     return next(json.loads(entry.body) for entry in server.requests if entry.target == target)
 
 
-def test_an_early_return_runs_nothing(server: Stub) -> None:
+def test_early_return_skips_the_command(server: Stub) -> None:
     server.on("PUT", ACQUIRE, HELD, 409)
     assert run("var", "lock", "-early-return", "jobs/worker", "exit 7", NOMAD_ADDR=server.address) == (0, "", "")
-    assert asked(server) == [ACQUIRE]
+    assert request_targets(server) == [ACQUIRE]
 
 
-def test_the_command_runs_while_the_lock_is_held(server: Stub) -> None:
+def test_command_runs_while_the_lock_is_held(server: Stub) -> None:
     command = ("echo $RAFTSIM_LOCK_ID", "$RAFTSIM_LOCK_INDEX; exit 7")
     done = start(server, "-ttl=20s", "-delay=5s", "-verbose", "/jobs/worker", *command)
-    assert ended(done) == (7, "Lock acquired, running the command.\nheld 12\n", "")
-    assert asked(server) == [ACQUIRE, RELEASE]
+    assert wait_for_exit(done) == (7, "Lock acquired, running the command.\nheld 12\n", "")
+    assert request_targets(server) == [ACQUIRE, RELEASE]
     wanted = sent(server, ACQUIRE)["Lock"]
     assert (wanted["TTL"], wanted["LockDelay"], len(wanted["ID"])) == ("20s", "5s", 36)
     assert sent(server, RELEASE) == {"Lock": {"ID": "held"}}
 
 
-def test_it_is_renewed_until_the_command_has_ended(server: Stub) -> None:
+def test_lock_is_renewed_until_the_command_exits(server: Stub) -> None:
     process = start(server, "-ttl=3s", "jobs/worker", FOREVER)  # a busy machine may renew it a second late
-    wait_until(lambda: asked(server).count(RENEW) >= 4)  # longer than one time to live
+    wait_until(lambda: request_targets(server).count(RENEW) >= 4)  # longer than one time to live
     assert sent(server, RENEW) == {"Lock": {"ID": "held"}}
     process.send_signal(signal.SIGTERM)  # is forwarded to the command
-    assert ended(process) == (3, "ready\n", "")
-    assert asked(server)[-1] == RELEASE
+    assert wait_for_exit(process) == (3, "ready\n", "")
+    assert request_targets(server)[-1] == RELEASE
 
 
-def test_it_waits_while_another_client_has_the_lock(server: Stub) -> None:
+def test_acquire_waits_for_the_current_holder(server: Stub) -> None:
     server.on("PUT", ACQUIRE, {}, status=409)
     process = start(server, "-verbose", "-shell=false", "jobs/worker", "echo", "-verbose")
-    wait_until(lambda: ACQUIRE in asked(server))
+    wait_until(lambda: ACQUIRE in request_targets(server))
     server.on("PUT", ACQUIRE, HELD)
-    code, out, err = ended(process)
+    code, out, err = wait_for_exit(process)
     assert (code, err) == (0, "")
     assert "Waiting" in out
     assert out.endswith("\n-verbose\n")
 
 
-def test_a_lost_lock_ends_the_command(server: Stub) -> None:
+def test_lost_lock_terminates_the_command(server: Stub) -> None:
     process = start(server, TTL, "jobs/worker", FOREVER)
     wait_until_ready(process)
     server.on("PUT", RENEW, "attempting to modify locked variable", status=409)
-    code, _, err = ended(process)
+    code, _, err = wait_for_exit(process)
     assert code == 3
     assert "Lock lost" in err
     assert "409" in err
-    assert RELEASE not in asked(server)
+    assert RELEASE not in request_targets(server)
 
 
-def test_a_lock_that_cannot_be_renewed_in_time_is_lost(server: Stub) -> None:
+def test_renewal_timeout_terminates_the_command(server: Stub) -> None:
     server.on("PUT", RENEW, "No cluster leader", status=500)
-    code, _, err = ended(start(server, TTL, "jobs/worker", "exec sleep 60"))
+    code, _, err = wait_for_exit(start(server, TTL, "jobs/worker", "exec sleep 60"))
     assert code == 128 + signal.SIGTERM
     assert "renewed in time" in err
 
 
-def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
+def test_unresponsive_server_terminates_the_command(server: Stub) -> None:
     process = start(server, TTL, "jobs/worker", FOREVER)
     wait_until_ready(process)
     server.hold = PATH
-    assert ended(process)[0] == 3
+    assert wait_for_exit(process)[0] == 3
 
 
 @pytest.mark.parametrize(
-    ("args", "complaint"),
+    ("args", "message"),
     [
         (["jobs/worker"], "Must supply a command to run"),
         (["-ttl=5", "jobs/worker", "true"], "Invalid -ttl: not a valid duration"),
@@ -127,24 +127,24 @@ def test_a_server_that_does_not_answer_ends_the_command(server: Stub) -> None:
         (["-shell=false", "jobs/worker", "/no/such/program"], 'Error running "/no/such/program": No such file'),
     ],
 )
-def test_invalid_arguments(server: Stub, args: list[str], complaint: str) -> None:
+def test_invalid_arguments(server: Stub, args: list[str], message: str) -> None:
     code, _, err = run("var", "lock", *args, NOMAD_ADDR=server.address)
     assert code == 1
-    assert complaint in err
-    assert ACQUIRE not in asked(server) or asked(server)[-1] == RELEASE
+    assert message in err
+    assert ACQUIRE not in request_targets(server) or request_targets(server)[-1] == RELEASE
 
 
-def test_max_retry_limits_the_errors_in_a_row(server: Stub) -> None:
+def test_max_retry_limits_consecutive_errors(server: Stub) -> None:
     server.on("PUT", ACQUIRE, "No cluster leader", status=500)
     code, _, err = run("var", "lock", "-max-retry=1", "jobs/worker", "true", NOMAD_ADDR=server.address)
-    assert (code, asked(server)) == (1, [ACQUIRE, ACQUIRE])
+    assert (code, request_targets(server)) == (1, [ACQUIRE, ACQUIRE])
     assert err == "Error acquiring the lock: Unexpected response code: 500 (No cluster leader)\n"
     server.on("PUT", ACQUIRE, "invalid", status=400)
     assert run("var", "lock", "jobs/worker", "true", NOMAD_ADDR=server.address).code == 1
-    assert len(asked(server)) == 3
+    assert len(request_targets(server)) == 3
 
 
-def test_a_lock_that_is_not_released_expires(server: Stub) -> None:
+def test_failed_release_preserves_the_exit_code(server: Stub) -> None:
     server.on("PUT", RELEASE, "No cluster leader", status=500)
     code, _, err = run("var", "lock", "jobs/worker", "exit 4", NOMAD_ADDR=server.address)
     assert code == 4
@@ -152,6 +152,6 @@ def test_a_lock_that_is_not_released_expires(server: Stub) -> None:
     assert "No cluster leader" in err
 
 
-def test_the_command_has_the_standard_streams_and_exact_arguments(server: Stub) -> None:
+def test_command_inherits_streams_and_exact_arguments(server: Stub) -> None:
     command = ("-shell=false", "jobs/worker", "sh", "-c", 'cat; printf %s "$0" >&2', "caf\u00e9 *")
     assert run("var", "lock", *command, stdin="input", NOMAD_ADDR=server.address) == (0, "input", "caf\u00e9 *")

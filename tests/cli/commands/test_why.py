@@ -32,7 +32,7 @@ def serve(stub: Stub, document: dict[str, Any]) -> None:
     stub.on("GET", PATH, document)
 
 
-def leading(n2_contact_s: float = 0.0, **reasons: Any) -> dict[str, Any]:
+def leader_status(n2_contact_s: float = 0.0, **reasons: Any) -> dict[str, Any]:
     """Return the status of a leader that's in contact with all followers, except possibly n2."""
     contacts = {N2: n2_contact_s, N3: 0.0, N4: 0.0}
     document = status(**reasons)
@@ -52,22 +52,22 @@ def why(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixtu
     return run_why
 
 
-def test_a_healthy_cluster(stub: Stub) -> None:
-    serve(stub, leading())
+def test_healthy_cluster(stub: Stub) -> None:
+    serve(stub, leader_status())
     expected = "Healthy: leader n1, 3/3 voters up, tolerates 1 failure\n"
     assert run("why", "-check", NOMAD_ADDR=stub.address) == (0, expected, "")
 
 
-def test_it_waits_for_contact_with_every_voter(stub: Stub, why: Why) -> None:
+def test_why_waits_for_contact_with_every_voter(stub: Stub, why: Why) -> None:
     for contact_s, needs_another_round in ((0.0, False), (0.9, True)):
-        serve(stub, leading(contact_s))
+        serve(stub, leader_status(contact_s))
         stub.requests.clear()
         assert why("-check")[0] == 0
         assert (sum(request.target == PATH for request in stub.requests) > 1) == needs_another_round
 
 
-def test_the_verdict_comes_first(stub: Stub, why: Why) -> None:
-    serve(stub, leading(9.0, cannot_lead={N2: "it hasn't responded for 9.0 s"}))
+def test_degraded_cluster_output(stub: Stub, why: Why) -> None:
+    serve(stub, leader_status(9.0, cannot_lead={N2: "it hasn't responded for 9.0 s"}))
     verdict = "Degraded: leader n1, 2/3 voters reachable, no fault tolerance"
     reason = "n2.global can't be elected: it hasn't responded for 9.0 s."
     code, out = why()
@@ -97,14 +97,14 @@ def test_the_verdict_comes_first(stub: Stub, why: Why) -> None:
     }
 
 
-def test_a_follower_alone_cannot_prove_health(stub: Stub, why: Why) -> None:
+def test_health_is_unknown_from_a_follower_alone(stub: Stub, why: Why) -> None:
     serve(stub, status("follower", N2))
     code, out = why("-check")
     assert (code, out.splitlines()[0]) == (3, f"Unknown, as seen from {stub.address}")
 
 
 def test_check_exits_with_2_in_an_outage(stub: Stub, why: Why) -> None:
-    serve(stub, leading(uncommitted={"first": 8, "last": 8, "missing": [N2, N3]}) | {"last_log_index": 8})
+    serve(stub, leader_status(uncommitted={"first": 8, "last": 8, "missing": [N2, N3]}) | {"last_log_index": 8})
     assert why("-check")[0] == 2
 
 
@@ -120,16 +120,14 @@ def test_check_exits_with_3_for_a_malformed_option(flag: str, why: Why) -> None:
     assert (why(flag)[0], why("-check", flag)[0]) == (1, 3)
 
 
-def test_a_status_from_another_region_is_rejected(stub: Stub, why: Why) -> None:
-    serve(stub, leading())
+def test_status_from_another_region_is_rejected(stub: Stub, why: Why) -> None:
+    serve(stub, leader_status())
     assert why("-region=global")[0] == 0
     assert why("-region=west") == (1, "")
 
 
-def test_the_observations_can_be_recorded(
-    stub: Stub, why: Why, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    serve(stub, leading())
+def test_observations_can_be_recorded(stub: Stub, why: Why, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    serve(stub, leader_status())
     monkeypatch.setenv("RAFTSIM_WHY_RECORD", str(tmp_path / "survey.json"))
     _, out = why("-token=secret")
     recorded = (tmp_path / "survey.json").read_text()
@@ -137,16 +135,16 @@ def test_the_observations_can_be_recorded(
     assert format_diagnosis(diagnose(load_survey(recorded))) + "\n" == out
 
 
-def test_the_status_of_the_leader_is_fetched(stub: Stub) -> None:
+def test_leader_status_is_fetched(stub: Stub) -> None:
     serve(stub, status("follower", N2))
     stub.on("GET", f"{PATH}?leader=true", status())
-    told = "All entries up to 7 are committed.\n"
-    assert run("why", "commit", NOMAD_ADDR=stub.address) == (0, told, "")
+    message = "All entries up to 7 are committed.\n"
+    assert run("why", "commit", NOMAD_ADDR=stub.address) == (0, message, "")
     assert [entry.target for entry in stub.requests[1:]] == [PATH, f"{PATH}?leader=true"]
 
 
 @pytest.mark.parametrize(
-    ("subject", "told"),
+    ("subject", "message"),
     [
         ("leader", "n1.global is the leader in term 3."),
         ("commit", "All entries up to 7 are committed."),
@@ -155,9 +153,9 @@ def test_the_status_of_the_leader_is_fetched(stub: Stub) -> None:
         ("autopilot", "All 2 servers are healthy. Failure tolerance: 0."),
     ],
 )
-def test_subjects(stub: Stub, subject: str, told: str) -> None:
+def test_subjects(stub: Stub, subject: str, message: str) -> None:
     serve(stub, status())
-    assert run("why", subject, NOMAD_ADDR=stub.address) == (0, f"{told}\n", "")
+    assert run("why", subject, NOMAD_ADDR=stub.address) == (0, f"{message}\n", "")
 
 
 def test_json(stub: Stub) -> None:
@@ -171,16 +169,16 @@ def test_json(stub: Stub) -> None:
     }
 
 
-def test_an_unknown_member(stub: Stub) -> None:
+def test_unknown_member_is_rejected(stub: Stub) -> None:
     serve(stub, status())
     code, out, err = run("why", "n9", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
     assert '"n9"' in err
 
 
-@pytest.mark.parametrize("answer", [{}, {"id": "x"}, {"id": "x", "configuration": 3}])
-def test_an_answer_that_is_no_status(stub: Stub, answer: object) -> None:
-    stub.on("GET", PATH, answer)
+@pytest.mark.parametrize("response", [{}, {"id": "x"}, {"id": "x", "configuration": 3}])
+def test_malformed_status_is_an_error(stub: Stub, response: object) -> None:
+    stub.on("GET", PATH, response)
     code, out, err = run("why", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
     assert err.startswith(f"Error reading the status: {stub.address} sent a malformed response: ")
@@ -188,14 +186,14 @@ def test_an_answer_that_is_no_status(stub: Stub, answer: object) -> None:
 
 @pytest.mark.parametrize("n2_contact_s", [0.0, 9.0])
 @pytest.mark.parametrize("key", sorted(status()["why"]))
-def test_an_incomplete_status_has_no_traceback(stub: Stub, why: Why, key: str, n2_contact_s: float) -> None:
-    document = leading(n2_contact_s)
+def test_incomplete_status_has_no_traceback(stub: Stub, why: Why, key: str, n2_contact_s: float) -> None:
+    document = leader_status(n2_contact_s)
     del document["why"][key]
     serve(stub, document)
     assert why()[0] in (0, 1)
 
 
-def test_a_server_that_waits_to_join_can_be_read(stub: Stub, why: Why) -> None:
+def test_server_waiting_to_join_is_diagnosed(stub: Stub, why: Why) -> None:
     document = status("follower", None)
     document["configuration"]["servers"] = []
     serve(stub, document)
@@ -203,13 +201,13 @@ def test_a_server_that_waits_to_join_can_be_read(stub: Stub, why: Why) -> None:
 
 
 @pytest.mark.live
-def test_a_local_cluster_of_which_no_member_answers(tmp_path: Path) -> None:
+def test_local_cluster_is_diagnosed_with_all_members_down(tmp_path: Path) -> None:
     home = {"RAFTSIM_HOME": str(tmp_path)}
     ports = ("-http-port=0", "-rpc-port=0")
     started = run("cluster", "start", "-name=c", "-nodes=1", *ports, **home)
     try:
         address = started.out.rpartition("NOMAD_ADDR=")[2].strip()
-        assert run("cluster", "node", "add", **home).code == 0  # it waits for a member, and is none
+        assert run("cluster", "node", "add", **home).code == 0  # the new server isn't a member yet
         assert run("cluster", "node", "kill", "n1", **home).code == 0
         assert "n1 is down.\n" in run("why", NOMAD_ADDR=address, **home).out
         with (tmp_path / "clusters" / "c" / "n1" / "agent.log").open("a") as log:
@@ -220,23 +218,23 @@ def test_a_local_cluster_of_which_no_member_answers(tmp_path: Path) -> None:
 
 
 @pytest.mark.live
-def test_the_others_of_a_local_cluster_answer_for_a_server_that_is_down_or_cut_off(tmp_path: Path) -> None:
+def test_why_falls_back_to_other_local_servers(tmp_path: Path) -> None:
     home = {"RAFTSIM_HOME": str(tmp_path)}
     started = run("cluster", "start", "-name=c", "-http-port=0", "-rpc-port=0", **home)
     try:
         home["NOMAD_ADDR"] = started.out.rpartition("NOMAD_ADDR=")[2].strip()
-        asked = "n1"  # the address is that of the first server
-        assert run("cluster", "node", "isolate", asked, **home).code == 0
+        queried = "n1"  # NOMAD_ADDR points to the first server
+        assert run("cluster", "node", "isolate", queried, **home).code == 0
         assert "raftsim cluster heal" in run("why", **home).out
         assert run("cluster", "heal", **home).code == 0
-        assert run("cluster", "node", "kill", asked, **home).code == 0
+        assert run("cluster", "node", "kill", queried, **home).code == 0
         assert re.search(r"n[23].* is the leader in term ", run("why", "leader", **home).out)
     finally:
         run("cluster", "destroy", "-name=c", **home)
 
 
-def test_two_voters_are_not_blamed_on_autopilot(stub: Stub, why: Why) -> None:
-    document = leading()
+def test_two_voter_cluster_is_advised_to_add_a_third(stub: Stub, why: Why) -> None:
+    document = leader_status()
     del document["configuration"]["servers"][2:], document["followers"][1:]
     serve(stub, document)
     assert "third voter" in why()[1]

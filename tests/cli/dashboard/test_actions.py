@@ -70,18 +70,18 @@ def test_outcome(
         (Key.ADD, HEALTHY, "already a voter"),
     ],
 )
-def test_a_key_that_does_not_apply(cluster: LocalCluster, key: Key, view: ClusterView, expected: str) -> None:
+def test_inapplicable_key_is_rejected(cluster: LocalCluster, key: Key, view: ClusterView, expected: str) -> None:
     with pytest.raises(NotApplicable, match=expected):
         Actions(cluster).prepare(key, view)
 
 
-def test_a_custom_state_machine_has_no_variables_to_write(tmp_path: Path) -> None:
+def test_write_key_is_rejected_with_a_custom_state_machine(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(config={MACHINE: "counter.py:Counter"}))
     with pytest.raises(NotApplicable, match="custom state machine"):
         Actions(cluster).prepare(Key.WRITE, HEALTHY)
 
 
-def test_a_command_selects_this_installation_and_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_command_selects_this_installation_and_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("HOME", str(tmp_path))
     monkeypatch.delenv("RAFTSIM_HOME", raising=False)
     monkeypatch.setattr(sys, "argv", [str(tmp_path / "my venv" / "raftsim")])

@@ -117,7 +117,7 @@ def test_every_key(home: Path, columns: int, rows: int, protocol: int) -> None:
     assert not any(alive(pid) for pid in servers.values())
 
 
-def test_changes_from_elsewhere_and_resizes(home: Path) -> None:
+def test_dashboard_tracks_external_changes_and_resizes(home: Path) -> None:
     with start(home, *DEMO) as terminal:
         leader = terminal.wait_for(r"Healthy: leader (n\d)")[1]
         follower = next(name for name in pids() if name != leader)
@@ -169,7 +169,7 @@ def test_keys_work_while_a_write_waits_for_a_leader(home: Path) -> None:
 
 @needs_curl
 @pytest.mark.parametrize("flags", [(), ("-tls", "-acl")], ids=["open", "secured"])
-def test_the_shown_commands_work_when_pasted(home: Path, flags: tuple[str, ...]) -> None:
+def test_shown_commands_work_when_pasted(home: Path, flags: tuple[str, ...]) -> None:
     with start(home, *DEMO, *flags, rows=40) as terminal:
         terminal.wait_for("Healthy")
         press(terminal, "w", "✓ ok  Wrote")
@@ -188,7 +188,7 @@ def test_the_shown_commands_work_when_pasted(home: Path, flags: tuple[str, ...])
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT], ids=lambda number: number.name)
-def test_a_signal_restores_the_terminal(home: Path, number: signal.Signals) -> None:
+def test_signal_restores_the_terminal(home: Path, number: signal.Signals) -> None:
     with start(home, *SINGLE) as terminal:
         terminal.wait_for("Healthy")
         assert not terminal.is_restored
@@ -205,7 +205,7 @@ def test_closing_the_window_stops_the_cluster(home: Path) -> None:
 
 
 @pytest.mark.parametrize("function", ["app.render", "actions.Actions.prepare"], ids=["main thread", "background"])
-def test_a_bug_restores_the_terminal(home: Path, function: str) -> None:
+def test_internal_error_restores_the_terminal(home: Path, function: str) -> None:
     program = (
         "import sys; from raftsim.cli.main import main; from raftsim.cli.dashboard import actions, app\n"
         f"original = {function}\n"
@@ -221,7 +221,7 @@ def test_a_bug_restores_the_terminal(home: Path, function: str) -> None:
         assert "internal error: ZeroDivisionError" in terminal.transcript
 
 
-def test_a_failed_startup_leaves_its_error_visible(home: Path) -> None:
+def test_failed_startup_leaves_its_error_visible(home: Path) -> None:
     http, rpc = free_base_ports(1)
     command = (*COMMAND, "demo", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
     with socket.create_server(("127.0.0.1", rpc)), start(home, *command) as terminal:
@@ -245,7 +245,7 @@ def test_job_control(home: Path) -> None:
 
 
 @pytest.mark.parametrize("line", ["{} -plain", "{} </dev/null", "{} | cat", "{} &", "TERM=dumb {}"])
-def test_plain_lines_on_a_terminal(home: Path, line: str) -> None:
+def test_demo_falls_back_to_plain_output(home: Path, line: str) -> None:
     with start(home, *SHELL) as terminal:
         press(terminal, f"{line.format(shlex.join(SINGLE))}\n", "Ctrl-C to stop")
         assert raftsim("cluster", "node", "kill", "n1").returncode == 0
@@ -265,7 +265,7 @@ def test_no_color_and_no_unicode(home: Path) -> None:
 @needs_curl
 @pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd isn't installed")
 @pytest.mark.linux
-def test_another_product(home: Path) -> None:
+def test_dashboard_on_etcd(home: Path) -> None:
     with start(home, *DEMO, "-on=etcd", columns=120, rows=40) as terminal:
         terminal.wait_for(r"Healthy.*\n.* etcd \d")
         press(terminal, "w", "✓ ok  Wrote")

@@ -39,7 +39,7 @@ def text_of(frame: Frame, columns: int, rows: int, symbols: Symbols = UNICODE) -
 
 
 @pytest.mark.parametrize("frame", [FRAME, CROWDED, replace(FRAME, help_commands=(("raftsim", "why"),))])
-def test_a_frame_fills_any_terminal(frame: Frame) -> None:
+def test_frame_fills_any_terminal(frame: Frame) -> None:
     for columns, rows in product((1, 9, 40, 72, 80, 120), (1, 2, 5, 12, 18, 24, 40)):
         canvas = Canvas(columns, UNICODE, has_color=True)
         lines = render(frame, canvas, rows)
@@ -48,24 +48,24 @@ def test_a_frame_fills_any_terminal(frame: Frame) -> None:
         assert all(re.search("http://|raftsim|cluster|leader|why|curl|--cert|URL", line) for line in too_wide)
 
 
-def test_an_isolated_leader_is_shown_next_to_its_successor() -> None:
+def test_isolated_leader_is_shown_next_to_its_successor() -> None:
     text = text_of(FRAME, 80, 24)
     assert re.search(r"n1 +★ leader +1 +4 +3 +■■■■□··· +isolated, acts as leader", text)
     assert re.search(r"n2 +★ leader +2 +7 +0 ", text)
     assert "n1 is isolated" in text
 
 
-def test_a_dead_server_keeps_its_last_known_progress() -> None:
+def test_dead_server_keeps_its_last_known_progress() -> None:
     view = view_of("dead leader follower", previous=FRAME.view)
     assert re.search(r"n1 +✗ down +1 +4 +3 .* still a voter", text_of(replace(FRAME, view=view), 80, 24))
 
 
-def test_the_leader_and_the_faulty_servers_of_a_large_cluster_stay_visible() -> None:
+def test_large_cluster_keeps_leader_and_faulty_servers_visible() -> None:
     text = text_of(replace(FRAME, view=CROWDED.view), 80, 24)
     assert re.search(r"n23 +✗ down.*\n.*n24 +○ paused.*\n.*n25 +★ leader.*\n.*and \d+ more", text)
 
 
-def test_text_from_servers_stays_text() -> None:
+def test_server_text_is_escaped() -> None:
     text = text_of(CROWDED, 120, 60)
     assert "[bold]é?[2J?" in text
     assert text.replace("\n", "").isprintable()

@@ -13,14 +13,14 @@ from tests.network.helpers import reserved_ports
 
 
 @pytest.mark.parametrize("line", ["status", "start", "var list", "why", "twin", "monitor", "cluster status"])
-def test_without_a_cluster_it_suggests_the_demo(line: str, tmp_path: Path) -> None:
+def test_hint_suggests_the_demo_without_a_cluster(line: str, tmp_path: Path) -> None:
     with reserved_ports(1) as [port]:
         code, out, err = run(*line.split(), NOMAD_ADDR=f"http://127.0.0.1:{port}", RAFTSIM_HOME=str(tmp_path))
     assert (code, out) == (1, "")
     assert err.endswith("\n    raftsim demo\n")
 
 
-def test_it_follows_the_state_of_a_local_cluster(tmp_path: Path) -> None:
+def test_hint_reflects_the_local_cluster_state(tmp_path: Path) -> None:
     raftsim = partial(run, RAFTSIM_HOME=str(tmp_path))
     try:
         assert raftsim("cluster", "start", "-name=lab", "-http-port=0", "-rpc-port=0").code == 0

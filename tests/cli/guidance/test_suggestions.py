@@ -66,12 +66,12 @@ def _no_local_clusters(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("guess", GUESSES)
-def test_a_guess_leads_to_one_complete_command(guess: str) -> None:
+def test_guess_suggests_one_complete_command(guess: str) -> None:
     assert suggestions(raftsim, shlex.split(guess), groups=GROUPS) == [f"raftsim {GUESSES[guess]}"]
 
 
 @pytest.mark.parametrize("guess", ["deploy", "xyz", "cluster foo", "fill", "clear", "''"])
-def test_a_poor_match_is_not_offered(guess: str) -> None:
+def test_poor_match_is_not_offered(guess: str) -> None:
     assert suggestions(raftsim, shlex.split(guess), groups=GROUPS) == []
 
 
@@ -88,12 +88,12 @@ def test_a_poor_match_is_not_offered(guess: str) -> None:
         "member remove --endpoints 10.0.0.1:2379 abc",
     ],
 )
-def test_a_destructive_command_is_not_completed_from_a_partial_match(guess: str) -> None:
+def test_destructive_command_is_not_completed_from_a_partial_match(guess: str) -> None:
     [line] = suggestions(raftsim, guess.split(), groups=GROUPS)
     assert line.endswith(" -help")
 
 
-def test_a_cluster_name_becomes_an_option(tmp_path: Path) -> None:
+def test_cluster_name_becomes_an_option(tmp_path: Path) -> None:
     directory = tmp_path / "clusters" / "staging"
     directory.mkdir(parents=True)
     lines = suggestions(raftsim, ["destroy", "staging"], groups=GROUPS)
@@ -101,7 +101,7 @@ def test_a_cluster_name_becomes_an_option(tmp_path: Path) -> None:
     assert lines == ["raftsim cluster destroy -name=staging"]
 
 
-def test_the_whole_tree_is_searched_and_every_phrase_has_a_command() -> None:
+def test_whole_tree_is_searched_and_every_phrase_has_a_command() -> None:
     paths = {" ".join(path) for path in command_paths(raftsim, GROUPS)}
     assert {f"raftsim {path}" for path in paths} == set(commands()) - {"raftsim"}
     assert {command for command in PHRASES if not command.startswith("guide ")} <= paths
@@ -117,9 +117,7 @@ def test_the_whole_tree_is_searched_and_every_phrase_has_a_command() -> None:
         ("show peers", 2, "operator raft list-peers"),
     ],
 )
-def test_the_suggestion_has_its_own_line(
-    line: str, code: int, suggestion: str, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_suggestion_has_its_own_line(line: str, code: int, suggestion: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(line.split()) == code
     out, err = capsys.readouterr()
     assert out == ""

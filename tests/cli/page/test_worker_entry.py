@@ -1,4 +1,4 @@
-"""The worker's side of the page, in this Python instead of the browser's."""
+"""The web UI's worker, running in CPython instead of a browser."""
 
 from __future__ import annotations
 
@@ -30,15 +30,15 @@ class Page:
         self.cluster.turn()
         assert any('"role":"leader"' in line for line in self.lines)
 
-    def ask(self, path: str, **wish: Any) -> str:
-        answers: list[str] = []
-        self.cluster.ask(path, json.dumps(wish) if wish else "", answers.append)
-        while not answers:
+    def ask(self, path: str, **body: Any) -> str:
+        responses: list[str] = []
+        self.cluster.ask(path, json.dumps(body) if body else "", responses.append)
+        while not responses:
             self.cluster.turn()
-        return answers[0]
+        return responses[0]
 
 
-def test_a_user_acts_and_goes_back() -> None:
+def test_actions_and_undo() -> None:
     page = Page()
     assert json.loads(page.ask("actions"))["speed"] == 1
     assert "killed" in json.loads(page.ask("do", crash="leader"))["told"]
@@ -49,18 +49,18 @@ def test_a_user_acts_and_goes_back() -> None:
     assert json.loads(page.ask("time", speed=-1)) == {"error": "the speed must be between 0 and 1000"}
 
 
-def test_an_impossible_number_of_servers_is_refused() -> None:
+def test_invalid_server_count_is_rejected() -> None:
     with pytest.raises(ValueError, match="must have 1 to 9 servers, got 10"):
         LiveCluster(10, 1, print)
 
 
-def search(**wish: str) -> str:
-    answers: list[str] = []
-    Searches().ask("search", json.dumps(wish), answers.append)
-    return answers[0]
+def search(**body: str) -> str:
+    responses: list[str] = []
+    Searches().ask("search", json.dumps(body), responses.append)
+    return responses[0]
 
 
-def test_a_search_answers_with_the_trace_the_result_or_the_reason() -> None:
+def test_search_returns_a_trace_result_or_error() -> None:
     trace = search(search="run", scenario=SHORT, seed="1")
     assert trace.startswith('{"schema":"raftsim.trace/')
     assert json.loads(search(search="judge", trace=trace))["verdict"] == "nobody"
@@ -68,8 +68,8 @@ def test_a_search_answers_with_the_trace_the_result_or_the_reason() -> None:
     assert json.loads(search(search="demo"))["error"].startswith("unknown search 'demo'")
 
 
-def test_a_raft_of_the_user_is_tested(tmp_path: Path) -> None:
-    """In a process of its own, as in the browser: Python keeps the user's module."""
+def test_user_implementation_is_tested(tmp_path: Path) -> None:
+    """Use a separate process, because Python caches the user's module."""
     lines = subprocess.run(
         [sys.executable, "-c", TEST], cwd=tmp_path, capture_output=True, text=True, check=True
     ).stdout
@@ -78,8 +78,8 @@ def test_a_raft_of_the_user_is_tested(tmp_path: Path) -> None:
     assert "class Raft has no receive or timeout or request method" in json.loads(answer)["error"]
 
 
-def test_a_search_needs_no_module_that_pyodide_lacks() -> None:
-    wish = {"search": "run", "scenario": "name: a\ncluster: {nodes: 1}\nsteps: [until: {leader: one}]\n", "seed": "1"}
+def test_search_imports_are_available_in_pyodide() -> None:
+    body = {"search": "run", "scenario": "name: a\ncluster: {nodes: 1}\nsteps: [until: {leader: one}]\n", "seed": "1"}
     code = f"""
 import json, sys
 sys.modules["resource"] = None  # importing it fails, as in Pyodide
@@ -87,7 +87,7 @@ platform, sys.platform = sys.platform, "emscripten"
 import raftsim.base.system
 sys.platform = platform
 from raftsim.cli.page.worker_entry import Searches
-Searches().ask("search", {json.dumps(wish)!r}, print)
+Searches().ask("search", {json.dumps(body)!r}, print)
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
     assert '"schema":"raftsim.trace' in done.stdout, done.stderr

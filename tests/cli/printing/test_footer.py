@@ -34,7 +34,7 @@ def wait_for_redraws(terminal: PseudoTerminal, directory: Path) -> None:
     terminal.wait_until(later.exists)
 
 
-def test_typing_leaves_nothing_behind(tmp_path: Path) -> None:
+def test_typed_input_is_not_left_on_screen(tmp_path: Path) -> None:
     with PseudoTerminal(shlex.split(command(tmp_path)), cwd=tmp_path) as terminal:
         terminal.wait_for("^tick")
         terminal.type("raftsim why\n\n")
@@ -45,7 +45,7 @@ def test_typing_leaves_nothing_behind(tmp_path: Path) -> None:
         assert terminal.is_restored
 
 
-def test_a_background_job_draws_nothing(tmp_path: Path) -> None:
+def test_background_job_draws_nothing(tmp_path: Path) -> None:
     with PseudoTerminal(SHELL, cwd=tmp_path, PS1="> ") as terminal:
         terminal.type(f"{command(tmp_path)}\n")
         terminal.wait_for("^tick")

@@ -87,7 +87,7 @@ def test_field_names_match_nomad_templates(template: str, printed: str) -> None:
 
 
 @pytest.mark.parametrize("template", ["{{.Member.Nope}}", "{{range .All}}{{.Nope}}{{end}}"])
-def test_an_unknown_field_error_lists_the_available_fields(template: str) -> None:
+def test_unknown_field_error_lists_the_available_fields(template: str) -> None:
     with pytest.raises(TemplateError, match=r"^template line 1: unknown field Nope \(available fields: Name, Tags\)$"):
         render(template, with_structs({**AGENT, "All": [MEMBER]}))
 

@@ -69,25 +69,25 @@ def test_piped_output_keeps_its_lines(monkeypatch: pytest.MonkeyPatch) -> None:
     assert fitted_table([("n1", Cell(LONG_ERROR, Style.BAD))], headings=[("A", "B")]) == f"A   B\nn1  {LONG_ERROR}"
 
 
-def test_a_table_wraps_its_widest_column(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_table_wraps_its_widest_column(monkeypatch: pytest.MonkeyPatch) -> None:
     use_terminal(monkeypatch)
     table = fitted_table([("n1", "a description that needs two lines")], headings=[("Name", "About")])
     assert table.split("\n") == ["Name  About", "n1    a description that needs", "      two lines"]
 
 
-def test_a_table_that_cannot_fit_lists_its_fields(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_oversized_table_falls_back_to_a_list(monkeypatch: pytest.MonkeyPatch) -> None:
     use_terminal(monkeypatch)
     rows, headings = [("n1", "127.0.0.1:4646", "127.0.0.1:4647")], [("Name", "HTTP", "RPC")]
     assert fitted_table(rows, headings=headings) == "n1\n  HTTP: 127.0.0.1:4646\n  RPC: 127.0.0.1:4647"
     assert fitted_table(rows, headings=headings, optional=("RPC", "HTTP")) == "Name  HTTP\nn1    127.0.0.1:4646"
 
 
-def test_cells_cannot_control_the_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_table_cells_escape_control_characters(monkeypatch: pytest.MonkeyPatch) -> None:
     use_terminal(monkeypatch)
     assert fitted_table([("\x1b[2J", Cell("\x07", Style.BAD))]) == "\\x1b[2J  \\x07"
 
 
-def test_an_error_ends_with_its_command(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_error_ends_with_its_command(monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = use_terminal(monkeypatch)
     show_error(LONG_ERROR, ["cluster", "status"])
     assert terminal.getvalue().splitlines() == [
@@ -98,7 +98,7 @@ def test_an_error_ends_with_its_command(monkeypatch: pytest.MonkeyPatch) -> None
     ]
 
 
-def test_errors_that_match_nomad_are_unchanged(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nomad_compatible_errors_are_unchanged(monkeypatch: pytest.MonkeyPatch) -> None:
     terminal = use_terminal(monkeypatch)
     show_error(LONG_ERROR, ["-no-color", "operator", "raft"])
     assert terminal.getvalue() == LONG_ERROR + "\n"
@@ -110,7 +110,7 @@ def test_progress_stays_on_one_line(monkeypatch: pytest.MonkeyPatch) -> None:
     assert terminal.getvalue().count("x") == 29
 
 
-def test_wrapped_text_cannot_control_the_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wrapped_text_escapes_control_characters(monkeypatch: pytest.MonkeyPatch) -> None:
     text = "\x1b]0;a\x07 \x1b[8m \r\x9b"
     assert wrapped(text) == text
     use_terminal(monkeypatch)
@@ -121,7 +121,7 @@ def test_wrapped_text_cannot_control_the_terminal(monkeypatch: pytest.MonkeyPatc
         assert wrapped(styled("a", style)) == styled("a", style)
 
 
-def test_a_second_terminal_gets_the_path_if_it_needs_it(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_shell_setup_exports_path_only_when_needed(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     script = tmp_path / "my venv" / "raftsim"
     script.parent.mkdir()
     script.touch(mode=0o755)

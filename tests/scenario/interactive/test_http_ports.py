@@ -17,7 +17,7 @@ from tests.scenario.interactive.serving import PATIENCE_S, served, with_leader
 
 
 @contextmanager
-def asked(ports: HttpPorts, name: str, path: str) -> Iterator[socket.socket]:
+def send_request(ports: HttpPorts, name: str, path: str) -> Iterator[socket.socket]:
     """Send a request, and yield the non-blocking socket."""
     host, port = ports.address(name).split(":")
     with socket.create_connection((host, int(port))) as client:
@@ -26,7 +26,7 @@ def asked(ports: HttpPorts, name: str, path: str) -> Iterator[socket.socket]:
         yield client
 
 
-def answer(client: socket.socket) -> bytes | None:
+def try_receive(client: socket.socket) -> bytes | None:
     """Return the data received so far, b"" if the connection is closed, or None if nothing has arrived."""
     try:
         return client.recv(1 << 16)
@@ -34,12 +34,12 @@ def answer(client: socket.socket) -> bytes | None:
         return None
 
 
-def comes(cluster: VirtualCluster, ports: HttpPorts, client: socket.socket) -> bytes:
+def await_response(cluster: VirtualCluster, ports: HttpPorts, client: socket.socket) -> bytes:
     """Step through up to one second of virtual time, and return the first data received."""
     for _ in range(100):
         cluster.pace.step(0.01)
         ports.serve(cluster.turn())
-        if found := answer(client):
+        if found := try_receive(client):
             return found
     raise AssertionError("no answer")
 
@@ -86,34 +86,34 @@ def test_streamed_responses() -> None:
 def test_requests_wait_while_time_is_paused() -> None:
     with with_leader() as (cluster, ports):
         cluster.pace.set(0)
-        with asked(ports, "n1", "/v1/status/leader") as client:
+        with send_request(ports, "n1", "/v1/status/leader") as client:
             for _ in range(20):
                 ports.serve(cluster.turn())
-                assert answer(client) is None
-            assert comes(cluster, ports, client).startswith(b"HTTP/1.0 200 OK")
+                assert try_receive(client) is None
+            assert await_response(cluster, ports, client).startswith(b"HTTP/1.0 200 OK")
 
 
-def test_a_crashed_server_refuses_connections_and_a_paused_one_delays_them() -> None:
+def test_crashed_server_refuses_connections_and_a_paused_one_delays_them() -> None:
     with with_leader() as (cluster, ports):
         target = cluster.target
-        with asked(ports, "n2", "/v1/vars?index=999") as client:
+        with send_request(ports, "n2", "/v1/vars?index=999") as client:
             target.wait(lambda: False, 0.1)
             target.crash("n2")
             ports.serve(cluster.turn())
-            assert answer(client) == b""
-        with pytest.raises(ConnectionRefusedError), asked(ports, "n2", "/"):
+            assert try_receive(client) == b""
+        with pytest.raises(ConnectionRefusedError), send_request(ports, "n2", "/"):
             pass
         target.restart("n2")
         target.world.pause("n2")
         ports.serve(cluster.turn())
-        with asked(ports, "n2", "/v1/status/leader") as client:
+        with send_request(ports, "n2", "/v1/status/leader") as client:
             target.wait(lambda: False, 0.5)
-            assert answer(client) is None
+            assert try_receive(client) is None
             target.world.resume("n2")
-            assert comes(cluster, ports, client).startswith(b"HTTP/1.0 200 OK")
+            assert await_response(cluster, ports, client).startswith(b"HTTP/1.0 200 OK")
 
 
-def test_the_web_ui_gets_no_secrets_when_acls_are_enabled() -> None:
+def test_web_ui_gets_no_secrets_when_acls_are_enabled() -> None:
     with served(acl=True, snapshot={"threshold": 5, "trailing": 1}) as (cluster, ports):
         address = f"http://{ports.address('n1')}"
         secret = json.loads(run("acl", "bootstrap", "-json", NOMAD_ADDR=address).out)["SecretID"]

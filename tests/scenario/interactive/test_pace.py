@@ -7,7 +7,7 @@ import pytest
 from raftsim.scenario.interactive.pace import Pace
 
 
-def test_time_passes_at_its_speed_and_in_steps() -> None:
+def test_virtual_time_follows_speed_and_steps() -> None:
     wall = [0.0]
     pace = Pace(lambda: wall[0])
     wall[0] = 0.01
@@ -34,12 +34,12 @@ def test_time_passes_at_its_speed_and_in_steps() -> None:
 
 
 @pytest.mark.parametrize("speed", [-1, 1001, float("nan")])
-def test_an_invalid_speed_is_rejected(speed: float) -> None:
+def test_invalid_speed_is_rejected(speed: float) -> None:
     with pytest.raises(ValueError, match="the speed must be between 0 and 1000"):
         Pace(lambda: 0.0).set(speed)
 
 
 @pytest.mark.parametrize("seconds", [0, -1, 61, float("nan")])
-def test_an_invalid_step_is_rejected(seconds: float) -> None:
+def test_invalid_step_is_rejected(seconds: float) -> None:
     with pytest.raises(ValueError, match="the time step must be"):
         Pace(lambda: 0.0).step(seconds)

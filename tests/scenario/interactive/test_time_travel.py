@@ -30,14 +30,14 @@ def history(served: tuple[RewindableCluster, HttpPorts]) -> RewindableCluster:
     return served[0]
 
 
-def ask(ports: HttpPorts, method: str, path: str, body: str | None = None) -> Any:
+def request(ports: HttpPorts, method: str, path: str, body: str | None = None) -> Any:
     with closing(HTTPConnection(ports.address("n1"), timeout=PATIENCE_S)) as client:
         client.request(method, path, body)
         return json.loads(client.getresponse().read())
 
 
 def write(ports: HttpPorts, path: str) -> None:
-    ask(ports, "PUT", f"/v1/var/{path}", json.dumps({"Path": path, "Items": {"a": "b"}}))
+    request(ports, "PUT", f"/v1/var/{path}", json.dumps({"Path": path, "Items": {"a": "b"}}))
 
 
 def last(lines: list[str]) -> tuple[float, int]:
@@ -46,12 +46,12 @@ def last(lines: list[str]) -> tuple[float, int]:
     return times[-1], times.count(times[-1])
 
 
-def test_a_cluster_goes_back_and_continues_from_there(served: tuple[RewindableCluster, HttpPorts]) -> None:
+def test_cluster_resumes_after_rewind(served: tuple[RewindableCluster, HttpPorts]) -> None:
     history, ports = served
     write(ports, "before")
     assert history.do({"join": 1}).result(PATIENCE_S) == "added n4"
     history.pace.set(0)
-    moment = last(before := events(history))
+    position = last(before := events(history))
     address = ports.address("n1")
     history.pace.set(1)
     with closing(HTTPConnection(address, timeout=PATIENCE_S)) as client:
@@ -59,15 +59,15 @@ def test_a_cluster_goes_back_and_continues_from_there(served: tuple[RewindableCl
         stream = client.getresponse()
         write(ports, "after")
         assert history.do({"crash": "n4"}).result(PATIENCE_S) == "killed n4"
-        assert " s and 1 action" in history.go_back(*moment).result(PATIENCE_S)
+        assert " s and 1 action" in history.go_back(*position).result(PATIENCE_S)
         assert b"after" in stream.read(), "the rewind closes the stream"
     again = events(history)
     assert again[: len(before)] == before
-    assert last(again)[0] == moment[0], "the rewind stops at the end of that event's turn"
+    assert last(again)[0] == position[0], "the rewind stops at the end of that event's turn"
     assert history.script.endswith("  - join: 1\n  - run: 1s\n")
     assert ports.address("n1") == address
     history.pace.set(1)
-    assert [found["Path"] for found in ask(ports, "GET", "/v1/vars")] == ["before"]
+    assert [found["Path"] for found in request(ports, "GET", "/v1/vars")] == ["before"]
 
 
 def test_undo_and_rewind_with_a_new_seed(history: RewindableCluster) -> None:
@@ -77,11 +77,11 @@ def test_undo_and_rewind_with_a_new_seed(history: RewindableCluster) -> None:
     history.do({"crash": "leader"}).result(PATIENCE_S)
     first = events(history)
     assert " s and 1 action" in history.undo().result(PATIENCE_S)
-    moment = last(before := events(history))
+    position = last(before := events(history))
     assert before == first[: len(before)]
     found = set()
     for otherwise in (False, False, True, True):
-        history.go_back(*moment, otherwise=otherwise).result(PATIENCE_S)
+        history.go_back(*position, otherwise=otherwise).result(PATIENCE_S)
         history.do({"crash": "leader"}).result(PATIENCE_S)
         history.pace.set(10)
         wait_until(lambda: len(events(history)) > len(before) + 30)
@@ -89,19 +89,19 @@ def test_undo_and_rewind_with_a_new_seed(history: RewindableCluster) -> None:
     assert len(found) == 3, "the first two are the same"
 
 
-def test_a_run_that_is_too_long_to_rewind(history: RewindableCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_rewind_beyond_the_input_log_is_rejected(history: RewindableCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     history.do({"put": 1}).result(PATIENCE_S)
-    moment = last(events(history))
+    position = last(events(history))
     monkeypatch.setattr(input_log, "MAX_EVENTS", 1)
     history.do({"put": 1}).result(PATIENCE_S)
     with pytest.raises(Refused, match=r"too long.* \d s"):
         history.undo().result(PATIENCE_S)
-    history.go_back(*moment).result(PATIENCE_S)
+    history.go_back(*position).result(PATIENCE_S)
     with pytest.raises(Refused, match="no longer available"):
         history.go_back(1e9, 1).result(PATIENCE_S)
 
 
-def test_a_python_scenario_is_served_and_replayed() -> None:
+def test_python_scenario_is_served_and_replayed() -> None:
     """A Python scenario blocks the turn while it waits."""
     waiting = program("def scenario(c):\n    while c.status('n3'):\n        c.run('50ms')\n", "waiting.py")
     with remembered(waiting) as (history, ports):
@@ -111,5 +111,5 @@ def test_a_python_scenario_is_served_and_replayed() -> None:
         assert " s and 1 action" in history.undo().result(PATIENCE_S)
         assert events(history)[: len(before)] == before
         history.pace.set(1)
-        assert [found["Path"] for found in ask(ports, "GET", "/v1/vars")] == ["before"]
+        assert [found["Path"] for found in request(ports, "GET", "/v1/vars")] == ["before"]
         history.do({"crash": "n3"}).result(PATIENCE_S)

@@ -28,7 +28,7 @@ steps:
 """
 
 
-def test_a_served_scenario_is_the_same_run_as_a_simulated_one() -> None:
+def test_interactive_run_matches_batch_run() -> None:
     scenario = parse(SHORT, "short.yaml")
     reports: list[Report] = []
     with closing(VirtualCluster(scenario, 7, ended=reports.append)) as cluster:
@@ -60,40 +60,40 @@ def history() -> Iterator[RewindableCluster]:
         yield history
 
 
-def act(history: RewindableCluster, path: str, wish: dict[str, Any]) -> dict[str, Any]:
+def act(history: RewindableCluster, path: str, body: dict[str, Any]) -> dict[str, Any]:
     """Return the response to a web UI request."""
-    answer = page_actions(history, history.pace, history, None)[path](wish)
-    if isinstance(answer, Future):
-        while not answer.done():
+    response = page_actions(history, history.pace, history, None)[path](body)
+    if isinstance(response, Future):
+        while not response.done():
             history.turn()
-        answer = answer.result()
-    assert isinstance(answer, dict)
-    return answer
+        response = response.result()
+    assert isinstance(response, dict)
+    return response
 
 
-def test_it_imports_nothing_that_a_browser_does_not_have() -> None:
+def test_imports_are_available_in_a_browser() -> None:
     imported = subprocess.run([sys.executable, "-c", IMPORT], capture_output=True, text=True, check=True).stdout.split()
     assert "raftsim.scenario.interactive.time_travel" in imported
     assert not NOT_IN_A_BROWSER.intersection(imported)
 
 
-def test_steps_and_rewinds_need_only_turns(history: RewindableCluster) -> None:
+def test_steps_and_rewinds_work_without_threads(history: RewindableCluster) -> None:
     lines = history.follow()
     assert next(lines)[0].startswith('{"schema"')
     while history.present.target.leader() is None:
         history.turn()
     assert act(history, "time", {"speed": 0}) == {"speed": 0}
-    moment = history.present.target.now()
+    paused_at = history.present.target.now()
     done = act(history, "do", {"steps": [{"crash": "leader"}, {"pause": "any"}, {"crash": "n9"}, {"heal": "all"}]})
     assert "unknown server 'n9'" in done["error"]
     assert "  - crash: leader\n  - pause: any\n  - run: 1s\n" in done["script"]
-    assert history.present.target.now() == moment, "no time passes between the steps of one request"
+    assert history.present.target.now() == paused_at, "no time passes between the steps of one request"
     assert any('"kind":"crash"' in line for line in next(lines))
     assert next(lines) == []
     undone = act(history, "back", {"undo": "deed"})
     assert "undoing 0.000 s and 1 action" in undone["told"]
     assert undone["script"] == "", "the steps of one request are undone together"
-    assert history.present.target.now() == moment
+    assert history.present.target.now() == paused_at
     assert next(lines)[0].startswith('{"schema"'), "a new trace starts"
     assert "rewound to 0.000 s" in act(history, "back", {"time": 0, "nth": 1})["told"]
     assert history.present.target.leader() is None

@@ -45,16 +45,16 @@ def test_steps_are_recorded_and_can_be_repeated(runner: InteractiveSteps, target
     assert runner.do(READ) == "read app/db (user=alice) through n2"
     assert runner.do({"operator": {"get": "/v1/var/none"}}).endswith("responded: 404 variable not found")
 
-    told: list[Line] = []
-    report = play_simulated(parse(runner.script, "again"), 1, told.append)
+    recorded: list[Line] = []
+    report = play_simulated(parse(runner.script, "again"), 1, recorded.append)
     assert (report.verdict, report.reason) == ("pass", "")
-    assert f"isolate leader = {other}" in [line.text for line in told]
+    assert f"isolate leader = {other}" in [line.text for line in recorded]
     steps = read(runner.script)["steps"]
     assert steps[-2:] == [{"operator": {"get": "/v1/var/none"}, "status": 404}, {"run": "1s"}]
     assert {"run": "3s"} in steps
 
 
-def test_a_conflict_is_not_reported_as_a_write(runner: InteractiveSteps) -> None:
+def test_conflict_is_not_reported_as_a_write(runner: InteractiveSteps) -> None:
     runner.do(WRITE)
     stale_write = {"operator": {**WRITE["operator"], "put": WRITE["operator"]["put"] + "?cas=0"}}
     assert "409" in runner.do(stale_write)
@@ -76,22 +76,29 @@ def test_replies_reveal_no_secrets_when_acls_are_enabled(target: SimTarget) -> N
             runner.do({"operator": {"get": path}})
 
 
-def test_changes_by_other_commands_become_steps() -> None:
+def test_external_faults_are_recorded_as_steps() -> None:
     before = ObservedFaults(frozenset({"n1"}), frozenset({"n2", "n3"}), frozenset({"n4"}))
     now = ObservedFaults(frozenset({"n2"}), frozenset({"n5"}), frozenset({"n1"}))
-    told = [{"resume": "n3"}, {"restart": "n1"}, {"crash": "n2"}, {"pause": "n5"}, {"heal": "all"}, {"isolate": "n1"}]
-    assert list(changes(before, now)) == told
+    recorded = [
+        {"resume": "n3"},
+        {"restart": "n1"},
+        {"crash": "n2"},
+        {"pause": "n5"},
+        {"heal": "all"},
+        {"isolate": "n1"},
+    ]
+    assert list(changes(before, now)) == recorded
     assert list(changes(now, now)) == []
 
 
-def test_a_repeated_cut_between_two_followers_has_an_effect(runner: InteractiveSteps, target: SimTarget) -> None:
+def test_replayed_cut_between_followers_takes_effect(runner: InteractiveSteps, target: SimTarget) -> None:
     one, other = (name for name in target.names if name != target.leader())
     runner.do({"link": {"from": one, "to": other, "cut": True}})
     report = play_simulated(parse(runner.script, "again"), 1, lambda _: None)
     assert (report.verdict, report.reason) == ("pass", "")
 
 
-def test_disks_and_clocks() -> None:
+def test_disk_and_clock_faults_are_recorded() -> None:
     target = SimTarget(scenario_from_head({"name": NAME, "disks": {"form": "bytes"}}, NAME), 7)
     assert target.wait(lambda: target.leader() is not None, 10)
     runner = InteractiveSteps(target, {}, target.now)
@@ -115,7 +122,7 @@ def test_disks_and_clocks() -> None:
     assert (report.verdict, report.reason) == ("pass", "")
 
 
-def test_a_crash_with_wipe_replies_with_the_server_name(runner: InteractiveSteps, target: SimTarget) -> None:
+def test_crash_with_wipe_replies_with_the_server_name(runner: InteractiveSteps, target: SimTarget) -> None:
     leader = str(target.leader())
     step = {"crash": "leader", "wipe": True}
     assert runner.do(step) == f"wiped the disk on {leader}"
@@ -125,16 +132,16 @@ def test_a_crash_with_wipe_replies_with_the_server_name(runner: InteractiveSteps
 
 def test_messages_are_held_and_released(runner: InteractiveSteps, target: SimTarget) -> None:
     follower = next(name for name in target.names if name != target.leader())
-    wish = {"kind": "heartbeat", "to": follower, "limit": 1}
-    assert "as m1" in runner.do({"hold": wish})
-    assert runner.holds == {"m1": wish}
+    hold = {"kind": "heartbeat", "to": follower, "limit": 1}
+    assert "as m1" in runner.do({"hold": hold})
+    assert runner.holds == {"m1": hold}
     target.wait(lambda: False, 0.2)
     assert "1 message" in runner.do({"deliver": "m1"})
     assert runner.holds == {}
     with pytest.raises(Refused, match="deliver m1: this hold has already ended"):
         runner.do({"deliver": "m1"})
-    told = read(runner.script)["steps"]
-    assert told[-3:] == [{"until": {"held": "m1"}}, {"deliver": "m1"}, {"run": "1s"}]
+    recorded = read(runner.script)["steps"]
+    assert recorded[-3:] == [{"until": {"held": "m1"}}, {"deliver": "m1"}, {"run": "1s"}]
     assert play_simulated(parse(runner.script, "again"), 2, lambda _: None).verdict == "pass"
 
 
@@ -154,7 +161,7 @@ def test_rejected_steps_are_not_recorded(runner: InteractiveSteps, step: dict[st
     assert runner.script == ""
 
 
-def test_a_full_recording_is_still_a_valid_scenario(runner: InteractiveSteps, target: SimTarget) -> None:
+def test_full_recording_is_still_a_valid_scenario(runner: InteractiveSteps, target: SimTarget) -> None:
     for _ in range(20):
         leader = str(target.leader())
         runner.do({"crash": leader})

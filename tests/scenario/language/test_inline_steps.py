@@ -38,7 +38,7 @@ STEPS = {
 
 
 @pytest.mark.parametrize("typed", STEPS)
-def test_steps_in_one_line(typed: str) -> None:
+def test_inline_step_translates_to_yaml(typed: str) -> None:
     assert scenario_of(typed).text.splitlines()[-1] == f"  - {STEPS[typed]}"
 
 
@@ -67,7 +67,7 @@ def test_line_breaks_separate_steps() -> None:
         ("until leader one,\nconverged", "until leader one, converged"),
     ],
 )
-def test_a_line_without_a_verb_continues_its_step(typed: str, same: str) -> None:
+def test_line_without_a_verb_continues_its_step(typed: str, same: str) -> None:
     assert scenario_of(typed).text == scenario_of(same).text
 
 

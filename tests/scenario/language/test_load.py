@@ -290,7 +290,7 @@ def test_lookalike_characters_are_reported_with_their_position() -> None:
     assert parse(text, "a.yaml").about == "\u201cx\u201d: y"
 
 
-def test_a_scenario_in_utf_16(tmp_path: Path) -> None:
+def test_utf_16_scenario_is_loaded(tmp_path: Path) -> None:
     file = tmp_path / "a.yaml"
     file.write_bytes("name: a\r\nabout: é\r\nsteps: [{run: 1s}]\r\n".encode("utf-16"))
     assert load(str(file)).text == "name: a\nabout: é\nsteps: [{run: 1s}]\n"
@@ -367,7 +367,7 @@ def test_networks_zones_and_settings() -> None:
     assert only_simulated(scenario) == ["settings.stickiness"]
 
 
-def test_latencies_can_be_set_for_a_zone_that_gets_servers_later() -> None:
+def test_latencies_can_be_set_for_an_empty_zone() -> None:
     scenario = parse(
         "name: move\ncluster: {nodes: [{id: a, zone: rome}]}\n"
         "network: {zones: {lima-lima: {delay: 1ms}, rome-lima: {delay: 90ms}}}\nsteps:\n  - crash: a\n",

@@ -33,7 +33,7 @@ steps:
         ("steps.1.as=chief", 8, "  - {until: {leader: one}, within: 5s, as: chief}"),
     ],
 )
-def test_a_value_is_replaced_and_every_step_keeps_its_line(setting: str, line: int, text: str) -> None:
+def test_override_preserves_step_line_numbers(setting: str, line: int, text: str) -> None:
     changed = override(FILE, [setting])
     assert changed.splitlines()[line - 1] == text
     assert [step.line for step in parse(changed, "x").steps] == [8, 10]
@@ -42,6 +42,6 @@ def test_a_value_is_replaced_and_every_step_keeps_its_line(setting: str, line: i
 @pytest.mark.parametrize(
     "setting", ["cluster.nodes", "=5", "a..b=1", "cluster={nodes", "cluster.nodes=.inf", "a=&a [*a]"]
 )
-def test_unknown_settings_are_refused(setting: str) -> None:
+def test_malformed_override_is_rejected(setting: str) -> None:
     with pytest.raises(Failure, match=r"^-set: "):
         override(FILE, [setting])

@@ -35,7 +35,7 @@ def test_model_keys_are_parsed() -> None:
     assert cluster.sealed == cluster.down == ("c",)
 
 
-def test_run_reports_what_it_ignores() -> None:
+def test_run_reports_ignored_model_keys() -> None:
     lines: list[Line] = []
     assert play_simulated(parse(MODEL, ""), 1, lines.append).verdict == PASS
     notes = [line.text for line in lines if line.text.startswith("note: ")]

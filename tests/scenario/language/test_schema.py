@@ -66,7 +66,7 @@ def schema_errors(text: str) -> list[str]:
     return [error.message[:200] for error in VALIDATOR.iter_errors(document(text))]
 
 
-def test_the_command_prints_a_valid_json_schema(capsys: pytest.CaptureFixture[str]) -> None:
+def test_command_prints_a_valid_json_schema(capsys: pytest.CaptureFixture[str]) -> None:
     Draft202012Validator.check_schema(schema())
     assert main(["schema", "scenario"]) == 0
     assert json.loads(capsys.readouterr().out) == json.loads(json.dumps(schema()))
@@ -85,7 +85,7 @@ def test_files_that_the_parser_accepts_are_valid(text: str) -> None:
 
 
 @pytest.mark.parametrize(("text", "problems"), BROKEN.items())
-def test_the_schema_rejects_every_error_it_can_express(text: str, problems: list[str]) -> None:
+def test_schema_rejects_every_error_it_can_express(text: str, problems: list[str]) -> None:
     try:
         document(text)
     except (YAMLError, ValueError):

@@ -33,7 +33,7 @@ def text(steps: str, head: str = "") -> str:
 
 
 @pytest.mark.parametrize(("steps", "inline", "standard"), SAME)
-def test_every_form_means_the_same(steps: str, inline: str, standard: str) -> None:
+def test_verb_aliases_are_equivalent(steps: str, inline: str, standard: str) -> None:
     expected = read(text(standard))["steps"]
     assert read(text(steps))["steps"] == expected
     assert [step.verb for step in parse(text(steps), "").steps] == [s.verb for s in parse(text(standard), "").steps]
@@ -48,7 +48,7 @@ def test_replace_waits_for_the_new_server_to_catch_up() -> None:
     assert read(scenario_of("replace n2 with n4").text)["steps"][1:] == expected
 
 
-def test_restart_keeps_its_meaning_in_a_file() -> None:
+def test_restart_is_not_expanded_in_a_file() -> None:
     assert [step.verb for step in parse(text("restart: n1, reboot: n2"), "").steps] == ["restart", "stop", "start"]
 
 
@@ -69,7 +69,7 @@ def test_shorthand_works_with_repeat_vary_and_since() -> None:
         ("kil: n1", "did you mean 'crash'?"),
     ],
 )
-def test_errors_point_at_the_step(step: str, message: str) -> None:
+def test_errors_report_the_step_line(step: str, message: str) -> None:
     with pytest.raises(BadScenario) as caught:
         parse(f"name: words\nsteps:\n  - run: 1s\n  - {step}\n", "")
     (problem,) = caught.value.problems

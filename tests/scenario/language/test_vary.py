@@ -5,7 +5,7 @@ import pytest
 from raftsim.scenario.language.load import parse, resolve_vary
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.steps.run_report import PASS
-from tests.scenario.steps.test_background_faults import ends
+from tests.scenario.steps.test_background_faults import simulate
 
 VARIED = """\
 name: x
@@ -22,7 +22,7 @@ steps:
 """
 
 
-def test_varying_values_are_drawn_once_for_each_seed_and_printed() -> None:
+def test_vary_values_are_deterministic_per_seed() -> None:
     scenario = parse(VARIED, "x.yaml")
     assert set(scenario.varies) == {"loss", "count", "wait", "part"}
     seen = [tuple(resolve_vary(scenario, seed).varies.items()) for seed in range(20)]
@@ -30,7 +30,7 @@ def test_varying_values_are_drawn_once_for_each_seed_and_printed() -> None:
     assert {dict(each)["wait"] for each in seen} == {"1s", "2s"}
     assert {int(dict(each)["count"]) for each in seen} <= set(range(1, 10))
     assert {dict(each)["part"].count(",") + 1 for each in seen} == {2, 3}
-    report, output = ends(VARIED)
+    report, output = simulate(VARIED)
     assert report.verdict == PASS, report.reason
     loss = dict(resolve_vary(scenario, 7).varies)["loss"]
     assert f"vary loss = {loss}" in output
@@ -52,14 +52,14 @@ def test_varying_values_are_drawn_once_for_each_seed_and_printed() -> None:
         (("at_least", "atleast"), "6:43: error: unknown key 'atleast' in a 'vary' entry (did you mean 'at_least'?)"),
     ],
 )
-def test_a_file_is_checked_with_every_extreme_value(change: tuple[str, str], problem: str) -> None:
+def test_file_is_validated_with_boundary_values(change: tuple[str, str], problem: str) -> None:
     with pytest.raises(BadScenario) as bad:
         parse(VARIED.replace(*change), "x.yaml")
     (line,) = bad.value.lines()
     assert line.startswith(f"x.yaml:{problem}")
 
 
-def test_an_unknown_variable_does_not_hide_other_errors() -> None:
+def test_unknown_variable_does_not_hide_other_errors() -> None:
     with pytest.raises(BadScenario) as bad:
         parse(VARIED.replace("$loss", "$los").replace("$wait", "$wat") + "expect: {leader: on}\n", "x.yaml")
     assert [line.partition("error: ")[2] for line in bad.value.lines()][:2] == [

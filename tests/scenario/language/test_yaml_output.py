@@ -1,4 +1,4 @@
-"""Scenarios as plain data: the written text has the same meaning, and smaller scenarios are valid or refused."""
+"""Scenarios round-trip through YAML, and can be simplified as plain data."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ FILES = sorted((Path(__file__).parents[3] / "scenarios").glob("*.yaml"))
 
 
 @pytest.mark.parametrize("file", FILES, ids=[file.stem for file in FILES])
-def test_written_text_is_the_same_scenario(file: Path) -> None:
+def test_scenario_round_trip(file: Path) -> None:
     text = file.read_text()
     again = write(read(text), ["a comment"])
     assert read(again) == {key: value for key, value in read(text).items() if key != "paper"}
 
 
 @pytest.mark.parametrize("name", ["storm", "crash-mid-replication", "moving-between-regions"])
-def test_written_text_plays_the_same_run(name: str) -> None:
+def test_rewritten_scenario_has_the_same_digest(name: str) -> None:
     text = next(file for file in FILES if file.stem == name).read_text()
     versions = text, write(read(text), [])
     one, two = (play_simulated(parse(version, "x"), 3, lambda _: None, until_s=1.0) for version in versions)
@@ -36,7 +36,7 @@ def test_written_text_plays_the_same_run(name: str) -> None:
 
 
 @given(st.integers(1, 3_600_000_000) | st.integers(1, 3_600_000).map(lambda millis: millis * 1000))
-def test_a_time_is_written_to_the_microsecond(micros: int) -> None:
+def test_duration_round_trip(micros: int) -> None:
     match = DURATION.fullmatch(duration(micros / 1e6))
     assert match is not None
     assert round(float(match[1]) * SECONDS[match[2]] * 1e6) == micros
@@ -80,7 +80,7 @@ YAML_FRAGMENTS = [
     | st.booleans()
     | st.integers(0, 1 << 60)
 )
-def test_any_scalar_is_read_back(value: object) -> None:
+def test_scalar_round_trip(value: object) -> None:
     text = write({"name": "x", "about": value, "steps": [{"run": "1s"}]})
     assert repr(read(text)["about"]) == repr(value)
 
@@ -92,19 +92,19 @@ AS_JSON = [
 
 
 @pytest.mark.parametrize("value", AS_JSON, ids=ascii)
-def test_a_request_body_is_written_as_it_was_read(value: object) -> None:
+def test_request_body_round_trip(value: object) -> None:
     text = json.dumps({"name": "x", "steps": [{"operator": {"put": "/v1/var/a", "send": value}}]})
     for written in (text, write(read(text)), write(read(write(read(text))))):
         (step,) = parse(written, "x").steps
         assert repr(json.loads(step.action.send)) == repr(value)
 
 
-def test_a_comment_has_no_line_of_its_own() -> None:
+def test_newline_in_a_comment_cannot_inject_keys() -> None:
     text = write({"name": "x", "steps": [{"run": "1s"}]}, ["got \x1b[31m\nname: y"])
     assert parse(text, "x").name == "x"
 
 
-def test_dropping_a_step_drops_the_uses_of_its_name() -> None:
+def test_dropping_a_step_drops_dependent_steps() -> None:
     document = read(
         """
 name: x
@@ -125,7 +125,7 @@ expect: [{leader: one, not: [old]}, {leader: one}]
     assert left["expect"] == [{"leader": "one"}]
 
 
-def test_without_some_servers_the_others_are_renumbered() -> None:
+def test_removing_a_server_renumbers_the_rest() -> None:
     document = read(
         """
 name: x
@@ -151,7 +151,7 @@ steps:
 
 
 @pytest.mark.parametrize("name", ["clock-drift", "leader-crash"])
-def test_simpler_documents_differ_and_most_are_valid(name: str) -> None:
+def test_simplifications_differ_and_are_mostly_valid(name: str) -> None:
     document = read((FILES[0].parent / f"{name}.yaml").read_text())
     texts = [write(other) for other in [*places(document), *fewer_servers(document)]]
     assert write(document) not in texts

@@ -18,7 +18,7 @@ from tests.scenario.live.stub_programs import cluster_of, programs, scenario_on
 __all__ = ["programs"]
 
 
-def test_followers_are_read_again_after_a_new_leader() -> None:
+def test_followers_are_repolled_after_a_leader_change() -> None:
     """The follower answered just before the election ended, and the leader just after it."""
     answers = {
         "n1": iter([{"ready": True, "term": 1}] * 3),
@@ -43,7 +43,7 @@ def test_discarded_statuses_are_polled_again() -> None:
 
 
 @pytest.mark.linux
-def test_a_products_servers_are_launched_before_any_is_awaited(programs, tmp_path, monkeypatch) -> None:
+def test_product_servers_restart_concurrently(programs, tmp_path, monkeypatch) -> None:
     cluster = cluster_of(programs / "etcd", tmp_path, nodes=3)
     calls = []
     for method in ("launch", "await_ready"):
@@ -56,7 +56,7 @@ def test_a_products_servers_are_launched_before_any_is_awaited(programs, tmp_pat
 
 @pytest.mark.linux
 @pytest.mark.parametrize(("stall_s", "is_mentioned"), [(0.01, False), (0.7, True)])
-def test_a_failure_mentions_a_stall_of_the_relays(programs, monkeypatch, stall_s, is_mentioned) -> None:
+def test_failure_reports_a_relay_stall(programs, monkeypatch, stall_s, is_mentioned) -> None:
     def start(cluster):
         for node in cluster.nodes.values():
             node.log_path.touch()

@@ -68,12 +68,12 @@ def test_unsupported_top_level_keys_are_reported(programs):
     ]
 
 
-def test_etcd_without_pre_vote_cannot_show_that_a_server_follows(programs):
+def test_follower_role_is_unsupported_on_etcd_without_pre_vote(programs):
     scenario = scenario_on(programs / "etcd", "{check: {node: n1, role: follower}}", "cluster: {prevote: false}")
     assert impossible(scenario) == ["role: follower without pre-vote"]
 
 
-def test_an_unsupported_vary_value_is_reported(programs):
+def test_unsupported_vary_value_is_reported(programs):
     scenario = scenario_on(programs / "etcd", head="vary: {loss: {choose: [0%, 5%]}}\nnetwork: {loss: $loss}")
     seed = next(seed for seed in range(99) if resolve_vary(scenario, seed).network.model.loss)
     report = play_live(scenario, seed, 1.0, print)
@@ -81,7 +81,7 @@ def test_an_unsupported_vary_value_is_reported(programs):
     assert "network.loss" in report.reason
 
 
-def test_the_simulation_uses_the_products_timeouts(programs):
+def test_simulation_uses_the_products_timeouts(programs):
     scenario = scenario_on(programs / "consul", head="cluster: {election: [500ms, 1s]}\nsettings: {dead_after: 2s}")
     message = settings_on(scenario)
     assert "1 to 2 s" in message
@@ -122,7 +122,7 @@ def test_configurations_use_only_loopback_addresses(programs, product, tmp_path)
     assert not {"client", "telemetry"} & configuration.keys()
 
 
-def test_a_server_inherits_no_proxy_and_no_address(monkeypatch):
+def test_server_does_not_inherit_proxy_or_address_variables(monkeypatch):
     for name in ("HTTPS_PROXY", "VAULT_ADDR", "CONSUL_HTTP_ADDR"):
         monkeypatch.setenv(name, "http://127.0.0.1:1")
     assert "127.0.0.1" not in str(product_node._environment())
@@ -131,7 +131,7 @@ def test_a_server_inherits_no_proxy_and_no_address(monkeypatch):
 @pytest.mark.parametrize(
     ("error", "kind"), [(ConnectionRefusedError, "refused"), (TimeoutError, "unknown"), (KeyError, "unknown")]
 )
-def test_only_a_write_that_was_not_sent_is_refused(error, kind):
+def test_only_unsent_writes_are_classified_as_refused(error, kind):
     class Node:
         def put(self, *_):
             raise error
@@ -145,7 +145,7 @@ def test_only_a_write_that_was_not_sent_is_refused(error, kind):
     [Query(("get", "default", "k")), Command(put_command("default", "k", {"value": "v"}, 7, 1))],
     ids=["get", "cas"],
 )
-def test_a_truncated_response_is_not_a_missing_key_or_a_conflict(programs, tmp_path, asked, answer):
+def test_truncated_response_is_not_a_missing_key_or_a_conflict(programs, tmp_path, asked, answer):
     node = cluster_of(programs / "nomad", tmp_path).nodes["n1"]
     with socket.create_server(("127.0.0.1", node.plan.http_port)) as server, ThreadPoolExecutor(1) as pool:
         outcome = pool.submit(ask_product, node, asked)
@@ -155,7 +155,7 @@ def test_a_truncated_response_is_not_a_missing_key_or_a_conflict(programs, tmp_p
             assert outcome.result().kind == "unknown"
 
 
-def test_the_trainees_environment_points_only_at_the_drill_cluster(programs, tmp_path, monkeypatch):
+def test_drill_environment_points_only_at_the_drill_cluster(programs, tmp_path, monkeypatch):
     others = ("VAULT_AGENT_ADDR", "VAULT_NAMESPACE", "NOMAD_ADDR", "CONSUL_HTTP_ADDR")
     for name in (*others, "VAULT_ADDR", "VAULT_TOKEN"):
         monkeypatch.setenv(name, "mine")
@@ -166,7 +166,7 @@ def test_the_trainees_environment_points_only_at_the_drill_cluster(programs, tmp
     assert wanted.items() <= cluster.environment(address).items()
 
 
-def test_another_server_at_the_http_port_gets_no_request(programs, tmp_path):
+def test_foreign_server_on_the_http_port_is_not_contacted(programs, tmp_path):
     cluster = cluster_of(programs / "vault", tmp_path)
     with socket.create_server(("127.0.0.1", cluster.plan.nodes[0].http_port)) as mine:
         with pytest.raises(ClusterError, match=r"Address already in use.*choose free ports"):
@@ -185,7 +185,7 @@ def test_why_does_not_mistake_a_dead_product_server_for_raftsim(programs, tmp_pa
     assert "refused" in ended.err, ended.err
 
 
-def test_the_table_does_not_say_that_a_failed_run_lost_nothing():
+def test_table_reports_unknown_data_loss_for_a_failed_run():
     passed, failed = (
         RunSummary("pass", "", ("n1",), 1.0, lost=False),
         RunSummary("violated", "late", ("n1",), 1.0, lost=None),
@@ -203,7 +203,7 @@ with socket.create_server(("127.0.0.1", port)):
 """
 
 
-def test_a_script_that_runs_the_server_as_its_child_is_rejected(tmp_path):
+def test_wrapper_script_without_exec_is_rejected(tmp_path):
     (tmp_path / "child.py").write_text(CHILD)
     (script := tmp_path / "etcd").write_text(f'#!/bin/sh\n"{sys.executable}" "{tmp_path}/child.py" "$@"\nexit\n')
     script.chmod(0o755)
@@ -226,7 +226,7 @@ def test_only_a_release_with_pre_vote_has_pre_candidates(programs, tmp_path, pro
 @pytest.mark.parametrize(
     "asked", [Query(("get", "default", "k")), Command(put_command("default", "k", {"value": "v"}, None, 1))]
 )
-def test_a_client_keeps_its_connection_only_until_it_gives_up(programs, tmp_path, product, asked):
+def test_request_timeout_matches_client_timeout(programs, tmp_path, product, asked):
     cluster = cluster_of(programs / product, tmp_path)
     timeouts, outcomes = [], []
 
@@ -242,14 +242,14 @@ def test_a_client_keeps_its_connection_only_until_it_gives_up(programs, tmp_path
 
 
 @pytest.mark.parametrize(("error", "kind"), [(b"stream closed", "ok"), (b"EOF", "unknown")])
-def test_a_write_is_only_resent_if_it_was_not_forwarded(programs, tmp_path, error, kind):
+def test_write_is_only_resent_if_it_was_not_forwarded(programs, tmp_path, error, kind):
     node = cluster_of(programs / "consul", tmp_path).nodes["n1"]
     responses = iter([(500, b"rpc error making call: " + error), (200, b'{"Results": [{"KV": {"ModifyIndex": 9}}]}')])
     node.send = lambda *_: next(responses)
     assert ask_product(node, Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind
 
 
-def test_a_consul_server_never_queries_the_default_address(programs, tmp_path):
+def test_consul_server_never_queries_the_default_address(programs, tmp_path):
     program = tmp_path / "consul"
     program.write_text(f'{(programs / "consul-1.22").read_text()}echo "address: $CONSUL_HTTP_ADDR"\n')
     program.chmod(0o755)

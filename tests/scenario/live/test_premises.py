@@ -46,7 +46,7 @@ BUDGET = "clients: [{name: a}]\nexpect: {unavailable: {client: a, max: 2s}}"
         (BUDGET, "vault", "etcd", "depends on its exact timeouts"),
     ],
 )
-def test_a_premise_depends_on_the_product(programs, head, skips, runs, reason):
+def test_unmet_requirement_skips_the_product(programs, head, skips, runs, reason):
     assert reason in skip_reason(scenario_on(programs / skips, head=head))
     assert skip_reason(scenario_on(programs / runs, head=head)) == ""
 
@@ -63,7 +63,7 @@ def test_a_premise_depends_on_the_product(programs, head, skips, runs, reason):
         (BUDGET, "election"),
     ],
 )
-def test_a_setting_is_only_dropped_if_it_is_optional(programs, head, key):
+def test_setting_is_only_dropped_if_it_is_optional(programs, head, key):
     report = play_live(scenario_on(programs / "nomad", head=head), 0, 1.0, print)
     assert report.verdict == "invalid"
     assert key in report.reason
@@ -77,25 +77,25 @@ def test_a_setting_is_only_dropped_if_it_is_optional(programs, head, key):
         ("network: {bandwidth: 8mbit, queue_bytes: 4096}", "queue_bytes"),
     ],
 )
-def test_a_setting_that_only_raftsim_has_is_not_dropped(programs, head, key):
+def test_raftsim_only_setting_skips_the_product(programs, head, key):
     assert key in skip_reason(scenario_on(programs / "etcd", head=head))
 
 
-def test_autopilot_does_not_keep_a_non_voter(programs):
+def test_permanent_non_voter_is_unsupported_with_autopilot(programs):
     join = "{join: {count: 1, voter: false}, as: new}"
     assert "autopilot promotes it" in skip_reason(scenario_on(programs / "nomad", join))
     assert skip_reason(scenario_on(programs / "nomad", f"{join}, {{promote: new}}")) == ""
     assert skip_reason(scenario_on(programs / "etcd", join)) == ""
 
 
-def test_etcd_takes_several_voters_but_one_non_voter(programs):
+def test_etcd_accepts_only_one_non_voter(programs):
     assert skip_reason(scenario_on(programs / "etcd", "{join: 2}")) == ""
     assert "several" in skip_reason(scenario_on(programs / "etcd", "{join: {count: 1, voter: false}}, {join: 1}"))
     assert "several non-voters" in skip_reason(scenario_on(programs / "etcd", "{join: {count: 2, voter: false}}"))
 
 
 @pytest.mark.parametrize("head", ["needs: [magic]", "optional: [magic]"])
-def test_an_unknown_name_is_an_error(head):
+def test_unknown_requirement_is_rejected(head):
     with pytest.raises(BadScenario, match="magic"):
         parse(f"name: x\n{head}\nsteps: [{{put: 1}}]", "x")
 
@@ -108,7 +108,7 @@ def test_an_unknown_name_is_an_error(head):
         ("etcd-3.7", "snapshot-catchup-entries"),
     ],
 )
-def test_etcd_gets_the_snapshot_keys_of_its_release(programs, program, key):
+def test_etcd_snapshot_keys_depend_on_the_version(programs, program, key):
     assert spec_of(scenario_on(programs / program, head=SNAPSHOTS)).config == {"snapshot-count": 30, key: 5}
 
 
@@ -157,7 +157,7 @@ def test_list_and_check_give_the_same_reason(programs, capsys):
     assert f"error: {reasons['remove-leader']}\n" in output.err
 
 
-def test_a_group_skips_what_the_product_cannot_run(programs, capsys, monkeypatch, tmp_path):
+def test_group_run_skips_unsupported_scenarios(programs, capsys, monkeypatch, tmp_path):
     played = []
 
     def play(scenario, seed, *_):

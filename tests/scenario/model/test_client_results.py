@@ -18,7 +18,7 @@ class FakeShift:
         return self.operations
 
 
-def test_the_longest_time_without_a_response() -> None:
+def test_longest_gap_excludes_stopped_periods() -> None:
     times = iter([0.0, 5.0, 6.0, *[20.0] * 20])
     shifts = iter([FakeShift(1.0, 2.0, 4.5), FakeShift(7.0, 15.0)])
     crowd = ClientGroupResults("c", lambda _: next(shifts), lambda: next(times))

@@ -8,7 +8,7 @@ from raftsim.scenario import Cluster, Ended
 
 
 @pytest.mark.parametrize("step", ["remove", "leave"])
-def test_a_configuration_from_before_a_server_joined_does_not_prove_its_removal(step: str) -> None:
+def test_stale_configuration_does_not_confirm_a_removal(step: str) -> None:
     c = Cluster.simulated(1)
     c.until({"converged": True})
     c.remove("follower")
@@ -38,12 +38,12 @@ def test_voters_ignores_a_deposed_leader_unless_it_is_selected() -> None:
     assert c.holds({"node": "old", "voters": 5})
 
 
-def test_a_deposed_leader_does_not_confirm_a_membership_change() -> None:
+def test_deposed_leader_does_not_confirm_a_membership_change() -> None:
     c, demoted = with_deposed_leader()
     assert c._context.view().membership(c._context.target.ids[demoted]) == ""
 
 
-def test_a_forced_recovery_replaces_configurations_with_higher_indexes() -> None:
+def test_forced_recovery_replaces_configurations_with_higher_indexes() -> None:
     c = Cluster.simulated(1)
     c.until({"converged": True})
     c.crash("follower", as_="survivor")

@@ -38,8 +38,8 @@ HEALTHY: dict[str, ServerStatus | None] = {"n1": status("n1", "leader"), "n2": s
 
 
 def view(**changes: ServerStatus | None) -> ObservedState:
-    cast = ServerGroups(NAMES, Random(1), bound={"old": ("n1",), "pair": ("n2", "n3")})
-    return ObservedState({**HEALTHY, **changes}, {f"id-{name}": name for name in NAMES}, cast)
+    groups = ServerGroups(NAMES, Random(1), bound={"old": ("n1",), "pair": ("n2", "n3")})
+    return ObservedState({**HEALTHY, **changes}, {f"id-{name}": name for name in NAMES}, groups)
 
 
 def shrunk(*, committed: bool) -> dict[str, Any]:
@@ -48,7 +48,7 @@ def shrunk(*, committed: bool) -> dict[str, Any]:
 
 
 RIVAL = status("n2", "leader", term=3)
-NEWBORN = status("n2", "leader", term=3, ready=False)
+UNREADY_LEADER = status("n2", "leader", term=3, ready=False)
 
 
 @pytest.mark.parametrize(
@@ -59,7 +59,7 @@ NEWBORN = status("n2", "leader", term=3, ready=False)
         ("{leader: pair.5}", {"n1": None}, False),  # no server leads, and there is no such server
         ("{leader: one}", {"n2": RIVAL}, False),
         ("{leader: one, not: [old]}", {"n2": RIVAL}, True),
-        ("{leader: one, not: [old]}", {"n2": NEWBORN}, False),
+        ("{leader: one, not: [old]}", {"n2": UNREADY_LEADER}, False),
         ("{leader: one, not: [old]}", {}, False),
         ("{leader: none}", {}, False),
         ("{leader: none}", {"n1": None}, True),
@@ -87,9 +87,7 @@ NEWBORN = status("n2", "leader", term=3, ready=False)
             NAMES, ("leader", "follower", "follower"), strict=True)}, False),
     ],
 )  # fmt: skip
-def test_a_condition_sees_status_documents(
-    condition: str, changes: dict[str, ServerStatus | None], holds: bool
-) -> None:
+def test_condition_evaluation(condition: str, changes: dict[str, ServerStatus | None], holds: bool) -> None:
     text = (
         "name: x\nsteps:\n  - crash: n1\n    as: old\n  - crash: n1\n    as: pair\n"
         f"  - check: {condition}\n  - run: 1s\n    throughout: {condition}\n"
@@ -114,7 +112,7 @@ def test_a_condition_sees_status_documents(
         ("{node: n3, committed: unchanged}", {"n3": None}, False),
     ],
 )
-def test_unchanged_compares_with_the_beginning(
+def test_unchanged_compares_with_the_initial_value(
     condition: str, changes: dict[str, ServerStatus | None], holds: bool
 ) -> None:
     (step,) = parse(f"name: x\nsteps:\n  - run: 1s\n    throughout: {condition}\n", "x").steps
@@ -142,7 +140,7 @@ def test_unchanged_compares_with_the_beginning(
         ("{others: leader}", {"n1": None}, []),
     ],
 )
-def test_a_selector_finds_servers_by_role(
+def test_selector_finds_servers_by_role(
     selector: str, changes: dict[str, ServerStatus | None], found: list[str]
 ) -> None:
     (step,) = parse(f"name: x\nsteps:\n  - crash: {selector}\n", "x").steps
@@ -150,12 +148,12 @@ def test_a_selector_finds_servers_by_role(
     assert list(step.action.server.find(view(**changes))) == found
 
 
-def test_any_draws_a_server_in_service() -> None:
+def test_any_selects_only_healthy_members() -> None:
     (step,) = parse("name: x\nsteps:\n  - crash: any\n", "x").steps
     assert isinstance(step.action, Crash)
-    looked = view()
-    looked.server_groups.faults.append(Fault("links", "n2"))
-    assert {step.action.server.find(looked) for _ in range(40)} == {("n1",), ("n3",)}
-    looked.server_groups.faults.append(Fault("down", "n1"))
-    looked.server_groups.removed.add("n3")
-    assert step.action.server.find(looked) == ()
+    state = view()
+    state.server_groups.faults.append(Fault("links", "n2"))
+    assert {step.action.server.find(state) for _ in range(40)} == {("n1",), ("n3",)}
+    state.server_groups.faults.append(Fault("down", "n1"))
+    state.server_groups.removed.add("n3")
+    assert step.action.server.find(state) == ()

@@ -45,30 +45,30 @@ def assert_lost(c: Cluster, write: Write) -> None:
 
 
 @each_write
-def test_a_lost_write_is_reported(c: Cluster, write: Write) -> None:
+def test_lost_write_is_reported(c: Cluster, write: Write) -> None:
     c.put("x=1")
     assert_lost(c, write)
 
 
 @each_write
-def test_a_write_is_checked_on_its_own(c: Cluster, write: Write) -> None:
+def test_direct_write_is_verified_without_a_put(c: Cluster, write: Write) -> None:
     write(c)
     c.check(PRESENT)
 
 
 @each_write
-def test_a_write_replaces_a_put(c: Cluster, write: Write) -> None:
+def test_write_replaces_a_put(c: Cluster, write: Write) -> None:
     c.put("x=1")
     write(c)
     c.check(PRESENT)
 
 
-def test_a_put_replaces_a_write(c: Cluster) -> None:
+def test_put_replaces_a_write(c: Cluster) -> None:
     c.write("x", "1")
     assert_lost(c, lambda c: c.put("x=2"))
 
 
-def test_a_write_replaces_a_restored_value(c: Cluster) -> None:
+def test_write_replaces_a_restored_value(c: Cluster) -> None:
     c.write("x", "0")
     c.save("backup")
     c.write("x", "1")
@@ -85,7 +85,7 @@ def test_a_write_replaces_a_restored_value(c: Cluster) -> None:
     ],
     ids=["operator", "command"],
 )
-def test_a_lock_without_items_only_creates_a_variable(c: Cluster, acquire: Callable[[Cluster, str], object]) -> None:
+def test_lock_without_items_only_creates_a_variable(c: Cluster, acquire: Callable[[Cluster, str], object]) -> None:
     for path in ("kept", "x"):
         c.write(path, "1")
     WRITES["delete"](c)
@@ -98,7 +98,7 @@ def test_a_lock_without_items_only_creates_a_variable(c: Cluster, acquire: Calla
     assert_lost(c, lambda c: acquire(c, "new"))
 
 
-def test_requests_that_change_nothing_are_not_expected(c: Cluster) -> None:
+def test_rejected_writes_are_not_verified(c: Cluster) -> None:
     assert c.command(b"not a command").kind == "refused"
     c.operator({"put": "/v1/var/y?cas=9", "send": {"Items": {"value": "2"}}}, status=409)
     with pytest.raises(Ended, match="nothing to verify") as ended:
@@ -106,7 +106,7 @@ def test_requests_that_change_nothing_are_not_expected(c: Cluster) -> None:
     assert ended.value.verdict == INVALID
 
 
-def test_a_write_does_not_renumber_the_variables_of_put(c: Cluster) -> None:
+def test_direct_write_does_not_renumber_put_keys(c: Cluster) -> None:
     c.write("x", "1")
     c.put(1)
     assert c.value("scenario/put-1/key-0") == "1-0"

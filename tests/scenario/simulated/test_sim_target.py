@@ -1,4 +1,4 @@
-"""A run sees the same as if it computed the whole status of every server after every event."""
+"""Caching server statuses doesn't change a run."""
 
 from __future__ import annotations
 
@@ -12,8 +12,8 @@ from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
 
 
-class WholeStatuses(SimTarget):
-    """Keeps nothing from one observation to the next, and compares the two kinds of statuses."""
+class UncachedTarget(SimTarget):
+    """Recomputes every status, and compares it with the cached one."""
 
     def statuses(self):
         usual, hosts = super().statuses(), self._world.hosts
@@ -39,14 +39,14 @@ class WholeStatuses(SimTarget):
 
 
 def verdict_of_both(scenario):
-    """The verdict, after the whole courses of both runs were compared."""
-    courses = []
-    for kind in (SimTarget, WholeStatuses):
+    """Check that the cached and uncached runs are identical, and return their verdict."""
+    runs = []
+    for kind in (SimTarget, UncachedTarget):
         lines = []
         report = runner.run(scenario, kind(scenario, 1), 1, lines.append)
-        courses.append((report.verdict, report.reason, report.elections, report.events, report.digest, lines))
-    assert courses[0] == courses[1]
-    return courses[0][0]
+        runs.append((report.verdict, report.reason, report.elections, report.events, report.digest, lines))
+    assert runs[0] == runs[1]
+    return runs[0][0]
 
 
 @pytest.mark.parametrize(
@@ -59,17 +59,17 @@ def verdict_of_both(scenario):
         ("always: {node: n2, last_index: '<= n2.applied'}\n", "run: 1s", VIOLATED),
     ],
 )
-def test_a_condition_that_lasts_for_a_few_events_is_noticed(head, wait, verdict):
+def test_transient_condition_is_detected(head, wait, verdict):
     steps = f"steps:\n- until: {{leader: one}}\n- put: {{count: 8, clients: 1}}\n  wait: false\n- {wait}\n"
     assert verdict_of_both(parse(f"name: x\n{head}{steps}", "x.yaml")) == verdict
 
 
 @pytest.mark.parametrize("name", ["leader-crash", "remove-leader", "figure-8", "storm"])
-def test_bundled_scenarios_take_the_same_course(name):
+def test_cached_statuses_do_not_change_bundled_runs(name):
     assert verdict_of_both(resolve_vary(load(str(find(name)[0])), 1)) == PASS
 
 
-def test_the_status_for_a_program_is_whole_and_stays_as_it_was():
+def test_python_api_status_is_a_complete_copy():
     cluster = Cluster.simulated(1)
     before = cluster.status("n1")
     cluster.until({"leader": "one"})

@@ -32,50 +32,52 @@ FAULTS = {
 }
 
 
-def ends(text: str, seed: int = 7) -> tuple[Report, list[str]]:
-    told: list[str] = []
-    return play_simulated(parse(text, "x.yaml"), seed, lambda line: told.append(line.text)), told
+def simulate(text: str, seed: int = 7) -> tuple[Report, list[str]]:
+    output: list[str] = []
+    return play_simulated(parse(text, "x.yaml"), seed, lambda line: output.append(line.text)), output
 
 
 @pytest.mark.parametrize("fault", FAULTS)
-def test_background_faults_begin_and_end(fault: str) -> None:
+def test_background_fault_is_injected_and_cleared(fault: str) -> None:
     text = STORM % FAULTS[fault]
-    report, told = ends(text.replace("  every: 500ms\n", "", "every: 2s" in text))
+    report, output = simulate(text.replace("  every: 500ms\n", "", "every: 2s" in text))
     assert report.verdict == PASS, report.reason
-    assert any(line.startswith(f"background {fault} ") for line in told)
+    assert any(line.startswith(f"background {fault} ") for line in output)
 
 
 def test_each_seed_uses_a_subset_of_the_faults_unless_pick_is_set() -> None:
     menu = "\n  ".join(FAULTS[fault] for fault in ("crash", "pause", "duplicate"))
-    menus = {next(line for line in ends(STORM % menu, seed)[1] if line.startswith("background:")) for seed in range(4)}
+    menus = {
+        next(line for line in simulate(STORM % menu, seed)[1] if line.startswith("background:")) for seed in range(4)
+    }
     assert len(menus) > 1
-    _, told = ends(STORM % f"pick: [pause, crash]\n  keep_quorum: false\n  {menu}")
-    assert "background: pause, crash" in told
+    _, output = simulate(STORM % f"pick: [pause, crash]\n  keep_quorum: false\n  {menu}")
+    assert "background: pause, crash" in output
 
 
 def test_ineffective_background_faults_make_a_run_vacuous() -> None:
-    report, _ = ends((STORM % FAULTS["crash"]).replace("every: 500ms", "every: 60m"))
+    report, _ = simulate((STORM % FAULTS["crash"]).replace("every: 500ms", "every: 60m"))
     assert report.verdict == VACUOUS
     assert "background" in report.reason
 
 
-def test_the_same_seed_injects_the_same_faults() -> None:
+def test_same_seed_injects_the_same_faults() -> None:
     text = STORM % "\n  ".join(FAULTS[fault] for fault in ("crash", "pause", "loss", "partition"))
-    assert ends(text)[0].digest == ends(text)[0].digest
+    assert simulate(text)[0].digest == simulate(text)[0].digest
 
 
-def test_calm_repairs_everything() -> None:
+def test_calm_clears_all_faults() -> None:
     text = (
         "name: x\ncluster: {nodes: 5}\nclock: {n1: {drift: 1%, max_error: 10ms}}\nsteps:\n  - until: {leader: one}\n"
         "  - crash: n2\n  - pause: n3\n  - disk: {node: n1, slow: 5}\n  - put: 5\n  - isolate: n4\n  - run: 5s\n"
         "  - calm: true\n  - until: {converged: true}\nexpect: {fresh_write: ok}\n"
     )
-    report, told = ends(text)
+    report, output = simulate(text)
     assert report.verdict == PASS, report.reason
-    assert "calm: started n2" in told
+    assert "calm: started n2" in output
 
 
-def test_a_fault_that_lasts_until_calm_counts() -> None:
+def test_fault_active_until_calm_is_not_vacuous() -> None:
     """This seed's only fault is a partition that is still active when the background faults stop."""
     storm = load(str(names()["storm"]))
     assert play_simulated(storm, 176, lambda _: None).verdict == PASS

@@ -20,13 +20,15 @@ from raftsim.trace.events import FAULT, Event
 HEAD = "name: x\nsteps:\n  - until: {leader: one}\n    as: first\n"
 
 
-def ends(steps: str, tell: list[Line] | None = None) -> Report:
-    return play_simulated(parse(HEAD + steps, "x.yaml"), 7, lambda line: None if tell is None else tell.append(line))
+def simulate(steps: str, output: list[Line] | None = None) -> Report:
+    return play_simulated(
+        parse(HEAD + steps, "x.yaml"), 7, lambda line: None if output is None else output.append(line)
+    )
 
 
 HEARTBEATS = "  - hold: {kind: heartbeat, from: first, to: follower:1, limit: 2}\n    as: h\n"
 
-FELT = {
+EFFECTIVE_FAULTS = {
     "hold": HEARTBEATS + "  - until: {held: {h: 2}}\n  - duplicate: h\n  - deliver: h\n    count: 1\n  - drop: h\n",
     "cut": "  - link: {from: first, to: follower:1, cut: true}\n  - run: 1s\n  - heal: all\n",
     "loss": "  - link: {from: first, to: follower:1, loss: 50%}\n  - run: 2s\n",
@@ -58,13 +60,13 @@ FELT = {
 
 
 # In each case, the faults break quorum, and another fault starts or ends partway through.
-APART = "  - partition: [[n1], [n2], [n3]]\n  - run: 50ms\n"
+FULL_PARTITION = "  - partition: [[n1], [n2], [n3]]\n  - run: 50ms\n"
 LATER = "  - crash: n2\n  - run: 3s\n"
 OVERLAPPING = {
     "partition and isolation": "  - partition: [[n1], [n2, n3]]\n  - run: 1s\n  - isolate: n2\n",
     "isolation and join": "  - isolate: n2\n  - join: 1\n  - crash: n1\n",
     "partition and background": "  - run: 1300ms\n"
-    + APART
+    + FULL_PARTITION
     + "background: {every: 1s, duplicate: {rate: 90%, for: 900ms}}\n",
     "two clogs": "  - link: {from: all, to: all, clog: 20s}\n  - run: 50ms\n"
     "  - link: {from: all, to: all, clog: 100ms}\n",
@@ -105,25 +107,27 @@ def test_ending_a_live_fault_leaves_others_active(
     assert main(["run", str(file), "-live"]) == 0, capsys.readouterr().out
 
 
-def test_a_short_live_disk_stall_does_not_shorten_a_longer_one() -> None:
-    wish: dict[str, float] = {}
-    faults, began = MagicMock(_disk=None, _desired={"n1": MagicMock(disk=wish)}), time.monotonic()
+def test_short_live_disk_stall_does_not_shorten_a_longer_one() -> None:
+    disk_state: dict[str, float] = {}
+    faults, began = MagicMock(_disk=None, _desired={"n1": MagicMock(disk=disk_state)}), time.monotonic()
     for seconds in (3600, 0.1):
         LiveFaults.disk(faults, "n1", "stall", seconds)
-    assert wish["stalled_until"] >= began + 3600
+    assert disk_state["stalled_until"] >= began + 3600
 
 
-@pytest.mark.parametrize("name", FELT)
-def test_a_fault_with_an_effect(name: str) -> None:
-    report = ends(FELT[name])
+@pytest.mark.parametrize("name", EFFECTIVE_FAULTS)
+def test_fault_takes_effect(name: str) -> None:
+    report = simulate(EFFECTIVE_FAULTS[name])
     assert report.verdict == PASS, report.reason
 
 
 @pytest.mark.live
-@pytest.mark.parametrize("name", [name for name in FELT if not only_simulated(parse(HEAD + FELT[name], "x.yaml"))])
-def test_the_same_fault_on_live_servers(name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+@pytest.mark.parametrize(
+    "name", [name for name in EFFECTIVE_FAULTS if not only_simulated(parse(HEAD + EFFECTIVE_FAULTS[name], "x.yaml"))]
+)
+def test_fault_takes_effect_on_live_servers(name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     file = tmp_path / "fault.yaml"
-    file.write_text(HEAD + FELT[name])
+    file.write_text(HEAD + EFFECTIVE_FAULTS[name])
     assert main(["run", str(file), "-live", "-slack=6"]) == 0, capsys.readouterr().out
 
 
@@ -151,8 +155,8 @@ def test_the_same_fault_on_live_servers(name: str, tmp_path: Path, capsys: pytes
         ("  - slow: {node: n1, apply: 5ms}\n  - run: 1s\n", "slow n1: the server didn't apply any entries"),
     ],
 )
-def test_a_fault_without_effect_makes_the_run_vacuous(steps: str, reason: str) -> None:
-    report = ends(steps)
+def test_ineffective_fault_makes_the_run_vacuous(steps: str, reason: str) -> None:
+    report = simulate(steps)
     assert report.verdict == VACUOUS
     assert reason in report.reason
 
@@ -162,7 +166,7 @@ SLOW_DISK = "disk: {node: all, slow: 9}"
 
 
 @pytest.mark.parametrize(
-    ("steps", "unfelt"),
+    ("steps", "vacuous_reason"),
     [
         ([LOSS, "run: 2s", LOSS], "it didn't change anything"),
         (["isolate: n1", "link: {from: n1, to: all, loss: 50%}"], "it didn't change anything"),
@@ -196,18 +200,20 @@ SLOW_DISK = "disk: {node: all, slow: 9}"
         (["disk: {node: n1, stall: 50ms}", "put: 3", "run: 1s", "disk: {node: n1, stall: 50ms}", "put: 3"], ""),
     ],
 )
-def test_a_fault_is_credited_only_for_its_own_changes(steps: list[str], unfelt: str) -> None:
-    report = ends("".join(f"  - {step}\n" for step in [*steps, "run: 2s", "put: 3", "run: 1s"]))
-    assert (report.verdict, unfelt in report.reason) == (VACUOUS if unfelt else PASS, True), report.reason
+def test_fault_is_credited_only_for_its_own_changes(steps: list[str], vacuous_reason: str) -> None:
+    report = simulate("".join(f"  - {step}\n" for step in [*steps, "run: 2s", "put: 3", "run: 1s"]))
+    assert (report.verdict, vacuous_reason in report.reason) == (VACUOUS if vacuous_reason else PASS, True), (
+        report.reason
+    )
 
 
-def test_a_clock_that_jumps_keeps_its_rate() -> None:
-    told: list[Event] = []
+def test_clock_jump_preserves_the_rate() -> None:
+    observed: list[Event] = []
     steps = "  - clock: {node: n1, rate: 1.5}\n  - clock: {node: n1, jump: 1s}\n  - run: 1s\n  - calm: true\n"
     clock = "clock: {n1: {drift: 1%}}\n"
-    report = play_simulated(parse(HEAD + steps + clock, "x.yaml"), 7, lambda _: None, [told.append])
+    report = play_simulated(parse(HEAD + steps + clock, "x.yaml"), 7, lambda _: None, [observed.append])
     assert report.verdict == PASS, report.reason
-    rates = [float(event.subject[2]) for event in told if event.kind == FAULT and event.subject[0] == "clock"]
+    rates = [float(event.subject[2]) for event in observed if event.kind == FAULT and event.subject[0] == "clock"]
     assert rates == pytest.approx([1.01, 1.515, 1.515, 1.0])
 
 
@@ -225,32 +231,32 @@ def test_wiping_an_empty_disk_has_no_effect() -> None:
         ("  - clock: {node: follower:3, jump: 1s}\n", "doesn't match any server"),
     ],
 )
-def test_an_impossible_fault_makes_the_run_invalid(steps: str, reason: str) -> None:
-    report = ends(steps)
+def test_impossible_fault_makes_the_run_invalid(steps: str, reason: str) -> None:
+    report = simulate(steps)
     assert report.verdict == INVALID
     assert reason in report.reason
 
 
-def test_a_restart_must_fail_with_starts_false_and_succeed_otherwise() -> None:
-    healthy = ends("  - crash: follower:1\n    as: well\n  - restart: well\n    starts: false\n")
+def test_restart_outcome_must_match_the_starts_option() -> None:
+    healthy = simulate("  - crash: follower:1\n    as: well\n  - restart: well\n    starts: false\n")
     assert healthy.verdict == VIOLATED
     assert "started, but was expected to fail" in healthy.reason
-    damaged = ends(FELT["rot"].replace("starts: false", "within: 1s"))
-    assert (damaged.verdict, damaged.line) == (VIOLATED, 9)
-    assert damaged.reason.startswith("restart bad: no response within 1 s")
-    assert "corrupt at offset 40" in damaged.reason
+    corrupt = simulate(EFFECTIVE_FAULTS["rot"].replace("starts: false", "within: 1s"))
+    assert (corrupt.verdict, corrupt.line) == (VIOLATED, 9)
+    assert corrupt.reason.startswith("restart bad: no response within 1 s")
+    assert "corrupt at offset 40" in corrupt.reason
 
 
 def test_reads_are_sent_at_fixed_times_and_counted() -> None:
     lines: list[Line] = []
-    report = ends("  - put: 1\n  - get: {count: 100, every: 10ms}\n    via: first\n", lines)
+    report = simulate("  - put: 1\n  - get: {count: 100, every: 10ms}\n    via: first\n", lines)
     assert report.verdict == PASS, report.reason
-    asked, told = lines[-2].time_s, lines[-1]
-    assert told.text == "get 100 via first  100 succeeded"
-    assert 0.99 < told.time_s - asked < 1.1
+    asked, observed = lines[-2].time_s, lines[-1]
+    assert observed.text == "get 100 via first  100 succeeded"
+    assert 0.99 < observed.time_s - asked < 1.1
     alone = "  - put: 1\n  - isolate: first\n  - get: {count: 5, every: 1ms}\n    via: first\n    acked: 0\n"
-    assert ends(alone).verdict == PASS
-    wrong = ends(alone.replace("acked: 0", "within: 1s"))
+    assert simulate(alone).verdict == PASS
+    wrong = simulate(alone.replace("acked: 0", "within: 1s"))
     assert (wrong.verdict, wrong.line) == (VIOLATED, 7)
     assert wrong.reason.startswith("get 5: 0 succeeded")
 
@@ -261,7 +267,8 @@ def test_reads_are_sent_at_fixed_times_and_counted() -> None:
         pytest.param("  - isolate: all\n  - run: 2s\n  - heal: all\n", id="isolate every server"),
         pytest.param("  - clock: {node: n1, jump: 5s}\n  - run: 1s\n  - crash: n1\n", id="effect before a crash"),
         pytest.param(
-            FELT["rot"] + "  - wipe: bad\n  - restart: bad\n  - until: {converged: true}\n", id="replace a corrupt disk"
+            EFFECTIVE_FAULTS["rot"] + "  - wipe: bad\n  - restart: bad\n  - until: {converged: true}\n",
+            id="replace a corrupt disk",
         ),
         pytest.param(
             "  - link: {from: first, to: all, loss: 100%}\n  - until: {leader: one, not: [first]}\n  - heal: all\n"
@@ -271,13 +278,13 @@ def test_reads_are_sent_at_fixed_times_and_counted() -> None:
     ],
 )
 def test_fault_sequence_passes(steps: str) -> None:
-    report = ends(steps)
+    report = simulate(steps)
     assert report.verdict == PASS, report.reason
 
 
-def test_the_same_seed_is_the_same_run() -> None:
-    steps = "".join(FELT[name] for name in ("hold", "loss", "clog", "bandwidth", "clock", "slow apply"))
-    first, second = ends(steps), ends(steps)
+def test_faults_are_deterministic_per_seed() -> None:
+    steps = "".join(EFFECTIVE_FAULTS[name] for name in ("hold", "loss", "clog", "bandwidth", "clock", "slow apply"))
+    first, second = simulate(steps), simulate(steps)
     assert first.verdict == PASS, first.reason
     assert first.digest == second.digest
 
@@ -293,7 +300,7 @@ def test_simulator_only_disk_faults_are_rejected_live(
     assert named in capsys.readouterr().err
 
 
-def test_a_hold_with_a_limit_needs_one_receiver_live() -> None:
+def test_live_hold_with_a_limit_requires_one_receiver() -> None:
     def needs(to: str) -> list[str]:
         return only_simulated(parse(f"{HEAD}  - hold: {{limit: 3{to}}}\n    as: h\n", "x"))
 

@@ -24,23 +24,23 @@ CUT = "  - isolate: leader\n    as: old\n  - until: {leader: one, not: [old]}\n 
 HEALED = "  - heal: all\n  - until: {converged: true}\n"
 
 
-def ends(steps: str, head: str = CLIENTS) -> Report:
+def simulate(steps: str, head: str = CLIENTS) -> Report:
     return play_simulated(parse(head + steps, "x.yaml"), 7, lambda _: None)
 
 
-def test_a_sticky_client_of_an_isolated_leader_gets_no_response() -> None:
+def test_sticky_client_of_an_isolated_leader_gets_no_response() -> None:
     check = (
         "  - check:\n    - {client: near, acked: 0, since: isolate}\n    - {client: far, acked: '> 50', since: old}\n"
     )
-    report = ends(CUT + check + HEALED)
+    report = simulate(CUT + check + HEALED)
     assert report.verdict == PASS, report.reason
     assert report.judgement is not None
     assert report.judgement.operations > 100
     assert set(report.histories) == {"near", "far"}
 
 
-def test_final_checks_that_hold() -> None:
-    wishes = """\
+def test_satisfied_final_checks_pass() -> None:
+    checks = """\
 expect:
   - {unavailable: {client: far, max: 2s}}
   - {unavailable: {client: near, max: 2s, since: heal}}
@@ -53,12 +53,12 @@ expect:
   - {node: old, disturbs: none}
   - {operator: {get: /v1/status/leader}, body: '127.0.0.1'}
 """
-    report = ends(f"{CUT}{HEALED}{wishes}")
+    report = simulate(f"{CUT}{HEALED}{checks}")
     assert report.verdict == PASS, report.reason
 
 
 @pytest.mark.parametrize(
-    ("wish", "reason"),
+    ("condition", "reason"),
     [
         ("{unavailable: {client: near, max: 2s}}", "does not hold"),
         ("{elections: {max: 1}}", "does not hold"),
@@ -67,28 +67,28 @@ expect:
         ("{peers_json: consumed}", "no peers.json was written"),
     ],
 )
-def test_final_checks_that_fail(wish: str, reason: str) -> None:
-    report = ends(f"{CUT}{HEALED}expect: {wish}\n")
+def test_unsatisfied_final_check_fails(condition: str, reason: str) -> None:
+    report = simulate(f"{CUT}{HEALED}expect: {condition}\n")
     assert report.verdict != PASS
     assert reason in report.reason
 
 
-def test_clients_stop_and_start_again() -> None:
+def test_clients_stop_and_restart() -> None:
     steps = "  - stop: {client: [near, far]}\n  - run: 2s\n  - check: {client: far, acked: 0, since: run}\n"
     again = "  - start: {client: far}\n  - until: {client: far, acked: '> 5', since: start}\n"
-    report = ends(f"{steps}{again}expect: {{unavailable: {{client: far, max: 1s}}, acked: present}}\n")
+    report = simulate(f"{steps}{again}expect: {{unavailable: {{client: far, max: 1s}}, acked: present}}\n")
     assert report.verdict == PASS, report.reason
 
 
 def test_always_is_checked_during_the_whole_run() -> None:
-    report = ends(CUT + "always: {elections: {max: 1}}\n")
+    report = simulate(CUT + "always: {elections: {max: 1}}\n")
     assert (report.verdict, report.line) == (VIOLATED, 13)
     assert report.reason.startswith("always {elections: {max: 1}} no longer holds")
 
 
 def test_clients_without_any_response_make_a_run_vacuous() -> None:
     head = "name: x\nclients: [{name: app}]\nsteps:\n"
-    report = ends("  - crash: [n2, n3]\n  - run: 1s\n", head)
+    report = simulate("  - crash: [n2, n3]\n  - run: 1s\n", head)
     assert report.verdict == VACUOUS
     assert "clients app" in report.reason
 
@@ -102,9 +102,9 @@ def test_peers_json_restores_a_survivor_with_its_data() -> None:
     )
     back = "  - peers_json: {node: one, voters: [one]}\n  - start: one\n  - until: {leader: one}\n  - join: 2\n"
     end = "expect: {committed_survives: {on: one}, linearizable: {since: start}, peers_json: consumed, voters: 3}\n"
-    report = ends(lost + back + end, head)
+    report = simulate(lost + back + end, head)
     assert report.verdict == PASS, report.reason
-    too_early = ends("  - crash: n2\n  - peers_json: {node: n2, voters: [n2]}\n")
+    too_early = simulate("  - crash: n2\n  - peers_json: {node: n2, voters: [n2]}\n")
     assert too_early.verdict == INVALID
     assert "must be stopped first" in too_early.reason
 
@@ -132,40 +132,42 @@ steps:
 
 
 @pytest.mark.parametrize("restore", ["", "  - restore: early\n  - run: 500ms\n", "  - restore: late\n  - run: 500ms\n"])
-def test_a_restore_does_not_hide_lost_writes(restore: str) -> None:
+def test_restore_does_not_hide_lost_writes(restore: str) -> None:
     """Writes that `behind` didn't receive are lost, and the clients observed the loss."""
-    report = ends(restore, LOSS)
+    report = simulate(restore, LOSS)
     assert (report.verdict, report.judge) == (VIOLATED, "linearizability")
 
 
-@pytest.mark.parametrize("wish", ["", "expect: {acked: present, exactly_once: true}\n"])
-def test_a_restore_may_discard_client_writes(wish: str) -> None:
+@pytest.mark.parametrize("condition", ["", "expect: {acked: present, exactly_once: true}\n"])
+def test_restore_may_discard_client_writes(condition: str) -> None:
     twice = "  - save: a\n  - run: 1s\n  - restore: a\n  - run: 1s\n  - save: b\n  - run: 1s\n"
-    report = ends(f"  - run: 1s\n{twice}  - restore: a\n  - run: 1s\n  - restore: b\n  - run: 1s\n{wish}")
+    report = simulate(f"  - run: 1s\n{twice}  - restore: a\n  - run: 1s\n  - restore: b\n  - run: 1s\n{condition}")
     assert report.verdict == PASS, report.reason
 
 
 def test_latency_includes_failed_operations() -> None:
     """The cluster has no quorum for most of the run, so reads are refused."""
     steps = "  - run: 2s\n  - crash: [n1, n2, n3]\n  - run: 20s\n  - check: {latency: {client: app, p90: 50ms}}\n"
-    report = ends(steps, "name: x\ncluster: {nodes: 5}\nclients: [{name: app, mix: {get: 1}}]\nsteps:\n")
+    report = simulate(steps, "name: x\ncluster: {nodes: 5}\nclients: [{name: app, mix: {get: 1}}]\nsteps:\n")
     assert report.verdict == VIOLATED
     assert "does not hold: p90 is " in report.reason
 
 
-def test_a_failed_operation_lasts_until_the_next_response() -> None:
+def test_failed_operation_lasts_until_the_next_response() -> None:
     steps = "  - run: 2s\n  - crash: leader\n    as: old\n  - run: 30s\n  - check: {latency: {client: app, max: 10s}}\n"
     stopped = "  - crash: {others: old}\n  - run: 3s\n  - stop: {client: app}\n  - run: 30s\n"
-    wishes = "".join(f"  - check: {{latency: {{client: app, max: {wish}}}}}\n" for wish in ("{min: 2s}", "15s"))
+    checks = "".join(
+        f"  - check: {{latency: {{client: app, max: {condition}}}}}\n" for condition in ("{min: 2s}", "15s")
+    )
     head = "name: x\nclients: [{name: app, mix: {put: 1}}]\nsteps:\n  - until: {leader: one}\n"
-    report = ends(steps + stopped + wishes, head)
+    report = simulate(steps + stopped + checks, head)
     assert report.verdict == PASS, report.reason
 
 
-def test_an_undecided_history_does_not_pass(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_undecided_history_does_not_pass(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("raftsim.check.linearizable", lambda *_: Judgement(UNKNOWN, 9, undecided=(("k",),)))
     file = tmp_path / "x.yaml"
     file.write_text(CLIENTS)
-    report = ends("  - run: 1s\n")
+    report = simulate("  - run: 1s\n")
     assert (report.verdict, report.judge) == ("unknown", "linearizability")
     assert main(["run", str(file), "-seed=1"]) == 3

@@ -45,7 +45,7 @@ GROWN = """\
 """
 
 
-def ends(steps: str) -> Report:
+def simulate(steps: str) -> Report:
     return play_simulated(parse(HEAD + steps, "x.yaml"), 7, lambda _: None)
 
 
@@ -58,7 +58,7 @@ def test_leadership_transfers_and_membership_changes(protocol: int, steps: str) 
 
 
 def test_random_selectors_skip_removed_servers() -> None:
-    report = ends("  - change: {n1: remove, n2: remove}\n  - put: 20\n  - until: {voters: 1}\n")
+    report = simulate("  - change: {n1: remove, n2: remove}\n  - put: 20\n  - until: {voters: 1}\n")
     assert report.verdict == PASS, report.reason
 
 
@@ -83,22 +83,22 @@ def test_random_selectors_skip_removed_servers() -> None:
         ("resume: n1", INVALID, "", "'n1' doesn't match any server"),
     ],
 )
-def test_operator_steps_that_fail(step: str, verdict: str, judge: str, reason: str) -> None:
-    report = ends(f"  - crash: follower:1\n    as: dead\n  - until: {{leader: one}}\n  - {step}\n")
+def test_operator_step_failures(step: str, verdict: str, judge: str, reason: str) -> None:
+    report = simulate(f"  - crash: follower:1\n    as: dead\n  - until: {{leader: one}}\n  - {step}\n")
     assert (report.verdict, report.judge) == (verdict, judge), report.reason
     assert reason in report.reason
 
 
-def test_servers_stop_start_and_move() -> None:
+def test_stop_start_and_readdress() -> None:
     text = (
         f"cluster: {{raft_protocol: 3}}\n{HEAD}  - pick: follower\n    as: one\n  - stop: one\n"
         "  - until: {leader: one}\n  - put: 3\n  - start: one\n  - readdress: one\n  - until: {converged: true}\n"
         "  - crash: one\n    wipe: true\n  - start: one\n  - until: {converged: true}\n"
     )
-    told: list[str] = []
-    report = play_simulated(parse(text, "x.yaml"), 7, lambda line: told.append(line.text))
+    output: list[str] = []
+    report = play_simulated(parse(text, "x.yaml"), 7, lambda line: output.append(line.text))
     assert report.verdict == PASS, report.reason
-    assert any(line.startswith("readdress one = ") and " -> 127.0.0.1:14648" in line for line in told)
+    assert any(line.startswith("readdress one = ") and " -> 127.0.0.1:14648" in line for line in output)
 
 
 MOVED = "cluster: {raft_protocol: 3}\n" + HEAD
@@ -128,23 +128,23 @@ def test_servers_swap_addresses() -> None:
         parse(f"{MOVED}  - readdress: {{n1: n2}}\n", "x")
 
 
-def test_servers_that_all_moved_need_a_join_to_find_each_other() -> None:
+def test_readdressing_all_servers_requires_a_join() -> None:
     lost = MOVED.replace("3}", "3, retry_join: false}") + "  - readdress: all\n  - run: 5s\n"
     join = "  - operator: {node: n%d, put: '/v1/agent/join?address=${n%d.address}'}\n"
     joined = join % (1, 2) + "  - until: {leader: one}\n    as: new\n" + join.replace("n%d.", "new.") % 3
-    told: list[str] = []
+    output: list[str] = []
     for steps, verdict in (("", VIOLATED), (joined, PASS)):
         text = f"{lost}{steps}  - until: {{leader: one, voters: 3, converged: true}}\n"
-        report = play_simulated(parse(text, "x"), 7, lambda line: told.append(line.text))
+        report = play_simulated(parse(text, "x"), 7, lambda line: output.append(line.text))
         assert report.verdict == verdict, report.reason
-    assert "readdress all: no server knows the others' new addresses" in told
+    assert "readdress all: no server knows the others' new addresses" in output
 
 
-def test_an_operator_step_retries_while_there_is_no_leader() -> None:
+def test_operator_step_retries_while_there_is_no_leader() -> None:
     cut = "  - crash: [n1, n2]\n  - remove: n1\n    within: 1s\n"
-    assert ends(cut).verdict != PASS
-    told = ends("  - crash: leader\n    as: dead\n  - remove: dead\n    retry: 20s\n  - until: {voters: 2}\n")
-    assert told.verdict == PASS, told.reason
+    assert simulate(cut).verdict != PASS
+    output = simulate("  - crash: leader\n    as: dead\n  - remove: dead\n    retry: 20s\n  - until: {voters: 2}\n")
+    assert output.verdict == PASS, output.reason
 
 
 @pytest.mark.parametrize(
@@ -168,20 +168,20 @@ def test_an_operator_step_retries_while_there_is_no_leader() -> None:
         ("{delete: '/v1/operator/raft/peer?id=nobody'}\n    status: 500\n    body: was not found", ""),
     ],
 )
-def test_requests_to_the_operator_api(step: str, problem: str) -> None:
-    report = ends(f"  - operator: {step}\n")
+def test_operator_step_checks_status_and_body(step: str, problem: str) -> None:
+    report = simulate(f"  - operator: {step}\n")
     assert (report.verdict == PASS) == (not problem), report.reason
     assert problem in report.reason
 
 
-def test_a_server_that_is_down_or_paused_does_not_respond() -> None:
-    down = ends("  - crash: n2\n  - operator: {node: n2, get: /v1/status/leader}\n")
+def test_server_that_is_down_or_paused_does_not_respond() -> None:
+    down = simulate("  - crash: n2\n  - operator: {node: n2, get: /v1/status/leader}\n")
     assert "got connection refused" in down.reason
-    frozen = ends("  - pause: n2\n  - operator: {node: n2, get: /v1/status/leader}\n    within: 1s\n")
+    frozen = simulate("  - pause: n2\n  - operator: {node: n2, get: /v1/status/leader}\n    within: 1s\n")
     assert "no response within 1 s" in frozen.reason
 
 
-def test_requests_need_tokens() -> None:
+def test_operator_step_requires_a_token_with_acls() -> None:
     """A reset file exists only during the request that specifies it."""
     secret = "5d1c4f6e-0b7a-4c35-9a4e-6f2f5c1e8b90"
     first = f"  - operator: {{put: /v1/acl/bootstrap, send: {{BootstrapSecret: {secret}}}}}\n"
@@ -197,23 +197,23 @@ def test_requests_need_tokens() -> None:
 def test_servers_with_a_different_protocol_join() -> None:
     asked = "  - operator: {get: /v1/operator/raft/configuration}\n"
     both = f"{asked}    body: {{Servers: [{{RaftProtocol: 2}}, {{RaftProtocol: 3}}]}}\n"
-    assert ends(f"  - join: {{count: 1, raft_protocol: 3}}\n{both}").verdict == PASS
-    assert ends(f"  - join: 1\n{both}").verdict == VIOLATED
+    assert simulate(f"  - join: {{count: 1, raft_protocol: 3}}\n{both}").verdict == PASS
+    assert simulate(f"  - join: 1\n{both}").verdict == VIOLATED
 
 
-def test_a_non_member_waits_for_a_membership_change() -> None:
+def test_non_member_waits_for_a_membership_change() -> None:
     start, end = "  - join: {ids: [n4], member: false}\n  - run: 2s\n", "  - promote: n4\n    retry: 2s\n"
-    assert ends(f"{start}  - change: {{n4: non-voter}}\n{end}").verdict == PASS
-    assert "must be added as a non-voter first" in ends(start + end).reason
+    assert simulate(f"{start}  - change: {{n4: non-voter}}\n{end}").verdict == PASS
+    assert "must be added as a non-voter first" in simulate(start + end).reason
     with pytest.raises(BadScenario, match="can't be combined with 'member: false'"):
         parse(HEAD + "  - join: {count: 1, member: false, voter: true}\n", "x")
 
 
-def test_a_removed_server_joins_again() -> None:
+def test_removed_server_rejoins() -> None:
     again = "  - join: {ids: [n3]}\n"
-    assert ends(f"  - remove: n3\n{again}  - put: 3\n  - until: {{converged: true}}\n").verdict == PASS
-    assert "n3 is already a member, so it can't join" in ends(f"  - remove: n2\n{again}").reason
-    assert "can't change its zone" in ends("  - remove: n3\n  - join: {ids: [n3], zones: [eu]}\n").reason
+    assert simulate(f"  - remove: n3\n{again}  - put: 3\n  - until: {{converged: true}}\n").verdict == PASS
+    assert "n3 is already a member, so it can't join" in simulate(f"  - remove: n2\n{again}").reason
+    assert "can't change its zone" in simulate("  - remove: n3\n  - join: {ids: [n3], zones: [eu]}\n").reason
     for steps, message in (
         (again, "server 'n3' already exists"),
         ("  - remove: n3\n  - join: {ids: [n3, n3]}\n", "more than once"),
@@ -237,7 +237,7 @@ steps:
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_a_server_removed_by_autopilot_gets_no_requests(seed: int) -> None:
+def test_server_removed_by_autopilot_gets_no_requests(seed: int) -> None:
     report = play_simulated(parse(f"{REMOVED}  - run: 2s\n  - put: 10\n", "x"), seed, print)
     assert report.verdict == PASS, report.reason
 
@@ -249,14 +249,14 @@ def test_a_server_removed_by_autopilot_gets_no_requests(seed: int) -> None:
         "operator: {node: first, put: '/v1/agent/join?address=${chief.address}'}\n    body: {num_joined: 1}",
     ],
 )
-def test_a_server_removed_by_autopilot_joins_again(again: str) -> None:
+def test_server_removed_by_autopilot_rejoins(again: str) -> None:
     steps = f"{REMOVED}  - pick: leader\n    as: chief\n  - {again}\n"
     report = play_simulated(parse(f"{steps}  - until: {{voters: 3}}\n    within: 30s\n  - put: 10\n", "x"), 7, print)
     assert report.verdict == PASS, report.reason
 
 
 def test_restoring_a_snapshot_while_clients_are_running() -> None:
-    """Writes acknowledged after the snapshot are discarded, which doesn't count as data loss."""
+    """Writes acknowledged after the snapshot are discarded, which isn't data loss."""
     steps = """\
   - put: 10
   - save: backup
@@ -272,12 +272,12 @@ expect: {acked: present}
     report = play_simulated(parse(clients + HEAD + steps, "x"), 7, print)
     assert report.verdict == PASS, report.reason
     lost = steps.replace("  - restore: backup\n", "  - operator: {put: /v1/operator/snapshot}\n    status: 500\n")
-    assert ends(lost).verdict == PASS
+    assert simulate(lost).verdict == PASS
     with pytest.raises(BadScenario, match="unknown snapshot 'backup'"):
         parse(HEAD + "  - restore: backup\n", "x")
 
 
-def test_a_response_value_is_kept_for_later_steps() -> None:
+def test_response_value_is_kept_for_later_steps() -> None:
     lock = "put: '/v1/var/job?lock-acquire', send: {Items: {a: 'say \"${n1}\"'}, Lock: {TTL: 60s}}"
     steps = f"""\
   - operator: {{{lock}}}
@@ -289,12 +289,12 @@ def test_a_response_value_is_kept_for_later_steps() -> None:
   - operator: {{get: /v1/var/copy}}
     body: "{{HOME}}"
 """
-    assert ends(steps).verdict == PASS, ends(steps).reason
-    missing = ends("  - operator: {get: /v1/status/peers}\n    keep: {first: 7.ID}\n")
+    assert simulate(steps).verdict == PASS, simulate(steps).reason
+    missing = simulate("  - operator: {get: /v1/status/peers}\n    keep: {first: 7.ID}\n")
     assert "can't keep first: 7.ID not found in 200 [" in missing.reason
 
 
-def test_one_of_several_named_servers_is_selected() -> None:
+def test_server_group_can_be_indexed() -> None:
     steps = """\
   - pick: [n1, n3]
     as: two
@@ -305,31 +305,31 @@ def test_one_of_several_named_servers_is_selected() -> None:
   - operator: {delete: "/v1/operator/raft/peer?address=${two.0.address}"}
   - until: {voters: 2}
 """
-    assert ends(steps).verdict == PASS, ends(steps).reason
-    assert "'two.2' doesn't match any server" in ends("  - pick: [n1, n3]\n    as: two\n  - crash: two.2\n").reason
+    assert simulate(steps).verdict == PASS, simulate(steps).reason
+    assert "'two.2' doesn't match any server" in simulate("  - pick: [n1, n3]\n    as: two\n  - crash: two.2\n").reason
     with pytest.raises(BadScenario, match=r"unknown server 'one\.1'"):
         parse(HEAD + "  - crash: one.1\n", "x")
 
 
-def test_steps_are_repeated() -> None:
-    told: list[str] = []
+def test_repeat_step() -> None:
+    output: list[str] = []
     steps = "  - repeat: 3\n    steps: [{crash: n1}, {run: 100ms}, {restart: n1}]\n  - until: {converged: true}\n"
-    report = play_simulated(parse(HEAD + steps, "x"), 7, lambda line: told.append(line.text))
+    report = play_simulated(parse(HEAD + steps, "x"), 7, lambda line: output.append(line.text))
     assert report.verdict == PASS, report.reason
-    assert told.count("crash n1 = n1") == 3
+    assert output.count("crash n1 = n1") == 3
     with pytest.raises(BadScenario, match="at most 200 steps"):
         parse(HEAD + "  - repeat: 200\n    steps: [{put: 1}]\n", "x")
 
 
-def test_expected_bodies_refer_to_servers() -> None:
+def test_expected_body_interpolates_servers() -> None:
     peers = "  - pick: n2\n    as: x\n  - operator: {get: /v1/operator/raft/configuration}\n    body: "
-    assert ends(peers + '{Servers: [{Address: "${x.address}", ID: "${x}"}]}\n').verdict == PASS
+    assert simulate(peers + '{Servers: [{Address: "${x.address}", ID: "${x}"}]}\n').verdict == PASS
     with pytest.raises(BadScenario, match="unknown server 'y'"):
         parse(HEAD + peers + '{Servers: [{ID: "${y}"}]}\n', "x")
 
 
 def test_streamed_responses_need_live_servers() -> None:
-    assert "only available with -live" in ends("  - operator: {get: /v1/event/stream}\n").reason
+    assert "only available with -live" in simulate("  - operator: {get: /v1/event/stream}\n").reason
 
 
 @pytest.mark.parametrize("shape", SHAPES)
@@ -340,7 +340,7 @@ def test_partition_shapes(shape: str, nodes: int) -> None:
     assert report.verdict == PASS, report.reason
 
 
-def test_in_a_ring_every_server_sees_a_different_majority() -> None:
+def test_ring_partition_gives_each_server_a_different_majority() -> None:
     names = ("n1", "n2", "n3", "n4", "n5")
     cut = SHAPES["ring"](names)
     heard = {frozenset(src for src in names if (src, dst) not in cut) for dst in names}
@@ -350,7 +350,7 @@ def test_in_a_ring_every_server_sees_a_different_majority() -> None:
 
 def test_disk_models() -> None:
     slow = play_simulated(parse(f"disks: {{sync: [90ms, 90ms]}}\n{HEAD}  - put: 10\n", "x"), 7, lambda _: None)
-    fast = ends("  - put: 10\n")
+    fast = simulate("  - put: 10\n")
     assert slow.verdict == fast.verdict == PASS
     assert (slow.virtual_s or 0) > (fast.virtual_s or 0) + 10 * 0.09
     in_bytes = parse(f"disks: {{form: bytes, save: [1s, 2s]}}\n{HEAD}  - run: 1s\n", "x")
@@ -375,7 +375,7 @@ steps:
   - join: {count: 1, zones: [ap]}
   - crash: {zone: ap}
 """
-    told: list[str] = []
-    report = play_simulated(parse(text, "x.yaml"), 1, lambda line: told.append(line.text))
+    output: list[str] = []
+    report = play_simulated(parse(text, "x.yaml"), 1, lambda line: output.append(line.text))
     assert report.verdict == PASS, report.reason
-    assert {"crash zone: eu = a1", "crash zone: ap = n1"} <= set(told)
+    assert {"crash zone: eu = a1", "crash zone: ap = n1"} <= set(output)

@@ -9,7 +9,7 @@ from raftsim.scenario import Cluster
 
 
 @pytest.mark.parametrize(("recovered", "result"), [(False, "ok"), (True, "locked")])
-def test_the_current_holder_keeps_its_lock_only_in_the_same_history(recovered: bool, result: str) -> None:
+def test_restore_keeps_the_lock_holder_only_in_the_same_history(recovered: bool, result: str) -> None:
     c = Cluster.simulated(1, cluster={"nodes": 1})
     c.until({"converged": True})
     c.command(acquire_command("default", "job", None, 0, "first", 60 * 10**9, 0))

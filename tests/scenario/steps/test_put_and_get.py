@@ -12,7 +12,7 @@ from raftsim.scenario.record_replay import play_traced
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
 from raftsim.sim import world
 from raftsim.trace.file import TraceReader
-from tests.scenario.steps.test_background_faults import ends
+from tests.scenario.steps.test_background_faults import simulate
 
 REPLACED = """
   - put: x=5
@@ -27,18 +27,22 @@ expect: {acked: present}
 HEAD = "name: lecture\nsteps:\n  - until: {leader: one}\n    as: chief\n"
 
 
-def test_captions_are_events_of_the_trace(tmp_path: Path) -> None:
+def test_captions_are_recorded_in_the_trace(tmp_path: Path) -> None:
     path = tmp_path / "run.jsonl"
     steps = '  - say: "A  leader:\n      it leads."\n  - ask: What now?\n  - note: Wait.\n  - put: 1\n'
     report = play_traced(parse(HEAD + steps, "lecture.yaml"), 1, lambda _: None, str(path))
     assert report.verdict == PASS
     with TraceReader(str(path)) as trace:
-        told = [record.fields for record in trace if record.kind == "fault"]
-    assert [words[:2] for words in told] == [["say", "A leader: it leads."], ["ask", "What now?"], ["note", "Wait."]]
-    assert [len(words) for words in told] == [4, 4, 4]  # the timers of both followers
+        captions = [record.fields for record in trace if record.kind == "fault"]
+    assert [words[:2] for words in captions] == [
+        ["say", "A leader: it leads."],
+        ["ask", "What now?"],
+        ["note", "Wait."],
+    ]
+    assert [len(words) for words in captions] == [4, 4, 4]  # the timers of both followers
 
 
-def test_a_caption_has_only_the_newest_timers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_caption_has_only_the_newest_timers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(world, "MAX_TIMERS", 6)
     path = tmp_path / "run.jsonl"
     play_traced(parse(f"{HEAD}  - say: A.\n  - run: 5s\n  - say: B.\n", "lecture.yaml"), 1, lambda _: None, str(path))
@@ -55,13 +59,13 @@ def test_a_caption_has_only_the_newest_timers(tmp_path: Path, monkeypatch: pytes
         (REPLACED, PASS),
     ],
 )
-def test_variables_with_a_name(steps: str, verdict: str) -> None:
-    report, _ = ends(HEAD + steps)
+def test_put_and_get_named_variables(steps: str, verdict: str) -> None:
+    report, _ = simulate(HEAD + steps)
     assert report.verdict == verdict, report.reason
 
 
 @pytest.mark.parametrize(
-    ("step", "complaint"),
+    ("step", "message"),
     [
         ("say: ''", "expected 1 to 400 characters, got 0"),
         (f"ask: {'a' * 401}", "expected 1 to 400 characters, got 401"),
@@ -70,7 +74,7 @@ def test_variables_with_a_name(steps: str, verdict: str) -> None:
         ("get: what is it", "expected a variable, as in 'get: x'"),
     ],
 )
-def test_mistakes(step: str, complaint: str) -> None:
+def test_invalid_step_is_rejected(step: str, message: str) -> None:
     with pytest.raises(BadScenario) as bad:
         parse(f"{HEAD}  - {step}\n", "lecture.yaml")
-    assert complaint in bad.value.lines()[0]
+    assert message in bad.value.lines()[0]

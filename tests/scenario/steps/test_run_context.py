@@ -4,7 +4,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.runner import play_simulated
 
 
-def test_a_line_can_be_shown_without_the_name_that_its_step_binds():
+def test_text_without_binding_omits_the_alias():
     scenario = parse("name: bound\nsteps: [{until: {leader: one}}, {crash: n1, as: old}, {run: 1s}]", "bound.yaml")
     lines = []
     play_simulated(scenario, 0, lines.append)
