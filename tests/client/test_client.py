@@ -31,7 +31,7 @@ async def test_variables_are_put_read_listed_and_deleted(cluster: Cluster) -> No
         await client.delete("app/one")
 
 
-async def test_a_conflict_has_the_current_index(cluster: Cluster) -> None:
+async def test_conflict_has_the_current_index(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client:
         first = await client.cas("lock", {"owner": "a"}, 0)
         with pytest.raises(Conflict) as conflict:
@@ -44,7 +44,7 @@ async def test_a_conflict_has_the_current_index(cluster: Cluster) -> None:
         assert await client.get("lock") is None
 
 
-async def test_a_conflict_says_that_a_variable_is_locked(cluster: Cluster) -> None:
+async def test_conflict_reports_locked_variable(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client:
         await client.command(acquire_command("default", "job", None, 0, "id", MIN_TTL_NS, 0))
         with pytest.raises(Conflict, match="job is locked"):
@@ -53,7 +53,7 @@ async def test_a_conflict_says_that_a_variable_is_locked(cluster: Cluster) -> No
             await client.delete("job")
 
 
-async def test_an_oversized_request_is_refused_before_it_is_sent(cluster: Cluster) -> None:
+async def test_oversized_request_is_refused_before_it_is_sent(cluster: Cluster) -> None:
     """Otherwise, the server would close the connection, leaving all other requests on it with an unknown outcome."""
     settings = replace(QUICK, max_frame_bytes=1000)
     async with Client(addresses(cluster), settings=settings) as client:
@@ -80,7 +80,7 @@ async def test_many_calls_run_concurrently(cluster: Cluster) -> None:
         assert len(await client.list("many/")) == 300
 
 
-async def test_the_client_moves_to_the_leader(cluster: Cluster) -> None:
+async def test_client_reconnects_to_leader(cluster: Cluster) -> None:
     leader = await cluster.leader()
     follower = next(id for id in cluster.ports if id != leader)
     async with Client([address(cluster, follower)], settings=QUICK) as client:
@@ -125,7 +125,7 @@ async def test_increments_are_applied_once_while_leaders_crash(cluster: Cluster)
         await client.close()
 
 
-async def test_a_watch_yields_existing_variables_and_then_changes(cluster: Cluster) -> None:
+async def test_watch_yields_existing_variables_and_then_changes(cluster: Cluster) -> None:
     async with Client(addresses(cluster), settings=QUICK) as client, Client(addresses(cluster)) as writer:
         await writer.put("app/old", {"n": "0"})
         changes = client.watch("app/")
@@ -143,7 +143,7 @@ async def test_a_watch_yields_existing_variables_and_then_changes(cluster: Clust
         await changes.aclose()  # type: ignore[attr-defined]
 
 
-async def test_a_watch_never_goes_back_when_servers_crash(cluster: Cluster) -> None:
+async def test_watch_is_monotonic_across_crashes(cluster: Cluster) -> None:
     last, seen = 60, []
 
     async def watch(client: Client) -> None:
@@ -166,7 +166,7 @@ async def test_a_watch_never_goes_back_when_servers_crash(cluster: Cluster) -> N
     assert seen == sorted(set(seen))
 
 
-async def test_a_cluster_without_a_leader_refuses_in_time(cluster: Cluster) -> None:
+async def test_linearizable_read_is_refused_without_quorum(cluster: Cluster) -> None:
     leader = await cluster.leader()
     async with Client([address(cluster, leader)], settings=IMPATIENT, session=False) as client:
         for id in cluster.ports:
@@ -178,7 +178,7 @@ async def test_a_cluster_without_a_leader_refuses_in_time(cluster: Cluster) -> N
             await client.get("key")
 
 
-async def test_the_error_names_all_servers_that_are_down(cluster: Cluster) -> None:
+async def test_error_lists_unreachable_servers(cluster: Cluster) -> None:
     await cluster.stop()
     async with Client(addresses(cluster), settings=IMPATIENT) as client:
         with pytest.raises(Refused, match=r"unreachable: 127.0.0.1:\d+: .*; 127.0.0.1") as refused:
@@ -186,7 +186,7 @@ async def test_the_error_names_all_servers_that_are_down(cluster: Cluster) -> No
     assert refused.value.reason == "unreachable"
 
 
-async def test_another_cluster_is_refused(cluster: Cluster) -> None:
+async def test_cluster_id_mismatch_is_rejected(cluster: Cluster) -> None:
     async with Client(addresses(cluster), cluster_id="another", settings=IMPATIENT) as client:
         with pytest.raises(Refused, match=r"'another'.*'c'"):
             await client.put("key", {})
@@ -200,6 +200,6 @@ def test_invalid_addresses_are_an_error(wrong: list[str]) -> None:
         Client(wrong)
 
 
-def test_the_client_waits_longer_than_a_server_for_a_leader() -> None:
+def test_client_waits_longer_than_a_server_for_a_leader() -> None:
     """A server's wait for a leader is shorter than the client's wait for a response."""
     assert ClientSettings().answer_timeout_s > NodeSettings().leader_wait_s > Settings().election_timeout_max_s

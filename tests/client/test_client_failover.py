@@ -71,7 +71,7 @@ async def write(cluster: VirtualCluster, value: str, via: list[str] | None = Non
 
 @pytest.mark.parametrize("role", ["leader", "follower"])
 @pytest.mark.parametrize("fault", FAULTS)
-def test_an_idle_watch_moves_away_from_a_failed_server(fault: str, role: str) -> None:
+def test_idle_watch_fails_over(fault: str, role: str) -> None:
     async def main(cluster: VirtualCluster) -> None:
         await write(cluster, "old")
         name = cluster.leader if role == "leader" else others(cluster, cluster.leader)[0]
@@ -84,7 +84,7 @@ def test_an_idle_watch_moves_away_from_a_failed_server(fault: str, role: str) ->
     simulate(main)
 
 
-def test_a_watch_with_one_address_learns_the_leader() -> None:
+def test_watch_with_one_address_learns_the_leader() -> None:
     async def main(cluster: VirtualCluster) -> None:
         await write(cluster, "old")
         follower = others(cluster, cluster.leader)[0]
@@ -97,7 +97,7 @@ def test_a_watch_with_one_address_learns_the_leader() -> None:
     simulate(main)
 
 
-def test_a_watch_outlasts_a_long_quorum_loss() -> None:
+def test_watch_outlasts_a_long_quorum_loss() -> None:
     async def main(cluster: VirtualCluster) -> None:
         await write(cluster, "old")
         async with Client(addresses(cluster)) as client, watching(client) as values:
@@ -112,7 +112,7 @@ def test_a_watch_outlasts_a_long_quorum_loss() -> None:
 
 
 @pytest.mark.parametrize("fault", ["kill", "pause"])
-def test_a_watch_is_refused_when_no_server_responds(fault: str) -> None:
+def test_watch_is_refused_when_no_server_responds(fault: str) -> None:
     async def main(cluster: VirtualCluster) -> None:
         async with Client(addresses(cluster)) as client:
             first_change = asyncio.ensure_future(anext(client.watch()))
@@ -125,7 +125,7 @@ def test_a_watch_is_refused_when_no_server_responds(fault: str) -> None:
     simulate(main)
 
 
-def test_a_blocking_query_resumes_its_wait_after_a_failover() -> None:
+def test_blocking_query_resumes_its_wait_after_a_failover() -> None:
     """The query neither fails nor starts its wait of 60 seconds over."""
 
     async def main(cluster: VirtualCluster) -> None:
@@ -195,7 +195,7 @@ def test_waiting_behind_successful_writes_does_not_use_up_the_retry_time() -> No
     simulate(main)
 
 
-def test_the_error_explains_a_silent_server() -> None:
+def test_error_reports_unresponsive_server() -> None:
     async def main(cluster: VirtualCluster) -> None:
         async with Client(addresses(cluster, [cluster.pause("n1")]), timeout_s=2) as client:
             with pytest.raises(Refused, match=r":\d+: no response$"):
@@ -204,7 +204,7 @@ def test_the_error_explains_a_silent_server() -> None:
     simulate(main)
 
 
-def test_a_canceled_close_still_closes_the_connection() -> None:
+def test_canceled_close_still_closes_the_connection() -> None:
     async def main(cluster: VirtualCluster) -> None:
         client = Client(addresses(cluster, ["leader"]))
         await client.put("key", {})

@@ -39,7 +39,7 @@ def registrations(server: Scripted) -> list[bool]:
         (Welcome("c", "n1", "", "c"), [False]),  # the server was only upgraded
     ],
 )
-async def test_the_client_registers_again_in_another_history(welcome: Welcome, expected: list[bool]) -> None:
+async def test_client_registers_again_in_another_history(welcome: Welcome, expected: list[bool]) -> None:
     async with scripted(lambda _: DONE) as server, Client([server.address], settings=QUICK) as client:
         await client.command(b"first")
         switch_after_next_request(server, welcome, NOT_APPLIED)
@@ -47,7 +47,7 @@ async def test_the_client_registers_again_in_another_history(welcome: Welcome, e
         assert registrations(server) == expected
 
 
-async def test_a_command_in_doubt_is_not_resent_to_another_history() -> None:
+async def test_command_in_doubt_is_not_resent_to_another_history() -> None:
     async with scripted(lambda _: DONE) as server, Client([server.address], settings=QUICK) as client:
         await client.command(b"first")
         switch_after_next_request(server, Welcome("c", "n1", "", "recovered"), None)
@@ -56,7 +56,7 @@ async def test_a_command_in_doubt_is_not_resent_to_another_history() -> None:
         assert server.asked == []
 
 
-async def test_the_client_does_not_close_a_session_in_another_history() -> None:
+async def test_client_does_not_close_a_session_in_another_history() -> None:
     async with scripted(lambda _: DONE) as server:
         async with Client([server.address], settings=QUICK) as client:
             await client.command(b"first")
@@ -65,5 +65,5 @@ async def test_the_client_does_not_close_a_session_in_another_history() -> None:
         assert registrations(server) == []
 
 
-def test_an_earlier_releases_welcome_has_no_history() -> None:
+def test_welcome_from_earlier_release_has_no_history() -> None:
     assert decode_hello(pack((CLIENT_MAGIC, 1, 2, "c", "n1", ""))) == Welcome("c", "n1", "", "")

@@ -45,7 +45,7 @@ def script(*outcomes: Outcome | None) -> Callable[[ClientRequest], Outcome | Non
     return lambda _: rest.pop(0) if len(rest) > 1 else rest[0]
 
 
-async def test_in_a_session_an_unknown_command_is_retried() -> None:
+async def test_unknown_outcome_is_retried_with_session() -> None:
     async with scripted(script(OPENED, IN_DOUBT, None, BUSY_NOW, DONE)) as server:
         async with Client([server.address], settings=QUICK) as client:
             await client.delete("key")
@@ -54,7 +54,7 @@ async def test_in_a_session_an_unknown_command_is_retried() -> None:
         assert all(copy == copies[0] for copy in copies)
 
 
-async def test_without_a_session_an_unknown_command_is_not_retried() -> None:
+async def test_unknown_outcome_is_not_retried_without_session() -> None:
     async with (
         scripted(script(BUSY_NOW, IN_DOUBT, DONE)) as server,
         Client([server.address], session=False, settings=QUICK) as client,
@@ -64,7 +64,7 @@ async def test_without_a_session_an_unknown_command_is_not_retried() -> None:
         assert len(server.asked) == 2
 
 
-async def test_after_a_lost_connection_only_reads_are_retried() -> None:
+async def test_only_reads_are_retried_after_connection_loss() -> None:
     found = Outcome(OK, {"variable": None, "index": 1})
     async with (
         scripted(script(None, None, found)) as server,
@@ -76,7 +76,7 @@ async def test_after_a_lost_connection_only_reads_are_retried() -> None:
 
 
 @pytest.mark.parametrize("reason", [UNKNOWN_SESSION, FORGOTTEN])
-async def test_a_lost_session_is_replaced_if_the_command_had_no_effect(reason: str) -> None:
+async def test_lost_session_is_replaced_if_the_command_had_no_effect(reason: str) -> None:
     lost = Outcome(OK, {"outcome": "refused", "reason": reason})
     async with scripted(script(OPENED, BUSY_NOW, lost, OPENED, DONE)) as server:
         async with Client([server.address], settings=QUICK) as client:
@@ -84,7 +84,7 @@ async def test_a_lost_session_is_replaced_if_the_command_had_no_effect(reason: s
         assert len(server.asked) == 6  # the last one closes the session
 
 
-async def test_a_lost_session_leaves_a_retried_command_unknown() -> None:
+async def test_lost_session_leaves_a_retried_command_unknown() -> None:
     lost = Outcome(OK, {"outcome": "refused", "reason": UNKNOWN_SESSION})
     async with (
         scripted(script(OPENED, IN_DOUBT, lost, OPENED, DONE)) as server,
@@ -95,7 +95,7 @@ async def test_a_lost_session_leaves_a_retried_command_unknown() -> None:
         await client.delete("key")  # in a new session
 
 
-async def test_after_the_timeout_a_request_is_refused_or_unknown() -> None:
+async def test_timed_out_request_is_refused_or_unknown() -> None:
     async with scripted(script(OPENED, BUSY_NOW)) as server, Client([server.address], settings=IMPATIENT) as client:
         with pytest.raises(Refused, match="busy: a limit"):
             await client.delete("key")
@@ -107,7 +107,7 @@ async def test_after_the_timeout_a_request_is_refused_or_unknown() -> None:
             await client.delete("key")
 
 
-async def test_the_connection_to_a_paused_server_is_closed() -> None:
+async def test_connection_to_a_paused_server_is_closed() -> None:
     """The server accepts requests but never responds, so the link's watchdog closes the connection."""
     received = asyncio.Event()
 
@@ -134,7 +134,7 @@ async def test_the_connection_to_a_paused_server_is_closed() -> None:
         (b"\xff\xff\xff\xff", "exceeds the limit"),
     ],
 )
-async def test_an_invalid_handshake_response_is_rejected(hello: bytes, why: str) -> None:
+async def test_invalid_handshake_response_is_rejected(hello: bytes, why: str) -> None:
     async with scripted(script(DONE)) as server, Client([server.address], settings=IMPATIENT) as client:
         server.hello = hello
         with pytest.raises(Refused, match=why):
@@ -142,7 +142,7 @@ async def test_an_invalid_handshake_response_is_rejected(hello: bytes, why: str)
         assert not server.asked
 
 
-async def test_a_watch_loses_no_change_that_the_next_server_does_not_have_yet() -> None:
+async def test_watch_misses_no_changes_on_lagging_server() -> None:
     times = {"CreateIndex": 9, "CreateTime": 1, "ModifyIndex": 9, "ModifyTime": 1}
     plain = {**times, "Namespace": "default", "Path": "key"}
     listed = Outcome(OK, {"variables": [plain], "index": 9})
@@ -157,7 +157,7 @@ async def test_a_watch_loses_no_change_that_the_next_server_does_not_have_yet() 
         assert change.variable.modify_index == 9
 
 
-async def test_a_watch_deletes_nothing_that_the_next_server_does_not_have_yet(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_watch_reports_no_false_deletions_on_lagging_server(monkeypatch: pytest.MonkeyPatch) -> None:
     positions = iter([9, 4, 9, 6, 9, 9])  # what the server that is asked next has applied
 
     async def query(_: Client, query: tuple[str, ...], **_wait: object) -> dict[str, object]:
@@ -183,7 +183,7 @@ async def test_a_watch_deletes_nothing_that_the_next_server_does_not_have_yet(mo
     assert yielded == ["x", "y"]
 
 
-async def test_a_watch_ignores_a_listing_that_is_older_than_a_yielded_change() -> None:
+async def test_watch_ignores_a_listing_that_is_older_than_a_yielded_change() -> None:
     """The variable is written at index 9, deleted at 10 and recreated at 12. The second listing is from index 10."""
 
     def stored(index: int) -> dict[str, object]:
@@ -203,14 +203,14 @@ async def test_a_watch_ignores_a_listing_that_is_older_than_a_yielded_change() -
     assert [isinstance(change, Put) and change.variable.modify_index for change in (first, second)] == [12, 13]
 
 
-async def test_a_command_is_refused_if_only_the_session_registration_is_in_doubt() -> None:
+async def test_command_is_refused_if_only_the_session_registration_is_in_doubt() -> None:
     async with scripted(script(IN_DOUBT)) as server, Client([server.address], settings=IMPATIENT) as client:
         with pytest.raises(Refused, match="can't open a session"):
             await client.delete("key")
 
 
 @pytest.mark.parametrize("reason", [NO_LEADER, UNREACHABLE, NOT_READY, TIMED_OUT, STOPPED])
-async def test_the_client_leaves_a_server_that_cannot_serve_requests(reason: str) -> None:
+async def test_client_leaves_a_server_that_cannot_serve_requests(reason: str) -> None:
     """The first server may be partitioned from the others, which have a leader."""
     reply = script(Outcome(REFUSED, reason=reason), DONE)
     async with (
@@ -222,7 +222,7 @@ async def test_the_client_leaves_a_server_that_cannot_serve_requests(reason: str
         assert one.asked == other.asked == [Command(b"x")]
 
 
-async def test_the_client_tries_another_server_after_a_lost_connection() -> None:
+async def test_client_tries_another_server_after_a_lost_connection() -> None:
     reply = script(None, Outcome(OK, 1))
     async with (
         scripted(reply) as one,
@@ -233,13 +233,13 @@ async def test_the_client_tries_another_server_after_a_lost_connection() -> None
         assert one.asked == other.asked == [Query(("anything",))]
 
 
-async def test_a_machine_without_sessions_is_an_error() -> None:
+async def test_machine_without_sessions_is_an_error() -> None:
     async with scripted(script(Outcome(OK, 5))) as server, Client([server.address], settings=QUICK) as client:
         with pytest.raises(ClientError, match="doesn't support sessions"):
             await client.command(b"x")
 
 
-async def test_an_unreachable_leader_is_reached_through_another_server() -> None:
+async def test_unreachable_leader_is_reached_through_another_server() -> None:
     async with scripted(script(DONE)) as server, Client([server.address], settings=QUICK, session=False) as client:
         with reserved_ports(1) as (closed_port,):
             server.leader_address = f"127.0.0.1:{closed_port}"
@@ -248,7 +248,7 @@ async def test_an_unreachable_leader_is_reached_through_another_server() -> None
         assert server.asked == [Command(b"x")] * 2
 
 
-async def test_a_canceled_call_releases_its_sequence_number() -> None:
+async def test_canceled_call_releases_its_sequence_number() -> None:
     async with scripted(script(OPENED, DONE)) as server, Client([server.address], settings=QUICK) as client:
         calls = [asyncio.ensure_future(client.delete(f"key{number}")) for number in range(3 * WINDOW)]
         await asyncio.sleep(0)
@@ -271,7 +271,7 @@ async def test_sequence_numbers_stay_within_the_window() -> None:
     assert Limits().results == WINDOW
 
 
-async def test_a_blocking_query_does_not_close_the_connection() -> None:
+async def test_blocking_query_does_not_close_the_connection() -> None:
     async with scripted(script(Outcome(OK, {"index": 4}))) as server, Client([server.address]) as client:
         assert await client.query(("anything",), stale=True, after=3) == {"index": 4}
         assert server.asked == [Query(("anything",), stale=True, after=3, wait_s=60.0)]

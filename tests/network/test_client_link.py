@@ -59,7 +59,7 @@ def limits(cluster: Cluster, **changed: int) -> None:
         pack((1, REQUESTS.to_plain(Query(("get",), wait_s=float("nan"))))),
     ],
 )
-async def test_an_invalid_request_closes_the_connection(cluster: Cluster, payload: bytes) -> None:
+async def test_invalid_request_closes_the_connection(cluster: Cluster, payload: bytes) -> None:
     raw = await Raw.connect(address(cluster, "n1"))
     assert await raw.payload()
     raw.send(payload)
@@ -69,7 +69,7 @@ async def test_an_invalid_request_closes_the_connection(cluster: Cluster, payloa
         await client.put("key", {})
 
 
-async def test_a_duplicate_request_number_closes_the_connection(cluster: Cluster) -> None:
+async def test_duplicate_request_number_closes_the_connection(cluster: Cluster) -> None:
     raw = await Raw.connect(address(cluster, "n1"))
     assert await raw.payload()
     wait = encode_request(1, Query(("get", "default", "key"), stale=True, after=1 << 40, wait_s=60.0))
@@ -90,7 +90,7 @@ async def test_a_duplicate_request_number_closes_the_connection(cluster: Cluster
         (frame(pack((CLIENT_MAGIC, 1, 1))), "expected a hello"),
     ],
 )
-async def test_a_rejected_client_is_told_why(cluster: Cluster, hello: bytes, why: str) -> None:
+async def test_rejected_client_receives_reason(cluster: Cluster, hello: bytes, why: str) -> None:
     raw = await Raw.connect(address(cluster, "n1"), hello)
     payload = await raw.payload()
     assert payload is not None
@@ -101,7 +101,7 @@ async def test_a_rejected_client_is_told_why(cluster: Cluster, hello: bytes, why
     await raw.close()
 
 
-async def test_the_welcome_has_the_servers_history(cluster: Cluster) -> None:
+async def test_welcome_includes_history_id(cluster: Cluster) -> None:
     raw = await Raw.connect(address(cluster, "n1"))
     payload = await raw.payload()
     assert payload is not None
@@ -111,7 +111,7 @@ async def test_the_welcome_has_the_servers_history(cluster: Cluster) -> None:
     await raw.close()
 
 
-async def test_a_client_over_the_limit_replaces_an_idle_one(cluster: Cluster) -> None:
+async def test_client_over_the_limit_replaces_an_idle_one(cluster: Cluster) -> None:
     limits(cluster, max_clients=2)
     idle, busy = [await Raw.connect(address(cluster, "n1")) for _ in range(2)]
     assert await idle.payload()
@@ -134,7 +134,7 @@ async def test_a_client_over_the_limit_replaces_an_idle_one(cluster: Cluster) ->
         await raw.close()
 
 
-async def test_the_server_stops_reading_from_a_client_that_does_not_read(cluster: Cluster) -> None:
+async def test_server_stops_reading_from_a_client_that_does_not_read(cluster: Cluster) -> None:
     """Unread responses wait in the client's buffers, not in the server."""
     async with Client([address(cluster, "n1")]) as client:
         await client.put("big", {"text": "x" * 60_000})

@@ -18,7 +18,7 @@ Factory = Callable[[], asyncio.AbstractEventLoop]
 
 
 @pytest.mark.parametrize("factory", LOOPS)
-def test_it_wakes_at_the_deadline_and_not_before(factory: Factory) -> None:
+def test_timer_never_fires_early(factory: Factory) -> None:
     async def main() -> None:
         clock, turns = LoopClock(), list[float]()
         clock.start(lambda: turns.append(clock.now()))
@@ -34,7 +34,7 @@ def test_it_wakes_at_the_deadline_and_not_before(factory: Factory) -> None:
 
 
 @pytest.mark.parametrize("factory", LOOPS)
-def test_a_deadline_that_moved_on_replaces_the_earlier_one(factory: Factory) -> None:
+def test_later_deadline_replaces_earlier_deadline(factory: Factory) -> None:
     async def main() -> None:
         clock, turns = LoopClock(), list[float]()
         clock.start(lambda: turns.append(clock.now()))
@@ -48,7 +48,7 @@ def test_a_deadline_that_moved_on_replaces_the_earlier_one(factory: Factory) -> 
         runner.run(main())
 
 
-async def test_a_turn_that_is_wanted_often_is_taken_once_and_after_the_inputs_that_wait() -> None:
+async def test_scheduled_turns_are_coalesced_and_run_after_pending_input() -> None:
     order: list[str] = []
     clock = LoopClock()
     clock.start(lambda: order.append("turn"))
@@ -62,7 +62,7 @@ async def test_a_turn_that_is_wanted_often_is_taken_once_and_after_the_inputs_th
     await eventually(lambda: order.count("turn") == 2)
 
 
-async def test_no_deadline_at_all_and_no_turn_after_stop() -> None:
+async def test_stop_cancels_timers_and_scheduled_turns() -> None:
     turns: list[None] = []
     clock = LoopClock()
     clock.start(lambda: turns.append(None))
@@ -76,6 +76,6 @@ async def test_no_deadline_at_all_and_no_turn_after_stop() -> None:
     assert turns == []
 
 
-async def test_people_are_shown_wall_time() -> None:
+async def test_wall_ns_returns_system_time() -> None:
     before = time.time_ns()
     assert before <= LoopClock().wall_ns() <= time.time_ns()

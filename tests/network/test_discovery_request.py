@@ -33,7 +33,7 @@ def view_of(id: str, port: int) -> DiscoveryView:
     return DiscoveryView(info_of(id, port))
 
 
-async def test_a_server_responds_to_discovery_and_closes(peers: Peers) -> None:
+async def test_server_responds_to_discovery_and_closes(peers: Peers) -> None:
     await peers.start("n1")
     request = DiscoveryRequest(view_of("n9", 1))
     assert await ask_server(peers.addresses["n1"], request, None) == Answer(request.view, "fake refusal")
@@ -44,7 +44,7 @@ async def test_a_server_responds_to_discovery_and_closes(peers: Peers) -> None:
     writer.close()
 
 
-async def test_a_request_can_list_all_servers_from_other_regions(peers: Peers) -> None:
+async def test_request_can_list_all_servers_from_other_regions(peers: Peers) -> None:
     """The request must fit within a cluster member's frame limit, or large regions would never find each other."""
     await peers.start("n1")
     host = "nomad-server-12.europe-west-1.example.com"
@@ -82,7 +82,7 @@ async def test_unreachable_and_unresponsive_servers(ports: list[int]) -> None:
     await server.wait_closed()
 
 
-async def test_the_default_gossip_port_falls_back_to_the_rpc_port(
+async def test_default_gossip_port_falls_back_to_the_rpc_port(
     peers: Peers, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await peers.start("n1")
@@ -94,7 +94,7 @@ async def test_the_default_gossip_port_falls_back_to_the_rpc_port(
     assert (await ask_server(f"127.0.0.1:{ports[1]}", request, None)).refusal == "fake refusal"
 
 
-async def test_a_server_without_a_cluster_rejects_invalid_connections(ports: list[int]) -> None:
+async def test_server_without_a_cluster_rejects_invalid_connections(ports: list[int]) -> None:
     discovery = Discovery(info_of("n1", ports[0]), 2, [])
     deciding = await discovering(DiscoveryPort(discovery, 60, lambda _: None), ports[0])
     for garbage in (frame(b"\xc1"), b"GET / HTTP/1.1\r\n\r\n", b""):
@@ -110,7 +110,7 @@ async def test_a_server_without_a_cluster_rejects_invalid_connections(ports: lis
     assert await asyncio.wait_for(deciding, 30) == Decision("c", History("c"), None)
 
 
-async def test_a_server_queries_a_cluster_that_dials_it(ports: list[int]) -> None:
+async def test_server_queries_a_cluster_that_dials_it(ports: list[int]) -> None:
     member = info_of("n1", ports[0])
 
     async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -131,7 +131,7 @@ async def test_a_server_queries_a_cluster_that_dials_it(ports: list[int]) -> Non
 
 
 @pytest.mark.parametrize(("dropped", "is_reported"), [(1, False), (2, True)])
-async def test_a_dropped_query_is_only_reported_if_it_recurs(ports, caplog, dropped, is_reported) -> None:
+async def test_dropped_query_is_only_reported_if_it_recurs(ports, caplog, dropped, is_reported) -> None:
     responses = [b""] * dropped + [encode_discovery(Answer(DiscoveryView(info_of("n1", ports[0]), "c")))]
 
     async def respond(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

@@ -104,7 +104,7 @@ async def bench() -> AsyncIterator[Bench]:
     assert bench.threads <= {threading.get_ident()}  # all reports arrive in the event loop
 
 
-async def test_all_writes_that_wait_share_the_next_sync(bench: Bench) -> None:
+async def test_queued_writes_share_one_sync(bench: Bench) -> None:
     bench.submit(1)
     await eventually(lambda: bench.data.batches == [[1]])
     bench.submit(*range(2, 51))
@@ -138,7 +138,7 @@ async def test_nothing_is_reported_durable_after_a_failure(bench: Bench, error: 
     assert bench.data.batches == [[1]]
 
 
-async def test_a_long_save_delays_neither_writes_nor_chunks(bench: Bench) -> None:
+async def test_long_save_delays_neither_writes_nor_chunks(bench: Bench) -> None:
     bench.disk.save_snapshot(META, iter([b"one", b"two"]))
     await eventually(lambda: bench.data.parts == [b"one"])
     bench.submit(1)
@@ -161,7 +161,7 @@ async def test_chunks_are_read_in_request_order(bench: Bench) -> None:
     assert bench.data.compacted == [3]
 
 
-async def test_a_snapshot_is_loaded_lazily(bench: Bench) -> None:
+async def test_snapshot_is_loaded_lazily(bench: Bench) -> None:
     assert list(bench.disk.load_snapshot(META)) == [b"a", b"5"]
 
 
@@ -192,9 +192,7 @@ async def test_gc_resumes_after_a_restore(bench: Bench) -> None:
     ],
     ids=["save", "read", "compact"],
 )
-async def test_a_snapshot_that_cannot_be_saved_or_read_is_a_failure(
-    bench: Bench, ask: Callable[[DiskThreads], None]
-) -> None:
+async def test_snapshot_io_error_is_fatal(bench: Bench, ask: Callable[[DiskThreads], None]) -> None:
     bench.data.error = CorruptSnapshot("snapshots/5", 8, "bad checksum")
     ask(bench.disk)
     await eventually(lambda: bench.failures == ["snapshots/5: corrupt at offset 8: bad checksum"])
@@ -205,7 +203,7 @@ async def test_a_snapshot_that_cannot_be_saved_or_read_is_a_failure(
     assert len(bench.failures) == 1
 
 
-async def test_a_snapshot_is_skipped_when_the_disk_is_full(bench: Bench, caplog: pytest.LogCaptureFixture) -> None:
+async def test_snapshot_is_skipped_when_the_disk_is_full(bench: Bench, caplog: pytest.LogCaptureFixture) -> None:
     bench.data.error = NoSpace("snapshots/5: No space left on device")
     bench.disk.save_snapshot(META, iter([b"one"]))
     await eventually(lambda: bench.saved == [None])
@@ -217,7 +215,7 @@ async def test_a_snapshot_is_skipped_when_the_disk_is_full(bench: Bench, caplog:
     assert bench.failures == []
 
 
-async def test_a_machine_that_cannot_be_saved_is_a_failure(bench: Bench) -> None:
+async def test_state_machine_error_during_snapshot_is_fatal(bench: Bench) -> None:
     def broken() -> Iterator[bytes]:
         yield b"one"
         raise RuntimeError("oops")

@@ -32,7 +32,7 @@ class Wire:
         return True
 
 
-async def test_exactly_the_peers_named_last_are_cut_off() -> None:
+async def test_block_replaces_previously_blocked_peers() -> None:
     links, wire = Faults().links, Wire()
     links.block(["n2", "n3"])
     for peer in ("n2", "n3", "n4"):
@@ -44,7 +44,7 @@ async def test_exactly_the_peers_named_last_are_cut_off() -> None:
     assert links.dropped == 3
 
 
-async def test_a_cut_is_one_way() -> None:
+async def test_link_cut_is_unidirectional() -> None:
     faults, wire = Faults(), Wire()
     faults.change({"links": {"cuts": [["n2", "n1"]]}})
     faults.links.arrive(vote("n2", "n1"), wire)
@@ -56,7 +56,7 @@ async def test_a_cut_is_one_way() -> None:
     assert not faults.links.silences("n2")
 
 
-async def test_links_lose_double_and_delay_by_their_model() -> None:
+async def test_link_model_drops_duplicates_and_delays_messages() -> None:
     faults, wire = Faults(), Wire()
     faults.change(
         {"links": {"models": {"n2": {"loss": 1}, "n3": {"duplicate": 1, "delay": {"uniform": [0.01, 0.01]}}}}}
@@ -70,7 +70,7 @@ async def test_links_lose_double_and_delay_by_their_model() -> None:
     assert effects == {("n2", LOSS): 1, ("n2", SENT): 1, ("n3", SENT): 1, ("n3", DUPLICATE): 1}
 
 
-async def test_a_clogged_link_delivers_later() -> None:
+async def test_clogged_link_delivers_later() -> None:
     faults, wire = Faults(), Wire()
     faults.change({"links": {"clogs": [["n2", "n1", time.monotonic() + 0.5]]}})
     faults.links.arrive(vote("n2", "n1"), wire)
@@ -78,7 +78,7 @@ async def test_a_clogged_link_delivers_later() -> None:
     await eventually(lambda: wire.got)
 
 
-async def test_a_hold_keeps_what_fits_until_it_is_released_by_hand() -> None:
+async def test_hold_queues_matching_messages_until_released() -> None:
     faults, wire = Faults(), Wire()
     match = {"kinds": ["vote"], "src": ["n2"], "term": ">= 2"}
     faults.change({"holds": {"h": {"match": match, "limit": 3}}})
@@ -118,14 +118,14 @@ async def test_a_hold_keeps_what_fits_until_it_is_released_by_hand() -> None:
     ],
     ids=str,
 )
-async def test_what_cannot_be_changes_nothing(changes: dict[str, Any]) -> None:
+async def test_invalid_fault_request_changes_nothing(changes: dict[str, Any]) -> None:
     faults = Faults()
     with pytest.raises(ValueError, match=r"\w"):
         faults.change({"links": {"cuts": [["n2", "n1"]]}, **changes} if "links" not in changes else changes)
     assert not faults.links.cuts
 
 
-async def test_a_server_that_is_slow_to_apply_and_its_messages_are_counted() -> None:
+async def test_slow_applies_and_messages_are_counted() -> None:
     faults = Faults()
     faults.change({"apply_s": 0.001})
     faults.acts[APPLY](None)
@@ -133,7 +133,7 @@ async def test_a_server_that_is_slow_to_apply_and_its_messages_are_counted() -> 
     assert (faults.report()["applied_slowly"], faults.report()["messages"]) == (1, 1)
 
 
-def test_a_disk_fails_fills_up_and_is_slow(tmp_path: Path) -> None:
+def test_injected_disk_full_and_sync_errors(tmp_path: Path) -> None:
     disk = DiskFaults()
     directory = disk.directory(tmp_path)
     file = directory.create("a", 10)
@@ -153,7 +153,7 @@ def test_a_disk_fails_fills_up_and_is_slow(tmp_path: Path) -> None:
     assert disk.effect_count == {"fill": 2, "fail": 1}
 
 
-async def test_a_stalled_disk_goes_on_when_it_is_mended(tmp_path: Path) -> None:
+async def test_stalled_write_resumes_when_fault_is_cleared(tmp_path: Path) -> None:
     disk = DiskFaults()
     file = disk.directory(tmp_path).create("a", 1)
     disk.stall(time.monotonic() + 3600)
@@ -166,7 +166,7 @@ async def test_a_stalled_disk_goes_on_when_it_is_mended(tmp_path: Path) -> None:
     file.close()
 
 
-async def test_a_clock_that_runs_fast_rings_early() -> None:
+async def test_fast_clock_fires_timers_early() -> None:
     clock, fired = FaultyClock(), asyncio.Event()
     clock.start(fired.set)
     clock.wake_at(clock.now() + 3600)

@@ -46,7 +46,7 @@ async def pair(ports: list[int]) -> AsyncIterator[tuple[Process, Process]]:
     await second.network.stop()
 
 
-async def test_a_copy_is_rejected_and_the_first_process_keeps_its_links(
+async def test_duplicate_server_is_rejected_and_original_keeps_links(
     pair: tuple[Process, Process], ports: list[int]
 ) -> None:
     first, second = pair
@@ -64,7 +64,7 @@ async def test_a_copy_is_rejected_and_the_first_process_keeps_its_links(
     assert first.lost == second.lost == second.taken == []
 
 
-async def test_a_moved_or_restarted_server_is_accepted_even_if_its_old_connection_is_open(ports: list[int]) -> None:
+async def test_moved_or_restarted_server_is_accepted_even_if_its_old_connection_is_open(ports: list[int]) -> None:
     first = Process("n1", ports[0])
     await first.start(n2=ports[1])
     for place in (1, 2):  # the exited process's address, then a new address
@@ -90,7 +90,7 @@ async def test_unknown_servers_cannot_exhaust_memory(ports: list[int]) -> None:
     assert len(process.network._claims._claims) == MAX_SEEN
 
 
-async def test_a_copy_cannot_replace_a_server_through_discovery(
+async def test_duplicate_cannot_replace_server_through_discovery(
     pair: tuple[Process, Process], ports: list[int]
 ) -> None:
     first, second = pair

@@ -125,7 +125,9 @@ async def test_bad_input_closes_its_connection_with_one_warning(
 
 @pytest.mark.parametrize("greeted", [False, True])
 @pytest.mark.parametrize("data", [b"\x00\x00", hello()[:-1]])
-async def test_a_truncated_frame(data: bytes, greeted: bool, pair: Pair, caplog: pytest.LogCaptureFixture) -> None:
+async def test_truncated_frame_is_logged(
+    data: bytes, greeted: bool, pair: Pair, caplog: pytest.LogCaptureFixture
+) -> None:
     await attack(pair.ports[0], data, greeted=greeted, then_close=True)
     await eventually(lambda: warnings(caplog))
     (line,) = warnings(caplog)
@@ -133,7 +135,7 @@ async def test_a_truncated_frame(data: bytes, greeted: bool, pair: Pair, caplog:
     await pair.check_undisturbed()
 
 
-async def test_a_connection_that_closes_without_sending_is_not_logged(
+async def test_connection_that_closes_without_sending_is_not_logged(
     pair: Pair, caplog: pytest.LogCaptureFixture
 ) -> None:
     await attack(pair.ports[0], b"", then_close=True)
@@ -141,9 +143,7 @@ async def test_a_connection_that_closes_without_sending_is_not_logged(
     assert warnings(caplog) == []
 
 
-async def test_a_message_rejected_by_the_node_closes_the_connection(
-    pair: Pair, caplog: pytest.LogCaptureFixture
-) -> None:
+async def test_message_rejected_by_the_node_closes_the_connection(pair: Pair, caplog: pytest.LogCaptureFixture) -> None:
     pair.nodes[0].objection = "a vote from the future"
     await attack(pair.ports[0], encode(vote("n3", "n1")), greeted=True)
     pair.nodes[0].objection = ""
@@ -152,7 +152,7 @@ async def test_a_message_rejected_by_the_node_closes_the_connection(
     await pair.check_undisturbed()
 
 
-async def test_a_server_from_another_cluster_is_told_why(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
+async def test_cluster_id_mismatch_is_logged_on_both_sides(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     pair = Pair(ports, LIMITS)
     await pair.start()
     stranger = TcpNetwork(info_of("n3", ports[2]), "cluster-b", limits=LIMITS)
@@ -172,13 +172,13 @@ async def test_a_server_from_another_cluster_is_told_why(ports: list[int], caplo
     await pair.stop()
 
 
-async def test_the_wrong_server_at_an_address(pair: Pair, caplog: pytest.LogCaptureFixture) -> None:
+async def test_unexpected_server_at_peer_address_is_rejected(pair: Pair, caplog: pytest.LogCaptureFixture) -> None:
     pair.networks[0].set_peers({"n2": f"127.0.0.1:{pair.ports[1]}", "n7": f"127.0.0.1:{pair.ports[1]}"})
     await eventually(lambda: any("expected server 'n7', but reached 'n2'" in line for line in warnings(caplog)))
     assert not pair.networks[0].send(vote("n1", "n7"))
 
 
-async def test_a_peer_that_sends_on_a_one_way_link(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
+async def test_reverse_traffic_on_one_way_link_is_rejected(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer):
             await reader.read(1)
@@ -197,7 +197,7 @@ async def test_a_peer_that_sends_on_a_one_way_link(ports: list[int], caplog: pyt
     await server.wait_closed()
 
 
-async def test_a_missing_hello_times_out(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
+async def test_missing_hello_times_out(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     pair = Pair(ports, LIMITS)
     await pair.start()
     pair.networks[0]._listener.port.limits = replace(LIMITS, handshake_timeout_s=0.05)  # only for new connections
@@ -208,7 +208,7 @@ async def test_a_missing_hello_times_out(ports: list[int], caplog: pytest.LogCap
     await pair.stop()
 
 
-async def test_a_silent_listener_gets_no_messages_until_it_responds(ports: list[int]) -> None:
+async def test_silent_listener_gets_no_messages_until_it_responds(ports: list[int]) -> None:
     async def say_nothing(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.closing(writer):
             await reader.read()
@@ -228,7 +228,7 @@ async def test_a_silent_listener_gets_no_messages_until_it_responds(ports: list[
     await real.stop()
 
 
-async def test_a_thousand_hostile_connections(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
+async def test_connection_flood_does_not_lock_out_peers(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     pair = Pair(ports, RpcLimits(linger_s=0.1, max_inbound=64))
     await pair.start()
     rng = Random(7)
@@ -251,7 +251,7 @@ async def test_a_thousand_hostile_connections(ports: list[int], caplog: pytest.L
     await pair.stop()
 
 
-def test_a_flood_of_warnings_is_summarized(caplog: pytest.LogCaptureFixture) -> None:
+def test_flood_of_warnings_is_summarized(caplog: pytest.LogCaptureFixture) -> None:
     now_s = 100.0
     complaints = ConnectionWarnings(logging.getLogger("raftsim.rpc"), lambda: now_s)
     for _ in range(500):
@@ -265,7 +265,7 @@ def test_a_flood_of_warnings_is_summarized(caplog: pytest.LogCaptureFixture) -> 
     assert warning.endswith("again")
 
 
-def test_a_persistent_problem_is_logged_once_per_interval(caplog: pytest.LogCaptureFixture) -> None:
+def test_persistent_problem_is_logged_once_per_interval(caplog: pytest.LogCaptureFixture) -> None:
     now_s = 100.0
     complaints = ConnectionWarnings(logging.getLogger("raftsim.rpc"), lambda: now_s)
     for port in range(5):

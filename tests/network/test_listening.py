@@ -21,7 +21,7 @@ class Accepted(asyncio.Protocol):
 
 
 @pytest.mark.parametrize("turns", range(5))
-async def test_nobody_is_forgotten(turns: int) -> None:
+async def test_stop_listening_does_not_leak_accepted_connections(turns: int) -> None:
     log: list[str] = []
     server = await asyncio.get_running_loop().create_server(lambda: Accepted(log), "127.0.0.1", 0)
     place = server.sockets[0].getsockname()

@@ -101,7 +101,7 @@ def test_cluster_lifecycle(factory: Callable[[], asyncio.AbstractEventLoop], tmp
         runner.run(main())
 
 
-async def test_an_isolated_leader_is_replaced_and_rejoins_as_a_follower(tmp_path: Path, ports: list[int]) -> None:
+async def test_isolated_leader_is_replaced_and_rejoins_as_a_follower(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
     await cluster.start()
     old = await cluster.leader()
@@ -142,7 +142,7 @@ async def test_pending_requests_are_unknown_when_a_server_stops(tmp_path: Path, 
     assert cluster.failures == []
 
 
-async def test_a_failing_disk_stops_the_server_and_nothing_is_acknowledged(
+async def test_failing_disk_stops_the_server_and_nothing_is_acknowledged(
     tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster = Cluster(tmp_path, ports)
@@ -163,7 +163,7 @@ async def test_a_failing_disk_stops_the_server_and_nothing_is_acknowledged(
     await cluster.stop()
 
 
-async def test_a_leader_whose_disk_hangs_is_replaced(
+async def test_leader_whose_disk_hangs_is_replaced(
     tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The server keeps running, and becomes a follower once the disk recovers (B17)."""
@@ -190,7 +190,7 @@ async def test_a_leader_whose_disk_hangs_is_replaced(
     await cluster.stop()
 
 
-async def test_an_internal_error_stops_the_server(
+async def test_internal_error_stops_the_server(
     tmp_path: Path, ports: list[int], caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster = await led_by_n1(tmp_path, ports)
@@ -206,7 +206,7 @@ async def test_an_internal_error_stops_the_server(
     await cluster.stop()
 
 
-async def test_a_server_on_an_older_copy_of_its_data_stops(tmp_path: Path, ports: list[int]) -> None:
+async def test_server_with_rolled_back_data_directory_stops(tmp_path: Path, ports: list[int]) -> None:
     cluster = await led_by_n1(tmp_path, ports)  # A new leader wouldn't know about earlier acknowledgments.
     cluster.settings = PATIENT
     leader, follower = "n1", "n2"
@@ -239,7 +239,7 @@ async def test_a_server_on_an_older_copy_of_its_data_stops(tmp_path: Path, ports
     await cluster.stop()
 
 
-async def test_a_port_that_is_in_use(tmp_path: Path, ports: list[int]) -> None:
+async def test_start_fails_if_port_is_in_use(tmp_path: Path, ports: list[int]) -> None:
     cluster = Cluster(tmp_path, ports)
     await cluster.start("n1")
     cluster.ports["n2"] = cluster.ports["n1"]
@@ -251,7 +251,7 @@ async def test_a_port_that_is_in_use(tmp_path: Path, ports: list[int]) -> None:
     await cluster.stop()
 
 
-def test_run_returns_what_main_returns() -> None:
+def test_run_uses_installed_event_loop() -> None:
     async def main() -> str:
         return type(asyncio.get_running_loop()).__module__
 
@@ -279,7 +279,7 @@ async def broken(cluster: Cluster) -> None:
 
 @pytest.mark.parametrize("factory", LOOPS)
 @pytest.mark.parametrize("end", [stopped, broken])
-def test_the_next_leader_does_not_wait_for_a_timeout(
+def test_fast_failover_skips_election_timeout(
     end: Callable[[Cluster], Awaitable[None]],
     factory: Callable[[], asyncio.AbstractEventLoop],
     tmp_path: Path,
@@ -318,7 +318,7 @@ def archive() -> list[bytes]:
     return list(machine.snapshot())
 
 
-async def test_a_large_restore_reaches_all_servers_and_survives_a_restart(cluster: Cluster) -> None:
+async def test_large_restore_reaches_all_servers_and_survives_a_restart(cluster: Cluster) -> None:
     await cluster.start()
     leader = await cluster.leader()
     follower = min(set(cluster.servers) - {leader})
@@ -339,7 +339,7 @@ async def test_a_large_restore_reaches_all_servers_and_survives_a_restart(cluste
     assert cluster.failures == []
 
 
-async def test_a_leader_with_a_lease_reads_without_a_round(cluster: Cluster) -> None:
+async def test_lease_read_skips_heartbeat_round(cluster: Cluster) -> None:
     cluster.settings = replace(SETTINGS, lease_reads=True, fast_failover=False)
     await cluster.start()
     leader = cluster.servers[await cluster.leader()]
@@ -360,7 +360,7 @@ async def test_a_leader_with_a_lease_reads_without_a_round(cluster: Cluster) -> 
         (Outcome(UNKNOWN, reason=STOPPED), "may have been added"),
     ],
 )
-async def test_a_failed_join_reports_whether_it_may_have_taken_effect(
+async def test_failed_join_reports_whether_it_may_have_taken_effect(
     tmp_path: Path, ports: list[int], monkeypatch: pytest.MonkeyPatch, outcome: Outcome, message: str
 ) -> None:
     cluster = Cluster(tmp_path, ports[:1])

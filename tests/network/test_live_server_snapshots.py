@@ -66,9 +66,7 @@ def base_index(path: Path, id: str) -> int:
 @pytest.mark.parametrize(
     "trailing", [{}, {"trailing_entries": 10_240, "trailing_bytes": 1000}], ids=["entries", "bytes"]
 )
-async def test_a_server_that_was_away_for_too_long_catches_up_by_a_snapshot(
-    cluster: Cluster, trailing: dict[str, int]
-) -> None:
+async def test_lagging_server_catches_up_from_snapshot(cluster: Cluster, trailing: dict[str, int]) -> None:
     cluster.node_settings = replace(SMALL, **trailing)
     await cluster.start()
     leader = await cluster.leader()
@@ -102,7 +100,7 @@ async def test_a_server_that_was_away_for_too_long_catches_up_by_a_snapshot(
     assert cluster.failures == []
 
 
-async def test_a_new_disk_is_filled_by_a_snapshot(cluster: Cluster) -> None:
+async def test_empty_server_catches_up_from_snapshot(cluster: Cluster) -> None:
     """No server has the start of the log anymore."""
     await cluster.start("n1", "n2")
     await cluster.leader()
@@ -114,7 +112,7 @@ async def test_a_new_disk_is_filled_by_a_snapshot(cluster: Cluster) -> None:
     assert cluster.failures == []
 
 
-async def test_entries_that_are_compacted_do_not_stay_in_memory(cluster: Cluster) -> None:
+async def test_restored_entries_are_released_after_startup(cluster: Cluster) -> None:
     await cluster.start()
     await cluster.leader()
     await write(cluster, range(30))
@@ -124,7 +122,7 @@ async def test_entries_that_are_compacted_do_not_stay_in_memory(cluster: Cluster
     assert all(data.restored.entries == [] for data in cluster.data.values())
 
 
-async def test_a_snapshot_that_rotted_stops_the_server_that_would_send_it(cluster: Cluster) -> None:
+async def test_corrupt_snapshot_stops_sender(cluster: Cluster) -> None:
     await cluster.start("n1", "n2")
     leader = await cluster.leader()
     await write(cluster, range(200))
@@ -140,7 +138,7 @@ async def test_a_snapshot_that_rotted_stops_the_server_that_would_send_it(cluste
     assert why.startswith(f"{snapshot}: corrupt at offset ")
 
 
-async def test_a_snapshot_that_rots_before_it_is_restored_keeps_the_server_from_serving(cluster: Cluster) -> None:
+async def test_snapshot_corrupted_during_startup_stops_server(cluster: Cluster) -> None:
     await cluster.start("n1", "n2")
     await cluster.leader()
     await write(cluster, range(200))

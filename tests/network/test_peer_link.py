@@ -14,7 +14,7 @@ from tests.network.helpers import eventually, info_of
 from tests.network.peers import Peers, connected
 
 
-async def test_a_peer_whose_process_is_gone_is_known_at_once_and_told_once(
+async def test_peer_exit_is_detected_immediately_and_reported_once(
     peers: Peers, caplog: pytest.LogCaptureFixture
 ) -> None:
     a = await peers.start("n1", knows="n2", limits=RpcLimits(reconnect_min_s=1000, reconnect_max_s=1000))
@@ -30,7 +30,9 @@ async def test_a_peer_whose_process_is_gone_is_known_at_once_and_told_once(
     assert a.node.refused == a.node.lost == ["n2"]
 
 
-async def test_a_peer_that_was_never_up_is_not_gone(peers: Peers, caplog: pytest.LogCaptureFixture) -> None:
+async def test_peer_that_never_connected_is_not_reported_as_exited(
+    peers: Peers, caplog: pytest.LogCaptureFixture
+) -> None:
     caplog.set_level("DEBUG", "raftsim.rpc")
     a = await peers.start("n1", knows="n2")
     await eventually(lambda: len(caplog.messages) >= 3, "some attempts were refused")
@@ -63,7 +65,7 @@ class FlakyPeer:
                 await reader.read()
 
 
-async def test_a_peer_that_hangs_up_at_once_keeps_nobody_busy(peers: Peers) -> None:
+async def test_redials_to_flapping_peer_are_rate_limited(peers: Peers) -> None:
     flaky = FlakyPeer(peers.ports[1], handshakes=1000)
     await flaky.start()
     started = asyncio.get_running_loop().time()
@@ -75,7 +77,7 @@ async def test_a_peer_that_hangs_up_at_once_keeps_nobody_busy(peers: Peers) -> N
     flaky.stop_listening()
 
 
-async def test_a_peer_that_was_still_dying_is_known_later(peers: Peers) -> None:
+async def test_slow_peer_exit_is_detected_on_later_redial(peers: Peers) -> None:
     flaky = FlakyPeer(peers.ports[1], handshakes=1)
     await flaky.start()
     a = await peers.start("n1", knows="n2")
@@ -85,7 +87,7 @@ async def test_a_peer_that_was_still_dying_is_known_later(peers: Peers) -> None:
     await eventually(lambda: a.node.refused == ["n2"])
 
 
-async def test_a_peer_that_is_only_silent_is_not_gone(peers: Peers) -> None:
+async def test_unresponsive_peer_is_not_reported_as_exited(peers: Peers) -> None:
     flaky = FlakyPeer(peers.ports[1], handshakes=1, silent=True)
     await flaky.start()
     limits = RpcLimits(reconnect_min_s=0.01, reconnect_max_s=0.01, handshake_timeout_s=0.5)

@@ -20,7 +20,7 @@ CLUSTER = "c"
 WANTED = LogRequest(CLUSTER, "DEBUG", as_json=True, location=False)
 
 
-async def test_lines_are_streamed_until_the_reader_leaves(peers: Peers) -> None:
+async def test_logs_are_streamed_until_reader_disconnects(peers: Peers) -> None:
     member = await peers.start("n1")
     async with aclosing(follow_log(peers.addresses["n1"], WANTED, None)) as windows:
         assert await anext(windows) == b""
@@ -35,7 +35,7 @@ async def test_lines_are_streamed_until_the_reader_leaves(peers: Peers) -> None:
     await eventually(lambda: tap.closed)
 
 
-async def test_the_stream_ends_when_the_server_stops(peers: Peers) -> None:
+async def test_stream_ends_when_the_server_stops(peers: Peers) -> None:
     member = await peers.start("n1")
     windows = follow_log(peers.addresses["n1"], WANTED, None)
     await anext(windows)
@@ -45,7 +45,7 @@ async def test_the_stream_ends_when_the_server_stops(peers: Peers) -> None:
     assert member.node.taps[0].closed
 
 
-async def test_a_silent_server_times_out(ports: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_silent_server_times_out(ports: list[int], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(remote_log, "SILENT_S", 0.01)
     finished = asyncio.Event()
 
@@ -61,7 +61,7 @@ async def test_a_silent_server_times_out(ports: list[int], monkeypatch: pytest.M
     await server.wait_closed()
 
 
-async def test_servers_that_do_not_stream_their_log(peers: Peers, ports: list[int]) -> None:
+async def test_streaming_fails_for_wrong_cluster_or_closed_port(peers: Peers, ports: list[int]) -> None:
     member = await peers.start("n1")
     stranger = LogRequest("other", "INFO", as_json=False, location=False)
     with pytest.raises(ProtocolViolation):
@@ -80,7 +80,7 @@ async def test_servers_that_do_not_stream_their_log(peers: Peers, ports: list[in
         pack((LOG_MAGIC, 2, CLUSTER, "INFO", False, False)),
     ],
 )
-async def test_an_invalid_request_closes_the_connection(peers: Peers, first: bytes) -> None:
+async def test_invalid_request_closes_the_connection(peers: Peers, first: bytes) -> None:
     member = await peers.start("n1")
     reader, writer = await asyncio.open_connection("127.0.0.1", peers.ports[0])
     writer.write(frame(first))
@@ -89,7 +89,7 @@ async def test_an_invalid_request_closes_the_connection(peers: Peers, first: byt
     assert not member.node.taps
 
 
-async def test_a_second_request_closes_the_connection(peers: Peers) -> None:
+async def test_second_request_closes_the_connection(peers: Peers) -> None:
     member = await peers.start("n1")
     reader, writer = await asyncio.open_connection("127.0.0.1", peers.ports[0])
     writer.write(encode_log_request(WANTED) + frame(b""))

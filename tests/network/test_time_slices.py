@@ -23,7 +23,7 @@ def busy(ms: float, name: str = "", ended: list[str] | None = None) -> Slices[st
     return name
 
 
-async def test_other_tasks_go_on() -> None:
+async def test_long_jobs_do_not_starve_other_tasks() -> None:
     turns = 0
 
     async def count() -> None:
@@ -39,7 +39,7 @@ async def test_other_tasks_go_on() -> None:
     assert turns >= 50  # 200 ms of work in slices of 2 ms, and twice as much in one iteration at most
 
 
-async def test_short_work_ends_before_long_work() -> None:
+async def test_short_jobs_finish_before_long_jobs() -> None:
     ended: list[str] = []
     slices = TimeSlices()
     works = [busy(40, "long", ended), busy(40, "long", ended), *(busy(0.3, "short", ended) for _ in range(20))]
@@ -47,7 +47,7 @@ async def test_short_work_ends_before_long_work() -> None:
     assert ended == ["short"] * 20 + ["long"] * 2
 
 
-async def test_cancelled_and_failed_work_leaves_the_others() -> None:
+async def test_canceled_and_failed_jobs_do_not_affect_other_jobs() -> None:
     def failing() -> Slices[str]:
         yield from busy(10)
         raise ValueError("no")

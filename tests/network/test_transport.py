@@ -60,7 +60,7 @@ async def test_sending_fails_while_a_peer_is_down_and_resumes_when_it_is_back(pe
     assert a.node.lost == ["n2"] * 3
 
 
-async def test_a_peer_that_dials_in_is_dialed_back_immediately(peers: Peers) -> None:
+async def test_peer_that_dials_in_is_dialed_back_immediately(peers: Peers) -> None:
     never = RpcLimits(reconnect_min_s=1000, reconnect_max_s=1000)
     a = await peers.start("n1", knows="n2", limits=never)
     await eventually(lambda: len(asyncio.all_tasks()) > 1)
@@ -68,7 +68,7 @@ async def test_a_peer_that_dials_in_is_dialed_back_immediately(peers: Peers) -> 
     await connected(a, b)
 
 
-async def test_a_peer_that_starts_late_and_does_not_dial_is_still_found(
+async def test_peer_that_starts_late_and_does_not_dial_is_still_found(
     peers: Peers, caplog: pytest.LogCaptureFixture
 ) -> None:
     caplog.set_level("DEBUG", "raftsim.rpc")
@@ -80,7 +80,7 @@ async def test_a_peer_that_starts_late_and_does_not_dial_is_still_found(
     await connected(a)
 
 
-async def test_a_peer_that_redials_replaces_its_previous_connection(peers: Peers) -> None:
+async def test_peer_that_redials_replaces_its_previous_connection(peers: Peers) -> None:
     a = await peers.start("n1")
     reader, writer = await asyncio.open_connection("127.0.0.1", a.port)
     writer.write(encode_hello(Hello("c", info_of("n2", peers.ports[1]))))
@@ -92,7 +92,7 @@ async def test_a_peer_that_redials_replaces_its_previous_connection(peers: Peers
     writer.close()
 
 
-async def test_a_server_without_peers_can_reply_to_a_guest(peers: Peers) -> None:
+async def test_server_without_peers_can_reply_to_a_guest(peers: Peers) -> None:
     new = await peers.start("n2")
     leader = await peers.start("n1", knows="n2")
     await connected(leader, new)
@@ -100,7 +100,7 @@ async def test_a_server_without_peers_can_reply_to_a_guest(peers: Peers) -> None
     await received(leader, vote("n2", "n1"))
 
 
-async def test_an_idle_guest_link_is_closed_and_redialed_on_send(peers: Peers) -> None:
+async def test_idle_guest_link_is_closed_and_redialed_on_send(peers: Peers) -> None:
     limits = RpcLimits(guest_idle_s=0.2, linger_s=5)
     host = await peers.start("n1", limits=limits)
     guest = await peers.start("n2", knows="n1")
@@ -112,7 +112,7 @@ async def test_an_idle_guest_link_is_closed_and_redialed_on_send(peers: Peers) -
     assert host.node.lost == []  # the link was closed, it did not break
 
 
-async def test_the_oldest_guest_is_evicted(peers: Peers) -> None:
+async def test_oldest_guest_is_evicted(peers: Peers) -> None:
     host = await peers.start("n1", limits=RpcLimits(max_guests=1))
     for id in ("n2", "n3"):
         await connected(await peers.start(id, knows="n1"))
@@ -120,7 +120,7 @@ async def test_the_oldest_guest_is_evicted(peers: Peers) -> None:
     assert not host.network.send(vote("n1", "n2"))
 
 
-async def test_a_dropped_peer_still_gets_the_last_messages(peers: Peers) -> None:
+async def test_dropped_peer_still_gets_the_last_messages(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2 n3")
     b = await peers.start("n2")
     c = await peers.start("n3", knows="n1")
@@ -135,7 +135,7 @@ async def test_a_dropped_peer_still_gets_the_last_messages(peers: Peers) -> None
     assert a.node.lost == []
 
 
-async def test_a_peer_that_moved_is_dialed_at_its_new_address(peers: Peers) -> None:
+async def test_peer_that_moved_is_dialed_at_its_new_address(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     b = await peers.start("n2")
     await connected(a)
@@ -148,7 +148,7 @@ async def test_a_peer_that_moved_is_dialed_at_its_new_address(peers: Peers) -> N
     await eventually(lambda: b.node.received)
 
 
-async def test_what_was_sent_before_stop_still_arrives(peers: Peers) -> None:
+async def test_stop_flushes_queued_messages(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     b = await peers.start("n2")
     await connected(a)
@@ -186,7 +186,7 @@ async def test_messages_that_are_too_large_or_overflow_the_buffer_are_dropped_an
     await eventually(lambda: a.network.send(large))
 
 
-async def test_an_oversized_response_is_replaced_by_its_size(peers: Peers) -> None:
+async def test_oversized_response_is_replaced_by_its_size(peers: Peers) -> None:
     """Without a response, the other server's client would wait until its request timed out."""
     a = await peers.start("n1", knows="n2", limits=RpcLimits(max_frame_bytes=5_000))
     b = await peers.start("n2")

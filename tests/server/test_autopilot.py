@@ -27,7 +27,7 @@ def trouble(station: Station, id: str, **fields: Any) -> str:
 # health
 
 
-def test_a_responsive_up_to_date_follower_is_healthy() -> None:
+def test_responsive_up_to_date_follower_is_healthy() -> None:
     station = leader_of_three()
     for id in ("a", "b", "c"):
         assert trouble(station, id) == ""
@@ -41,17 +41,17 @@ def test_silence_beyond_the_threshold_is_unhealthy() -> None:
     assert trouble(station, "a") == ""
 
 
-def test_a_negative_threshold_makes_even_the_leader_unhealthy() -> None:
+def test_negative_threshold_makes_even_the_leader_unhealthy() -> None:
     station = leader_of_three()
     assert "LastContactThreshold" in trouble(station, "a", last_contact_threshold_ns=-1)
 
 
-def test_a_log_that_ends_in_an_earlier_term_is_unhealthy() -> None:
+def test_log_that_ends_in_an_earlier_term_is_unhealthy() -> None:
     station = leader_of_three(ready=False)
     assert re.search(r"term 0.*term 1", trouble(station, "b"))
 
 
-def test_a_log_that_lags_too_far_is_unhealthy() -> None:
+def test_log_that_lags_too_far_is_unhealthy() -> None:
     station = leader_of_three()
     station.ask(*[Command(b"x")] * 3)
     assert re.search(r"3 entries.*MaxTrailingLogs.*2", trouble(station, "b", max_trailing_logs=2))
@@ -158,7 +158,7 @@ def test_servers_are_promoted_only_after_the_stabilization_time() -> None:
     assert planned(A, server("n", voter=False, sick=True)) == ["promote n: it is sick"]
 
 
-def test_a_server_that_lost_its_disk_is_left_to_the_core() -> None:
+def test_autopilot_does_not_promote_wiped_voter() -> None:
     assert planned(A, server("n", voter=False), returning=("n",)) == []
 
 
@@ -214,7 +214,7 @@ def test_requests_one_change_at_a_time_and_only_as_leader() -> None:
     assert station.node.autopilot.view() is None
 
 
-def test_a_change_that_the_core_refuses_is_reported_and_the_next_is_tried() -> None:
+def test_change_that_the_core_refuses_is_reported_and_the_next_is_tried() -> None:
     station = leader_with_non_voters(dead_after_s=STABLE_S)
     station.node.raft.progress["d"].catch_up.goal = 1 << 40  # a round that never ends
     while learners(station) != "d":

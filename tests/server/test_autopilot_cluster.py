@@ -60,7 +60,7 @@ def with_a_non_voter(seed: int = 1) -> World:
 # health
 
 
-def test_three_healthy_servers_can_lose_one() -> None:
+def test_three_healthy_servers_tolerate_one_failure() -> None:
     world = World(3, seed=1)
     leader = elected(world)
     world.run(2 * CHECK_INTERVAL_S)
@@ -74,7 +74,7 @@ def test_three_healthy_servers_can_lose_one() -> None:
     ]
 
 
-def test_a_silent_server_is_unhealthy_since_its_last_message() -> None:
+def test_silent_server_is_unhealthy_since_its_last_message() -> None:
     world = World(3, seed=1)
     gone = followers(world)[0]
     world.run(2 * CHECK_INTERVAL_S)
@@ -89,7 +89,7 @@ def test_a_silent_server_is_unhealthy_since_its_last_message() -> None:
     assert found["voters"][-1] == world.ids[gone]
 
 
-def test_a_removed_server_leaves_the_health_report_immediately() -> None:
+def test_removed_server_leaves_the_health_report_immediately() -> None:
     world = World(3, seed=1)
     gone = followers(world)[0]
     world.run(2 * CHECK_INTERVAL_S)
@@ -98,7 +98,7 @@ def test_a_removed_server_leaves_the_health_report_immediately() -> None:
 
 
 @pytest.mark.parametrize("seed", range(1, 6))
-def test_a_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
+def test_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
     """A leadership transfer alone must not trigger an alert."""
     world = World(3, seed=seed)
     old, new = elected(world), followers(world)[0]
@@ -112,7 +112,7 @@ def test_a_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
 # votes
 
 
-def test_a_non_voter_is_promoted_when_it_was_healthy_for_the_stabilization_time() -> None:
+def test_non_voter_is_promoted_after_stabilization_time() -> None:
     world = with_a_non_voter()
     world.run(STABLE_S - CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3"}
@@ -139,7 +139,7 @@ def test_silence_restarts_the_stabilization_time() -> None:
     assert voters(world) == {"n1", "n2", "n3", "n4"}
 
 
-def test_a_new_leader_restarts_the_stabilization_time() -> None:
+def test_new_leader_restarts_the_stabilization_time() -> None:
     world = with_a_non_voter()
     world.run(STABLE_S - CHECK_INTERVAL_S)
     old = elected(world)
@@ -152,7 +152,7 @@ def test_a_new_leader_restarts_the_stabilization_time() -> None:
     assert voters(world) == {"n1", "n2", "n3", "n4"}
 
 
-def test_the_core_refuses_to_promote_a_lagging_server() -> None:
+def test_core_refuses_to_promote_a_lagging_server() -> None:
     world = World(3, seed=1, node_settings=AUTOPILOT_ENABLED, settings=Settings(max_append_entries=1))
     configure(world, max_trailing_logs=1 << 20, server_stabilization_time_ns=0)
     world.add("n4")
@@ -169,7 +169,7 @@ def test_the_core_refuses_to_promote_a_lagging_server() -> None:
 # clean-up
 
 
-def test_one_dead_of_five_is_removed() -> None:
+def test_one_dead_server_of_five_is_removed() -> None:
     world = World(5, seed=1, node_settings=AUTOPILOT_ENABLED)
     gone = followers(world)[0]
     world.crash(gone)
@@ -180,7 +180,7 @@ def test_one_dead_of_five_is_removed() -> None:
     settle(world, retire=True)
 
 
-def test_two_dead_of_five_are_removed_one_at_a_time() -> None:
+def test_two_dead_servers_of_five_are_removed_one_at_a_time() -> None:
     asked: list[Any] = []
 
     def note(event: Event) -> None:
@@ -197,7 +197,7 @@ def test_two_dead_of_five_are_removed_one_at_a_time() -> None:
     settle(world, retire=True)
 
 
-def test_two_dead_of_three_are_not_removed() -> None:
+def test_two_dead_servers_of_three_are_not_removed() -> None:
     world = World(3, seed=1, node_settings=AUTOPILOT_ENABLED, settings=Settings(check_quorum=False))
     one, other = followers(world)
     leader = elected(world)
@@ -223,7 +223,7 @@ def test_two_dead_of_three_are_not_removed() -> None:
         ({"cleanup_dead_servers": False}, "CleanupDeadServers"),
     ],
 )
-def test_a_dead_server_stays_if_the_configuration_says_so(fields: dict[str, Any], reason: str) -> None:
+def test_configuration_can_prevent_dead_server_removal(fields: dict[str, Any], reason: str) -> None:
     world = World(5, seed=1, node_settings=AUTOPILOT_ENABLED)
     configure(world, **fields)
     gone = followers(world)[0]
@@ -237,7 +237,7 @@ def test_a_dead_server_stays_if_the_configuration_says_so(fields: dict[str, Any]
     assert gone not in members(world)
 
 
-def test_a_dead_non_voter_is_also_removed() -> None:
+def test_dead_non_voter_is_also_removed() -> None:
     world = with_a_non_voter()
     world.run(1)
     world.crash("n4")
@@ -245,7 +245,7 @@ def test_a_dead_non_voter_is_also_removed() -> None:
     assert members(world) == ["n1", "n2", "n3"]
 
 
-def test_a_flapping_server_is_not_removed_early() -> None:
+def test_flapping_server_is_not_removed_early() -> None:
     world = World(3, seed=1, node_settings=AUTOPILOT_ENABLED)
     flapping = followers(world)[0]
     for _ in range(5):
@@ -259,7 +259,7 @@ def test_a_flapping_server_is_not_removed_early() -> None:
     assert flapping not in members(world)
 
 
-def test_a_new_leader_waits_before_it_removes_dead_servers() -> None:
+def test_new_leader_waits_before_it_removes_dead_servers() -> None:
     world = World(5, seed=1, node_settings=AUTOPILOT_ENABLED)
     old = elected(world)
     gone = followers(world)[0]
@@ -274,7 +274,7 @@ def test_a_new_leader_waits_before_it_removes_dead_servers() -> None:
 
 
 @pytest.mark.parametrize("how", ["paused", "jumped"])
-def test_a_leader_removes_no_server_after_its_own_pause(how: str) -> None:
+def test_leader_removes_no_server_after_its_own_pause(how: str) -> None:
     world = World(1, seed=1, node_settings=AUTOPILOT_ENABLED)  # a single server always has a quorum
     elected(world)
     world.add("n2")
@@ -305,7 +305,7 @@ def test_membership_does_not_change_without_autopilot() -> None:
 # its configuration
 
 
-def test_the_configuration_survives_snapshots_restarts_and_a_new_leader() -> None:
+def test_configuration_survives_snapshots_restarts_and_a_new_leader() -> None:
     world = World(3, seed=1, node_settings=NodeSettings(snapshot_threshold_entries=5, trailing_entries=2))
     late = followers(world)[0]
     world.crash(late)
@@ -325,7 +325,7 @@ def test_the_configuration_survives_snapshots_restarts_and_a_new_leader() -> Non
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_the_autopilot_keeps_every_invariant_during_crashes(seed: int) -> None:
+def test_autopilot_keeps_every_invariant_during_crashes(seed: int) -> None:
     """Servers crash and come back for a while, and all invariants are checked."""
     world = World(5, seed=seed, node_settings=NodeSettings(autopilot=True, dead_after_s=2))
     configure(world, min_quorum=3)
@@ -341,7 +341,7 @@ def test_the_autopilot_keeps_every_invariant_during_crashes(seed: int) -> None:
     settle(world, retire=True)
 
 
-def test_a_promotion_and_a_removal_do_not_overlap() -> None:
+def test_promotion_and_a_removal_do_not_overlap() -> None:
     world = with_a_non_voter()
     gone = followers(world)[0]
     world.run(STABLE_S - DEAD_AFTER_S)
@@ -351,7 +351,7 @@ def test_a_promotion_and_a_removal_do_not_overlap() -> None:
     assert change(world, n4=VOTER).kind != OK  # it changes nothing: it has a vote
 
 
-def test_the_initial_configuration_is_used_until_an_operator_changes_it() -> None:
+def test_initial_configuration_is_used_until_an_operator_changes_it() -> None:
     first = AutopilotConfig(min_quorum=5, cleanup_dead_servers=False)
     world = World(3, seed=1, node_settings=NodeSettings(first_autopilot=first))
 
@@ -368,7 +368,7 @@ def test_the_initial_configuration_is_used_until_an_operator_changes_it() -> Non
     assert (config()["min_quorum"], config()["modify_index"]) == (0, changed)
 
 
-def test_a_slow_server_stays_a_member() -> None:
+def test_slow_server_stays_a_member() -> None:
     """Its disk takes at least a second to sync, and every reply waits for a sync."""
     world = World(3, seed=1, node_settings=AUTOPILOT_ENABLED)
     slow, _ = followers(world)

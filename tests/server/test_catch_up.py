@@ -53,17 +53,17 @@ def restarted(*, with_snapshot: bool = False, **node_settings: Any) -> Station:
 
 @pytest.mark.parametrize("with_snapshot", [False, True])
 @pytest.mark.parametrize("stale_request", [SAVE, READ])
-def test_a_restarted_server_without_a_leader_refuses(stale_request: Request, with_snapshot: bool) -> None:
+def test_restarted_server_refuses_stale_reads_without_leader(stale_request: Request, with_snapshot: bool) -> None:
     assert outcome_of(restarted(with_snapshot=with_snapshot), stale_request) == BEHIND
 
 
-def test_a_server_that_never_joined_has_nothing_to_save() -> None:
+def test_server_that_never_joined_has_nothing_to_save() -> None:
     station = Station("a", of("a", "b", "c"))
     assert outcome_of(station, SAVE) == Outcome(REFUSED, reason=NOT_CAUGHT_UP, detail={"empty": True})
     assert outcome_of(station, READ) == Outcome(OK, ())
 
 
-def test_a_server_that_has_caught_up_needs_no_leader() -> None:
+def test_caught_up_server_serves_stale_reads_without_leader() -> None:
     station = restarted(with_snapshot=True)
     station.receive(heartbeat(station, term=1, leader="b", commit=LAST))
     station.wait(60)
@@ -80,7 +80,7 @@ def test_requests_wait_for_the_whole_replay() -> None:
     assert (state.meta.index, b"".join(state.parts), b"|".join(commands)) == (LAST, WHOLE, WHOLE)
 
 
-def test_a_new_leaders_commit_index_can_be_too_low() -> None:
+def test_stale_commit_index_from_new_leader_does_not_complete_catch_up() -> None:
     station = restarted()
     station.receive(heartbeat(station, term=2, leader="c", commit=4))
     assert station.node.applied_index == 4
@@ -89,13 +89,13 @@ def test_a_new_leaders_commit_index_can_be_too_low() -> None:
     assert saved(station) == WHOLE
 
 
-def test_a_message_from_before_the_restart_is_not_enough() -> None:
+def test_message_from_before_restart_does_not_complete_catch_up() -> None:
     station = restarted()
     station.receive(Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0))
     assert outcome_of(station, SAVE) == BEHIND
 
 
-def test_a_deposed_leader_is_not_enough() -> None:
+def test_deposed_leader_does_not_set_catch_up_target() -> None:
     station = restarted()
     depose(station)
     restart(station)
@@ -103,7 +103,7 @@ def test_a_deposed_leader_is_not_enough() -> None:
     assert station.node.catch_up.target is None
 
 
-def test_entries_that_were_applied_but_not_synced_count() -> None:
+def test_catch_up_includes_applied_but_unsynced_entries() -> None:
     station = follower_of_b()
     station.receive(Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0))
     station.sync()
@@ -116,7 +116,7 @@ def test_entries_that_were_applied_but_not_synced_count() -> None:
     assert outcome_of(station, SAVE) == BEHIND
 
 
-def test_a_wiped_server_refuses_until_it_reaches_the_leaders_commit_index() -> None:
+def test_wiped_server_refuses_until_it_reaches_the_leaders_commit_index() -> None:
     station = Station("a", of("a", "b", "c"))
     station.receive(Append(1, "b", "a", 1, 0, WRITES[:2], LAST, 0))
     assert outcome_of(station, SAVE) == outcome_of(station, READ) == BEHIND
@@ -130,11 +130,11 @@ def test_a_wiped_server_refuses_until_it_reaches_the_leaders_commit_index() -> N
 
 
 @pytest.mark.parametrize("ready", [False, True])
-def test_a_leader_has_caught_up_once_it_applies_an_entry_of_its_term(ready: bool) -> None:
+def test_leader_has_caught_up_once_it_applies_an_entry_of_its_term(ready: bool) -> None:
     station = leader_of_three(ready=ready)
     depose(station)
     assert outcome_of(station, SAVE).kind == (OK if ready else REFUSED)
 
 
-def test_a_restarted_server_still_looks_up_tokens() -> None:
+def test_restarted_server_still_looks_up_tokens() -> None:
     assert outcome_of(restarted(), Query(("acl", ""), stale=True)).kind == OK

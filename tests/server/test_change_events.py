@@ -46,7 +46,7 @@ def indexes(follower: Subscriber) -> list[int]:
     ("asked", "got"),
     [(0, [3, 5, 9]), (1, [3, 5, 9]), (3, [3, 5, 9]), (4, [5, 9]), (5, [5, 9]), (9, [9]), (10, [9]), (1 << 64, [9])],
 )
-def test_a_subscription_starts_at_the_nearest_index(asked: int, got: list[int]) -> None:
+def test_subscription_starts_at_the_nearest_index(asked: int, got: list[int]) -> None:
     follower = follow(filled(3, 5, 9), asked)
     assert indexes(follower) == got
     assert indexes(follower) == []
@@ -64,7 +64,7 @@ def test_later_changes_wake_the_subscriber() -> None:
     assert woken == [1]
 
 
-def test_the_changes_of_one_entry_stay_together() -> None:
+def test_changes_from_one_entry_share_batch() -> None:
     events = Events()
     for key, index in (("a", 4), ("b", 4), ("c", 5)):
         events.changed(change(index, key))
@@ -72,7 +72,7 @@ def test_the_changes_of_one_entry_stay_together() -> None:
     assert [[found.key for found in batch.changes] for batch in batches] == [["a", "b"], ["c"]]
 
 
-def test_a_subscriber_that_falls_behind_the_ring_gets_a_gap() -> None:
+def test_subscriber_that_falls_behind_the_ring_gets_a_gap() -> None:
     events = filled(1)
     slow = follow(events)
     for index in range(2, MAX_BATCHES + 1):
@@ -86,7 +86,7 @@ def test_a_subscriber_that_falls_behind_the_ring_gets_a_gap() -> None:
     assert indexes(follow(events))[0] == 2
 
 
-def test_a_replaced_state_is_a_gap_for_every_subscriber() -> None:
+def test_replaced_state_is_a_gap_for_every_subscriber() -> None:
     events = filled(3, 5)
     behind, up_to_date = follow(events), follow(events)
     up_to_date.take()
@@ -175,7 +175,7 @@ def follower_with_commands(commands: list[bytes], far_behind: int = 8, **setting
     return station
 
 
-def test_far_behind_the_state_is_the_same_and_subscribers_get_a_gap(events: Events) -> None:
+def test_bulk_replay_produces_same_state_and_reports_gap(events: Events) -> None:
     lock = acquire_command("default", "a/1", None, 5, "id", 10**10, 0)
     commands = [put(0), put(1), put(2), put(0, cas=9), lock, put(1), delete_command("default", "a/2", None), put(3)]
     commands += [register_command(1), put(4), session_command(10, 1, put(7)), put(8), b"", put(9), put(10), put(3)]
@@ -197,7 +197,7 @@ def test_far_behind_the_state_is_the_same_and_subscribers_get_a_gap(events: Even
     ("threshold", "eightfold"),
     [({"snapshot_threshold_entries": 4}, 32), ({"snapshot_threshold_bytes": CONFIG_SIZE + 3 * len(put(1))}, 284)],
 )
-def test_far_behind_a_snapshot_waits_for_eight_thresholds(threshold: dict[str, int], eightfold: int) -> None:
+def test_bulk_replay_raises_snapshot_threshold_eightfold(threshold: dict[str, int], eightfold: int) -> None:
     def first_snapshot(count: int, far_behind: int) -> int:
         return follower_with_commands([put(1)] * count, far_behind, **threshold).saving[0][0].index
 
@@ -207,13 +207,13 @@ def test_far_behind_a_snapshot_waits_for_eight_thresholds(threshold: dict[str, i
 
 
 @pytest.mark.usefixtures("events")
-def test_far_behind_an_entry_of_another_machine_stops_the_server() -> None:
+def test_bulk_replay_stops_at_invalid_command() -> None:
     with pytest.raises(UnreadableState, match="index 7 isn't a valid command"):
         follower_with_commands([*map(put, range(5)), b"other", *map(put, range(20))])
 
 
 @pytest.mark.usefixtures("events")
-def test_far_behind_waiting_clients_get_their_results() -> None:
+def test_bulk_replay_returns_results_to_waiting_clients() -> None:
     station = harness.leader_of_three(apply_batch_entries=4)
     station.node.far_behind = 8
     outcomes = station.ask(*(Command(put(number)) for number in range(30)))
@@ -224,7 +224,7 @@ def test_far_behind_waiting_clients_get_their_results() -> None:
 
 @pytest.mark.usefixtures("events")
 @pytest.mark.parametrize("far_behind", [8, 100])
-def test_a_deposed_leader_answers_the_requests_whose_entries_it_applies(far_behind: int) -> None:
+def test_deposed_leader_completes_requests_for_applied_entries(far_behind: int) -> None:
     station = harness.leader_of_three(apply_batch_entries=4)
     station.node.far_behind = far_behind
     outcomes = station.ask(*(Command(put(number)) for number in range(30)))
@@ -289,7 +289,7 @@ def test_every_server_reports_the_same_events() -> None:
     assert first == second == third
 
 
-def test_a_snapshot_is_reported_as_a_gap_in_the_events() -> None:
+def test_snapshot_is_reported_as_a_gap_in_the_events() -> None:
     servers = ClusterWithEvents()
     leader = servers.world.leader()
     late, other = [name for name in servers.world.names if name != leader]
@@ -309,7 +309,7 @@ def test_a_snapshot_is_reported_as_a_gap_in_the_events() -> None:
     assert len(servers.changes(late)) < len(servers.changes(other)) == 66
 
 
-def test_a_restart_repeats_the_events_of_the_log() -> None:
+def test_restart_replays_events_from_log() -> None:
     servers = ClusterWithEvents()
     servers.write(30)
     servers.world.run(1)

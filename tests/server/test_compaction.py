@@ -20,7 +20,7 @@ FOUR = simple(THREE, [Change(LEARNER, "d", "host:4")])
 # time
 
 
-def test_after_so_many_entries() -> None:
+def test_entry_threshold_triggers_snapshot() -> None:
     station = leader_of_three(snapshot_threshold_entries=4)
     do(station, b"1")
     assert station.saving == []
@@ -33,7 +33,7 @@ def test_after_so_many_entries() -> None:
     assert station.save().index == 8
 
 
-def test_after_so_many_bytes() -> None:
+def test_byte_threshold_triggers_snapshot() -> None:
     station = leader_of_three(snapshot_threshold_bytes=3000)
     do(station, b"x" * 900)  # a configuration counts about a thousand
     assert station.saving == []
@@ -45,7 +45,7 @@ def test_after_so_many_bytes() -> None:
     assert station.save().index == 6
 
 
-def test_one_at_a_time_and_the_server_goes_on_meanwhile() -> None:
+def test_snapshots_do_not_overlap_or_block_writes() -> None:
     station = leader_of_three(snapshot_threshold_entries=4)
     do(station, b"1", b"2")
     do(station, *[b"x"] * 10)
@@ -58,7 +58,7 @@ def test_one_at_a_time_and_the_server_goes_on_meanwhile() -> None:
     assert (first, len(second.split(b"|"))) == (b"1|2", 13)
 
 
-def test_the_settings_may_be_changed_while_it_runs() -> None:
+def test_compaction_settings_can_change_at_runtime() -> None:
     station = leader_of_three()
     do(station, b"1", b"2", b"3")
     assert station.saving == []
@@ -73,7 +73,7 @@ def test_the_settings_may_be_changed_while_it_runs() -> None:
     assert node.raft.log.base_index == 6
 
 
-def test_a_restarted_server_counts_from_its_snapshot() -> None:
+def test_threshold_counts_from_snapshot_after_restart() -> None:
     station = leader_of_three(snapshot_threshold_entries=4, trailing_entries=9)
     do(station, b"1", b"2")
     station.save()
@@ -92,7 +92,7 @@ def lagging(entries: list[Entry]) -> Station:
     return station
 
 
-def test_a_server_that_always_lags_takes_snapshots_too() -> None:
+def test_constantly_lagging_server_takes_snapshots() -> None:
     """If it waited to apply every committed entry, its log would grow indefinitely under steady load."""
     station = lagging([Entry(1, COMMAND, b"x")] * 9)
     raft = station.node.raft
@@ -105,7 +105,7 @@ def test_a_server_that_always_lags_takes_snapshots_too() -> None:
     assert station.save() == SnapshotMeta(3, 1, THREE, 1)
 
 
-def test_a_server_that_lags_takes_none_before_a_configuration_that_it_has_not_applied() -> None:
+def test_snapshot_waits_until_committed_configuration_is_applied() -> None:
     """The server no longer knows the previous configuration."""
     station = lagging([Entry(1, COMMAND, b"x")] * 5 + [Entry(1, CONFIG, FOUR)] + [Entry(1, COMMAND, b"x")] * 5)
     while station.saving == []:
@@ -116,7 +116,7 @@ def test_a_server_that_lags_takes_none_before_a_configuration_that_it_has_not_ap
 # contents
 
 
-def test_the_log_is_cut_when_the_snapshot_is_durable_and_not_before() -> None:
+def test_log_is_compacted_only_after_snapshot_is_durable() -> None:
     station = leader_of_three(snapshot_threshold_entries=6, trailing_entries=2)
     do(station, b"1", b"2", b"3", b"4")
     assert (station.node.raft.log.base_index, station.disk.base_index) == (0, 0)
@@ -126,14 +126,14 @@ def test_the_log_is_cut_when_the_snapshot_is_durable_and_not_before() -> None:
 
 
 @pytest.mark.parametrize(("trailing_bytes", "base"), [(0, 6), (9, 6), (10, 5), (29, 4), (30, 3), (1 << 20, 1)])
-def test_the_entries_kept_before_a_snapshot_have_a_limit_in_bytes(trailing_bytes: int, base: int) -> None:
+def test_trailing_entries_respect_byte_limit(trailing_bytes: int, base: int) -> None:
     station = leader_of_three(snapshot_threshold_entries=6, trailing_entries=5, trailing_bytes=trailing_bytes)
     do(station, *[b"x" * 10] * 4)
     station.save()
     assert (station.node.raft.log.base_index, station.disk.base_index) == (base, base)
 
 
-def test_a_snapshot_holds_the_configuration_of_its_index() -> None:
+def test_snapshot_contains_configuration_at_its_index() -> None:
     """The latest configuration has a higher index and may be undone."""
     station = leader_of_three(snapshot_threshold_entries=4)
     do(station, b"1")
@@ -150,7 +150,7 @@ def test_a_snapshot_holds_the_configuration_of_its_index() -> None:
     assert station.save() == SnapshotMeta(8, 1, raft.config, 5)
 
 
-def test_a_follower_takes_its_own() -> None:
+def test_follower_takes_snapshots() -> None:
     station = follower_of_b(snapshot_threshold_entries=3)
     station.receive(Append(1, "b", "a", 1, 0, [Entry(1, 1, b"x"), Entry(1, 1, b"y")], 3, 1))
     station.sync()

@@ -24,7 +24,7 @@ META = SnapshotMeta(5, 1, FOUR, 3)
 # received
 
 
-def test_a_start_restores_the_machine_before_anything_is_applied() -> None:
+def test_startup_restores_snapshot_before_applying_entries() -> None:
     station = leader_of_three(snapshot_threshold_entries=4, trailing_entries=0)
     do(station, b"1", b"2")
     station.save()
@@ -37,7 +37,7 @@ def test_a_start_restores_the_machine_before_anything_is_applied() -> None:
     assert state_of(station) == (b"1", b"2", b"3")
 
 
-def test_a_start_without_a_snapshot_restores_nothing() -> None:
+def test_startup_without_snapshot_restores_nothing() -> None:
     assert "load_snapshot" not in Station("a", THREE).used
 
 
@@ -47,7 +47,7 @@ def install(station: Station, state: bytes, meta: SnapshotMeta = META) -> None:
     station.sync()
 
 
-def test_a_received_snapshot_replaces_the_state_of_the_machine() -> None:
+def test_received_snapshot_replaces_state() -> None:
     """Merging it with the old state would bring back deleted data."""
     station = follower_of_b()
     station.receive(Append(1, "b", "a", 1, 0, [Entry(1, 1, b"old")], 2, 1))
@@ -93,7 +93,7 @@ def test_entries_replaced_by_a_snapshot_are_never_applied() -> None:
     assert state_of(station) == (b"one", b"two", b"three")
 
 
-def test_a_received_snapshot_counts_as_the_last_one() -> None:
+def test_received_snapshot_resets_threshold() -> None:
     station = follower_of_b(snapshot_threshold_entries=3)
     install(station, b"one")
     station.receive(Append(1, "b", "a", 5, 1, [Entry(1, 0), Entry(1, 0)], 7, 4))
@@ -104,7 +104,7 @@ def test_a_received_snapshot_counts_as_the_last_one() -> None:
     assert station.save().index == 8
 
 
-def test_one_of_our_own_that_ends_after_a_newer_was_received_takes_nothing_back() -> None:
+def test_late_local_snapshot_does_not_replace_newer_received_snapshot() -> None:
     station = follower_of_b(snapshot_threshold_entries=3, trailing_entries=0)
     station.receive(Append(1, "b", "a", 1, 0, [Entry(1, 1, b"x"), Entry(1, 1, b"y")], 3, 1))
     station.sync()
@@ -138,13 +138,13 @@ def receiving() -> Station:
     return station
 
 
-def test_a_follower_that_takes_nothing_does_not_keep_the_log() -> None:
+def test_unresponsive_follower_does_not_block_compaction() -> None:
     station = sending(snapshot_threshold_entries=5)
     do(station, *[b"x"] * 6)
     assert len(station.saving) == 1
 
 
-def test_a_snapshot_is_read_in_chunks_of_the_configured_size() -> None:
+def test_snapshot_is_read_in_chunks_of_the_configured_size() -> None:
     station = sending(snapshot_threshold_entries=5, snapshot_chunk_bytes=6)
     assert [(wanted.follower, wanted.index, wanted.offset) for wanted, _ in station.reading] == [("c", 5, 0)]
     station.read()
@@ -164,7 +164,7 @@ def test_a_snapshot_is_read_in_chunks_of_the_configured_size() -> None:
     ]
 
 
-def test_no_new_snapshot_is_begun_while_one_is_being_sent() -> None:
+def test_snapshot_transfer_defers_new_snapshots() -> None:
     """A new snapshot would delete the snapshot that a slow follower is receiving, and restart the transfer."""
     station = receiving()
     do(station, *[b"x"] * 30)
@@ -175,9 +175,7 @@ def test_no_new_snapshot_is_begun_while_one_is_being_sent() -> None:
 
 
 @pytest.mark.parametrize(("threshold", "value", "size"), [("entries", 5, 1), ("bytes", 3000, 1000)])
-def test_a_follower_that_has_stopped_in_the_middle_does_not_keep_the_log_for_ever(
-    threshold: str, value: int, size: int
-) -> None:
+def test_stalled_transfer_does_not_block_compaction_indefinitely(threshold: str, value: int, size: int) -> None:
     station = receiving()
     compaction = station.node.compaction
     limits: dict[str, Any] = {"snapshot_threshold_entries": 1 << 20, "snapshot_threshold_bytes": 1 << 40}
@@ -188,7 +186,7 @@ def test_a_follower_that_has_stopped_in_the_middle_does_not_keep_the_log_for_eve
     assert len(station.saving) == 1
 
 
-def test_answers_of_the_disk_after_leadership_was_lost_send_nothing() -> None:
+def test_chunk_read_after_leadership_loss_is_not_sent() -> None:
     station = sending(snapshot_threshold_entries=5)
     station.receive(heartbeat(station, term=2, leader="b"))
     station.sync()
@@ -197,7 +195,7 @@ def test_answers_of_the_disk_after_leadership_was_lost_send_nothing() -> None:
     assert station.sent == []
 
 
-def test_a_wait_for_an_entry_that_came_as_part_of_a_snapshot_is_answered_truly() -> None:
+def test_command_covered_by_received_snapshot_is_unknown() -> None:
     """The entry may be in the snapshot or not: the server cannot tell."""
     station = leader_of_three()
     outcomes = station.ask(Command(b"mine"))

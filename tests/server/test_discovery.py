@@ -130,7 +130,7 @@ class ServerGroup:
 
 
 @pytest.mark.parametrize("lists", [{}, {"a": "", "b": "a", "c": "a"}, {"a": "b", "b": "c", "c": "a"}])
-def test_the_expected_number_of_servers_bootstraps_one_cluster(lists: dict[str, str]) -> None:
+def test_expected_number_of_servers_bootstraps_one_cluster(lists: dict[str, str]) -> None:
     group = ServerGroup("abc", 3, lists)
     for _ in range(4):
         group.round()
@@ -139,7 +139,7 @@ def test_the_expected_number_of_servers_bootstraps_one_cluster(lists: dict[str, 
     assert len(group.electable_histories()) == 1
 
 
-def test_a_server_without_a_join_list_reports_that_it_knows_no_others() -> None:
+def test_server_without_a_join_list_reports_that_it_knows_no_others() -> None:
     assert Discovery(info("a"), 3, ["a:1"]).waits_for.startswith(
         "found 1 of 3 servers; no other servers are known, so add"
     )
@@ -150,7 +150,7 @@ def test_only_a_server_with_nothing_to_try_waits_for_a_join(expect: int, listed:
     assert Discovery(info("a"), expect, listed).waits_for_join is waits
 
 
-def test_too_few_servers_wait_and_report_who_is_missing() -> None:
+def test_too_few_servers_wait_and_report_missing_peers() -> None:
     group = ServerGroup("ab", 3, {"a": "abc", "b": "a"})
     for _ in range(4):
         group.round()
@@ -160,7 +160,7 @@ def test_too_few_servers_wait_and_report_who_is_missing() -> None:
 
 
 @pytest.mark.parametrize("expect", [0, 3])
-def test_a_server_that_finds_a_cluster_joins_it(expect: int) -> None:
+def test_server_that_finds_a_cluster_joins_it(expect: int) -> None:
     first = tuple((f"id-{name}", f"{name}:1") for name in "bcd")
     newcomer = searched(Discovery(info("a"), expect, ["b:1"]))
     newcomer.receive_view(DiscoveryView(info("b"), "x", first=first), "b:1")
@@ -172,7 +172,7 @@ def test_a_server_that_finds_a_cluster_joins_it(expect: int) -> None:
     assert late.decision.first.voters == ("id-b", "id-c", "id-d")
 
 
-def test_different_expectations_never_agree() -> None:
+def test_mismatched_bootstrap_expect_prevents_bootstrap() -> None:
     one, other = Discovery(info("a"), 2, ["b:1"]), Discovery(info("b"), 3, ["a:1"])
     for _ in range(3):
         one.receive_view(other.view, "b:1")
@@ -189,7 +189,7 @@ def test_more_servers_than_expected_bootstrap_together(listed: str) -> None:
     assert (len(group.decided), len(group.electable_histories())) == (5, 1)
 
 
-def test_one_server_that_expects_three_is_enough() -> None:
+def test_bootstrap_expect_on_one_server_is_sufficient() -> None:
     group = ServerGroup("abc", 0, {"a": "", "b": "a", "c": "a"})
     group.servers["a"] = Discovery(info("a"), 3, [])
     for _ in range(4):
@@ -197,7 +197,7 @@ def test_one_server_that_expects_three_is_enough() -> None:
     assert (len(group.decided), len(group.electable_histories())) == (3, 1)
 
 
-def test_a_hostname_that_resolved_only_to_this_server_is_queried_again() -> None:
+def test_hostname_that_resolved_only_to_this_server_is_queried_again() -> None:
     group = ServerGroup("abc", 3, {"a": "*", "b": "", "c": ""})
     group.named = ["a:1"]
     group.round()
@@ -208,7 +208,7 @@ def test_a_hostname_that_resolved_only_to_this_server_is_queried_again() -> None
 
 
 @pytest.mark.parametrize("part", ["abc", "def"])
-def test_half_of_a_hostnames_servers_cannot_bootstrap(part: str) -> None:
+def test_bootstrap_requires_majority_of_resolved_addresses(part: str) -> None:
     group = ServerGroup(part, 3, dict.fromkeys(part, "*"))
     group.named = [f"{name}:1" for name in "abcdef"]
     for _ in range(4):
@@ -217,7 +217,7 @@ def test_half_of_a_hostnames_servers_cannot_bootstrap(part: str) -> None:
     assert re.search(r"3 of 3.*majority.*\*:1", group.servers[part[0]].waits_for)
 
 
-def test_one_of_a_hosts_two_addresses_is_enough() -> None:
+def test_host_with_two_addresses_needs_only_one_to_respond() -> None:
     assert name_is_met(["10.0.0.1:1", "127.0.1.1:1"], {"127.0.1.1:1"})
     assert not name_is_met(["10.0.0.1:1", "[::1]:1"], {"10.0.0.1:1", "[::1]:1"})
 
@@ -268,7 +268,7 @@ def test_join_lists_without_common_address_can_bootstrap_two_clusters() -> None:
     assert any(count_bootstrapped_clusters(seed, common_address=False) > 1 for seed in range(SEEDS))
 
 
-def test_a_server_dialed_by_a_cluster_does_not_bootstrap_without_it() -> None:
+def test_server_dialed_by_a_cluster_does_not_bootstrap_without_it() -> None:
     server = searched(Discovery(info("c"), 2, []))
     server.dialed_by_member("a:1")
     server.receive_view(DiscoveryView(info("d"), "", 2, ("c:1", "d:1"), complete=True), "")
@@ -277,7 +277,7 @@ def test_a_server_dialed_by_a_cluster_does_not_bootstrap_without_it() -> None:
     assert server.decision == joins("x")
 
 
-def test_a_hostname_that_dials_must_respond_again() -> None:
+def test_hostname_that_dials_must_respond_again() -> None:
     server = Discovery(info("c"), 3, ["a:1"])
     server.resolved("a:1", ["10.0.0.1:1"])
     server.receive_view(DiscoveryView(info("a"), "", 3), "10.0.0.1:1")
@@ -287,13 +287,13 @@ def test_a_hostname_that_dials_must_respond_again() -> None:
     assert server.missing == ["a:1"]
 
 
-def test_a_duplicate_node_id_is_reported() -> None:
+def test_duplicate_node_id_is_reported() -> None:
     server = Discovery(info("a"), 2, ["b:1"])
     server.receive_view(DiscoveryView(replace(info("b"), id=info("a").id), "", 2), "b:1")
     assert re.search(r"1 of 2.*b:1.*node-id", server.waits_for)
 
 
-def test_a_duplicate_address_is_reported_until_it_is_corrected() -> None:
+def test_duplicate_address_is_reported_until_it_is_corrected() -> None:
     server = Discovery(info("a"), 2, ["b:1"], process="1")
     same = replace(info("b"), address="a:1")
     server.receive_view(replace(server.view, met=()), "localhost:1")  # this server itself, by another name
@@ -306,7 +306,7 @@ def test_a_duplicate_address_is_reported_until_it_is_corrected() -> None:
     assert server.waits_for == "found 2 of 2 servers"
 
 
-def test_a_server_of_an_earlier_release_in_another_region_is_not_joined() -> None:
+def test_server_of_an_earlier_release_in_another_region_is_not_joined() -> None:
     here = RegionServer("here", "a:1", "http://a:1")
     server = searched(Discovery(replace(info("a"), name="a.here"), 0, ["b:1"], (here,)))
     server.receive_view(DiscoveryView(replace(info("b"), name="b.there"), "x"), "b:1")
@@ -316,7 +316,7 @@ def test_a_server_of_an_earlier_release_in_another_region_is_not_joined() -> Non
     assert server.decision is not None
 
 
-def test_the_cluster_of_another_region_is_not_joined() -> None:
+def test_cluster_of_another_region_is_not_joined() -> None:
     here, there = RegionServer("a", "a:1", "http://a"), RegionServer("b", "b:1", "http://b")
     server = searched(Discovery(info("a"), 0, ["b:1", "c:1"], (here,)))
     server.receive_view(DiscoveryView(info("b"), "x", regional=(there,)), "b:1")
@@ -326,7 +326,7 @@ def test_the_cluster_of_another_region_is_not_joined() -> None:
 
 
 @pytest.mark.parametrize("first", ["", "ab", "bc"])
-def test_an_empty_server_waits_until_the_cluster_has_a_leader(first: str) -> None:
+def test_empty_server_waits_until_the_cluster_has_a_leader(first: str) -> None:
     server = searched(Discovery(info("a"), 2, ["b:1"]))
     server.receive_view(member("b", LEADERLESS, first=first), "b:1")
     assert server.decision is None
@@ -336,7 +336,7 @@ def test_an_empty_server_waits_until_the_cluster_has_a_leader(first: str) -> Non
     assert server.decision == Decision("x", History("recovered"), None)
 
 
-def test_a_cluster_that_only_one_server_knows_of_blocks_the_bootstrap_until_it_is_wiped() -> None:
+def test_cluster_that_only_one_server_knows_of_blocks_the_bootstrap_until_it_is_wiped() -> None:
     group = ServerGroup("abc", 3, {})
     group.hear("c", member("d", LEADERLESS), "")
     for _ in range(4):
@@ -348,7 +348,7 @@ def test_a_cluster_that_only_one_server_knows_of_blocks_the_bootstrap_until_it_i
     assert len(group.electable_histories()) == 1
 
 
-def test_a_member_that_missed_the_first_election_cannot_confirm_a_wiped_server() -> None:
+def test_member_that_missed_the_first_election_cannot_confirm_a_wiped_server() -> None:
     server = Discovery(info("a"), 3, ["c:1", "d:1"])
     server.receive_view(member("c", BOOTSTRAPPING, first="abc"), "c:1")
     server.receive_view(member("d", LEADERLESS, first="abc"), "d:1")
@@ -357,7 +357,7 @@ def test_a_member_that_missed_the_first_election_cannot_confirm_a_wiped_server()
 
 
 @pytest.mark.parametrize("moved", [{"name": "renamed"}, {"id": "b:2"}], ids=["same ID", "same name"])
-def test_a_server_that_moved_is_forgotten_once_its_old_address_is_silent(moved: dict[str, str]) -> None:
+def test_server_that_moved_is_forgotten_once_its_old_address_is_silent(moved: dict[str, str]) -> None:
     server = Discovery(info("a"), 3, [])
     server.receive_view(DiscoveryView(info("b"), expect=3))
     server.unreachable("b:1")
@@ -367,7 +367,7 @@ def test_a_server_that_moved_is_forgotten_once_its_old_address_is_silent(moved: 
     assert server.view.met == ("a:1", "b:2")
 
 
-def test_a_server_on_the_join_list_is_never_forgotten() -> None:
+def test_server_on_the_join_list_is_never_forgotten() -> None:
     server = Discovery(info("a"), 3, ["alias:1"])
     server.receive_view(DiscoveryView(info("b"), expect=3), "alias:1")
     server.receive_view(DiscoveryView(replace(info("c"), name="b.global"), expect=3))
@@ -375,7 +375,7 @@ def test_a_server_on_the_join_list_is_never_forgotten() -> None:
     assert server.view.met == ("a:1", "b:1", "c:1")
 
 
-def test_a_server_that_only_joins_ignores_other_clusters() -> None:
+def test_server_that_only_joins_ignores_other_clusters() -> None:
     server = searched(Discovery(info("a"), 0, [], configured_id="y", only_joins=True))
     server.receive_view(member("b", LED))
     assert (server.decision, server.view.stage) == (None, SEARCHING)
@@ -395,7 +395,7 @@ def test_wiped_servers_cannot_restart_a_history_with_a_member_that_missed_its_el
 
 
 @pytest.mark.parametrize("recovered_stage", [LED, LEADERLESS])
-def test_an_empty_server_never_joins_a_history_that_a_recovery_abandoned(recovered_stage: str) -> None:
+def test_empty_server_never_joins_a_history_that_a_recovery_abandoned(recovered_stage: str) -> None:
     recovered = History("recovered", recoveries=1)
     server = Discovery(info("a"), 3, ["b:1", "c:1"])
     server.receive_view(member("b", LED), "b:1")
@@ -404,7 +404,7 @@ def test_an_empty_server_never_joins_a_history_that_a_recovery_abandoned(recover
     assert server.decision == (Decision("x", recovered, None) if recovered_stage == LED else None)
 
 
-def test_an_empty_server_does_not_choose_between_two_histories_with_leaders() -> None:
+def test_empty_server_does_not_choose_between_two_histories_with_leaders() -> None:
     server = Discovery(info("a"), 3, ["b:1", "c:1"])
     server.receive_view(member("b", LED, "one"), "b:1")
     server.receive_view(member("c", LED, "two"), "c:1")

@@ -59,7 +59,7 @@ def test_two_bootstraps_of_the_same_servers_get_different_ids(planned: str) -> N
 
 @pytest.mark.parametrize("planned", PLANNED_SERVERS)
 @pytest.mark.parametrize("configured", ["abc", "c"])
-def test_a_configured_cluster_id_does_not_fix_the_history(planned: str, configured: str) -> None:
+def test_configured_cluster_id_does_not_fix_the_history(planned: str, configured: str) -> None:
     first, second = Bootstrap(planned, configured), Bootstrap(planned, configured)
     assert first.finish() != second.finish()
     assert {decision.cluster_id for decision in first.decided.values()} == {"configured"}
@@ -82,7 +82,7 @@ def test_restarts_of_any_server_and_wipes_of_one_never_block_a_bootstrap(planned
         assert bootstrap.finish(), seed
 
 
-def test_the_coordinator_uses_the_legacy_id_if_an_earlier_release_takes_part() -> None:
+def test_coordinator_uses_the_legacy_id_if_an_earlier_release_takes_part() -> None:
     coordinator = Discovery(info("b"), 3, ["a:1", "c:1"], process="random")
     coordinator.searched()
     ready = DiscoveryView(info("a"), "", 3, ("a:1", "b:1", "c:1"), complete=True)
@@ -92,7 +92,7 @@ def test_the_coordinator_uses_the_legacy_id_if_an_earlier_release_takes_part() -
     assert coordinator.decision == Decision(cluster_id, History(cluster_id), plan_of("abc"))
 
 
-def test_the_history_has_the_configured_id_if_a_release_without_histories_takes_part() -> None:
+def test_history_has_the_configured_id_if_a_release_without_histories_takes_part() -> None:
     coordinator = Discovery(info("a"), 2, ["b:1"], process="random", configured_id="x")
     coordinator.searched()
     coordinator.receive_view(DiscoveryView(info("b"), "", 2, ("a:1", "b:1"), complete=True, coordinated=True), "b:1")
@@ -108,7 +108,7 @@ def test_the_history_has_the_configured_id_if_a_release_without_histories_takes_
         (DiscoveryView(info("d"), "x", first=FIRST), True),  # an added server of an earlier release
     ],
 )
-def test_an_initial_server_starts_with_an_empty_log_if_the_cluster_is_running(
+def test_initial_server_starts_with_an_empty_log_if_the_cluster_is_running(
     planned: str, view: DiscoveryView, running: bool
 ) -> None:
     server = Bootstrap(planned).servers["a"]
@@ -117,33 +117,33 @@ def test_an_initial_server_starts_with_an_empty_log_if_the_cluster_is_running(
     assert server.decision == Decision("x", History("x"), None if running else plan_of("abc"))
 
 
-def test_a_wiped_sole_initial_server_waits_to_be_added() -> None:
+def test_wiped_sole_initial_server_waits_to_be_added() -> None:
     server = searched(Discovery(info("a"), 3, ["b:1"]))
     server.receive_view(DiscoveryView(info("b"), "x", first=FIRST[:1], coordinated=True, has_term=True), "b:1")
     assert server.decision == joins("x")
 
 
 @pytest.mark.parametrize("planned", ["", "b"])
-def test_an_initial_server_ignores_a_joining_server_that_has_no_log_yet(planned: str) -> None:
+def test_initial_server_ignores_a_joining_server_that_has_no_log_yet(planned: str) -> None:
     server = searched(Bootstrap(planned).servers["b"])
     server.receive_view(DiscoveryView(info("d"), "x", coordinated=True))
     assert server.decision is None
 
 
-def test_servers_with_different_lists_say_so() -> None:
+def test_initial_server_mismatch_is_reported() -> None:
     server = PlannedDiscovery(info("a"), plan_of("ab"))
     server.receive_view(PlannedDiscovery(info("b"), plan_of("abc")).view, "b:1")
     assert server.decision is None
     assert server.waits_for.endswith("b.global has different initial servers: a:1, b:1, c:1")
 
 
-def test_a_planned_server_reports_why_a_query_was_rejected() -> None:
+def test_planned_server_reports_why_a_query_was_rejected() -> None:
     server = PlannedDiscovery(info("a"), plan_of("ab"))
     server.rejections["b:1"] = "different keys"
     assert "b:1: different keys" in server.waits_for
 
 
-def test_a_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
+def test_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
     server = PlannedDiscovery(info("a"), plan_of("ab"))
     server.dialed_by_member("d:1")
     server.receive_view(PlannedDiscovery(info("b"), plan_of("ab")).view, "b:1")
@@ -152,7 +152,7 @@ def test_a_planned_server_waits_for_a_cluster_member_that_dialed_it() -> None:
     assert "response from d:1" in server.waits_for
 
 
-def test_a_planned_server_reports_that_it_waits_for_the_coordinator() -> None:
+def test_planned_server_reports_that_it_waits_for_the_coordinator() -> None:
     server, coordinator = PlannedDiscovery(info("b"), plan_of("ab")), PlannedDiscovery(info("a"), plan_of("ab"))
     server.receive_view(coordinator.view, "a:1")
     assert "waiting for a:1 to rule out an existing cluster" in server.waits_for
@@ -163,13 +163,13 @@ def test_a_planned_server_reports_that_it_waits_for_the_coordinator() -> None:
 
 @pytest.mark.parametrize("first", [FIRST, ()], ids=["new node ID", "compacted log"])
 @pytest.mark.parametrize("expect", [0, 3])
-def test_a_server_with_a_new_id_joins_a_running_cluster(first: tuple[tuple[str, str], ...], expect: int) -> None:
+def test_server_with_a_new_id_joins_a_running_cluster(first: tuple[tuple[str, str], ...], expect: int) -> None:
     server = searched(Discovery(replace(info("a"), id="new"), expect, ["b:1"]))
     server.receive_view(DiscoveryView(info("b"), "x", first=first, coordinated=True, has_term=True), "b:1")
     assert server.decision == joins("x")
 
 
-def test_a_sole_initial_server_searches_before_it_bootstraps() -> None:
+def test_sole_initial_server_searches_before_it_bootstraps() -> None:
     wiped, new = (PlannedDiscovery(info("a"), plan_of("a"), contacts=["b:1"]) for _ in range(2))
     assert (wiped.to_try, wiped.decision) == (["b:1"], None)
     wiped.receive_view(member("b", LED, first="a"), "b:1")
@@ -183,13 +183,13 @@ def test_a_sole_initial_server_searches_before_it_bootstraps() -> None:
 
 
 @pytest.mark.parametrize("first", ["", "a", "abc"], ids=["compacted", "recovered", "grown"])
-def test_a_planned_server_joins_a_running_cluster_with_other_initial_servers(first: str) -> None:
+def test_planned_server_joins_a_running_cluster_with_other_initial_servers(first: str) -> None:
     server = searched(PlannedDiscovery(info("d"), plan_of("abcd")))
     server.receive_view(member("a", LED, first=first), "a:1")
     assert server.decision == joins("x")
 
 
-def test_an_earlier_release_without_a_log_cannot_make_an_initial_server_drop_its_plan() -> None:
+def test_earlier_release_without_a_log_cannot_make_an_initial_server_drop_its_plan() -> None:
     server = PlannedDiscovery(info("b"), plan_of("abc"))
     server.searched()
     server.receive_view(DiscoveryView(info("d"), "x"))
@@ -198,12 +198,12 @@ def test_an_earlier_release_without_a_log_cannot_make_an_initial_server_drop_its
     assert server.decision == Decision("x", History("x"), plan_of("abc"))
 
 
-def test_a_legacy_cluster_id_confirms_the_plan() -> None:
+def test_legacy_cluster_id_confirms_the_plan() -> None:
     server = searched(PlannedDiscovery(info("b"), plan_of("abc")))
     cluster_id = legacy_cluster_id(plan_of("abc").servers)
     server.receive_view(DiscoveryView(info("a"), cluster_id), "a:1")
     assert server.decision == joins(cluster_id)
 
 
-def test_a_peer_name_cannot_forge_log_lines() -> None:
+def test_peer_name_cannot_forge_log_lines() -> None:
     assert "\n" not in cluster_conflict("n1\nforged", "x", "y")

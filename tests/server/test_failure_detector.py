@@ -41,7 +41,7 @@ def test_silence_between_followers_is_not_a_failure(world: World) -> None:
     assert [world.members(name) for name in world.names] == [dict.fromkeys(world.names, "alive")] * 5
 
 
-def test_a_crashed_server_fails_immediately_and_is_alive_after_a_restart(world: World) -> None:
+def test_crashed_server_fails_immediately_and_is_alive_after_a_restart(world: World) -> None:
     world.crash("n1")
     world.run(SOON_S)
     assert seen(world, "n1") == {"failed"}
@@ -51,7 +51,7 @@ def test_a_crashed_server_fails_immediately_and_is_alive_after_a_restart(world: 
     assert set(world.members("n1").values()) == {"alive"}
 
 
-def test_a_paused_server_has_failed_after_a_silence_and_is_alive_when_it_resumes(world: World) -> None:
+def test_paused_server_has_failed_after_a_silence_and_is_alive_when_it_resumes(world: World) -> None:
     world.pause("n1")
     world.run(SILENCE_S - PING_INTERVAL_S - SOON_S)
     assert seen(world, "n1") == {"alive"}
@@ -62,7 +62,7 @@ def test_a_paused_server_has_failed_after_a_silence_and_is_alive_when_it_resumes
     assert seen(world, "n1") == {"alive"}
 
 
-def test_both_sides_of_a_partition_count_the_other_as_failed(world: World) -> None:
+def test_both_sides_of_partition_report_each_other_as_failed(world: World) -> None:
     world.partition([["n1", "n2"]])
     world.run(BOUND_S)
     sides = {"n1": "alive", "n2": "alive", "n3": "failed", "n4": "failed", "n5": "failed"}
@@ -73,7 +73,7 @@ def test_both_sides_of_a_partition_count_the_other_as_failed(world: World) -> No
     assert {status for name in world.names for status in world.members(name).values()} == {"alive"}
 
 
-def test_a_removed_server_is_alive_while_it_runs_and_has_left_afterwards(world: World) -> None:
+def test_removed_server_is_alive_while_it_runs_and_has_left_afterwards(world: World) -> None:
     assert world.ask(world.leader() or "", RemovePeer(id=world.ids["n1"])).kind == OK
     world.run(SOON_S)
     assert seen(world, "n1") == {"alive"}
@@ -82,7 +82,7 @@ def test_a_removed_server_is_alive_while_it_runs_and_has_left_afterwards(world: 
     assert seen(world, "n1") == {"left"}
 
 
-def test_an_unknown_member_has_no_name_and_has_failed() -> None:
+def test_unknown_member_has_no_name_and_has_failed() -> None:
     world = World(3, seed=1, down=["n2"])
     elected(world)
     world.start_pings()
@@ -140,7 +140,7 @@ def test_force_leave_of_a_live_server_has_no_effect(world: World) -> None:
     assert "n1" in members(world)
 
 
-def test_a_restarted_server_learns_which_servers_have_left(world: World) -> None:
+def test_restarted_server_learns_which_servers_have_left(world: World) -> None:
     world.crash("n1")
     world.run(BOUND_S)
     world.ask("n2", ForceLeave("n1.global"))
@@ -150,7 +150,7 @@ def test_a_restarted_server_learns_which_servers_have_left(world: World) -> None
     assert world.run_until(lambda: member_status(world, "n1", seen_by="n3") == "left", BOUND_S)
 
 
-def test_a_pruned_server_is_hidden_until_it_returns(world: World) -> None:
+def test_pruned_server_is_hidden_until_it_returns(world: World) -> None:
     world.crash("n1")
     world.run(BOUND_S)
     world.ask("n2", ForceLeave("n1.global", prune=True))
@@ -167,7 +167,7 @@ def left(world: World, name: str) -> Outcome:
 
 
 @pytest.mark.parametrize("leads", [False, True])
-def test_a_graceful_leave_transfers_leadership_and_removes_the_server(world: World, leads: bool) -> None:
+def test_graceful_leave_transfers_leadership_and_removes_the_server(world: World, leads: bool) -> None:
     name = world.leader() if leads else "n1"
     assert name is not None
     assert left(world, name).kind == OK
@@ -177,7 +177,7 @@ def test_a_graceful_leave_transfers_leadership_and_removes_the_server(world: Wor
     assert world.run_until(lambda: all_report(world, name, "left"), BOUND_S)
 
 
-def test_the_last_server_cannot_leave() -> None:
+def test_last_server_cannot_leave() -> None:
     world = World(1, seed=0)
     elected(world)
     outcome = left(world, "n1")
@@ -195,7 +195,7 @@ def test_equal_stamps_have_the_same_winner_on_every_server() -> None:
     assert one.get_mark("c") == other.get_mark("c") == PRUNED
 
 
-def test_the_only_other_server_does_not_refute_a_mark_until_it_returns() -> None:
+def test_only_other_server_does_not_refute_a_mark_until_it_returns() -> None:
     world = World(2, seed=0)
     elected(world)
     world.start_pings()
@@ -253,7 +253,7 @@ def agree(world: World, name: str, new: str) -> bool:
 
 
 @pytest.mark.parametrize("leads", [False, True])
-def test_a_server_at_another_address_keeps_its_identity_and_its_vote(leads: bool) -> None:
+def test_server_at_another_address_keeps_its_identity_and_its_vote(leads: bool) -> None:
     world = started_world()
     name = next(name for name in world.names if (world.leader() == name) == leads)
     voters = leading(world).config.voters
@@ -274,7 +274,7 @@ def test_all_servers_move_one_at_a_time_without_data_loss() -> None:
     assert world.ask("n1", put("a", "c")).kind == OK
 
 
-def test_a_server_at_the_address_of_a_member_does_not_replace_it() -> None:
+def test_server_at_the_address_of_a_member_does_not_replace_it() -> None:
     """Addresses are reused after rescheduling. The other member has also moved, or comes back elsewhere."""
     world = started_world()
     voters = leading(world).config.voters
@@ -300,7 +300,7 @@ def test_a_server_at_the_address_of_a_member_does_not_replace_it() -> None:
     assert leading(world).config.voters == voters
 
 
-def test_a_new_server_at_the_old_address_of_a_member_does_not_replace_it() -> None:
+def test_new_server_at_the_old_address_of_a_member_does_not_replace_it() -> None:
     world = started_world()
     old = world.hosts["n2"].info.address
     world.crash("n2")
@@ -310,7 +310,7 @@ def test_a_new_server_at_the_old_address_of_a_member_does_not_replace_it() -> No
     assert set(leading(world).config.members()) == {*world.ids.values(), "new"}
 
 
-def test_a_server_whose_id_is_its_address_cannot_move() -> None:
+def test_server_whose_id_is_its_address_cannot_move() -> None:
     world = World(3, seed=0)
     world.run(SPREAD_S)
     world.crash("n1")

@@ -28,7 +28,7 @@ def beat(station: Station) -> None:
     assert station.took(Append)
 
 
-def test_a_round_trip_lasts_from_the_start_of_a_round_to_the_first_reply() -> None:
+def test_round_trip_lasts_from_the_start_of_a_round_to_the_first_reply() -> None:
     leader = leader_of_three()
     beat(leader)
     leader.clock.time += 0.003
@@ -42,7 +42,7 @@ def test_a_round_trip_lasts_from_the_start_of_a_round_to_the_first_reply() -> No
     assert found["c"]["max_ms"] == pytest.approx(7)
 
 
-def test_a_late_reply_to_an_older_round_is_ignored() -> None:
+def test_late_reply_to_an_older_round_is_ignored() -> None:
     leader = leader_of_three()
     beat(leader)
     older = leader.node.raft.round
@@ -55,12 +55,12 @@ def test_a_late_reply_to_an_older_round_is_ignored() -> None:
     )
 
 
-def test_without_replies_there_are_no_round_trips() -> None:
+def test_round_trip_statistics_are_empty_without_replies() -> None:
     never = {"count": 0} | dict.fromkeys(("min_ms", "median_ms", "p90_ms", "p99_ms", "max_ms"))
     assert trips(leader_of_three()) == {"b": never, "c": never}
 
 
-def test_a_sync_is_timed_from_the_write_to_its_completion() -> None:
+def test_sync_is_timed_from_the_write_to_its_completion() -> None:
     leader = leader_of_three()
     before = syncs(leader)["count"]
     leader.ask(Command(b"x"))
@@ -83,7 +83,7 @@ def test_quantiles_of_many_samples() -> None:
     assert {name: found[name] for name in expected} == pytest.approx(expected)
 
 
-def test_only_the_latest_are_kept() -> None:
+def test_sample_count_is_bounded() -> None:
     leader = leader_of_three()
     for _ in range(SAMPLES + 10):
         beat(leader)

@@ -69,7 +69,7 @@ def keep_following(station: Station, seconds: float, *, term: int = 1, leader: s
         Outcome(UNKNOWN, reason=LEADERSHIP_LOST),
     ],
 )
-def test_the_leaders_outcome_comes_back_as_it_is(outcome: Outcome) -> None:
+def test_forwarded_outcome_is_returned_unchanged(outcome: Outcome) -> None:
     station = follower_of_b()
     outcomes, relay = relayed(station, X)
     station.receive(reply(relay, outcome))
@@ -78,7 +78,7 @@ def test_the_leaders_outcome_comes_back_as_it_is(outcome: Outcome) -> None:
     assert len(outcomes) == 1
 
 
-def test_a_server_that_denies_leading_is_not_asked_again_in_that_term() -> None:
+def test_not_leader_reply_stops_forwarding_until_next_term() -> None:
     """Otherwise, a follower and a deposed leader would pass the request back and forth indefinitely."""
     station = follower_of_b()
     outcomes, relay = relayed(station, X)
@@ -92,7 +92,7 @@ def test_a_server_that_denies_leading_is_not_asked_again_in_that_term() -> None:
     assert outcomes == [Outcome(OK, 7, forwarded=True)]
 
 
-def test_a_leader_that_never_was_is_refused_after_a_while() -> None:
+def test_request_is_refused_if_no_leader_follows_not_leader_reply() -> None:
     station = follower_of_b()
     outcomes, relay = relayed(station, X)
     station.receive(reply(relay, Outcome(REFUSED, reason=NOT_LEADER)))
@@ -101,7 +101,7 @@ def test_a_leader_that_never_was_is_refused_after_a_while() -> None:
 
 
 @pytest.mark.parametrize("request_", [X, RemovePeer(id="c")])
-def test_a_link_that_breaks_leaves_a_change_unknown(request_: Request) -> None:
+def test_link_loss_makes_forwarded_change_unknown(request_: Request) -> None:
     station = follower_of_b()
     outcomes, relay = relayed(station, request_)
     station.node.link_lost("c")
@@ -112,7 +112,7 @@ def test_a_link_that_breaks_leaves_a_change_unknown(request_: Request) -> None:
     assert len(outcomes) == 1
 
 
-def test_a_link_that_breaks_makes_a_read_ask_again() -> None:
+def test_forwarded_read_is_retried_after_link_loss() -> None:
     station = follower_of_b()
     outcomes, _ = relayed(station, ALL)
     station.linked.remove("b")
@@ -127,7 +127,7 @@ def test_a_link_that_breaks_makes_a_read_ask_again() -> None:
     assert outcomes == [Outcome(OK, ())]
 
 
-def test_a_leader_without_a_link_is_unreachable_and_nothing_was_sent() -> None:
+def test_request_is_refused_if_leader_is_unreachable() -> None:
     station = follower_of_b()
     station.linked.clear()
     outcomes = station.ask(X)
@@ -137,7 +137,7 @@ def test_a_leader_without_a_link_is_unreachable_and_nothing_was_sent() -> None:
     assert outcomes == [Outcome(REFUSED, reason=UNREACHABLE, detail="b")]
 
 
-def test_a_link_that_comes_up_in_time_is_used() -> None:
+def test_waiting_request_is_forwarded_once_link_is_up() -> None:
     station = follower_of_b()
     station.linked.clear()
     station.ask(X)
@@ -147,7 +147,7 @@ def test_a_link_that_comes_up_in_time_is_used() -> None:
     assert len(station.took(Relay)) == 1
 
 
-def test_a_leader_that_does_not_answer_leaves_a_change_unknown_and_a_read_refused() -> None:
+def test_forwarding_timeout_makes_change_unknown_and_refuses_read() -> None:
     station = follower_of_b()
     change, _ = relayed(station, X)
     read, _ = relayed(station, ALL)
@@ -158,7 +158,7 @@ def test_a_leader_that_does_not_answer_leaves_a_change_unknown_and_a_read_refuse
     assert read == [Outcome(REFUSED, reason=TIMED_OUT)]
 
 
-def test_after_a_change_of_leader_the_old_one_may_still_answer_but_not_for_long() -> None:
+def test_previous_leader_can_reply_within_grace_period() -> None:
     station = follower_of_b()
     change, relay = relayed(station, X)
     read, _ = relayed(station, ALL)
@@ -175,7 +175,7 @@ def test_after_a_change_of_leader_the_old_one_may_still_answer_but_not_for_long(
     assert forgotten == [Outcome(UNKNOWN, reason=TIMED_OUT)]
 
 
-def test_a_change_ends_with_the_next_leader_if_the_old_one_was_silent() -> None:
+def test_unresponsive_previous_leader_gets_no_grace_period() -> None:
     """The old leader is probably paused, so its followers don't wait for its reply."""
     station = follower_of_b()
     change, _ = relayed(station, X)
@@ -185,7 +185,7 @@ def test_a_change_ends_with_the_next_leader_if_the_old_one_was_silent() -> None:
     assert change == [Outcome(UNKNOWN, reason=TIMED_OUT)]
 
 
-def test_an_answer_that_an_injected_fault_holds_back_still_counts() -> None:
+def test_reply_delayed_by_injected_fault_is_accepted() -> None:
     station = follower_of_b()
     change, relay = relayed(station, X)
     station.silenced.add("b")
@@ -198,7 +198,7 @@ def test_an_answer_that_an_injected_fault_holds_back_still_counts() -> None:
     assert change == [Outcome(OK, 7, forwarded=True)]
 
 
-def test_only_the_server_that_was_asked_can_answer() -> None:
+def test_reply_with_wrong_sender_or_id_is_ignored() -> None:
     station = follower_of_b()
     outcomes, relay = relayed(station, X)
     station.receive(RelayReply("c", "a", relay.id, Outcome(OK, "stranger")))
@@ -206,7 +206,7 @@ def test_only_the_server_that_was_asked_can_answer() -> None:
     assert outcomes == []
 
 
-def test_answers_meant_for_an_earlier_life_find_nobody() -> None:
+def test_replies_from_before_restart_are_ignored() -> None:
     """If request IDs started at 0 after each restart, a new request could get an old request's reply."""
     station = follower_of_b()
     before = [relayed(station, X)[1] for _ in range(20)]
@@ -218,7 +218,7 @@ def test_answers_meant_for_an_earlier_life_find_nobody() -> None:
     assert [outcomes for outcomes, _ in asked] == [[]] * 20
 
 
-def test_a_late_not_leader_of_an_earlier_relay_does_not_stop_the_present_one() -> None:
+def test_stale_not_leader_reply_does_not_affect_current_request() -> None:
     """The same server was deposed and elected again, so its old refusal says nothing about the new request."""
     station = follower_of_b()
     outcomes, first = relayed(station, ALL)
@@ -231,7 +231,7 @@ def test_a_late_not_leader_of_an_earlier_relay_does_not_stop_the_present_one() -
     assert outcomes == [Outcome(OK, ())]
 
 
-def test_a_stop_leaves_a_relayed_change_unknown_and_a_read_refused() -> None:
+def test_stop_makes_forwarded_change_unknown_and_refuses_read() -> None:
     station = follower_of_b()
     change, _ = relayed(station, X)
     read, _ = relayed(station, ALL)
@@ -243,7 +243,7 @@ def test_a_stop_leaves_a_relayed_change_unknown_and_a_read_refused() -> None:
 # the leader
 
 
-def test_a_leader_replies_to_the_forwarding_server() -> None:
+def test_leader_replies_to_the_forwarding_server() -> None:
     station = leader_of_three()
     station.receive(Relay("b", "a", 70, X), Relay("c", "a", 70, Command(b"bad")))
     station.sync()
@@ -254,7 +254,7 @@ def test_a_leader_replies_to_the_forwarding_server() -> None:
     ]
 
 
-def test_a_relay_is_never_relayed_on() -> None:
+def test_request_is_forwarded_at_most_one_hop() -> None:
     station = follower_of_b()
     station.receive(Relay("c", "a", 70, X))
     assert station.took(object) == [RelayReply("a", "c", 70, Outcome(REFUSED, reason=NOT_LEADER))]
@@ -316,7 +316,7 @@ def kinds(asked: list[PendingOutcome]) -> list[str | None]:
 
 @pytest.mark.parametrize("seed", range(5))
 @pytest.mark.parametrize("kind", [*CHANGES, *READS])
-def test_a_change_is_unknown_as_soon_as_the_next_leader_is_known(kind: str, seed: int) -> None:
+def test_requests_forwarded_to_paused_leader_complete_after_election(kind: str, seed: int) -> None:
     """Reads are retried. The paused leader may have proposed a change, so its outcome is unknown."""
     world, leader, followers = cluster_with_paused_leader(seed)
     asked = [world.submit(name, (CHANGES | READS)[kind]) for name in followers]
@@ -326,7 +326,7 @@ def test_a_change_is_unknown_as_soon_as_the_next_leader_is_known(kind: str, seed
     assert kinds(asked) == [UNKNOWN if kind in CHANGES else OK] * 2
 
 
-def test_an_operators_restore_goes_on_with_the_next_leader() -> None:
+def test_restore_continues_under_next_leader() -> None:
     """Restore steps are idempotent, so they are retried without waiting for the paused leader."""
     world, leader, followers = cluster_with_paused_leader(1)
     saved = world.ask(followers[0], ReadState(stale=True)).value
@@ -336,7 +336,7 @@ def test_an_operators_restore_goes_on_with_the_next_leader() -> None:
     assert restore.outcome.kind == OK
 
 
-def test_the_thawed_leader_changes_no_outcome() -> None:
+def test_late_reply_from_resumed_leader_is_ignored() -> None:
     """It finds the forwarded write in its buffers, and answers a request that has its outcome already."""
     world, leader, followers = cluster_with_paused_leader(2)
     outcomes: list[Outcome] = []

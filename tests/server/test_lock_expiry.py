@@ -40,7 +40,7 @@ def holder(world: World, server: str = "") -> str | None:
     return variable["Lock"]["ID"] if variable and "Lock" in variable else None
 
 
-def test_a_lock_that_is_not_renewed_expires_after_the_delay() -> None:
+def test_lock_that_is_not_renewed_expires_after_the_delay() -> None:
     world = World(3, seed=1)
     assert acquire(world, "one") == "ok"
     world.run(LEASE_TTLS * TTL_S - 1)
@@ -56,7 +56,7 @@ def test_a_lock_that_is_not_renewed_expires_after_the_delay() -> None:
     settle(world)
 
 
-def test_a_renewal_keeps_the_lock_without_a_log_entry() -> None:
+def test_renewal_keeps_the_lock_without_a_log_entry() -> None:
     world = World(3, seed=1)
     assert acquire(world, "one") == "ok"
     asked = followers(world)[0]  # the leader renews it, whichever server is asked
@@ -69,7 +69,7 @@ def test_a_renewal_keeps_the_lock_without_a_log_entry() -> None:
     assert renew(world, "", asked) == "nameless"
 
 
-def test_a_renewal_without_a_lock_fails() -> None:
+def test_renewal_without_a_lock_fails() -> None:
     world = World(3, seed=1)
     assert renew(world, "one") == "absent"
     acquire(world, "one")
@@ -77,7 +77,7 @@ def test_a_renewal_without_a_lock_fails() -> None:
     assert renew(world, "one") == "unlocked"
 
 
-def test_a_new_leader_restarts_lock_timers() -> None:
+def test_new_leader_restarts_lock_timers() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
     world.run(LEASE_TTLS * TTL_S - 2)
@@ -91,7 +91,7 @@ def test_a_new_leader_restarts_lock_timers() -> None:
     assert holder(world) is None
 
 
-def test_an_old_leader_renews_nothing() -> None:
+def test_deposed_leader_cannot_renew_locks() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
     old = elected(world)
@@ -108,7 +108,7 @@ def test_an_old_leader_renews_nothing() -> None:
     assert renew(world, "one", old) == "locked"
 
 
-def test_a_non_leader_does_not_renew_locks() -> None:
+def test_non_leader_does_not_renew_locks() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
     node = world.hosts[followers(world)[0]].node
@@ -116,7 +116,7 @@ def test_a_non_leader_does_not_renew_locks() -> None:
     assert node.lock_expiry.renew(RenewLock("default", "job", "one")) == Outcome(REFUSED, reason=NOT_LEADER)
 
 
-def test_a_reacquired_lock_gets_a_new_timer() -> None:
+def test_reacquired_lock_gets_a_new_timer() -> None:
     world = World(3, seed=1)
     acquire(world, "one")
     world.run(LEASE_TTLS * TTL_S + DELETED_WITHIN_S)
@@ -145,7 +145,7 @@ def test_restarts_and_snapshots_keep_the_lock() -> None:
     settle(world)
 
 
-def test_many_locks_that_were_released_are_forgotten() -> None:
+def test_released_locks_do_not_leak_timers() -> None:
     world = World(1, seed=1)
     for n in range(250):
         acquire(world, str(n))
@@ -217,7 +217,7 @@ OUTAGES = st.tuples(
 )
 
 
-def test_there_are_never_two_holders() -> None:
+def test_lock_is_mutually_exclusive_under_faults() -> None:
     reached: Counter[str] = Counter()
 
     @settings(max_examples=scaled_examples(25))

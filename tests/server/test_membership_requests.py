@@ -50,7 +50,7 @@ from tests.server.harness import (
 DONE = [Outcome(OK, None)]
 
 
-def test_membership_is_the_configuration_in_force_with_names_and_protocols() -> None:
+def test_membership_lists_latest_configuration_with_names_and_protocols() -> None:
     station = follower_of_b()
     four = simple(of("a", "b", "c"), [Change(LEARNER, "d", "host:4")])
     station.receive(Append(1, "b", "a", 1, 0, [Entry(1, CONFIG, four)], 1, 1))
@@ -79,7 +79,7 @@ def test_membership_is_the_configuration_in_force_with_names_and_protocols() -> 
     ]
 
 
-def test_membership_that_is_not_stale_is_confirmed_like_any_read() -> None:
+def test_linearizable_membership_read_waits_for_quorum() -> None:
     station = leader_of_three()
     outcomes = station.ask(ReadMembership())
     assert outcomes == []
@@ -87,7 +87,7 @@ def test_membership_that_is_not_stale_is_confirmed_like_any_read() -> None:
     assert (outcomes[0].kind, outcomes[0].value["leader"]) == (OK, "a")
 
 
-def test_a_removal_is_ok_when_it_is_committed() -> None:
+def test_removal_succeeds_once_committed() -> None:
     station = leader_of_three()
     outcomes = begin_change(station, RemovePeer(id="c"))
     station.sync()
@@ -97,7 +97,7 @@ def test_a_removal_is_ok_when_it_is_committed() -> None:
     assert station.node.raft.config.voters == ("a", "b")
 
 
-def test_by_address_or_by_id() -> None:
+def test_remove_peer_by_address_or_id() -> None:
     config = initial([Server("one", "host:1"), Server("two", "host:2")])
     assert (
         removal(config, RemovePeer(address="host:2"))
@@ -111,13 +111,13 @@ def test_by_address_or_by_id() -> None:
         assert removal(config, request) == Outcome(REFUSED, reason=NOT_FOUND, detail=wanted)
 
 
-def test_the_last_voter_stays() -> None:
+def test_last_voter_cannot_be_removed() -> None:
     alone = simple(of("a"), [Change(LEARNER, "b", "host:2")])
     assert removal(alone, RemovePeer(id="a")) == Outcome(REFUSED, reason=LAST_VOTER, detail=[["b", "host:2"]])
     assert removal(alone, RemovePeer(id="b")) == Change("remove", "b")
 
 
-def test_a_server_that_is_no_member_cannot_be_removed() -> None:
+def test_non_member_cannot_be_removed() -> None:
     station = leader_of_three()
     outcomes = station.ask(RemovePeer(address="z"))
     acknowledge(station)
@@ -126,7 +126,7 @@ def test_a_server_that_is_no_member_cannot_be_removed() -> None:
 
 
 @pytest.mark.parametrize("request_", [RemovePeer(id="z"), Join("b", "b")])
-def test_a_deposed_leader_does_not_answer_from_its_outdated_configuration(request_: RemovePeer | Join) -> None:
+def test_deposed_leader_does_not_respond_from_stale_configuration(request_: RemovePeer | Join) -> None:
     """The next leader may have added z, or removed b."""
     station = leader_of_three()
     outcomes = station.ask(request_)
@@ -136,7 +136,7 @@ def test_a_deposed_leader_does_not_answer_from_its_outdated_configuration(reques
     assert outcomes == [Outcome(REFUSED, reason=NO_LEADER)]
 
 
-def test_a_peer_is_not_reported_missing_while_its_removal_is_uncommitted() -> None:
+def test_peer_is_not_reported_missing_while_its_removal_is_uncommitted() -> None:
     station = leader_of_three()
     begin_change(station, RemovePeer(id="c"))
     repeated = station.ask(RemovePeer(id="c"))
@@ -147,7 +147,7 @@ def test_a_peer_is_not_reported_missing_while_its_removal_is_uncommitted() -> No
     assert transfer.reason == NOT_A_VOTER
 
 
-def test_a_join_is_not_ok_while_the_same_join_is_uncommitted() -> None:
+def test_duplicate_join_waits_for_commit() -> None:
     station = leader_of_three()
     station.ask(Join("d", "host:4"))
     repeated = station.ask(Join("d", "host:4"))
@@ -158,7 +158,7 @@ def test_a_join_is_not_ok_while_the_same_join_is_uncommitted() -> None:
     assert repeated == DONE
 
 
-def test_a_second_change_waits_for_the_first() -> None:
+def test_second_change_waits_for_the_first() -> None:
     """Refusing it would force the second operator to retry manually."""
     station = leader_of_three()
     first, second = begin_change(station, RemovePeer(id="b"), confirmed_by="c"), station.ask(RemovePeer(id="c"))
@@ -171,7 +171,7 @@ def test_a_second_change_waits_for_the_first() -> None:
     assert second == DONE
 
 
-def test_a_waiting_removal_is_checked_against_the_later_configuration() -> None:
+def test_waiting_removal_is_checked_against_the_later_configuration() -> None:
     station = leader_of_three()
     first, again = begin_change(station, RemovePeer(id="c")), station.ask(RemovePeer(id="c"))
     station.sync()
@@ -181,7 +181,7 @@ def test_a_waiting_removal_is_checked_against_the_later_configuration() -> None:
     assert again == [Outcome(REFUSED, reason=NOT_FOUND, detail={"id": "c"})]
 
 
-def test_a_change_waits_for_the_first_commit_of_the_term() -> None:
+def test_change_waits_for_the_first_commit_of_the_term() -> None:
     station = leader_of_three(ready=False)
     outcomes = station.ask(RemovePeer(id="c"))
     assert station.node.raft.config_index == 1
@@ -193,14 +193,14 @@ def test_a_change_waits_for_the_first_commit_of_the_term() -> None:
     assert outcomes == DONE
 
 
-def test_a_leader_that_is_not_ready_refuses_a_change_after_the_wait_for_a_leader() -> None:
+def test_change_is_refused_if_leader_never_becomes_ready() -> None:
     station = leader_of_three(ready=False, settings=Settings(check_quorum=False))
     outcomes = station.ask(RemovePeer(id="c"))
     station.wait(5.1)
     assert outcomes == [Outcome(REFUSED, reason=NOT_READY)]
 
 
-def test_a_leader_may_remove_itself_and_says_so_before_it_goes() -> None:
+def test_leader_acknowledges_own_removal_before_stepping_down() -> None:
     station = leader_of_three()
     outcomes = begin_change(station, RemovePeer(id="a"), confirmed_by="bc")
     station.sync()
@@ -211,7 +211,7 @@ def test_a_leader_may_remove_itself_and_says_so_before_it_goes() -> None:
     assert station.node.raft.role == FOLLOWER
 
 
-def test_a_change_under_way_is_unknown_when_leadership_is_lost_and_one_that_waits_goes_on() -> None:
+def test_leadership_loss_makes_proposed_change_unknown_and_keeps_queued_change() -> None:
     station = leader_of_three()
     under_way, waiting = begin_change(station, RemovePeer(id="b"), confirmed_by="c"), station.ask(RemovePeer(id="c"))
     depose(station)
@@ -236,7 +236,7 @@ def leader_with_non_voter() -> Station:
     return station
 
 
-def test_a_non_voter_comes_and_gets_its_vote() -> None:
+def test_add_and_promote_non_voter() -> None:
     station = leader_of_three()
     outcomes = station.ask(ADD_NON_VOTER)
     assert station.peers == {"b": "b", "c": "c", "d": "host:4"}
@@ -254,7 +254,7 @@ def test_a_non_voter_comes_and_gets_its_vote() -> None:
     assert station.node.raft.config.voters == ("a", "b", "c", "d")
 
 
-def test_a_member_with_an_endless_name_is_refused() -> None:
+def test_oversized_member_id_is_refused() -> None:
     """A configuration that fits into no message could never be committed."""
     station = leader_of_three()
     (outcome,) = station.ask(ChangeMembership(((LEARNER, "d" * (1 << 20), "host:4"),)))
@@ -262,7 +262,7 @@ def test_a_member_with_an_endless_name_is_refused() -> None:
     assert "member IDs and addresses would take up 3145" in outcome.detail
 
 
-def test_one_that_lags_gets_no_vote_and_the_reason_is_told() -> None:
+def test_lagging_server_is_not_promoted() -> None:
     station = leader_of_three()
     (outcome,) = station.ask(ChangeMembership(((VOTER, "d", "host:4"),)))
     assert (outcome.kind, outcome.reason) == (REFUSED, LAGGING)
@@ -285,7 +285,7 @@ BAD = [
 
 
 @pytest.mark.parametrize(("changes", "why"), BAD)
-def test_a_change_to_an_invalid_configuration_is_refused(changes: tuple[tuple[str, str, str], ...], why: str) -> None:
+def test_change_to_an_invalid_configuration_is_refused(changes: tuple[tuple[str, str, str], ...], why: str) -> None:
     station = leader_of_three()
     (outcome,) = station.ask(ChangeMembership(changes))
     assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
@@ -293,7 +293,7 @@ def test_a_change_to_an_invalid_configuration_is_refused(changes: tuple[tuple[st
     assert station.node.raft.log.last_index == 2
 
 
-def test_a_change_waits_behind_another() -> None:
+def test_queued_changes_run_in_order() -> None:
     station = leader_with_non_voter()
     first = begin_change(station, RemovePeer(id="c"))
     second, third = station.ask(PROMOTE), station.ask(RemovePeer(id="z"))
@@ -311,7 +311,7 @@ def test_a_change_waits_behind_another() -> None:
     assert third[0].reason == NOT_FOUND
 
 
-def test_a_change_that_waits_too_long_is_refused() -> None:
+def test_change_that_waits_too_long_is_refused() -> None:
     station = leader_of_three(settings=Settings(check_quorum=False), request_timeout_s=0.5)
     first, second = begin_change(station, RemovePeer(id="c")), station.ask(ADD_NON_VOTER)
     station.wait(0.6)
@@ -327,7 +327,7 @@ def test_a_change_that_waits_too_long_is_refused() -> None:
 REPLACE = ChangeMembership(((VOTER, "d", ""), (REMOVE, "c", "")))
 
 
-def test_a_joint_change_is_ok_when_it_was_left() -> None:
+def test_joint_change_succeeds_after_leaving_joint_consensus() -> None:
     """After an earlier response, the operator could stop servers that the joint configuration still needs."""
     station = leader_with_non_voter()
     outcomes = begin_change(station, REPLACE)
@@ -344,7 +344,7 @@ def test_a_joint_change_is_ok_when_it_was_left() -> None:
 
 
 @pytest.mark.parametrize("half", [False, True])
-def test_a_joint_change_is_unknown_when_leadership_is_lost(half: bool) -> None:
+def test_joint_change_is_unknown_when_leadership_is_lost(half: bool) -> None:
     station = leader_with_non_voter()
     outcomes = begin_change(station, REPLACE)
     station.sync()
@@ -360,7 +360,7 @@ def test_a_joint_change_is_unknown_when_leadership_is_lost(half: bool) -> None:
     assert len(outcomes) == 1
 
 
-def test_a_joint_change_during_a_transfer_is_ok_in_the_end() -> None:
+def test_joint_change_completes_after_failed_transfer() -> None:
     """The joint configuration is left after the transfer, by this leader, because the transfer failed."""
     station = leader_with_non_voter()
     outcomes = begin_change(station, REPLACE)
@@ -379,7 +379,7 @@ def test_a_joint_change_during_a_transfer_is_ok_in_the_end() -> None:
     assert (raft.commit, outcomes) == (5, DONE)
 
 
-def test_a_leader_that_replaces_itself_says_so_before_it_goes() -> None:
+def test_leader_acknowledges_own_replacement_before_stepping_down() -> None:
     station = leader_with_non_voter()
     outcomes = begin_change(station, ChangeMembership(((VOTER, "d", ""), (REMOVE, "a", ""))), confirmed_by="bc")
     for by in "bcd":
@@ -392,7 +392,7 @@ def test_a_leader_that_replaces_itself_says_so_before_it_goes() -> None:
     assert (station.node.raft.role, station.node.raft.config.voters) == (FOLLOWER, ("b", "c", "d"))
 
 
-def test_a_change_behind_a_joint_one_waits_until_it_was_left() -> None:
+def test_queued_change_waits_until_joint_consensus_ends() -> None:
     station = leader_with_non_voter()
     first, second = begin_change(station, REPLACE), station.ask(RemovePeer(id="b"))
     station.sync()
@@ -409,7 +409,7 @@ def test_a_change_behind_a_joint_one_waits_until_it_was_left() -> None:
 # elsewhere
 
 
-def test_a_follower_passes_it_on() -> None:
+def test_follower_forwards_membership_change() -> None:
     station = follower_of_b()
     outcomes = station.ask(ADD_NON_VOTER)
     (relay,) = station.took(Relay)
@@ -419,7 +419,7 @@ def test_a_follower_passes_it_on() -> None:
     assert [(outcome.kind, outcome.reason, outcome.forwarded) for outcome in outcomes] == [(REFUSED, LAGGING, True)]
 
 
-def test_a_waiting_change_continues_under_the_next_leader() -> None:
+def test_waiting_change_continues_under_the_next_leader() -> None:
     station = leader_of_three()
     begin_change(station, RemovePeer(id="b"), confirmed_by="c")
     waiting = station.ask(ADD_NON_VOTER)
@@ -428,7 +428,7 @@ def test_a_waiting_change_continues_under_the_next_leader() -> None:
     assert (waiting, [relay.request for relay in station.took(Relay)]) == ([], [ADD_NON_VOTER])
 
 
-def test_in_a_cluster_all_servers_but_one_are_replaced_under_load() -> None:
+def test_all_followers_are_replaced_under_load() -> None:
     first = of("a", "b", "c")
     world = World("a", "b", "c", "d", "e", config=simple(first, [Change(LEARNER, "d", "d"), Change(LEARNER, "e", "e")]))
     leader = world.leader()

@@ -42,7 +42,7 @@ REQUESTS = {
 @pytest.mark.parametrize("forwarded", [False, True])
 @pytest.mark.parametrize("unnoticed_s", [0, 0.5])
 @pytest.mark.parametrize("kind", REQUESTS)
-def test_a_change_that_needs_a_server_that_just_failed_is_never_appended(kind, unnoticed_s, forwarded):
+def test_change_that_needs_a_server_that_just_failed_is_never_appended(kind, unnoticed_s, forwarded):
     size, request = REQUESTS[kind]
     world, leader, others = settled_cluster(size)
     config_index = leading(world).config_index
@@ -54,7 +54,7 @@ def test_a_change_that_needs_a_server_that_just_failed_is_never_appended(kind, u
     assert leading(world).config_index == config_index
 
 
-def test_a_non_voter_that_just_failed_is_not_promoted():
+def test_non_voter_that_just_failed_is_not_promoted():
     world, _, _ = settled_cluster(1)
     world.add("n2")
     assert change(world, n2=LEARNER).kind == OK
@@ -78,7 +78,7 @@ def test_autopilot_promotes_a_non_voter_only_if_it_replies_again(fails):
     assert (len(leading(world).config.voters), rollbacks) == (1 if fails else 2, [])
 
 
-def test_a_wiped_voter_that_fails_after_catching_up_does_not_regain_its_vote():
+def test_wiped_voter_that_fails_after_catching_up_does_not_regain_its_vote():
     """The other follower is down, so the promotion from three to four voters depends on the wiped server."""
     world, leader, (wiped, down, _) = settled_cluster(4)
     raft, id = leading(world), world.ids[wiped]
@@ -105,7 +105,7 @@ def test_changes_are_confirmed_when_a_round_trip_takes_several_heartbeats():
     assert world.ask(elected(world), put("key", "value")).kind == OK
 
 
-def test_the_round_starts_without_waiting_for_the_next_heartbeat():
+def test_round_starts_without_waiting_for_the_next_heartbeat():
     station = leader_of_three()
     earlier_round = station.node.raft.round
     station.ask(RemovePeer(id="c"))
@@ -113,7 +113,7 @@ def test_the_round_starts_without_waiting_for_the_next_heartbeat():
     assert {(append.dst, append.round) for append in station.took(Append)} == {(id, earlier_round + 1) for id in "bc"}
 
 
-def test_a_late_reply_to_an_earlier_round_confirms_nothing():
+def test_late_reply_to_an_earlier_round_confirms_nothing():
     station = leader_of_three()
     station.wait(0.1)
     raft = station.node.raft
@@ -127,13 +127,13 @@ def test_a_late_reply_to_an_earlier_round_confirms_nothing():
     assert raft.config.voters == ("a", "b")
 
 
-def test_a_change_that_leaves_the_voters_alone_needs_no_round():
+def test_non_voter_change_skips_confirmation():
     station = leader_of_three()
     station.ask(ADD_NON_VOTER)
     assert station.node.raft.config.learners == ("d",)
 
 
-def test_a_change_keeps_its_place_in_line_until_the_missing_server_is_unresponsive():
+def test_change_keeps_its_place_in_line_until_the_missing_server_is_unresponsive():
     station = leader_of_three()
     raft = station.node.raft
     station.ask(RemovePeer(id="c"), ADD_NON_VOTER)
@@ -145,7 +145,7 @@ def test_a_change_keeps_its_place_in_line_until_the_missing_server_is_unresponsi
     assert (raft.config.voters, raft.config.learners) == (("a", "b", "c"), ("d",))
 
 
-def test_a_change_that_waited_long_behind_another_still_gets_its_round():
+def test_long_queued_change_is_still_confirmed():
     station = leader_of_three()
     first = station.ask(ADD_NON_VOTER)
     second = station.ask(RemovePeer(id="c"))
@@ -161,7 +161,7 @@ def test_a_change_that_waited_long_behind_another_still_gets_its_round():
     assert second == [Outcome(OK)]
 
 
-def test_a_change_that_is_refused_before_its_confirmation_never_starts():
+def test_change_that_is_refused_before_its_confirmation_never_starts():
     station = leader_of_three()
     outcomes = station.ask(RemovePeer(id="c"))
     station.node.stop()
@@ -169,7 +169,7 @@ def test_a_change_that_is_refused_before_its_confirmation_never_starts():
     assert ([outcome.kind for outcome in outcomes], station.node.raft.config_index) == ([REFUSED], 1)
 
 
-def test_a_reelected_leader_starts_a_new_round_for_a_waiting_change():
+def test_reelected_leader_starts_a_new_round_for_a_waiting_change():
     station = leader_of_three(settings=Settings(pre_vote=False))
     raft = station.node.raft
     for _ in range(20):
@@ -188,7 +188,7 @@ def test_a_reelected_leader_starts_a_new_round_for_a_waiting_change():
     assert raft.config.voters == ("a", "b")
 
 
-def test_a_model_of_a_real_product_starts_the_change_immediately():
+def test_change_starts_immediately_if_confirmation_is_disabled():
     station = leader_of_three(settings=Settings(confirm_changes=False))
     station.ask(RemovePeer(id="c"))
     assert station.node.raft.config.voters == ("a", "b")

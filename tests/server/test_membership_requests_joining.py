@@ -29,7 +29,7 @@ def join(world: World, name: str) -> Join:
     return Join(info.id, info.address)
 
 
-def test_a_new_server_joins_as_a_non_voter_by_way_of_follower() -> None:
+def test_new_server_joins_as_non_voter_through_follower() -> None:
     world = started_world()
     world.add("n4")
     assert world.ask(follower(world), join(world, "n4")).kind == OK
@@ -38,14 +38,14 @@ def test_a_new_server_joins_as_a_non_voter_by_way_of_follower() -> None:
     assert world.run_until(lambda: converged(world), SOON_S)
 
 
-def test_the_autopilot_promotes_a_joined_server() -> None:
+def test_autopilot_promotes_a_joined_server() -> None:
     world = started_world(autopilot=True)
     world.add("n4")
     assert world.ask("n1", join(world, "n4")).kind == OK
     assert world.run_until(lambda: world.ids["n4"] in leading(world).config.voters, 30)
 
 
-def test_a_member_that_joins_again_changes_nothing() -> None:
+def test_join_is_idempotent() -> None:
     world = started_world()
     index = leading(world).config_index
     for name in world.names:
@@ -53,7 +53,7 @@ def test_a_member_that_joins_again_changes_nothing() -> None:
     assert leading(world).config_index == index
 
 
-def test_a_removed_server_can_join_again() -> None:
+def test_removed_server_can_join_again() -> None:
     world = started_world()
     name = follower(world)
     leaving = world.leave(name)
@@ -66,7 +66,7 @@ def test_a_removed_server_can_join_again() -> None:
     assert world.run_until(lambda: set(world.members(name).values()) == {"alive"}, SOON_S)
 
 
-def test_a_server_without_its_data_takes_the_place_at_its_address() -> None:
+def test_wiped_server_replaces_member_at_same_address() -> None:
     world = started_world()
     name = follower(world)
     world.crash(name)
@@ -78,14 +78,14 @@ def test_a_server_without_its_data_takes_the_place_at_its_address() -> None:
     assert world.ids[name] not in config.members()
 
 
-def test_the_last_voter_keeps_its_place() -> None:
+def test_join_cannot_replace_last_voter() -> None:
     world = World(1, seed=0, raft_protocol=3)
     elected(world)
     outcome = world.ask("n1", Join(UUID, world.hosts["n1"].info.address))
     assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
 
 
-def test_a_join_without_a_leader_fails() -> None:
+def test_join_without_a_leader_fails() -> None:
     world = started_world()
     world.add("n4")
     world.partition([["n1"], ["n2"], ["n3"]])
@@ -98,7 +98,7 @@ def test_a_join_without_a_leader_fails() -> None:
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_servers_join_leave_and_move_in_a_bad_network(seed: int) -> None:
+def test_servers_join_leave_and_move_under_faults(seed: int) -> None:
     """All invariants are checked; afterwards all members agree and accept writes."""
     world = World(3, seed=seed, raft_protocol=3)
     elected(world)
@@ -122,7 +122,7 @@ def test_servers_join_leave_and_move_in_a_bad_network(seed: int) -> None:
     assert world.ask("n2", put("a", "b")).kind == OK
 
 
-def test_a_removed_server_without_its_data_joins_as_a_new_one() -> None:
+def test_removed_and_wiped_server_joins_as_new_member() -> None:
     """It starts with the initial configuration, in which it's a voter, but it has none of the cluster's history."""
     world = started_world(autopilot=True)
     name = follower(world)
@@ -135,7 +135,7 @@ def test_a_removed_server_without_its_data_joins_as_a_new_one() -> None:
     assert world.run_until(lambda: world.ids[name] in leading(world).config.voters and converged(world), 40)
 
 
-def test_only_a_server_that_was_removed_while_it_was_cut_off_seeks_its_cluster() -> None:
+def test_only_server_removed_while_isolated_tries_to_rejoin() -> None:
     """A running server that an operator removed stays outside."""
     world = started_world()
     world.add("n4")

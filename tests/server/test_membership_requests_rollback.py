@@ -21,7 +21,7 @@ def cluster_of_three(seed=0):
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_a_waiting_removal_stays_blocked_while_the_healthy_follower_pauses(seed):
+def test_waiting_removal_stays_blocked_while_the_healthy_follower_pauses(seed):
     world, leader, dead, healthy = cluster_of_three(seed)
     world.crash(dead)
     world.run(3)
@@ -39,7 +39,7 @@ def test_a_waiting_removal_stays_blocked_while_the_healthy_follower_pauses(seed)
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_an_isolated_leader_does_not_resign_with_a_configuration_that_needs_a_lost_disk(seed):
+def test_isolated_leader_does_not_resign_with_a_configuration_that_needs_a_lost_disk(seed):
     world, leader, wiped, healthy = cluster_of_three(seed)
     removal = start_change(world, leader, RemovePeer(id=world.ids[healthy]))
     world.wipe(wiped)
@@ -57,12 +57,12 @@ def test_an_isolated_leader_does_not_resign_with_a_configuration_that_needs_a_lo
 
 @pytest.mark.parametrize("situation", [stall_during_a_removal, transfer_during_a_removal])
 @pytest.mark.parametrize("seed", range(3))
-def test_a_leader_rolls_its_change_back_before_it_gives_up_leadership(situation, seed):
+def test_leader_rolls_its_change_back_before_it_gives_up_leadership(situation, seed):
     situation(seed)  # raises InvariantViolated if the cluster ends up without a leader
 
 
 @pytest.mark.parametrize("forwarded", [False, True])
-def test_the_response_to_a_rolled_back_removal_names_the_missing_voter(forwarded):
+def test_rolled_back_removal_reports_missing_voter(forwarded):
     world, leader, dead, healthy = cluster_of_three()
     raft = world.hosts[leader].node.raft
     removal = world.submit(healthy if forwarded else leader, RemovePeer(id=world.ids[healthy]))
@@ -78,7 +78,7 @@ def test_the_response_to_a_rolled_back_removal_names_the_missing_voter(forwarded
     assert sorted(members(world)) == ["n1", "n2", "n3"]
 
 
-def test_a_repeated_removal_is_not_answered_from_a_configuration_that_is_then_rolled_back():
+def test_repeated_removal_ignores_configuration_that_is_rolled_back():
     world, leader, dead, healthy = cluster_of_three()
     start_change(world, leader, RemovePeer(id=world.ids[healthy]))
     world.crash(dead)

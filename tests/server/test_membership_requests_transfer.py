@@ -60,7 +60,7 @@ NAMED = [TransferLeadership(id="b"), TransferLeadership(address="b"), TransferLe
 
 
 @pytest.mark.parametrize("request_", NAMED)
-def test_it_is_ok_when_leadership_was_given_up(request_: TransferLeadership) -> None:
+def test_transfer_succeeds_when_leader_steps_down(request_: TransferLeadership) -> None:
     station = leader_of_three()
     acknowledge(station, by="c")
     station.wait(0.1)
@@ -75,7 +75,7 @@ def test_it_is_ok_when_leadership_was_given_up(request_: TransferLeadership) -> 
 
 
 @pytest.mark.parametrize("request_", [TransferLeadership(id="a"), TransferLeadership(address="a")])
-def test_to_the_leader_itself_is_nothing_to_do(request_: TransferLeadership) -> None:
+def test_transfer_to_self_is_noop(request_: TransferLeadership) -> None:
     station = leader_of_three()
     assert station.ask(request_) == [transferred_to("a")]
     assert (station.took(TimeoutNow), station.node.raft.transfer_target) == ([], None)
@@ -88,7 +88,7 @@ NON_MEMBERS = [
 
 
 @pytest.mark.parametrize(("request_", "wanted"), NON_MEMBERS)
-def test_a_server_that_is_no_member_is_not_found(request_: TransferLeadership, wanted: dict[str, str]) -> None:
+def test_transfer_to_non_member_is_refused(request_: TransferLeadership, wanted: dict[str, str]) -> None:
     assert leader_of_three().ask(request_) == [Outcome(REFUSED, reason=NOT_FOUND, detail=wanted)]
 
 
@@ -101,20 +101,20 @@ def leader_of(config: Config) -> Station:
     return station
 
 
-def test_a_non_voter_cannot_lead() -> None:
+def test_transfer_to_non_voter_is_refused() -> None:
     station = leader_of(simple(of("a"), [Change(LEARNER, "d", "host:4")]))
     assert station.ask(TransferLeadership(id="d")) == [Outcome(REFUSED, reason=NOT_A_VOTER, detail="d")]
     assert station.ask(TransferLeadership(address="host:4")) == [Outcome(REFUSED, reason=NOT_A_VOTER, detail="d")]
 
 
-def test_a_single_server_cannot_transfer_leadership() -> None:
+def test_single_server_cannot_transfer_leadership() -> None:
     station = leader_of(of("a"))
     assert station.ask(TransferLeadership()) == [
         Outcome(REFUSED, reason=NOT_A_VOTER, detail="there are no other voters")
     ]
 
 
-def test_the_answer_names_ids_and_addresses() -> None:
+def test_transfer_result_includes_ids_and_addresses() -> None:
     config = initial([Server("one", "host:1"), Server("a", "host:2")])
     station = Station("a", config)
     station.node.raft.lead(0.0)
@@ -125,7 +125,7 @@ def test_the_answer_names_ids_and_addresses() -> None:
 # outcomes
 
 
-def test_one_at_a_time() -> None:
+def test_concurrent_transfer_is_refused() -> None:
     station = leader_of_three()
     first = station.ask(TransferLeadership(id="b"))
     for request in (TransferLeadership(id="b"), TransferLeadership(id="c"), TransferLeadership()):
@@ -134,7 +134,7 @@ def test_one_at_a_time() -> None:
     assert first == [transferred_to("b")]
 
 
-def test_not_taken_within_an_election_timeout_it_is_given_up_and_may_be_tried_again() -> None:
+def test_transfer_times_out_and_can_be_retried() -> None:
     station = leader_of_three()
     outcomes = station.ask(TransferLeadership(id="b"))
     silent(station, 0.9)
@@ -147,7 +147,7 @@ def test_not_taken_within_an_election_timeout_it_is_given_up_and_may_be_tried_ag
     assert len(outcomes) == 1
 
 
-def test_to_a_server_that_does_not_catch_up_it_is_refused() -> None:
+def test_transfer_to_lagging_server_is_refused() -> None:
     """It gets no TimeoutNow, so it cannot take over later."""
     station = leader_of_three()
     station.ask(Command(b"b lacks this"))
@@ -158,7 +158,7 @@ def test_to_a_server_that_does_not_catch_up_it_is_refused() -> None:
 
 
 @pytest.mark.parametrize(("told", "kind"), [(True, UNKNOWN), (False, REFUSED)])
-def test_a_leader_that_resigns_meanwhile_has_not_handed_over(told: bool, kind: str) -> None:
+def test_quorum_loss_during_transfer_is_not_success(told: bool, kind: str) -> None:
     """Without a quorum it resigns in its own term, and there may be no other leader at all."""
     station = leader_of_three()
     if not told:
@@ -170,7 +170,7 @@ def test_a_leader_that_resigns_meanwhile_has_not_handed_over(told: bool, kind: s
 
 
 @pytest.mark.parametrize("how", ["stopped", "out of time"])
-def test_an_interrupted_transfer_is_unknown(how: str) -> None:
+def test_interrupted_transfer_is_unknown(how: str) -> None:
     """After `refused`, an operator would rely on the old leader, although the target may have taken over."""
     station = leader_of_three(request_timeout_s=0.5)
     outcomes = station.ask(TransferLeadership(id="b"))
@@ -183,7 +183,7 @@ def test_an_interrupted_transfer_is_unknown(how: str) -> None:
     assert len(outcomes) == 1
 
 
-def test_asked_of_a_follower_it_is_done_by_the_leader() -> None:
+def test_follower_forwards_transfer() -> None:
     station = follower_of_b()
     outcomes = station.ask(TransferLeadership(id="c"))
     (relay,) = station.took(Relay)
@@ -198,7 +198,7 @@ def test_asked_of_a_follower_it_is_done_by_the_leader() -> None:
 # followers
 
 
-def test_commands_wait_and_are_done_by_the_next_leader() -> None:
+def test_queued_commands_are_forwarded_after_transfer() -> None:
     station = leader_of_three()
     station.ask(TransferLeadership(id="b"))
     outcomes = station.ask(Command(b"x"), Command(b"y"))
@@ -214,7 +214,7 @@ def test_commands_wait_and_are_done_by_the_next_leader() -> None:
     assert outcomes == [Outcome(OK, 7, forwarded=True)] * 2
 
 
-def test_commands_wait_and_are_done_here_if_the_transfer_fails() -> None:
+def test_queued_commands_run_locally_after_failed_transfer() -> None:
     station = leader_of_three()
     station.ask(TransferLeadership(id="b"))
     outcomes = station.ask(Command(b"x"))
@@ -225,7 +225,7 @@ def test_commands_wait_and_are_done_here_if_the_transfer_fails() -> None:
     assert station.machine.commands == [b"x"]
 
 
-def test_a_forwarded_command_that_waits_is_returned_to_the_follower() -> None:
+def test_forwarded_command_that_waits_is_returned_to_the_follower() -> None:
     station = leader_of_three()
     station.ask(TransferLeadership(id="b"))
     station.receive(Relay("c", "a", 9, Command(b"x")))
@@ -236,7 +236,7 @@ def test_a_forwarded_command_that_waits_is_returned_to_the_follower() -> None:
     assert (reply.dst, reply.id, reply.outcome.reason) == ("c", 9, "not leader")
 
 
-def test_reads_go_on() -> None:
+def test_reads_continue_during_transfer() -> None:
     station = leader_of_three()
     station.ask(TransferLeadership(id="b"))
     outcomes = station.ask(ALL)
@@ -244,7 +244,7 @@ def test_reads_go_on() -> None:
     assert outcomes == [Outcome(OK, ())]
 
 
-def test_a_change_of_members_waits_for_the_end_of_it() -> None:
+def test_membership_change_waits_for_transfer() -> None:
     station = leader_of_three(settings=Settings(check_quorum=False))
     station.ask(TransferLeadership(id="b"))
     outcomes = station.ask(RemovePeer(id="b"), ChangeMembership(((LEARNER, "d", "host:4"),)))
@@ -257,7 +257,7 @@ def test_a_change_of_members_waits_for_the_end_of_it() -> None:
     assert station.node.raft.config.members() == ("a", "c", "d")
 
 
-def test_a_stop_answers_every_request() -> None:
+def test_stop_refuses_commands_queued_behind_transfer() -> None:
     station = leader_of_three()
     station.ask(TransferLeadership(id="b"))
     outcomes = station.ask(Command(b"x"))
@@ -268,7 +268,7 @@ def test_a_stop_answers_every_request() -> None:
 # servers together
 
 
-def test_in_a_cluster_no_command_is_lost_or_done_twice() -> None:
+def test_commands_apply_exactly_once_across_transfers() -> None:
     world = World("a", "b", "c")
     leader = world.leader()
     outcomes: list[Outcome] = []
@@ -288,7 +288,7 @@ def test_in_a_cluster_no_command_is_lost_or_done_twice() -> None:
 # a link that is refused
 
 
-def test_a_refused_link_reaches_the_core() -> None:
+def test_refused_connection_to_leader_triggers_fast_failover() -> None:
     station = follower_of_b()
     far = station.deadline
     station.node.link_refused("c")
@@ -301,7 +301,7 @@ def test_a_refused_link_reaches_the_core() -> None:
     assert station.deadline <= station.clock.time + station.settings.failover_delay_max_s
 
 
-def test_requests_under_way_to_a_leader_that_is_gone_are_not_refused_for_that() -> None:
+def test_leader_exit_does_not_refuse_in_flight_requests() -> None:
     """The command may have taken effect; the read is sent again."""
     station = follower_of_b()
     command, query = station.ask(Command(b"x")), station.ask(ALL)

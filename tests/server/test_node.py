@@ -24,7 +24,7 @@ from tests.server.harness import (
 )
 
 
-def test_promises_leave_after_their_write_and_in_order() -> None:
+def test_replies_are_sent_in_order_after_sync() -> None:
     """Otherwise, power loss could erase an entry that the server has acknowledged."""
     station = follower_of_b()
     station.receive(Append(1, "b", "a", 1, 0, [Entry(1, 0)], 0, 1))
@@ -39,7 +39,7 @@ def test_promises_leave_after_their_write_and_in_order() -> None:
     assert [reply.index for reply in station.took(AppendReply)] == [3]  # nothing to wait for
 
 
-def test_one_report_of_the_disk_stands_for_all_writes_before_it() -> None:
+def test_sync_covers_all_earlier_writes() -> None:
     station = follower_of_b()
     station.receive(Append(1, "b", "a", 1, 0, [Entry(1, 0)], 0, 1))
     station.receive(Append(1, "b", "a", 2, 1, [Entry(1, 0)], 0, 2))
@@ -47,7 +47,7 @@ def test_one_report_of_the_disk_stands_for_all_writes_before_it() -> None:
     assert [reply.index for reply in station.took(AppendReply)] == [2, 3]
 
 
-def test_a_vote_waits_for_the_disk_too() -> None:
+def test_vote_reply_waits_for_sync() -> None:
     station = Station("a", of("a", "b", "c"))
     station.receive(Vote(3, "b", "a", 5, 2))
     assert station.sent == []
@@ -55,7 +55,7 @@ def test_a_vote_waits_for_the_disk_too() -> None:
     assert [reply.granted for reply in station.took(VoteReply)] == [True]
 
 
-def test_a_group_of_inputs_is_one_drain() -> None:
+def test_requests_in_one_turn_are_batched_and_sent_before_sync() -> None:
     """Three requests share one write and one append per follower. The appends don't wait for the leader's disk."""
     station = leader_of_three()
     station.ask(Command(b"1"), Command(b"2"), Command(b"3"))
@@ -64,7 +64,7 @@ def test_a_group_of_inputs_is_one_drain() -> None:
     assert [(append.dst, len(append.entries)) for append in appends] == [("b", 3), ("c", 3)]
 
 
-def test_the_timer_is_set_for_the_earliest_deadline() -> None:
+def test_timer_is_set_for_the_earliest_deadline() -> None:
     station = follower_of_b()
     assert station.deadline == station.node.raft.deadline
     station = Station("a", of("a"), settings=station.settings)
@@ -73,7 +73,7 @@ def test_the_timer_is_set_for_the_earliest_deadline() -> None:
     assert station.deadline == min(station.node.raft.deadline, 5.0)
 
 
-def test_a_single_server_comes_to_lead_and_applies_after_its_disk() -> None:
+def test_single_server_elects_itself_and_applies_after_sync() -> None:
     station = Station("a", of("a"))
     station.wait(1.0)
     station.sync()
@@ -86,7 +86,7 @@ def test_a_single_server_comes_to_lead_and_applies_after_its_disk() -> None:
     assert station.machine.commands == [b"x"]
 
 
-def test_a_long_log_is_applied_in_parts_and_answers_wait_for_theirs() -> None:
+def test_long_log_is_applied_in_batches() -> None:
     station = leader_of_three(apply_batch_entries=2)
     outcomes = station.ask(*[Command(b"%d" % number) for number in range(5)], ALL)
     station.sync()
@@ -104,7 +104,7 @@ def test_a_long_log_is_applied_in_parts_and_answers_wait_for_theirs() -> None:
 # links
 
 
-def test_links_go_to_the_members_of_the_configuration_in_force() -> None:
+def test_links_follow_latest_configuration() -> None:
     station = follower_of_b()
     assert station.peers == {"b": "b", "c": "c"}
     four = simple(of("a", "b", "c"), [Change(LEARNER, "d", "host:4")])
@@ -112,7 +112,7 @@ def test_links_go_to_the_members_of_the_configuration_in_force() -> None:
     assert station.peers == {"b": "b", "c": "c", "d": "host:4"}
 
 
-def test_a_server_being_removed_keeps_its_link_until_it_was_told() -> None:
+def test_removed_server_keeps_link_until_notified() -> None:
     """Otherwise, the server would never learn of its removal, and would keep starting elections."""
     station = leader_of_three()
     begin_change(station, RemovePeer(id="c"))
@@ -127,7 +127,7 @@ def test_a_server_being_removed_keeps_its_link_until_it_was_told() -> None:
     assert station.used.index("Append") < station.used.index("set_peers")
 
 
-def test_a_leader_that_is_deposed_lets_a_leaving_server_go() -> None:
+def test_deposed_leader_drops_link_to_removed_server() -> None:
     station = leader_of_three()
     begin_change(station, RemovePeer(id="c"))
     depose(station)
@@ -137,7 +137,7 @@ def test_a_leader_that_is_deposed_lets_a_leaving_server_go() -> None:
 # events and status
 
 
-def test_the_observer_gets_all_events_in_order() -> None:
+def test_observer_gets_all_events_in_order() -> None:
     station = leader_of_three()
     station.told.clear()
     station.ask(Command(b"x"))
@@ -147,14 +147,14 @@ def test_the_observer_gets_all_events_in_order() -> None:
     assert [message.dst for kind, message in station.told if kind == SEND] == ["b", "c"]
 
 
-def test_the_observer_is_told_of_the_start() -> None:
+def test_observer_receives_startup_events() -> None:
     station = Station("a", of("a", "b"))
     assert [kind for kind, _ in station.told] == [CONFIGURATION]
     station.wait(1.0)
     assert ROLE in [kind for kind, _ in station.told]
 
 
-def test_status_has_the_state_of_the_server() -> None:
+def test_status_reports_server_state() -> None:
     station = leader_of_three()
     station.ask(Command(b"x"))
     status = station.node.view.status()
@@ -177,7 +177,7 @@ def test_status_has_the_state_of_the_server() -> None:
     assert Station("z", of("a", "z")).node.view.status()["last_contact_s"] is None
 
 
-def test_the_servers_seen_are_bounded() -> None:
+def test_seen_peer_table_is_bounded() -> None:
     station = follower_of_b()
     for number in range(MAX_SEEN + 10):
         station.node.peer_seen(PeerInfo(f"x{number}", "x", f"host:{number}", 3))

@@ -91,7 +91,7 @@ def test_only_the_last_step_replaces_the_state() -> None:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_a_duplicate_part_counts_once() -> None:
+def test_duplicate_part_counts_once() -> None:
     servers = RestoringMachine()
     begin, one, two, last = all_steps([b"abcdef"], 11)
     assert [servers.apply(step) for step in (begin, one, one, two, one, two, last)] == [""] * 7
@@ -99,7 +99,7 @@ def test_a_duplicate_part_counts_once() -> None:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_nothing_happens_if_a_part_is_missing() -> None:
+def test_restore_with_missing_part_is_refused() -> None:
     begin, one, two, last = all_steps([b"abcdef"], 11)
     for order in ((begin, two), (begin, one, last), (begin, last)):
         servers = RestoringMachine()
@@ -110,7 +110,7 @@ def test_nothing_happens_if_a_part_is_missing() -> None:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_a_later_restore_supersedes_an_unfinished_one() -> None:
+def test_later_restore_supersedes_an_unfinished_one() -> None:
     servers = RestoringMachine()
     begin, one, _, last = all_steps([b"abcdef"], 11)
     servers.apply(begin)
@@ -122,11 +122,11 @@ def test_a_later_restore_supersedes_an_unfinished_one() -> None:
     assert servers.machine.commands == [b"new"]
 
 
-def test_a_step_without_a_begin_step() -> None:
+def test_step_without_begin_is_refused() -> None:
     assert RestoringMachine().apply(all_steps([b"abc"], 11)[1]) == SUPERSEDED
 
 
-def test_an_invalid_state_changes_nothing() -> None:
+def test_invalid_state_changes_nothing() -> None:
     servers = RestoringMachine()
     assert [servers.apply(step) for step in all_steps([b"corrupt"], 11)] == [
         "",
@@ -138,7 +138,7 @@ def test_an_invalid_state_changes_nothing() -> None:
 
 
 @pytest.mark.parametrize("data", [b"", b"\x07", b"\1", b"\1\0\0", b"\2", b"\xff" * 40])
-def test_a_malformed_step_changes_nothing(data: bytes) -> None:
+def test_malformed_step_changes_nothing(data: bytes) -> None:
     """A peer can put arbitrary bytes in the log, and they get applied."""
     servers = RestoringMachine()
     assert servers.apply(data) == SUPERSEDED
@@ -147,7 +147,7 @@ def test_a_malformed_step_changes_nothing(data: bytes) -> None:
     assert servers.machine.commands == [b"old"]
 
 
-def test_the_size_of_a_restore_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_restore_size_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(operator_restore, "PART_BYTES", 4)
     monkeypatch.setattr(operator_restore, "MAX_BYTES", 8)
     at_limit = RestoringMachine()
@@ -158,7 +158,7 @@ def test_the_size_of_a_restore_is_bounded(monkeypatch: pytest.MonkeyPatch) -> No
     assert not servers.staging.in_progress(servers.index)
 
 
-def test_the_length_of_a_restore_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_restore_entry_count_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(operator_restore, "MAX_ENTRIES", 5)
     begin, one, last = all_steps([b"abc"], 11)
     for end, refusal in ((15, ""), (16, SUPERSEDED)):
@@ -172,7 +172,7 @@ def test_the_length_of_a_restore_is_bounded(monkeypatch: pytest.MonkeyPatch) -> 
 # making the steps
 
 
-def test_the_outcome_reports_the_entry_index() -> None:
+def test_outcome_reports_the_entry_index() -> None:
     outcome, sent = drive([b"abc"], lambda step: taken(30 if step.data[0] == END else 20))
     assert outcome == Outcome(OK, {"index": 30})
     assert len(sent) == 3
@@ -200,7 +200,7 @@ FAILURES = [  # outcomes of the steps -> outcome of the restore
 
 
 @pytest.mark.parametrize(("answers", "expected"), FAILURES)
-def test_a_restore_without_its_last_step_has_no_effect(answers: list[Outcome], expected: Outcome) -> None:
+def test_restore_without_its_last_step_has_no_effect(answers: list[Outcome], expected: Outcome) -> None:
     coming = iter(answers)
     outcome, _ = drive([b"abc"], lambda _: next(coming))
     assert outcome == expected
@@ -226,7 +226,7 @@ def ask(station: Station, *requests: Command | RestoreStep) -> list[Outcome]:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_a_server_completes_the_steps_and_then_serves_the_new_state() -> None:
+def test_server_completes_the_steps_and_then_serves_the_new_state() -> None:
     station = alone()
     ask(station, Command(b"old"))
     outcome, sent = drive([b"a|b|cd"], lambda step: ask(station, step)[0])
@@ -238,7 +238,7 @@ def test_a_server_completes_the_steps_and_then_serves_the_new_state() -> None:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_the_new_state_loads_one_slice_per_turn_while_the_old_state_is_served() -> None:
+def test_new_state_loads_one_slice_per_turn_while_the_old_state_is_served() -> None:
     station = alone()
     ask(station, Command(b"old"))
     *before, last = all_steps([b"a|b|cd"], station.node.raft.log.last_index + 1)
@@ -286,7 +286,7 @@ def test_snapshots_wait_for_the_restore_and_follow_it_immediately() -> None:
 
 
 @pytest.mark.usefixtures("small_parts")
-def test_a_restore_resumes_from_the_log_after_a_restart() -> None:
+def test_restore_resumes_from_the_log_after_a_restart() -> None:
     station = alone()
     *before, last = all_steps([b"abcdef"], station.node.raft.log.last_index + 2)
     ask(station, RestoreStep(b"junk"), *map(RestoreStep, before))

@@ -79,7 +79,7 @@ def step_kind(restoring: PendingOutcome) -> int:
 
 
 @pytest.mark.parametrize("asked", ["the leader", "a follower"])
-def test_all_servers_have_the_state_that_was_restored(asked: str) -> None:
+def test_restore_reaches_all_servers(asked: str) -> None:
     world = World(3, seed=3)
     leader = elected(world)
     for path in ("k1", "gone"):
@@ -97,7 +97,7 @@ def test_all_servers_have_the_state_that_was_restored(asked: str) -> None:
     settle(world)
 
 
-def test_a_snapshot_of_any_server_can_be_restored_in_another_cluster() -> None:
+def test_snapshot_of_any_server_can_be_restored_in_another_cluster() -> None:
     world = World(3, seed=8)
     leader = elected(world)
     assert world.ask(leader, put("k1", "mine")).kind == OK
@@ -121,7 +121,7 @@ def test_every_variable_gets_the_index_of_the_restore() -> None:
     assert world.ask(elected(world), put("k1", "later")).value["index"] > index
 
 
-def test_blocking_queries_wake() -> None:
+def test_restore_wakes_blocking_queries() -> None:
     world = World(3, seed=5)
     leader = elected(world)
     before = world.ask(leader, put("k1", "before")).value["index"]
@@ -134,7 +134,7 @@ def test_blocking_queries_wake() -> None:
     assert [each.outcome and each.outcome.value["index"] for each in waiting] == [restoring.outcome.value["index"]] * 2
 
 
-def test_sessions_end() -> None:
+def test_restore_invalidates_sessions() -> None:
     """No server could know whether the restored state has already applied a command that is sent again."""
     world = World(3, seed=6)
     leader = elected(world)
@@ -146,7 +146,7 @@ def test_sessions_end() -> None:
     assert "mine" not in values(world)
 
 
-def test_an_invalid_state_changes_nothing_and_stops_no_server() -> None:
+def test_invalid_state_changes_nothing_and_stops_no_server() -> None:
     world = World(3, seed=7)
     leader = elected(world)
     assert world.ask(leader, put("k1", "before")).kind == OK
@@ -160,7 +160,7 @@ def test_an_invalid_state_changes_nothing_and_stops_no_server() -> None:
     assert values(world) == {"k1": "before"}
 
 
-def test_a_new_server_gets_the_restored_state_by_snapshot() -> None:
+def test_new_server_gets_the_restored_state_by_snapshot() -> None:
     world = World(3, seed=8, node_settings=NodeSettings(snapshot_threshold_entries=10, trailing_entries=5))
     restoring = world.restore(elected(world), archive())
     assert finish(world, restoring) == OK
@@ -173,7 +173,7 @@ def test_a_new_server_gets_the_restored_state_by_snapshot() -> None:
 
 
 @pytest.mark.parametrize("crash", [0, 3, 20])
-def test_a_new_leader_continues_a_restore(crash: int) -> None:
+def test_new_leader_continues_a_restore(crash: int) -> None:
     world = World(3, seed=9)
     leader = elected(world)
     name = next(other for other in world.names if other != leader)
@@ -186,7 +186,7 @@ def test_a_new_leader_continues_a_restore(crash: int) -> None:
     assert len(values(world)) == KEYS
 
 
-def test_a_crash_of_the_requested_server_cancels_the_restore() -> None:
+def test_crash_of_coordinating_server_cancels_restore() -> None:
     world = World(3, seed=10)
     leader = elected(world)
     assert world.ask(leader, put("k1", "before")).kind == OK
@@ -203,7 +203,7 @@ def test_a_crash_of_the_requested_server_cancels_the_restore() -> None:
 
 
 @pytest.mark.parametrize("lost", ["request", "response"])
-def test_a_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
+def test_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
     world = World(3, seed=11)
     leader = elected(world)
     assert world.ask(leader, put("k1", "before")).kind == OK
@@ -219,7 +219,7 @@ def test_a_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
     assert (values(world)["k1"] == "before") is (lost == "request")
 
 
-def test_storms() -> None:
+def test_restore_is_atomic_under_random_faults() -> None:
     """Under random faults, a restore takes effect completely or not at all, and its outcome is accurate."""
     state = archive()
     assert {restore_under_faults(seed, state) for seed in range(25)} == {OK, REFUSED, UNKNOWN}

@@ -10,7 +10,7 @@ def cannot_lead(cluster: Cluster, leader: str) -> dict[str, str]:
     return reasons(cluster.hosts[leader].raft, cluster.time.now)["cannot_lead"]
 
 
-def test_a_server_that_crashed_before_this_leader_was_elected() -> None:
+def test_cannot_lead_reason_for_server_that_never_responded() -> None:
     """The leader doesn't know the server's log, so the reason doesn't mention it."""
     cluster = Cluster(*"abc")
     cluster.down = {"c"}
@@ -19,7 +19,7 @@ def test_a_server_that_crashed_before_this_leader_was_elected() -> None:
     assert cannot_lead(cluster, "a") == {"c": "it hasn't responded to this leader yet"}
 
 
-def test_a_lagging_server() -> None:
+def test_cannot_lead_reason_for_lagging_server() -> None:
     cluster = Cluster(*"abc")
     leader = cluster.elect("a")
     cluster.run()

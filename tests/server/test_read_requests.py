@@ -50,7 +50,7 @@ def feed(station: Station, commit: int) -> None:
     station.sync()
 
 
-def test_the_response_waits_until_the_read_index_is_applied() -> None:
+def test_response_waits_until_the_read_index_is_applied() -> None:
     station = follower_of_b()
     outcomes = station.ask(ALL)
     (relay,) = station.took(Relay)
@@ -74,7 +74,7 @@ def test_queries_in_one_turn_share_a_read_index_and_later_ones_request_another()
     assert later == [Outcome(OK, ())]
 
 
-def test_an_invalid_query_is_refused_by_the_server_that_received_it() -> None:
+def test_invalid_query_is_refused_by_the_server_that_received_it() -> None:
     station = follower_of_b()
     outcomes = station.ask(Query(("bad",)))
     (relay,) = station.took(Relay)
@@ -82,7 +82,7 @@ def test_an_invalid_query_is_refused_by_the_server_that_received_it() -> None:
     assert outcomes == [Outcome(REFUSED, reason=INVALID, detail="a bad query")]
 
 
-def test_one_timed_out_read_does_not_affect_the_others() -> None:
+def test_batched_reads_are_retried_together_after_leader_change() -> None:
     station = follower_of_b(max_query_wait_s=1.0)
     outcomes = station.ask(ALL, ALL)
     station.receive(Append(2, "c", "a", 1, 0, [], 0, 0))  # another leader: both ask again
@@ -94,7 +94,7 @@ def test_one_timed_out_read_does_not_affect_the_others() -> None:
     assert len(outcomes) == 2
 
 
-def test_a_read_that_timed_out_never_reaches_the_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_read_that_timed_out_never_reaches_the_machine(monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise, a blocking query that has already timed out would start waiting without a client."""
     station = follower_of_b()
     outcomes = station.ask(ALL)
@@ -110,7 +110,7 @@ def test_a_read_that_timed_out_never_reaches_the_machine(monkeypatch: pytest.Mon
     assert asked == []
 
 
-def test_a_read_that_was_confirmed_survives_a_change_of_leader() -> None:
+def test_confirmed_read_survives_leader_change() -> None:
     station = follower_of_b()
     outcomes = station.ask(ALL)
     (relay,) = station.took(Relay)
@@ -121,7 +121,7 @@ def test_a_read_that_was_confirmed_survives_a_change_of_leader() -> None:
     assert station.took(Relay) == []
 
 
-def test_the_leader_returns_an_index_once_a_quorum_has_confirmed_it() -> None:
+def test_leader_returns_an_index_once_a_quorum_has_confirmed_it() -> None:
     station = leader_of_three()
     (put,) = (station.ask(Command(b"x")),)
     station.receive(Relay("b", "a", 70, ReadIndex()))
@@ -143,7 +143,7 @@ def taken(outcome: Outcome) -> tuple[SnapshotMeta, bytes]:
     return outcome.value.meta, b"".join(outcome.value.parts)
 
 
-def test_the_leader_returns_its_state_with_index_and_term() -> None:
+def test_leader_returns_its_state_with_index_and_term() -> None:
     station = alone()
     ask(station, Command(b"one"), Command(set_command(AutopilotConfig(min_quorum=3), None)))
     [outcome] = station.ask(ReadState())
@@ -164,7 +164,7 @@ def test_entries_applied_later_are_not_in_the_state() -> None:
     assert b"two" not in taken(outcome)[1]
 
 
-def test_a_follower_without_a_leader_returns_only_a_stale_state() -> None:
+def test_follower_without_a_leader_returns_only_a_stale_state() -> None:
     station = follower_of_b()
     station.receive(Append(1, "b", "a", 1, 0, [Entry(1, COMMAND, b"x")], 2, 0))
     station.node.link_lost("b")
@@ -177,7 +177,7 @@ def test_a_follower_without_a_leader_returns_only_a_stale_state() -> None:
     assert outcomes == [Outcome(REFUSED, reason=NO_LEADER)]
 
 
-def test_a_server_that_has_just_started_waits_for_its_own_snapshot() -> None:
+def test_server_that_has_just_started_waits_for_its_own_snapshot() -> None:
     station = alone(snapshot_threshold_entries=5, trailing_entries=0)
     ask(station, Command(b"one"), Command(b"two"), Command(b"three"))
     saved = station.save()
@@ -193,7 +193,7 @@ def test_a_server_that_has_just_started_waits_for_its_own_snapshot() -> None:
     assert state == b"one|two|three"
 
 
-def test_a_lagging_server_waits_for_the_configuration_of_its_state() -> None:
+def test_lagging_server_waits_for_the_configuration_of_its_state() -> None:
     """A saved state whose configuration is later than its index would be unreadable."""
     station = follower_of_b(apply_batch_entries=1)
     config = simple(of("a", "b", "c"), [Change(LEARNER, "d", "host:4")])
@@ -254,7 +254,7 @@ class Client:
 
 
 @pytest.mark.parametrize("leads", [True, False])
-def test_a_disconnected_client_frees_its_slot_immediately(leads: bool) -> None:
+def test_disconnected_client_frees_its_slot_immediately(leads: bool) -> None:
     world = World(3, seed=1, node_settings=NodeSettings(max_blocking_queries=1))
     leader = elected(world)
     name = leader if leads else next(name for name in world.names if name != leader)

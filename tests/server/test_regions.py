@@ -9,7 +9,7 @@ def server(region: str, number: int = 1) -> RegionServer:
     return RegionServer(region, f"{region}:{number}", f"http://{region}:{number}")
 
 
-def test_a_server_of_another_region_is_known_until_it_is_silent() -> None:
+def test_remote_server_expires_without_contact() -> None:
     regions = Regions(server("a"))
     assert regions.merge([server("a", 2)], 0)
     assert not regions.merge([server("b")], 0)
@@ -19,7 +19,7 @@ def test_a_server_of_another_region_is_known_until_it_is_silent() -> None:
     assert regions.addresses(FORGET_S + 1) == []
 
 
-def test_the_word_of_others_does_not_keep_a_server_alive() -> None:
+def test_gossip_does_not_keep_server_alive() -> None:
     regions = Regions(server("a"))
     for now in (0, 10, 20):
         assert regions.merge([server("a", 2), server("b"), server("a", 3)], now)
@@ -29,7 +29,7 @@ def test_the_word_of_others_does_not_keep_a_server_alive() -> None:
     assert regions.alive(20) == [server("b")]
 
 
-def test_older_versions_know_no_regions_and_the_memory_is_limited() -> None:
+def test_empty_region_list_is_accepted_and_table_is_bounded() -> None:
     regions = Regions(server("a"))
     assert regions.merge([], 0)
     for number in range(2 * MAX_SERVERS):
@@ -37,7 +37,7 @@ def test_older_versions_know_no_regions_and_the_memory_is_limited() -> None:
     assert len(regions.alive(0)) == MAX_SERVERS
 
 
-def test_a_server_that_changed_its_region_does_not_meet_itself() -> None:
+def test_server_ignores_own_record_from_previous_region() -> None:
     """Others still know it by its address and the old region."""
     before, now = server("b"), RegionServer("c", "b:1", "http://b:1")
     regions = Regions(now)

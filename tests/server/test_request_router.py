@@ -48,7 +48,7 @@ def is_leadership_lost(outcomes: list[Outcome]) -> bool:
 # commands
 
 
-def test_a_command_is_ok_when_it_was_applied() -> None:
+def test_command_succeeds_once_applied() -> None:
     station = leader_of_three()
     outcomes = station.ask(Command(b"x"))
     station.sync()
@@ -58,14 +58,14 @@ def test_a_command_is_ok_when_it_was_applied() -> None:
     assert station.machine.commands == [b"x"]
 
 
-def test_a_proposed_command_is_unknown_after_leadership_is_lost() -> None:
+def test_proposed_command_is_unknown_after_leadership_is_lost() -> None:
     station = leader_of_three()
     outcomes = station.ask(Command(b"x"))
     depose(station)
     assert is_leadership_lost(outcomes)
 
 
-def test_a_command_whose_entry_was_replaced_is_never_ok() -> None:
+def test_command_whose_entry_was_replaced_is_never_ok() -> None:
     """Comparing only the index would return `ok` even though another command had replaced the entry."""
     station = leader_of_three()
     outcomes = station.ask(Command(b"mine"))
@@ -76,14 +76,14 @@ def test_a_command_whose_entry_was_replaced_is_never_ok() -> None:
     assert is_leadership_lost(outcomes)
 
 
-def test_a_command_that_the_next_leader_commits_in_the_same_turn_is_ok() -> None:
+def test_command_that_the_next_leader_commits_in_the_same_turn_is_ok() -> None:
     station = leader_of_three()
     outcomes = station.ask(Command(b"mine"))
     station.receive(Append(2, "b", "a", 3, 1, [Entry(2, NOOP)], 4, 1))
     assert outcomes == [Outcome(OK, (3, b"mine"))]
 
 
-def test_a_reused_index_does_not_answer_an_older_request() -> None:
+def test_reused_index_does_not_complete_older_request() -> None:
     station = leader_of_three()
     first = station.ask(Command(b"mine"))
     station.receive(Append(2, "b", "a", 2, 1, [Entry(2, COMMAND, b"theirs")], 2, 1))
@@ -93,7 +93,7 @@ def test_a_reused_index_does_not_answer_an_older_request() -> None:
     assert len(first) == 1
 
 
-def test_a_command_that_times_out_is_unknown() -> None:
+def test_command_that_times_out_is_unknown() -> None:
     station = leader_of_three(settings=Settings(check_quorum=False))
     outcomes = station.ask(Command(b"x"))
     station.sync()
@@ -109,7 +109,7 @@ def test_a_command_that_times_out_is_unknown() -> None:
 # refused immediately
 
 
-def test_a_command_unknown_to_the_machine_is_never_proposed() -> None:
+def test_command_unknown_to_the_machine_is_never_proposed() -> None:
     station = leader_of_three()
     assert station.ask(Command(b"bad")) == [Outcome(REFUSED, reason=INVALID, detail="a bad command")]
     assert station.node.raft.log.last_index == 2
@@ -131,14 +131,14 @@ def test_excess_requests_are_refused_as_busy() -> None:
     assert station.node.raft.log.last_index == 5
 
 
-def test_a_full_log_is_refused_as_busy() -> None:
+def test_full_log_is_refused_as_busy() -> None:
     station = leader_of_three(settings=Settings(max_uncommitted_bytes=4))
     station.ask(Command(b"1234"))
     assert station.ask(Command(b"5")) == [Outcome(REFUSED, reason=BUSY, detail="max_uncommitted_bytes")]
 
 
 @pytest.mark.parametrize("make", [leader_of_three, follower_of_b])
-def test_a_command_too_large_for_a_message_is_refused(make: Callable[..., Station]) -> None:
+def test_command_too_large_for_a_message_is_refused(make: Callable[..., Station]) -> None:
     """It would stay uncommitted in the leader's log forever, along with all later entries."""
     station = make(max_command_bytes=4)
     last = station.node.raft.log.last_index
@@ -158,7 +158,7 @@ def test_any_server_serves_a_stale_query_immediately() -> None:
     assert station.ask(ReadMembership(stale=True))[0].value["leader"] == ""
 
 
-def test_a_query_waits_for_a_round_and_its_read_index() -> None:
+def test_query_waits_for_a_round_and_its_read_index() -> None:
     station = leader_of_three()
     station.ask(Command(b"x"))
     station.sync()
@@ -170,7 +170,7 @@ def test_a_query_waits_for_a_round_and_its_read_index() -> None:
     assert outcomes == [Outcome(OK, (b"x",))]
 
 
-def test_a_query_on_a_new_leader_waits_for_the_first_commit_of_its_term() -> None:
+def test_query_on_a_new_leader_waits_for_the_first_commit_of_its_term() -> None:
     station = leader_of_three(ready=False)
     outcomes = station.ask(ALL)
     raft = station.node.raft
@@ -180,7 +180,7 @@ def test_a_query_on_a_new_leader_waits_for_the_first_commit_of_its_term() -> Non
     assert outcomes == [Outcome(OK, ())]
 
 
-def test_a_read_continues_under_the_next_leader() -> None:
+def test_read_continues_under_the_next_leader() -> None:
     """Reads change nothing, so a waiting read is sent to the next leader instead of being dropped."""
     station = leader_of_three(ready=False)
     outcomes = station.ask(ALL)
@@ -191,7 +191,7 @@ def test_a_read_continues_under_the_next_leader() -> None:
     assert (relay.dst, relay.request) == ("c", ReadIndex())
 
 
-def test_a_confirmed_read_does_not_need_another_leader() -> None:
+def test_confirmed_read_does_not_need_another_leader() -> None:
     """Its read index stays valid, so the read waits until this server has applied it, under any leader."""
     station = leader_of_three(ready=False)
     outcomes = station.ask(ALL)
@@ -204,7 +204,7 @@ def test_a_confirmed_read_does_not_need_another_leader() -> None:
     assert outcomes == [Outcome(OK, ())]
 
 
-def test_a_leader_that_cannot_commit_in_its_term_is_not_ready() -> None:
+def test_leader_that_cannot_commit_in_its_term_is_not_ready() -> None:
     station = leader_of_three(ready=False, settings=Settings(check_quorum=False))
     outcomes = station.ask(ALL)
     station.wait(4.9)
@@ -216,7 +216,7 @@ def test_a_leader_that_cannot_commit_in_its_term_is_not_ready() -> None:
 # without a leader
 
 
-def test_without_a_leader_a_request_waits_and_is_then_refused() -> None:
+def test_request_is_refused_after_waiting_for_leader() -> None:
     station = Station("a", of("a", "b", "c"))
     outcomes = station.ask(Command(b"x"), ALL)
     station.wait(4.9)
@@ -265,7 +265,7 @@ def test_every_server_reports_its_status() -> None:
     assert station.took(Relay) == []
 
 
-def test_a_follower_forwards_a_request_for_the_leaders_status() -> None:
+def test_follower_forwards_a_request_for_the_leaders_status() -> None:
     follower, leader = follower_of_b(), leader_of_three()
     outcomes = follower.ask(ReadStatus(leader=True))
     (relay,) = follower.took(Relay)
@@ -277,7 +277,7 @@ def test_a_follower_forwards_a_request_for_the_leaders_status() -> None:
     assert outcomes == [Outcome(OK, reply.outcome.value, forwarded=True)]
 
 
-def test_the_snapshot_policy_can_change_at_runtime() -> None:
+def test_snapshot_policy_can_change_at_runtime() -> None:
     station = leader_of_three(trailing_entries=7)
     (outcome,) = station.ask(SetCompaction(snapshot_threshold_entries=3))
     policy = {"snapshot_threshold_entries": 3, "snapshot_threshold_bytes": 64 << 20}
@@ -299,7 +299,7 @@ def test_the_snapshot_policy_can_change_at_runtime() -> None:
         (SetCompaction(trailing_entries=5, snapshot_threshold_entries=1 << 60), "snapshot_threshold_entries must be"),
     ],
 )
-def test_an_invalid_policy_changes_nothing(request_: SetCompaction, detail: str) -> None:
+def test_invalid_policy_changes_nothing(request_: SetCompaction, detail: str) -> None:
     station = leader_of_three()
     before = station.node.view.status()["compaction"]
     (outcome,) = station.ask(request_)

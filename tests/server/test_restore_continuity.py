@@ -108,7 +108,7 @@ def test_every_kind_of_index_continues_from_min_index() -> None:
     assert status["applied_index"] + status["index_offset"] == HIGH + 2
 
 
-def test_an_older_backup_does_not_lower_the_clusters_indexes() -> None:
+def test_older_backup_does_not_lower_the_clusters_indexes() -> None:
     world = World(1)
     write(world)
     backup = save(world)
@@ -118,7 +118,7 @@ def test_an_older_backup_does_not_lower_the_clusters_indexes() -> None:
     assert ask(world, get("app"))["index"] > highest
 
 
-def test_a_refused_restore_does_not_raise_the_index() -> None:
+def test_refused_restore_does_not_raise_the_index() -> None:
     world = World(1)
     backup = save(world)
     assert try_restore(world, (HIGH, [b"junk"], "")).reason == INVALID
@@ -127,13 +127,13 @@ def test_a_refused_restore_does_not_raise_the_index() -> None:
     assert write(world) < 100
 
 
-def test_an_archive_with_an_impossible_index_is_refused_before_the_first_step() -> None:
+def test_archive_with_an_impossible_index_is_refused_before_the_first_step() -> None:
     with pytest.raises(StopIteration) as end:
         next(restore_steps([], saved_index=MAX_INDEX))
     assert (end.value.value.kind, end.value.value.reason) == (REFUSED, INVALID)
 
 
-def test_the_offset_survives_restarts_and_reaches_a_lagging_server() -> None:
+def test_offset_survives_restarts_and_reaches_a_lagging_server() -> None:
     world = World(3, seed=2, node_settings=NodeSettings(snapshot_threshold_entries=10, trailing_entries=0))
     write(world)
     lagging = next(name for name in world.names if name != elected(world))
@@ -148,7 +148,7 @@ def test_the_offset_survives_restarts_and_reaches_a_lagging_server() -> None:
     settle(world)
 
 
-def test_a_bulk_replay_adds_the_offset() -> None:
+def test_bulk_replay_adds_the_offset() -> None:
     world = World(1, node_settings=NodeSettings(apply_batch_entries=2))
     restore(world, save(world), min_index=HIGH)
     world.run(1)
@@ -164,7 +164,7 @@ def test_a_bulk_replay_adds_the_offset() -> None:
 # Leases
 
 
-def test_a_lock_that_the_backup_lacks_stays_with_its_holder() -> None:
+def test_lock_acquired_after_backup_survives_restore() -> None:
     world = World(1)
     for path in ("b", "job"):
         ask(world, put(path, "saved"))
@@ -183,7 +183,7 @@ def test_a_lock_that_the_backup_lacks_stays_with_its_holder() -> None:
 
 
 @pytest.mark.parametrize("recreated", [False, True])
-def test_a_lock_that_changed_hands_since_the_backup_stays_with_its_holder(recreated: bool) -> None:
+def test_lock_that_changed_hands_since_the_backup_stays_with_its_holder(recreated: bool) -> None:
     world = World(1)
     acquire(world, "first", ttl_s=3600)
     backup = save(world)
@@ -196,7 +196,7 @@ def test_a_lock_that_changed_hands_since_the_backup_stays_with_its_holder(recrea
     assert (renew(world, "first"), renew(world, "second"), release(world, "second")) == ("locked", "ok", "ok")
 
 
-def test_a_lease_that_a_recovery_lost_is_not_cut_short() -> None:
+def test_lease_that_a_recovery_lost_is_not_cut_short() -> None:
     world = World(3, seed=2)
     ask(world, put("job", "x"))
     world.run(1)
@@ -214,7 +214,7 @@ def test_a_lease_that_a_recovery_lost_is_not_cut_short() -> None:
     assert (release(world, "new"), acquire(world, "third")) == ("locked", "locked")
 
 
-def test_an_announcement_from_another_history_survives_a_snapshot_and_a_late_command() -> None:
+def test_announcement_from_another_history_survives_a_snapshot_and_a_late_command() -> None:
     old, world = World(1), World(1, seed=1, node_settings=NodeSettings(snapshot_threshold_entries=2))
     acquire(old, "old")
     acquire(world, "new")
@@ -230,7 +230,7 @@ def test_an_announcement_from_another_history_survives_a_snapshot_and_a_late_com
 
 
 @pytest.mark.parametrize(("archived_ttl_s", "current_ttl_s"), [(60, 10), (10, 60)])
-def test_a_lock_with_a_holder_in_each_history_outlasts_both(archived_ttl_s: int, current_ttl_s: int) -> None:
+def test_lock_with_a_holder_in_each_history_outlasts_both(archived_ttl_s: int, current_ttl_s: int) -> None:
     old, rebuilt = World(1), World(1, seed=1)
     acquire(old, "old", archived_ttl_s)
     acquire(rebuilt, "new", current_ttl_s)
@@ -244,7 +244,7 @@ def test_a_lock_with_a_holder_in_each_history_outlasts_both(archived_ttl_s: int,
     assert acquire(rebuilt, "third") == "ok"
 
 
-def test_a_lock_that_has_not_changed_stays_with_its_holder() -> None:
+def test_lock_that_has_not_changed_stays_with_its_holder() -> None:
     world = World(1)
     acquire(world, "holder")
     backup = save(world)
@@ -253,7 +253,7 @@ def test_a_lock_that_has_not_changed_stays_with_its_holder() -> None:
         assert renew(world, "holder") == "ok"
 
 
-def test_a_holder_that_both_histories_know_keeps_the_longer_lease() -> None:
+def test_holder_that_both_histories_know_keeps_the_longer_lease() -> None:
     old, rebuilt = World(1), World(1, seed=1)
     acquire(old, "holder", 60)
     acquire(rebuilt, "holder", 10)
@@ -264,7 +264,7 @@ def test_a_holder_that_both_histories_know_keeps_the_longer_lease() -> None:
 # Earlier releases
 
 
-def test_an_earlier_releases_restore_is_applied_as_that_release_did() -> None:
+def test_restore_by_earlier_release_keeps_legacy_semantics() -> None:
     world = World(1, peer_protocol=8)
     write(world)
     _, state, _ = save(world)
@@ -278,7 +278,7 @@ def test_an_earlier_releases_restore_is_applied_as_that_release_did() -> None:
     assert ask(world, get("job"))["variable"] is None
 
 
-def test_an_upgraded_leader_refuses_the_steps_that_an_old_server_forwards() -> None:
+def test_upgraded_leader_refuses_the_steps_that_an_old_server_forwards() -> None:
     world = World(3, seed=3)
     backup = save(world)
     old = next(name for name in world.names if name != elected(world))
@@ -292,7 +292,7 @@ def test_an_upgraded_leader_refuses_the_steps_that_an_old_server_forwards() -> N
     assert (restoring.outcome.kind, restoring.outcome.reason) == (REFUSED, TOO_OLD)
 
 
-def test_a_dead_member_does_not_prevent_a_restore() -> None:
+def test_dead_member_does_not_prevent_a_restore() -> None:
     world = World(3, seed=2, down=["n3"])
     restore(world, save(world), min_index=HIGH)
     assert write(world) > HIGH

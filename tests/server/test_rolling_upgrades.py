@@ -34,7 +34,7 @@ def behind(outcome: Outcome, needed: int = LOCKS_SINCE) -> Iterable[str]:
     return names
 
 
-def test_a_lock_is_refused_by_every_server_until_all_are_upgraded() -> None:
+def test_lock_is_refused_by_every_server_until_all_are_upgraded() -> None:
     world = World(3, seed=1, peer_protocol=OLDEST_PROTOCOL)
     elected(world)
     for name in world.names:
@@ -47,7 +47,7 @@ def test_a_lock_is_refused_by_every_server_until_all_are_upgraded() -> None:
     settle(world)
 
 
-def test_an_unknown_server_counts_as_old() -> None:
+def test_unknown_server_is_treated_as_old() -> None:
     world = World(3, seed=2, down=["n3"], peer_protocol=PEER_PROTOCOL)
     assert behind(world.ask(elected(world), ACQUIRE)) == [world.ids["n3"]]
     world.restart("n3")
@@ -59,7 +59,7 @@ def test_an_unknown_server_counts_as_old() -> None:
     assert world.ask(elected(world), RELEASE).value["result"] == "ok"
 
 
-def test_a_lock_does_not_let_newer_commands_through() -> None:
+def test_lock_does_not_let_newer_commands_through() -> None:
     world = World(3, seed=6, peer_protocol=LOCKS_SINCE)
     restart(world, "n2", PEER_PROTOCOL)
     change = Command(if_unchanged_command(1, delete_policies_command(["p"])))
@@ -72,7 +72,7 @@ def test_a_lock_does_not_let_newer_commands_through() -> None:
     assert world.ask("n1", change).kind == OK
 
 
-def test_an_old_server_stops_at_an_entry_it_does_not_know() -> None:
+def test_old_server_stops_at_unsupported_entry() -> None:
     world = World(3, seed=3)
     leader = elected(world)
     assert world.ask(leader, ACQUIRE).kind == OK
@@ -83,7 +83,7 @@ def test_an_old_server_stops_at_an_entry_it_does_not_know() -> None:
     settle(world)
 
 
-def test_an_old_server_stops_at_a_snapshot_it_does_not_know() -> None:
+def test_old_server_stops_at_unsupported_snapshot() -> None:
     world = World(3, seed=4, node_settings=NodeSettings(snapshot_threshold_entries=5, trailing_entries=0))
     leader = elected(world)
     assert world.ask(leader, ACQUIRE).kind == OK
@@ -95,7 +95,7 @@ def test_an_old_server_stops_at_a_snapshot_it_does_not_know() -> None:
     assert world.hosts[follower].halted.startswith("the state in the snapshot requires peer protocol 7")
 
 
-def test_a_restore_is_refused_during_an_upgrade() -> None:
+def test_restore_is_refused_during_an_upgrade() -> None:
     world = World(3, seed=5)
     restart(world, "n2", OLDEST_PROTOCOL)
     handle = world.restore(elected(world), [b"whatever it is"])

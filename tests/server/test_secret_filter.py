@@ -82,7 +82,7 @@ SUBJECTS = [
 
 
 @pytest.mark.parametrize("subject", SUBJECTS, ids=lambda subject: f"{subject}"[:60])
-def test_there_are_no_secrets(subject: object) -> None:
+def test_secrets_are_filtered(subject: object) -> None:
     assert not leaks(subject)
 
 
@@ -104,7 +104,7 @@ def code(path: str, value: str) -> str:
     return found
 
 
-def test_a_history_can_be_judged_as_before() -> None:
+def test_filtered_history_can_still_be_checked() -> None:
     assert code("a", "1") == code("a", "1") != code("a", "2")
     assert code("a", "1") != code("b", "1"), "a client that may write b cannot guess the value of a"
     variable = {"Namespace": "default", "Path": "a", "Items": {"k": "1"}, **dict.fromkeys(TIMES, 3)}

@@ -34,7 +34,7 @@ def restart(world: World, name: str, peer_protocol: int) -> None:
     world.run(1.0)
 
 
-def test_a_rebuilt_cluster_does_not_know_the_old_clusters_sessions() -> None:
+def test_rebuilt_cluster_does_not_know_the_old_clusters_sessions() -> None:
     old, rebuilt = World(3, seed=1), World(3, seed=2)
     elected(old)
     elected(rebuilt)
@@ -60,11 +60,11 @@ def test_sessions_are_bound_once_the_last_server_is_upgraded() -> None:
     settle(world)
 
 
-def test_a_member_that_was_never_seen_may_be_old() -> None:
+def test_member_that_was_never_seen_may_be_old() -> None:
     assert register(World(3, seed=2, down=["n3"])) < FIRST_BOUND_ID
 
 
-def test_a_member_that_was_never_seen_is_not_old_after_a_recovery() -> None:
+def test_member_that_was_never_seen_is_not_old_after_a_recovery() -> None:
     world = World(3, seed=2, down=["n3"])
     register(world)
     world.run(1.0)
@@ -89,7 +89,7 @@ def test_sessions_stay_bound_after_a_restart_without_one_member() -> None:
         assert register(world, "n1") >= FIRST_BOUND_ID  # sent before there's a leader
 
 
-def test_an_archive_with_bound_sessions_is_valid_for_earlier_releases() -> None:
+def test_archive_with_bound_sessions_is_valid_for_earlier_releases() -> None:
     """They restore only tables that have format 1, in which no ID exceeds the index of the session's last use."""
     world = World(1)
     id = register(world)
@@ -104,7 +104,7 @@ def test_an_archive_with_bound_sessions_is_valid_for_earlier_releases() -> None:
     assert machine.query(("session", id))["used"] == 3
 
 
-def test_a_state_machine_without_sessions_gets_the_command_unchanged() -> None:
+def test_state_machine_without_sessions_gets_the_command_unchanged() -> None:
     station = leader_of_three()
     station.node.continuity.upgraded = True
     station.ask(REGISTER)
@@ -113,5 +113,5 @@ def test_a_state_machine_without_sessions_gets_the_command_unchanged() -> None:
     assert station.machine.commands == [REGISTER.data]
 
 
-def test_the_checkers_recognize_a_bound_registration() -> None:
+def test_checkers_recognize_a_bound_registration() -> None:
     assert as_sent(bound_register_command(REGISTER.data, "history")) == REGISTER.data

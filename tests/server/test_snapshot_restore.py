@@ -43,7 +43,7 @@ def stale(station: Station) -> tuple[bytes, ...]:
     return tuple(outcomes[0].value)
 
 
-def test_a_slice_a_turn_and_the_old_state_until_the_last() -> None:
+def test_old_state_is_served_until_last_slice() -> None:
     station = installed(b"one|two")  # read in parts of three bytes: three slices, and the last
     turns = 0
     while station.node.applied_index < 5:
@@ -57,7 +57,7 @@ def test_a_slice_a_turn_and_the_old_state_until_the_last() -> None:
     assert not station.turn_wanted
 
 
-def test_heartbeats_and_votes_are_answered_between_two_slices() -> None:
+def test_heartbeats_and_votes_are_handled_between_slices() -> None:
     station = installed(b"one|two")
     station.took(object)
     station.node.receive(heartbeat(station, term=1, leader="b", commit=5))
@@ -71,7 +71,7 @@ def test_heartbeats_and_votes_are_answered_between_two_slices() -> None:
     assert stale(station) == (b"one", b"two")
 
 
-def test_nothing_is_applied_and_no_snapshot_begun_before_the_last_slice() -> None:
+def test_applies_and_snapshots_wait_for_last_slice() -> None:
     station = installed(b"one|two")
     station.node.receive(Append(1, "b", "a", 5, 1, [Entry(1, 1, data) for data in (b"3", b"4", b"5")], 8, 4))
     one_turn(station)
@@ -84,7 +84,7 @@ def test_nothing_is_applied_and_no_snapshot_begun_before_the_last_slice() -> Non
     assert kinds[-4:] == [RESTORE, APPLY, APPLY, APPLY]
 
 
-def test_a_newer_snapshot_takes_the_place_of_one_that_is_being_restored() -> None:
+def test_newer_snapshot_supersedes_restore_in_progress() -> None:
     station = installed(b"one|two")
     installed(b"one|two|three", NEWER, station)
     assert stale(station) == (b"old",)
@@ -93,7 +93,7 @@ def test_a_newer_snapshot_takes_the_place_of_one_that_is_being_restored() -> Non
     assert [meta for kind, meta in station.told if kind == RESTORE] == [NEWER]
 
 
-def test_a_crash_in_the_middle_leaves_the_snapshot_for_the_next_life() -> None:
+def test_restore_restarts_after_crash() -> None:
     station = installed(b"one|two")
     station.start(turn=False)
     assert (station.node.applied_index, station.machine.commands) == (0, [])
@@ -101,7 +101,7 @@ def test_a_crash_in_the_middle_leaves_the_snapshot_for_the_next_life() -> None:
     assert (stale(station), station.node.applied_index) == ((b"one", b"two"), 5)
 
 
-def test_a_stale_query_of_a_server_that_starts_waits_for_its_snapshot() -> None:
+def test_stale_query_waits_for_startup_restore() -> None:
     """An empty state is no valid stale answer: it was true only before the cluster existed."""
     station = installed(b"one|two")
     station.start(turn=False)
@@ -113,7 +113,7 @@ def test_a_stale_query_of_a_server_that_starts_waits_for_its_snapshot() -> None:
     assert [tuple(outcome.value) for outcome in outcomes] == [(b"one", b"two")]
 
 
-def test_a_stale_query_does_not_wait_longer_than_for_a_leader() -> None:
+def test_stale_query_times_out_during_startup_restore() -> None:
     station = installed(b"one|two")
     station.start(turn=False)
     outcomes: list[Outcome] = []
@@ -123,7 +123,7 @@ def test_a_stale_query_does_not_wait_longer_than_for_a_leader() -> None:
     assert ([outcome.kind for outcome in outcomes], station.node.applied_index) == (["refused"], 0)
 
 
-def test_a_leader_answers_only_when_its_state_is_restored() -> None:
+def test_leader_serves_reads_only_after_restore() -> None:
     station = leader_of_three(snapshot_threshold_entries=4, trailing_entries=0)
     for data in (b"one", b"two"):
         station.ask(Command(data))
@@ -146,7 +146,7 @@ def test_a_leader_answers_only_when_its_state_is_restored() -> None:
     assert [tuple(outcome.value) for outcome in outcomes] == [(b"one", b"two", b"3")]
 
 
-def test_a_server_that_stops_lets_go_of_the_file() -> None:
+def test_stop_closes_snapshot_file() -> None:
     station = installed(b"one|two")
     slices = station.node.snapshot_restore._slices
     assert isinstance(slices, GeneratorType)
@@ -158,7 +158,7 @@ def test_a_server_that_stops_lets_go_of_the_file() -> None:
     assert [outcome.reason for outcome in outcomes] == [STOPPED]
 
 
-def test_an_invalid_state_is_found_in_its_first_bad_slice() -> None:
+def test_invalid_state_error_reports_snapshot_index() -> None:
     station = installed(b"corrupt")
     with pytest.raises(UnreadableState, match="snapshot at index 5"):
         station.turn()

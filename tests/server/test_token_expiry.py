@@ -39,18 +39,18 @@ def removals(clocks: Clocks, made_s: float, hours: float) -> list[Any]:
     return asked
 
 
-def test_an_expired_token_is_removed_after_a_grace_period() -> None:
+def test_expired_token_is_removed_after_a_grace_period() -> None:
     late = GRACE_PERIOD_S / HOUR_S
     assert removals(Clocks(), 0, 8 + late) == []
     assert removals(Clocks(), 0, 8 + late + 0.1)[0] == Command(delete_command([ACCESSOR]))
 
 
-def test_a_wrong_clock_on_the_leader_removes_nothing() -> None:
+def test_wrong_clock_on_the_leader_removes_nothing() -> None:
     clocks = Clocks()
     clocks.ahead_s = 9 * HOUR_S
     assert removals(clocks, 0, 8) == []
 
 
-def test_a_wrong_clock_on_another_server_removes_nothing() -> None:
+def test_wrong_clock_on_another_server_removes_nothing() -> None:
     """The token was created by a clock that runs ahead, so the leader still sees it as valid after its lifetime."""
     assert removals(Clocks(), 9 * HOUR_S, 17) == []

@@ -39,7 +39,7 @@ def send_plaintext(port: int, request: bytes) -> bytes:
         return connection.makefile("rb").read()
 
 
-async def test_a_cluster_elects_replicates_and_survives(cluster: LocalCluster) -> None:
+async def test_election_replication_and_failover_over_tls(cluster: LocalCluster) -> None:
     cluster.start()
     first = cluster.await_leader(PATIENCE_S)
     assert first is not None
@@ -85,7 +85,7 @@ def test_only_the_owner_can_read_keys(cluster: LocalCluster) -> None:
     assert {name for name, mode in found.items() if mode == 0o600} == {name for name in found if "-key" in name}
 
 
-def test_commands_and_demo(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_demo_exports_working_tls_environment(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     http, rpc = free_base_ports(1)
     ports = ("-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
@@ -102,7 +102,7 @@ def test_commands_and_demo(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
         assert "already exists with different options (-tls)" in again.stderr
 
 
-def test_a_missing_library_error_mentions_the_extra(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_library_error_mentions_the_extra(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "raftsim.network.tls.certificates", None)
     monkeypatch.delattr("raftsim.network.tls.certificates", raising=False)
     with pytest.raises(ClusterError, match="cryptography>="):

@@ -104,7 +104,7 @@ async def secure(server: TlsEchoServer, context: ssl.SSLContext) -> tuple[asynci
     return await asyncio.open_connection("127.0.0.1", server.port, ssl=context)
 
 
-def test_everything_arrives_both_ways_in_order(run: Run, pki: Pki) -> None:
+def test_large_payload_round_trip(run: Run, pki: Pki) -> None:
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
             reader, writer = await secure(server, client_context(ca_file=pki.file("ca")))
@@ -200,7 +200,7 @@ async def raw(server: TlsEchoServer, data: bytes) -> bytes:
     ],
     ids=["empty", "http", "zero byte", "truncated handshake"],
 )
-def test_input_that_is_not_a_handshake(run: Run, pki: Pki, sent: bytes, answer: bytes, complaint: str | None) -> None:
+def test_non_tls_input_is_rejected(run: Run, pki: Pki, sent: bytes, answer: bytes, complaint: str | None) -> None:
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
             assert await raw(server, sent) == answer
@@ -212,7 +212,7 @@ def test_input_that_is_not_a_handshake(run: Run, pki: Pki, sent: bytes, answer: 
     run(main())
 
 
-def test_garbage_in_the_handshake_is_answered_with_an_alert(run: Run, pki: Pki) -> None:
+def test_malformed_handshake_triggers_alert(run: Run, pki: Pki) -> None:
     async def main() -> None:
         async with TlsEchoServer(pki) as server:
             answer = await raw(server, b"\x16\x03\x01\x00\x05garbage and more")
@@ -223,7 +223,7 @@ def test_garbage_in_the_handshake_is_answered_with_an_alert(run: Run, pki: Pki) 
     run(main())
 
 
-def test_an_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connections, "LINGER_S", 0.05)
 
     async def main() -> None:
@@ -237,7 +237,7 @@ def test_an_unfinished_handshake_times_out(run: Run, pki: Pki, monkeypatch: pyte
     run(main())
 
 
-def test_the_reason_reaches_the_other_side(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_alert_reaches_client_that_is_still_sending(run: Run, pki: Pki, monkeypatch: pytest.MonkeyPatch) -> None:
     """The client sends more data before it reads, which would trigger a reset if the socket were closed."""
     monkeypatch.setattr(connections, "LINGER_S", BOUND_S)
 

@@ -45,7 +45,7 @@ def test_required_files_for_each_port(pki: Pki) -> None:
     TlsPorts(TlsSettings(), "global")  # no port with TLS
 
 
-def test_a_certificate_that_peers_would_reject_fails_on_load(pki: Pki) -> None:
+def test_certificate_that_peers_would_reject_fails_on_load(pki: Pki) -> None:
     for kind, why in (
         ("expired", "certificate has expired"),
         ("foreign", "(unable to get local issuer|self-signed) certificate.*"),
@@ -77,7 +77,7 @@ def test_invalid_files(pki: Pki, tmp_path: Path) -> None:
         assert error_of(settings) == error
 
 
-def test_an_encrypted_key_does_not_prompt_for_a_password(pki: Pki, tmp_path: Path) -> None:
+def test_encrypted_key_does_not_prompt_for_a_password(pki: Pki, tmp_path: Path) -> None:
     key = form.load_pem_private_key(Path(pki.key("server")).read_bytes(), None)
     path = tmp_path / "key.pem"
     path.write_bytes(
@@ -86,7 +86,7 @@ def test_an_encrypted_key_does_not_prompt_for_a_password(pki: Pki, tmp_path: Pat
     assert "is encrypted" in error_of(dataclasses.replace(pki.settings(), key_file=str(path)))
 
 
-def test_a_failed_reload_keeps_the_old_contexts(pki: Pki) -> None:
+def test_failed_reload_keeps_the_old_contexts(pki: Pki) -> None:
     ports = TlsPorts(pki.settings(), "global")
     before = ports._contexts
     with pytest.raises(TlsError, match="can't be changed"):
@@ -179,7 +179,7 @@ def test_sighup_reloads_the_files(pki: Pki, tmp_path: Path) -> None:
 
 
 @pytest.mark.live
-def test_an_agent_does_not_start_with_invalid_files(pki: Pki, tmp_path: Path) -> None:
+def test_agent_does_not_start_with_invalid_files(pki: Pki, tmp_path: Path) -> None:
     files = Reloaded(pki, tmp_path)
     files.use("expired")
     result = raftsim("agent", f"-config={files.config}")
@@ -189,7 +189,7 @@ def test_an_agent_does_not_start_with_invalid_files(pki: Pki, tmp_path: Path) ->
     assert "expired" in error
 
 
-def test_a_client_without_files_trusts_the_system() -> None:
+def test_client_ca_file_is_optional_but_must_exist() -> None:
     ClientTls()
     with pytest.raises(TlsError, match="no such file"):
         ClientTls(ca_file="/nowhere.pem")

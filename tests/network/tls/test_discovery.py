@@ -34,7 +34,7 @@ async def refused(address: str, tls: TlsPorts | None) -> str:
     return str(caught.value)
 
 
-async def test_a_server_only_responds_to_other_servers(pki: Pki, peers: Peers, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_server_only_responds_to_other_servers(pki: Pki, peers: Peers, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     await peers.start("n1", tls=TlsPorts(pki.settings(), "global"))
     address, request = peers.addresses["n1"], DiscoveryRequest(DiscoveryView(info_of("n9", 1)))
@@ -44,7 +44,7 @@ async def test_a_server_only_responds_to_other_servers(pki: Pki, peers: Peers, m
     assert "TLS is required" in await refused(address, None)
 
 
-async def test_a_server_without_a_cluster_only_responds_to_other_servers(
+async def test_server_without_a_cluster_only_responds_to_other_servers(
     pki: Pki, ports: list[int], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
@@ -67,7 +67,7 @@ def server(region: str) -> RegionServer:
     return RegionServer(region, "127.0.0.1:1", "https://127.0.0.1")
 
 
-async def test_a_server_can_only_claim_the_region_in_its_certificate(pki: Pki, ports: list[int]) -> None:
+async def test_server_can_only_claim_the_region_in_its_certificate(pki: Pki, ports: list[int]) -> None:
     discovery = Discovery(info_of("n1", ports[0]), 0, [], (server("global"),))
     port = DiscoveryPort(discovery, 60, lambda _: None, TlsPorts(pki.settings("server"), "global"))
     waiting = await discovering(port, ports[0])
@@ -89,7 +89,7 @@ async def test_a_server_can_only_claim_the_region_in_its_certificate(pki: Pki, p
 # A restarted server with TLS: its former process is asked before the new one is accepted.
 
 
-async def test_with_tls_and_a_key_a_server_that_restarted_is_accepted(ports: list[int], pki: Pki) -> None:
+async def test_restarted_server_is_accepted_with_tls_and_cluster_key(ports: list[int], pki: Pki) -> None:
     """The new process's connection waits while the previous process is queried over TLS."""
     key = ClusterKey(b"k" * 32)
     first = Process("n1", ports[0], tls=dialer_tls(pki), key=key)

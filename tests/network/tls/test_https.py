@@ -151,7 +151,7 @@ def test_https_through_a_proxy(mutual: int, pki: Pki, command: Command) -> None:
     assert asked == [b"CONNECT nomad.invalid:4646 HTTP/1.1\r\nHost: nomad.invalid:4646\r\n\r\n"] * 2
 
 
-def test_a_ca_directory(one_sided: int, pki: Pki, tmp_path: Path, command: Command) -> None:
+def test_ca_directory(one_sided: int, pki: Pki, tmp_path: Path, command: Command) -> None:
     address = f"https://127.0.0.1:{one_sided}"
     for kind in ("foreign-ca", "ca"):
         (tmp_path / f"{kind}.pem").write_bytes(Path(pki.file(kind)).read_bytes())
@@ -162,7 +162,7 @@ def test_a_ca_directory(one_sided: int, pki: Pki, tmp_path: Path, command: Comma
     assert err.endswith("note.txt\n")
 
 
-def test_an_intermediate_ca_alone_is_trusted_by_both_sides(pki: Pki, command: Command) -> None:
+def test_intermediate_ca_alone_is_trusted_by_both_sides(pki: Pki, command: Command) -> None:
     ca = pki.intermediate("between")
     pki.issue("below", ca=ca)
     shown = (f"-client-cert={pki.file('below')}", f"-client-key={pki.key('below')}")
@@ -172,7 +172,7 @@ def test_an_intermediate_ca_alone_is_trusted_by_both_sides(pki: Pki, command: Co
 
 @pytest.mark.integration
 @pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")
-def test_the_curl_command_has_the_same_certificates(mutual: int, pki: Pki, tmp_path: Path) -> None:
+def test_curl_command_has_the_same_certificates(mutual: int, pki: Pki, tmp_path: Path) -> None:
     directory = tmp_path / "it's mine"
     directory.mkdir()
     for kind in ("ca", "cli"):
@@ -193,7 +193,7 @@ def test_the_curl_command_has_the_same_certificates(mutual: int, pki: Pki, tmp_p
         assert "n1.global" in found.stdout, found.stderr
 
 
-def test_a_server_that_is_not_trusted(one_sided: int, pki: Pki, command: Command) -> None:
+def test_untrusted_server_is_rejected(one_sided: int, pki: Pki, command: Command) -> None:
     address = f"https://127.0.0.1:{one_sided}"
     for ca in ("", pki.file("foreign-ca")):
         code, _, err = command(NOMAD_ADDR=address, NOMAD_CACERT=ca)
@@ -208,7 +208,7 @@ def test_a_server_that_is_not_trusted(one_sided: int, pki: Pki, command: Command
     assert misnamed == refusal(one_sided, why)
 
 
-def test_a_server_whose_certificate_has_expired(pki: Pki, command: Command) -> None:
+def test_expired_server_certificate_is_rejected(pki: Pki, command: Command) -> None:
     with serving(TlsSettings(http=True, cert_file=pki.file("expired"), key_file=pki.key("expired"))) as port:
         found = command(f"-address=https://127.0.0.1:{port}", f"-ca-cert={pki.file('ca')}")
     assert found == refusal(port, "certificate verification failed: certificate has expired")
@@ -226,7 +226,7 @@ def test_a_server_whose_certificate_has_expired(pki: Pki, command: Command) -> N
         ("foreign", "unknown ca", "certificate verification failed: unable to get local issuer certificate"),
     ],
 )
-def test_a_client_that_is_not_trusted(
+def test_untrusted_client_is_rejected(
     mutual: int, pki: Pki, command: Command, caplog: pytest.LogCaptureFixture, kind: str, theirs: str, ours: str
 ) -> None:
     caplog.set_level(logging.WARNING, "raftsim.http")
@@ -293,7 +293,7 @@ def test_hints_on_a_terminal(mutual: int, one_sided: int, pki: Pki) -> None:
         assert hint in shown.partition("Hint: ")[2]
 
 
-async def test_the_connection_limit_is_also_reported_over_tls(pki: Pki) -> None:
+async def test_connection_limit_is_also_reported_over_tls(pki: Pki) -> None:
     with serving(pki.settings(verify_https_client=False), limits=HttpLimits(max_conns_per_client=1)) as port:
         context = client_context(ca_file=pki.file("ca"))
         _, first = await asyncio.open_connection("127.0.0.1", port, ssl=context)
@@ -303,13 +303,13 @@ async def test_the_connection_limit_is_also_reported_over_tls(pki: Pki) -> None:
             writer.close()
 
 
-def test_a_silent_client_times_out(pki: Pki) -> None:
+def test_silent_client_times_out(pki: Pki) -> None:
     settings = replace(pki.settings(), https_handshake_s=0.05)
     with serving(settings) as port, socket.create_connection(("127.0.0.1", port), 30) as client:
         assert client.recv(1) == b""
 
 
-async def test_versions_and_cipher_suites_as_configured(pki: Pki) -> None:
+async def test_configured_versions_and_cipher_suites_are_enforced(pki: Pki) -> None:
     suite = "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384"
     plain = TlsSettings(http=True, cert_file=pki.file("server"), key_file=pki.key("server"))
     with serving(replace(plain, cipher_suites=(suite,))) as port:

@@ -94,7 +94,7 @@ async def test_servers_with_the_same_ca_connect(pki: Pki, peers: Peers) -> None:
         ("expired", "ca", "certificate verification failed: certificate has expired", "certificate has expired"),
     ],
 )
-async def test_a_certificate_not_for_a_server_in_this_cluster_is_rejected_both_ways(
+async def test_invalid_peer_certificate_is_rejected_in_both_directions(
     pki: Pki,
     peers: Peers,
     lines: list[str],
@@ -122,7 +122,7 @@ async def test_a_certificate_not_for_a_server_in_this_cluster_is_rejected_both_w
     assert_not_connected(one, two)
 
 
-async def test_a_server_from_another_region_is_rejected_both_ways(
+async def test_server_from_another_region_is_rejected_both_ways(
     pki: Pki, peers: Peers, lines: list[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Its Nomad-style certificate also includes the server name for the "global" region."""
@@ -142,7 +142,7 @@ async def test_a_server_from_another_region_is_rejected_both_ways(
     assert_not_connected(one, two)
 
 
-async def test_a_cluster_in_another_region_rejects_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
+async def test_cluster_in_another_region_rejects_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await peers.start("n1", knows="n2", tls=TlsPorts(pki.settings("eu"), "eu"))
     two = await peers.start("n2", knows="n1", tls=TlsPorts(pki.settings(), "global"))
     addresses = peers.addresses
@@ -156,7 +156,7 @@ async def test_a_cluster_in_another_region_rejects_both_ways(pki: Pki, peers: Pe
     assert_not_connected(one, two)
 
 
-async def test_a_server_without_a_certificate_is_rejected(pki: Pki, peers: Peers, lines: list[str]) -> None:
+async def test_server_without_a_certificate_is_rejected(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await start_trusted(pki, peers, "n1", "")
     two = await peers.start("n2", knows="n1", tls=WithoutCertificate(pki.settings(), "global"))
     await wait_for_logs(
@@ -168,7 +168,7 @@ async def test_a_server_without_a_certificate_is_rejected(pki: Pki, peers: Peers
     assert_not_connected(one, two)
 
 
-async def test_a_plaintext_server_is_rejected_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
+async def test_plaintext_server_is_rejected_both_ways(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await start_trusted(pki, peers, "n1", "n2")
     two = await peers.start("n2", knows="n1")
     addresses = peers.addresses
@@ -183,7 +183,7 @@ async def test_a_plaintext_server_is_rejected_both_ways(pki: Pki, peers: Peers, 
     assert_not_connected(one, two)
 
 
-async def test_without_hostname_verification_the_ca_is_enough(pki: Pki, peers: Peers) -> None:
+async def test_any_signed_certificate_is_accepted_without_hostname_verification(pki: Pki, peers: Peers) -> None:
     both = [
         await peers.start(id, knows=knows, tls=TlsPorts(pki.settings(kind, verify_server_hostname=False), "global"))
         for id, knows, kind in (("n1", "n2", "cli"), ("n2", "n1", "server"))
@@ -191,14 +191,14 @@ async def test_without_hostname_verification_the_ca_is_enough(pki: Pki, peers: P
     await connected(*both)
 
 
-async def test_a_stopped_peer_is_detected_with_tls(pki: Pki, peers: Peers) -> None:
+async def test_stopped_peer_is_detected_with_tls(pki: Pki, peers: Peers) -> None:
     one, two = [await start_trusted(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
     await peers.stop("n2")
     await eventually(lambda: "n2" in one.node.lost and "n2" in one.node.refused)
 
 
-async def test_a_thousand_unidentified_connections_do_not_lock_out_peers(pki: Pki, peers: Peers) -> None:
+async def test_unidentified_connections_do_not_lock_out_peers(pki: Pki, peers: Peers) -> None:
     one = await start_trusted(pki, peers, "n1", "")
     writers = [(await asyncio.open_connection("127.0.0.1", one.port))[1] for _ in range(400)]
     for number, writer in enumerate(writers):
@@ -216,9 +216,7 @@ async def ask(port: int, tls: ClientTls | None) -> str:
     return str(caught.value)
 
 
-async def test_the_python_client_can_present_a_certificate_for_any_role(
-    pki: Pki, peers: Peers, lines: list[str]
-) -> None:
+async def test_python_client_can_present_a_certificate_for_any_role(pki: Pki, peers: Peers, lines: list[str]) -> None:
     one = await start_trusted(pki, peers, "n1", "")
     known = ClientTls(ca_file=pki.file("ca"), cert_file=pki.file("cli"), key_file=pki.key("cli"))
     async with Client([f"127.0.0.1:{one.port}"], tls=known) as client:

@@ -28,7 +28,7 @@ def tokens(count: int) -> Any:
 
 @pytest.mark.parametrize("count", [0, 1, 1000])
 @pytest.mark.parametrize("make", [variables, tokens])
-def test_a_list_has_the_same_bytes_as_a_plain_one(make: Any, count: int) -> None:
+def test_incremental_list_encoding_matches_plain_encoding(make: Any, count: int) -> None:
     listed = make(count)
     assert len(listed) == count
     assert has_list({"listed": listed, "index": 9})
@@ -37,5 +37,5 @@ def test_a_list_has_the_same_bytes_as_a_plain_one(make: Any, count: int) -> None
         assert at_once(encode_list(answer)) == encode_answer(plain)
 
 
-def test_plain_values_have_no_such_list() -> None:
+def test_has_list_is_false_for_plain_values() -> None:
     assert not any(map(has_list, [None, (), {"variable": {"Path": "a"}, "index": 9}]))

@@ -43,7 +43,7 @@ def question_of(port: int) -> DiscoveryRequest:
 
 
 @pytest.mark.parametrize(("first", "second"), [(KEY, KEY), (KEY, LENIENT), (LENIENT, NO_KEY), (NO_KEY, LENIENT)])
-async def test_servers_that_accept_each_other(peers: Peers, first: ClusterKey, second: ClusterKey) -> None:
+async def test_compatible_keys_are_accepted(peers: Peers, first: ClusterKey, second: ClusterKey) -> None:
     a = await peers.start("n1", knows="n2", key=first)
     b = await peers.start("n2", knows="n1", key=second)
     await connected(a, b)
@@ -69,7 +69,7 @@ async def test_servers_that_accept_each_other(peers: Peers, first: ClusterKey, s
         (LENIENT, OTHER, WRONG_KEY_MESSAGE),
     ],
 )
-async def test_servers_that_reject_each_other(
+async def test_incompatible_keys_are_rejected(
     peers: Peers, caplog: pytest.LogCaptureFixture, first: ClusterKey, second: ClusterKey, reason: str
 ) -> None:
     a = await peers.start("n1", knows="n2", key=first)
@@ -85,7 +85,7 @@ async def test_servers_that_reject_each_other(
     assert any(reason in message for message in caplog.messages)
 
 
-async def test_a_server_without_a_cluster_only_accepts_servers_with_its_key(ports: list[int]) -> None:
+async def test_server_without_a_cluster_only_accepts_servers_with_its_key(ports: list[int]) -> None:
     assembly = Discovery(info_of("n1", ports[0]), 0, [])
     port = DiscoveryPort(assembly, 60.0, lambda _: None, key=KEY)
     running = await discovering(port, ports[0])
@@ -100,7 +100,7 @@ async def test_a_server_without_a_cluster_only_accepts_servers_with_its_key(port
     assert decision.cluster_id == "c"
 
 
-async def test_an_impostor_at_a_peer_address_cannot_stop_a_server(peers: Peers) -> None:
+async def test_impostor_at_a_peer_address_cannot_stop_a_server(peers: Peers) -> None:
     """Only a peer that has proved it has the key can report that another process is running as this server."""
 
     async def answer(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -114,7 +114,7 @@ async def test_an_impostor_at_a_peer_address_cannot_stop_a_server(peers: Peers) 
     stop_listening(stranger)
 
 
-def test_a_proof_cannot_be_replayed() -> None:
+def test_proof_cannot_be_replayed() -> None:
     hellos = [encode_hello(Hello("c", info_of(id, 1), nonce=KEY.nonce()))[HEADER_BYTES:] for id in ("n1", "n2")]
     proof = KEY.proof(DIALER, *hellos)[HEADER_BYTES:]
     KEY.check(proof, DIALER, *hellos)
@@ -131,7 +131,7 @@ def test_a_proof_cannot_be_replayed() -> None:
             KEY.check(proof, role, *messages)
 
 
-def test_a_proof_covers_the_response_contents() -> None:
+def test_proof_covers_the_response_contents() -> None:
     asked = encode_discovery(replace(question_of(1), nonce=KEY.nonce()))[HEADER_BYTES:]
     exchange = KeyChallenge(KEY, asked, b"nonce", lambda _: None)
     answer = encode_discovery(Answer(question_of(1).view))
@@ -143,5 +143,5 @@ def test_a_proof_covers_the_response_contents() -> None:
         KEY.check(proof, "answerer", asked, challenge, forged[HEADER_BYTES:])
 
 
-def test_the_secret_never_appears_in_a_message() -> None:
+def test_repr_hides_secret() -> None:
     assert "kkk" not in repr(KEY)

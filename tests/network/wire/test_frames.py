@@ -11,7 +11,7 @@ from raftsim.raft.errors import ProtocolViolation
 
 
 @given(st.lists(st.binary(max_size=40), min_size=1, max_size=6), st.data())
-def test_payloads_come_back_whole_however_the_stream_is_cut(payloads: list[bytes], data: st.DataObject) -> None:
+def test_frames_round_trip_across_arbitrary_splits(payloads: list[bytes], data: st.DataObject) -> None:
     stream = b"".join(frame(payload) for payload in payloads)
     cuts = data.draw(st.lists(st.integers(1, len(stream) - 1), min_size=1, max_size=8))
     edges = [0, *sorted(cuts), len(stream)]
@@ -21,13 +21,13 @@ def test_payloads_come_back_whole_however_the_stream_is_cut(payloads: list[bytes
     assert not decoder.in_frame
 
 
-def test_a_frame_of_exactly_the_limit_passes_and_one_byte_more_does_not() -> None:
+def test_frame_size_limit_is_inclusive() -> None:
     assert FrameDecoder(8).feed(frame(b"12345678")) == [b"12345678"]
     with pytest.raises(ProtocolViolation, match=r"9 bytes.* 8"):
         FrameDecoder(8).feed(frame(b"123456789")[:4])
 
 
-def test_a_stream_that_ends_inside_a_frame_is_known_as_cut() -> None:
+def test_truncated_frame_is_detected() -> None:
     whole = frame(b"payload")
     for end in range(1, len(whole)):
         decoder = FrameDecoder()

@@ -27,7 +27,7 @@ def payload_of(hello: Hello) -> bytes:
     return payload
 
 
-def test_a_hello_identifies_the_peer() -> None:
+def test_hello_identifies_the_peer() -> None:
     assert accept_hello(payload_of(THEIRS), MINE, expected="n2") == THEIRS
     assert accept_hello(payload_of(MINE), THEIRS) == MINE
 
@@ -59,7 +59,7 @@ def test_servers_in_different_regions_reject_each_other(region: str) -> None:
     assert accept_hello(payload_of(theirs), replace(MINE, region="rome")) == theirs
 
 
-def test_a_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None:
+def test_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None:
     dotted = replace(THEIRS, info=replace(THEIRS.info, name="n2.eu.west"))
     assert accept_hello(payload_of(dotted), replace(MINE, region="eu.west")) == dotted
 

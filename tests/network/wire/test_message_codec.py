@@ -70,7 +70,7 @@ def test_arbitrary_field_is_decoded_or_rejected(message_type: type, data: st.Dat
 
 
 @pytest.mark.parametrize("plain", LAYOUTS)
-def test_the_layout_is_the_protocol(plain: tuple[Any, ...]) -> None:
+def test_wire_layout_is_stable(plain: tuple[Any, ...]) -> None:
     message = decode(msgpack.packb(plain))
     assert msgpack.unpackb(payload_of(message), use_list=False) == plain
 
@@ -132,24 +132,24 @@ def test_every_field_is_checked(plain: tuple[Any, ...], wrong: Any) -> None:
         (RELAY_REPLY, 4, (1, "ok", None, None, None, False)),
     ],
 )
-def test_what_no_correct_peer_sends(plain: tuple[Any, ...], place: int, wrong: Any) -> None:
+def test_malformed_field_is_rejected(plain: tuple[Any, ...], place: int, wrong: Any) -> None:
     with pytest.raises(ProtocolViolation):
         decode(msgpack.packb(replaced(plain, place, wrong)))
 
 
 @pytest.mark.parametrize("plain", [plain[:-1] if plain is APPEND else plain for plain in LAYOUTS])
-def test_a_field_is_missing(plain: tuple[Any, ...]) -> None:
+def test_missing_field_is_rejected(plain: tuple[Any, ...]) -> None:
     for other in (plain[:-1], ()):
         with pytest.raises(ProtocolViolation):
             decode(msgpack.packb(other))
 
 
 @pytest.mark.parametrize("plain", LAYOUTS)
-def test_what_a_newer_server_adds_is_overlooked(plain: tuple[Any, ...]) -> None:
+def test_unknown_trailing_fields_are_ignored(plain: tuple[Any, ...]) -> None:
     assert decode(msgpack.packb((*plain, "news", None))) == decode(msgpack.packb(plain))
 
 
-def test_what_an_older_server_leaves_out_is_as_it_was() -> None:
+def test_fields_omitted_by_older_servers_get_defaults() -> None:
     plain = INFOS.to_plain(PeerInfo("n1", "n1.global", "127.0.0.1:4647", 2))
     assert INFOS.from_plain(plain).peer_protocol == PEER_PROTOCOL
     assert INFOS.from_plain(plain[:-1]).peer_protocol == OLDEST_PROTOCOL
@@ -165,12 +165,12 @@ def test_what_an_older_server_leaves_out_is_as_it_was() -> None:
 @example(b"\x91" * 2000)  # nested too deeply
 @example(b"\x81\x81\x01\x01\x01")  # a map as the key of a map
 @example(b"\xa2\xff\xfe")  # invalid UTF-8
-def test_random_bytes_raise_nothing_else(payload: bytes) -> None:
+def test_random_bytes_raise_only_protocol_violation(payload: bytes) -> None:
     decode_or_reject(payload)
 
 
 @given(strategies.messages, st.data())
-def test_damaged_messages_raise_nothing_else(message: PeerMessage, data: st.DataObject) -> None:
+def test_corrupt_messages_raise_only_protocol_violation(message: PeerMessage, data: st.DataObject) -> None:
     payload = bytearray(payload_of(message))
     with pytest.raises(ProtocolViolation):
         decode(bytes(payload[: data.draw(st.integers(0, len(payload) - 1))]))
@@ -179,13 +179,13 @@ def test_damaged_messages_raise_nothing_else(message: PeerMessage, data: st.Data
         decode_or_reject(bytes(payload))
 
 
-def test_only_plain_data_comes_out() -> None:
+def test_unpack_never_returns_extension_types() -> None:
     assert unpack(msgpack.packb(msgpack.Timestamp(7, 0))) == 7.0
     with pytest.raises(ProtocolViolation, match="extension type 4"):
         unpack(msgpack.packb(msgpack.ExtType(4, b"x")))
 
 
-def test_a_chunk_of_a_snapshot_fits_into_a_frame_with_room_to_spare() -> None:
+def test_snapshot_chunk_fits_in_frame() -> None:
     servers = [Server("n" * 100 + str(n), "127.0.0.1:4647") for n in range(100)]
     meta = SnapshotMeta(10, 6, initial(servers), 1)
     message = Install(7, "n1", "n2", meta, 1 << 40, bytes(NodeSettings().snapshot_chunk_bytes), last=True)
@@ -193,7 +193,7 @@ def test_a_chunk_of_a_snapshot_fits_into_a_frame_with_room_to_spare() -> None:
     assert decode(payload_of(message)) == message
 
 
-def test_the_largest_command_fits_into_a_frame_with_long_ids() -> None:
+def test_largest_command_fits_into_a_frame_with_long_ids() -> None:
     """An Append that does not fit is never sent, and nothing after it is committed."""
     command = bytes(NodeSettings().max_command_bytes)
     src, dst = "a" * 4000, "b" * 4000
@@ -212,7 +212,7 @@ def test_many_long_configurations_fit_into_a_frame() -> None:
     assert len(encode(Append(1, "n1", "n2", 0, 0, entries, 0, 0))) < MAX_FRAME_BYTES // 8
 
 
-def test_a_term_may_be_counted_up_once_more_and_still_travels() -> None:
+def test_maximum_term_can_be_incremented_and_encoded() -> None:
     message = Vote((1 << 63) - 1, "n1", "n2", 0, 0)
     assert decode(payload_of(message)) == message
     assert isinstance(payload_of(Vote(message.term + 1, "n1", "n2", 0, 0)), bytes)

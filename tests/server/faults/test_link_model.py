@@ -37,7 +37,7 @@ def test_delays_have_the_configured_mean(delay: Delay, mean: float) -> None:
 
 
 @pytest.mark.parametrize("wrong", [{"loss": 1.5}, {"loss": -0.1}, {"duplicate": 2}])
-def test_a_probability_is_between_0_and_1(wrong: dict[str, float]) -> None:
+def test_probability_is_between_0_and_1(wrong: dict[str, float]) -> None:
     with pytest.raises(ValueError, match="probability"):
         NetworkModel(**wrong)  # type: ignore[arg-type]
 
@@ -51,7 +51,7 @@ def test_long_tail_has_the_configured_median_and_p99() -> None:
 
 
 @pytest.mark.parametrize(("middle", "worst"), [(0, 1), (2, 1)])
-def test_an_invalid_long_tail_is_refused(middle: float, worst: float) -> None:
+def test_invalid_long_tail_is_rejected(middle: float, worst: float) -> None:
     with pytest.raises(ValueError, match="a long-tail delay requires"):
         LongTail(middle, worst)
 

@@ -39,7 +39,7 @@ def new_secret() -> Callable[[], str]:
     return lambda: f"new {next(numbers)}"
 
 
-def test_no_secret_is_left_and_the_rest_is(new_secret: Callable[[], str]) -> None:
+def test_redaction_removes_only_secrets(new_secret: Callable[[], str]) -> None:
     before = b"".join(whole())
     after = b"".join(redacted(iter([before]), new_secret))
     for secret in (SECRET, LOCK, "alice", "s3cr3t"):
@@ -53,6 +53,6 @@ def test_no_secret_is_left_and_the_rest_is(new_secret: Callable[[], str]) -> Non
     assert restored.query(("autopilot",))["min_quorum"] == 3
 
 
-def test_a_state_that_is_not_our_own(new_secret: Callable[[], str]) -> None:
+def test_foreign_state_is_rejected(new_secret: Callable[[], str]) -> None:
     with pytest.raises(ValueError, match="not a raftsim state"):
         b"".join(redacted(iter([b"another program's"]), new_secret))

@@ -23,7 +23,7 @@ from raftsim.server.storage.files import OsFile
 from tests.server.storage.helpers import forget_last_sync, model, open_dir, put, vote
 
 
-def test_a_new_directory_is_created_and_reopened(tmp_path: Path) -> None:
+def test_new_directory_is_created_and_reopened(tmp_path: Path) -> None:
     path = tmp_path / "a" / "b"
     data = open_dir(path)
     assert (data.restored, data.notes) == (Restored(), [])
@@ -39,7 +39,7 @@ def test_a_new_directory_is_created_and_reopened(tmp_path: Path) -> None:
     data.close()
 
 
-def test_a_torn_tail_is_reported(tmp_path: Path) -> None:
+def test_torn_tail_is_reported(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([put(1, "x")])
     data.close()
@@ -54,7 +54,7 @@ def test_a_torn_tail_is_reported(tmp_path: Path) -> None:
     assert str(segment) in data.notes[0]
 
 
-def test_the_incarnation_from_the_first_start_is_kept(tmp_path: Path) -> None:
+def test_incarnation_from_the_first_start_is_kept(tmp_path: Path) -> None:
     for number in (7, 8):
         data = DataDir.open(tmp_path, cluster_id="c1", server_id="n1", incarnation=number)
         assert data.restored.incarnation == 7
@@ -68,7 +68,7 @@ def test_the_incarnation_from_the_first_start_is_kept(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("number", ["7", -1, 1 << 49, True])
-def test_an_invalid_incarnation_is_rejected(tmp_path: Path, number: object) -> None:
+def test_invalid_incarnation_is_rejected(tmp_path: Path, number: object) -> None:
     open_dir(tmp_path).close()
     path = tmp_path / "raft" / "identity.json"
     path.write_text(json.dumps(json.loads(path.read_text()) | {"incarnation": number}))
@@ -76,7 +76,7 @@ def test_an_invalid_incarnation_is_rejected(tmp_path: Path, number: object) -> N
         open_dir(tmp_path)
 
 
-def test_the_founder_flag_is_persisted(tmp_path: Path) -> None:
+def test_founder_flag_is_persisted(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([Write(1, HardState(0, None, founder=True))])
     data.close()
@@ -118,7 +118,7 @@ def test_bootstrap_never_forgets_a_vote(tmp_path: Path) -> None:
         ({"server_id": "n2"}, "server 'n1'.*server 'n2'"),
     ],
 )
-def test_another_identity_is_refused(tmp_path: Path, ids: dict[str, str], message: str) -> None:
+def test_identity_mismatch_is_rejected(tmp_path: Path, ids: dict[str, str], message: str) -> None:
     open_dir(tmp_path).close()
     with pytest.raises(StorageError, match=message):
         open_dir(tmp_path, **ids)
@@ -139,21 +139,21 @@ def test_another_identity_is_refused(tmp_path: Path, ids: dict[str, str], messag
         ('{"format": 1, "cluster_id": "c1", "server_id": "n1", "started": 7}', "expected a list of server IDs"),
     ],
 )
-def test_a_corrupt_identity_is_rejected(tmp_path: Path, content: str, message: str) -> None:
+def test_corrupt_identity_is_rejected(tmp_path: Path, content: str, message: str) -> None:
     open_dir(tmp_path).close()
     (tmp_path / "raft" / "identity.json").write_text(content)
     with pytest.raises(StorageError, match=message):
         open_dir(tmp_path)
 
 
-def test_an_identity_whose_log_is_gone_is_refused(tmp_path: Path) -> None:
+def test_identity_without_log_is_rejected(tmp_path: Path) -> None:
     open_dir(tmp_path).close()
     (tmp_path / "raft" / "wal" / "0000000001.wal").unlink()
     with pytest.raises(StorageError, match="raft/wal: the log is missing"):
         open_dir(tmp_path)
 
 
-def test_a_log_whose_identity_is_gone_is_refused_unless_it_is_empty(tmp_path: Path) -> None:
+def test_nonempty_log_without_identity_is_rejected(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     (tmp_path / "raft" / "identity.json").unlink()
     data.close()
@@ -165,7 +165,7 @@ def test_a_log_whose_identity_is_gone_is_refused_unless_it_is_empty(tmp_path: Pa
         open_dir(tmp_path)
 
 
-def test_a_second_process_is_told_who_holds_the_directory(tmp_path: Path) -> None:
+def test_lock_error_reports_holder_pid(tmp_path: Path) -> None:
     program = (
         "import sys; from pathlib import Path; from raftsim.server.storage.data_dir import DataDir\n"
         "data = DataDir.open(Path(sys.argv[1]), cluster_id='c1', server_id='n1')\n"
@@ -181,14 +181,14 @@ def test_a_second_process_is_told_who_holds_the_directory(tmp_path: Path) -> Non
     open_dir(tmp_path).close()  # the lock ended with its process
 
 
-def test_the_error_includes_a_path_that_cannot_be_a_directory(tmp_path: Path) -> None:
+def test_error_includes_a_path_that_cannot_be_a_directory(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     with pytest.raises(StorageError, match=r"file.*: Not a directory"):
         open_dir(tmp_path / "file" / "data")
 
 
 @pytest.mark.parametrize(("call", "number"), [("pwrite", errno.ENOSPC), ("sync", errno.EIO)])
-def test_a_disk_error_includes_the_filename(
+def test_disk_error_includes_the_filename(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, call: str, number: int
 ) -> None:
     def fail(*_: object, **__: object) -> int:
@@ -205,7 +205,7 @@ def test_a_disk_error_includes_the_filename(
 
 
 @pytest.mark.linux
-def test_a_disk_full_error_includes_the_filename(tmp_path: Path) -> None:
+def test_disk_full_error_includes_the_filename(tmp_path: Path) -> None:
     """The error comes from the operating system, using a device that is always full."""
     data = open_dir(tmp_path)
     segment = data._wal._segment
@@ -218,7 +218,7 @@ def test_a_disk_full_error_includes_the_filename(tmp_path: Path) -> None:
     open_dir(tmp_path).close()
 
 
-def test_a_partial_write_before_an_error_is_truncated(tmp_path: Path) -> None:
+def test_partial_write_before_an_error_is_truncated(tmp_path: Path) -> None:
     """The operating system writes some bytes and fails on the rest."""
     data = open_dir(tmp_path)
     data.append([put(1, "x")])
@@ -239,7 +239,7 @@ def test_a_partial_write_before_an_error_is_truncated(tmp_path: Path) -> None:
     assert note.endswith(f"offset {offset}")
 
 
-def test_a_read_only_disk_fails_at_startup(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_read_only_disk_fails_at_startup(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Startup makes the log durable. A server that can't write must not acknowledge anything."""
     data = open_dir(tmp_path)
     data.append([put(1, "x")])
@@ -260,7 +260,7 @@ def test_a_read_only_disk_fails_at_startup(tmp_path: Path, monkeypatch: pytest.M
     assert data.restored == model([put(1, "x")])
 
 
-def test_a_short_write_is_completed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_short_write_is_completed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The operating system may write fewer bytes than requested."""
     whole = os.pwrite
     data = open_dir(tmp_path)

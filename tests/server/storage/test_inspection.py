@@ -22,7 +22,7 @@ def everything_in(path: Path) -> dict[str, tuple[int, bytes]]:
 
 
 @pytest.mark.parametrize("running", [True, False])
-def test_a_server_is_inspected_running_or_stopped(tmp_path: Path, *, running: bool) -> None:
+def test_inspect_running_or_stopped_server(tmp_path: Path, *, running: bool) -> None:
     data = open_dir(tmp_path)
     data.append([vote(3, "n2")])
     for index in range(1, 31):
@@ -49,13 +49,13 @@ def test_a_server_is_inspected_running_or_stopped(tmp_path: Path, *, running: bo
     assert (found.identity, found.notes) == (Identity("c1", "n1"), [])
 
 
-def test_an_empty_log_has_no_index(tmp_path: Path) -> None:
+def test_empty_log_has_no_index(tmp_path: Path) -> None:
     open_dir(tmp_path).close()
     found = inspect(tmp_path)
     assert (found.first_index, found.last_index, found.segments, found.snapshots) == (0, 0, 1, [])
 
 
-def test_a_tail_that_is_being_written_is_left_alone(tmp_path: Path) -> None:
+def test_inspect_does_not_truncate_torn_tail(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([put(1, "x")])
     data.append([put(2, "y" * 100)])
@@ -101,7 +101,7 @@ def test_concurrent_writes_and_compaction_are_never_reported_as_corruption(tmp_p
         data.close()
 
 
-def test_a_directory_without_a_log_is_rejected(tmp_path: Path) -> None:
+def test_directory_without_a_log_is_rejected(tmp_path: Path) -> None:
     for _ in range(2):
         with pytest.raises(StorageError, match="raft/wal: no log found"):
             inspect(tmp_path)

@@ -51,7 +51,7 @@ def wal(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("tear", [tear for _, tear in TEAR], ids=[name for name, _ in TEAR])
-def test_a_torn_last_frame_is_truncated(wal: Path, tear: Callable[[bytes, int], bytes]) -> None:
+def test_torn_last_frame_is_truncated(wal: Path, tear: Callable[[bytes, int], bytes]) -> None:
     directory = OsDirectory(wal)
     file = wal / "0000000002.wal"
     intact = file.read_bytes()
@@ -99,7 +99,7 @@ def flipped(data: bytes, at: int) -> bytes:
 
 
 @pytest.mark.parametrize(("lose", "message"), [row[1:] for row in LOSSES], ids=[row[0] for row in LOSSES])
-def test_a_lost_end_is_not_treated_as_an_unfinished_write(
+def test_lost_durable_tail_is_not_treated_as_torn_write(
     wal: Path, lose: Callable[[Path, int], object], message: str
 ) -> None:
     """The last frame was synced, so it may have been acknowledged."""
@@ -111,7 +111,7 @@ def test_a_lost_end_is_not_treated_as_an_unfinished_write(
     assert [file.read_bytes() for file in segments_in(wal)] == left, "a refusal changes nothing"
 
 
-def test_a_short_segment_without_an_end_marker_is_rejected(wal: Path) -> None:
+def test_short_segment_without_an_end_marker_is_rejected(wal: Path) -> None:
     (wal / durable_end.FILE).unlink()
     file = wal / "0000000002.wal"
     file.write_bytes(file.read_bytes()[:-1])
@@ -120,7 +120,7 @@ def test_a_short_segment_without_an_end_marker_is_rejected(wal: Path) -> None:
 
 
 @pytest.mark.parametrize("content", [None, b"", b"no frame" * 9], ids=["missing", "empty", "damaged"])
-def test_a_log_without_an_end_marker_opens(wal: Path, content: bytes | None) -> None:
+def test_log_without_an_end_marker_opens(wal: Path, content: bytes | None) -> None:
     """Older releases write no marker. Opening the log creates one."""
     file = wal / durable_end.FILE
     file.unlink() if content is None else file.write_bytes(content)
@@ -130,7 +130,7 @@ def test_a_log_without_an_end_marker_opens(wal: Path, content: bytes | None) -> 
         reopened(OsDirectory(wal), SEGMENTS)
 
 
-def test_a_truncated_log_accepts_new_writes(wal: Path) -> None:
+def test_truncated_log_accepts_new_writes(wal: Path) -> None:
     directory = OsDirectory(wal)
     file = wal / "0000000002.wal"
     _, end = frames_in(directory, 2)[-1]
@@ -141,7 +141,7 @@ def test_a_truncated_log_accepts_new_writes(wal: Path) -> None:
     assert reopened(directory, SEGMENTS) == (model(flat(BATCHES[:-1] + more)), [])
 
 
-def test_a_torn_frame_with_its_first_page_lost_is_truncated(wal: Path) -> None:
+def test_torn_frame_with_its_first_page_lost_is_truncated(wal: Path) -> None:
     directory = OsDirectory(wal)
     file = wal / "0000000002.wal"
     start, _ = frames_in(directory, 2)[-1]
@@ -154,7 +154,7 @@ def test_a_torn_frame_with_its_first_page_lost_is_truncated(wal: Path) -> None:
 
 
 @pytest.mark.parametrize("number", [1, 2])
-def test_a_flipped_bit_in_any_other_frame_is_refused(wal: Path, number: int) -> None:
+def test_bit_flip_before_last_frame_is_rejected(wal: Path, number: int) -> None:
     directory = OsDirectory(wal)
     file = wal / f"{number:010d}.wal"
     intact = file.read_bytes()
@@ -172,7 +172,7 @@ def test_a_flipped_bit_in_any_other_frame_is_refused(wal: Path, number: int) -> 
             assert file.read_bytes() == data, "a refusal changes nothing"
 
 
-def test_a_corrupted_vote_record_is_refused(tmp_path: Path) -> None:
+def test_corrupted_vote_record_is_rejected(tmp_path: Path) -> None:
     """If the server started without the record, it could vote twice."""
     directory = OsDirectory(tmp_path)
     fill(directory, [[vote(7, "candidate")], [put(1, "x", term=7)]])
@@ -202,7 +202,7 @@ def test_garbage_after_the_frames_of_an_earlier_segment_is_rejected(wal: Path) -
         reopened(OsDirectory(wal))
 
 
-def test_a_missing_segment_is_refused(wal: Path) -> None:
+def test_missing_segment_is_rejected(wal: Path) -> None:
     fill(OsDirectory(wal), [[put(5, "x" * 300, term=2)]], SEGMENTS)
     (wal / "0000000002.wal").unlink()
     with pytest.raises(StorageError, match=r"0000000002\.wal: missing, although 0000000003\.wal exists"):
@@ -212,26 +212,26 @@ def test_a_missing_segment_is_refused(wal: Path) -> None:
         reopened(OsDirectory(wal))
 
 
-def test_a_segment_copied_over_another_is_refused(wal: Path) -> None:
+def test_segment_copied_over_another_is_rejected(wal: Path) -> None:
     shutil.copy(wal / "0000000001.wal", wal / "0000000002.wal")
     with pytest.raises(StorageError, match=r"0000000002\.wal: corrupt at offset 8: invalid header"):
         reopened(OsDirectory(wal))
 
 
 @pytest.mark.parametrize("content", [b"", b"raft", b"SQLite format 3\0" * 20], ids=["empty", "short", "other program"])
-def test_a_foreign_file_with_the_name_of_a_segment_is_refused(wal: Path, content: bytes) -> None:
+def test_foreign_file_with_the_name_of_a_segment_is_rejected(wal: Path, content: bytes) -> None:
     (wal / "0000000002.wal").write_bytes(content)
     with pytest.raises(StorageError, match=r"0000000002\.wal: not a raftsim log segment"):
         reopened(OsDirectory(wal))
 
 
-def test_a_foreign_name_is_refused(wal: Path) -> None:
+def test_foreign_name_is_rejected(wal: Path) -> None:
     (wal / "0000000002.wal.old").write_bytes(b"")
     with pytest.raises(StorageError, match=r"0000000002\.wal\.old: not part of the log"):
         reopened(OsDirectory(wal))
 
 
-def test_a_newer_format_is_refused(wal: Path) -> None:
+def test_newer_format_is_rejected(wal: Path) -> None:
     file = wal / "0000000001.wal"
     data = bytearray(file.read_bytes())
     data[7] = 2
@@ -245,7 +245,7 @@ def test_a_newer_format_is_refused(wal: Path) -> None:
     [(1, "crc99", 0, 0, (0, None)), (9, "crc32", 0, 0, (0, None)), (1, "crc32", 0, 0, (0,)), "text"],
     ids=["unknown checksum", "another number", "no vote record", "another form"],
 )
-def test_an_impossible_header_is_rejected(wal: Path, header: object) -> None:
+def test_impossible_header_is_rejected(wal: Path, header: object) -> None:
     file = wal / "0000000001.wal"
     begun = file.read_bytes()[:8] + frames.encode_frame(msgpack.packb(header), 1, 8)
     file.write_bytes(begun.ljust(SEGMENTS.segment_bytes, b"\0"))
@@ -273,7 +273,7 @@ def test_unfinished_files_from_a_crash_are_removed(wal: Path) -> None:
         (7, "not iterable"),
     ],
 )
-def test_an_impossible_frame_is_rejected_even_at_the_end(wal: Path, payload: object, reason: str) -> None:
+def test_impossible_frame_is_rejected_even_at_the_end(wal: Path, payload: object, reason: str) -> None:
     """Its checksums are valid, so it wasn't torn by a crash. Truncating it could lose acknowledged writes."""
     file = wal / "0000000002.wal"
     _, end = frames_in(OsDirectory(wal), 2)[-1]
@@ -285,7 +285,7 @@ def test_an_impossible_frame_is_rejected_even_at_the_end(wal: Path, payload: obj
         reopened(OsDirectory(wal))
 
 
-def test_a_value_that_looks_like_a_frame_is_ignored(tmp_path: Path) -> None:
+def test_value_that_looks_like_a_frame_is_ignored(tmp_path: Path) -> None:
     """A write is still treated as torn if its data contains copies of valid frames at aligned offsets."""
     directory = OsDirectory(tmp_path)
     settings = WalSettings(segment_bytes=4096)

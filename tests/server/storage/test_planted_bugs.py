@@ -130,7 +130,7 @@ IDS = ["b38", "b40 tried again", "b40 swallowed", "b42", "b47", "b49"]
     BUGS,
     ids=IDS,
 )
-def test_an_injected_bug_is_caught(check: Callable[[], None], owner: object, name: str, bug: object) -> None:
+def test_injected_bug_is_caught(check: Callable[[], None], owner: object, name: str, bug: object) -> None:
     check()
     with patch.object(owner, name, bug), pytest.raises((AssertionError, StorageError, pytest.fail.Exception)):
         check()

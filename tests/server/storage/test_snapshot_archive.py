@@ -46,7 +46,7 @@ def refused(data: bytes, limit: int = LIMIT) -> str:
     return str(caught.value)
 
 
-def test_three_files_that_vouch_for_each_other() -> None:
+def test_archive_layout_and_checksums() -> None:
     data, digest = written(b"some", b"state")
     assert digest == sha256(data).digest()
     found = members(data)
@@ -78,7 +78,7 @@ def test_three_files_that_vouch_for_each_other() -> None:
 
 
 @pytest.mark.parametrize("parts", [[], [b"x"], [b"y" * 512], [b"z" * (1 << 20), b"z" * 700_000]])
-def test_what_was_written_is_read(parts: list[bytes]) -> None:
+def test_archive_round_trip(parts: list[bytes]) -> None:
     data, _ = written(*parts)
     found = checked(data)
     assert (found.version, found.index, found.term) == (2, 41, 3)
@@ -87,7 +87,7 @@ def test_what_was_written_is_read(parts: list[bytes]) -> None:
     assert all(len(piece) <= snapshot_archive.PIECE_BYTES for piece in pieces)
 
 
-def test_the_order_of_the_files_is_free_and_gzip_may_come_in_parts() -> None:
+def test_any_file_order_and_multi_member_gzip_are_accepted() -> None:
     described = meta()
     files = [(SUMS, sums((STATE, b"state"), (META, described))), (STATE, b"state"), (META, described)]
     assert checked(packed(files)).index == 9
@@ -132,20 +132,20 @@ INVALID = [
 
 
 @pytest.mark.parametrize(("data", "text"), INVALID, ids=range(len(INVALID)))
-def test_what_is_wrong_with_it(data: bytes, text: str | None) -> None:
+def test_invalid_archive_errors(data: bytes, text: str | None) -> None:
     message = refused(data)
     assert message == text or (
         text is None and message.startswith("failed to read snapshot file: failed to decode snapshot metadata: ")
     )
 
 
-def test_it_is_refused_wherever_it_is_cut_off() -> None:
+def test_truncation_at_any_offset_is_rejected() -> None:
     data = archive(b"state of a few bytes")
     for end in range(len(data)):
         assert "EOF" in refused(data[:end]), end
 
 
-def test_it_is_refused_wherever_a_byte_of_what_is_in_it_is_another_one() -> None:
+def test_corrupt_tar_content_is_rejected() -> None:
     """Covers headers, metadata, state and checksums. Bytes that are never read may have any value."""
     plain = gzip.decompress(archive())
     for name in (META.encode(), STATE.encode(), SUMS.encode()):
@@ -155,21 +155,21 @@ def test_it_is_refused_wherever_a_byte_of_what_is_in_it_is_another_one() -> None
             refused(gzip.compress(corrupt))
 
 
-def test_it_is_refused_wherever_a_compressed_byte_is_another_one() -> None:
+def test_corrupt_gzip_stream_is_rejected() -> None:
     data = archive(bytes(range(256)))
     for place in [*range(3), *range(10, len(data))]:
         with pytest.raises(ArchiveError):
             checked(data[:place] + bytes([data[place] ^ 0x55]) + data[place + 1 :])
 
 
-def test_a_little_that_stands_for_a_lot_is_given_up_early() -> None:
+def test_decompression_bomb_is_rejected() -> None:
     described = meta(Size=4 << 20)
     data = packed([(META, described), (STATE, bytes(4 << 20)), (SUMS, b"")])
     assert len(data) < 10_000
     assert refused(data, limit=1 << 20) == f"{READING}{STATE} is larger than 1048576 bytes"
 
 
-def test_what_follows_is_counted_up_to_a_bound(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_trailing_data_scan_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(snapshot_archive, "MAX_TRAILING_BYTES", 1 << 20)
     message = refused(packed(VALID, after=bytes(8 << 20)))
     assert message == "1048576 unread uncompressed bytes remain"

@@ -33,7 +33,7 @@ def names(path: Path) -> list[str]:
     return sorted(file.name for file in (path / "raft" / "snapshots").iterdir())
 
 
-def test_a_saved_snapshot_survives_a_restart(tmp_path: Path) -> None:
+def test_saved_snapshot_survives_a_restart(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([vote(2, "n1"), put(1, "a", "b", "c", term=2)])
     data.save_snapshot(meta_of(2, 2), iter([b"one ", b"", b"two"]))
@@ -46,7 +46,7 @@ def test_a_saved_snapshot_survives_a_restart(tmp_path: Path) -> None:
     assert b"".join(data.load_snapshot(meta_of(2, 2))) == b"one two"
 
 
-def test_the_newest_two_are_kept(tmp_path: Path) -> None:
+def test_two_newest_snapshots_are_retained(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([put(1, *"abcdef")])
     for index in (2, 4, 5):
@@ -62,7 +62,7 @@ def test_the_newest_two_are_kept(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("length", [0, 1, BLOCK_BYTES - 1, BLOCK_BYTES, BLOCK_BYTES + 1, 3 * BLOCK_BYTES, 100])
-def test_a_snapshot_is_read_in_parts_of_any_size(length: int) -> None:
+def test_snapshot_is_read_in_parts_of_any_size(length: int) -> None:
     snapshots = Snapshots(CrashDisk().snapshots, BLOCK_BYTES)
     snapshots.save(meta_of(7, 1), [STATE[:length]])
     for size in (1, 7, BLOCK_BYTES, 40, 1000):
@@ -78,14 +78,14 @@ def test_a_snapshot_is_read_in_parts_of_any_size(length: int) -> None:
     assert snapshots.read_chunk(8, 0, 10) is None
 
 
-def test_a_concurrently_removed_snapshot_is_reported_as_gone(tmp_path: Path) -> None:
+def test_concurrently_removed_snapshot_is_reported_as_gone(tmp_path: Path) -> None:
     snapshots = Snapshots(OsDirectory(tmp_path))
     snapshots.save(meta_of(7, 1), [STATE])
     next(tmp_path.iterdir()).unlink()
     assert snapshots.read_chunk(7, 0, 10) is None
 
 
-def test_a_snapshot_being_loaded_outlives_its_replacement(tmp_path: Path) -> None:
+def test_snapshot_being_loaded_outlives_its_replacement(tmp_path: Path) -> None:
     snapshots = Snapshots(OsDirectory(tmp_path), BLOCK_BYTES)
     snapshots.save(meta_of(1, 1), [STATE])
     state = snapshots.load(meta_of(1, 1))
@@ -118,7 +118,7 @@ def test_snapshots_are_saved_concurrently_with_appends(tmp_path: Path) -> None:
     assert b"".join(data.load_snapshot(meta_of(1, 1))) == b"part" * 48
 
 
-def test_a_failed_save_leaves_no_files_and_the_log_usable() -> None:
+def test_failed_save_leaves_no_files_and_the_log_usable() -> None:
     disk = CrashDisk()
     wal = open_wal(disk)
     wal.append([put(1, "a")])
@@ -155,7 +155,7 @@ def test_corruption_is_detected_on_every_read() -> None:
         list(snapshots.load(meta_of(30, 1)))
 
 
-def test_an_error_includes_the_filename(tmp_path: Path) -> None:
+def test_error_includes_the_filename(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([put(1, "a")])
     data.save_snapshot(meta_of(1, 1), [STATE])
@@ -171,7 +171,7 @@ def test_an_error_includes_the_filename(tmp_path: Path) -> None:
 # Tests of snapshots from a leader: received in chunks, with a log that continues after them.
 
 
-def test_a_received_snapshot_is_complete_when_append_returns(tmp_path: Path) -> None:
+def test_received_snapshot_is_complete_when_append_returns(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     first, second, third = chunks(meta_of(20, 3), STATE[:50], STATE[50:99], STATE[99:])
     data.append([vote(3, None), put(1, "a")])
@@ -188,7 +188,7 @@ def test_a_received_snapshot_is_complete_when_append_returns(tmp_path: Path) -> 
     assert data.restored == Restored(HardState(3), [], 20, 3, meta_of(20, 3))
 
 
-def test_a_restarted_transfer_replaces_the_received_data(tmp_path: Path) -> None:
+def test_restarted_transfer_replaces_the_received_data(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([vote(3, None), chunks(meta_of(30, 3), b"lost", b"lost")[0]])
     data.append([chunks(meta_of(20, 3), b"lost", b"lost")[0]])
@@ -198,7 +198,7 @@ def test_a_restarted_transfer_replaces_the_received_data(tmp_path: Path) -> None
     data.close()
 
 
-def test_a_partially_received_snapshot_is_removed_and_reported(tmp_path: Path) -> None:
+def test_partially_received_snapshot_is_removed_and_reported(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append(chunks(meta_of(20, 3), b"part", b"")[:1])
     data.close()
@@ -226,7 +226,7 @@ def test_b51_out_of_sequence_chunks_are_never_mixed(chunk: Chunk) -> None:
         wal.append([Write(0, None, chunk=chunk)])
 
 
-def test_a_chunk_alone_writes_nothing_to_the_log() -> None:
+def test_chunk_alone_writes_nothing_to_the_log() -> None:
     disk = CrashDisk()
     wal = open_wal(disk)
     wal.append([vote(3, None)])
@@ -277,7 +277,7 @@ def test_b46_an_old_snapshot_never_becomes_the_newest() -> None:
     assert open_wal(disk).restored == Restored(HardState(1), put(1, *"abcdefgh").entries, 0, 0, meta_of(6, 1))
 
 
-def test_the_term_is_recovered_from_a_snapshot() -> None:
+def test_term_is_recovered_from_a_snapshot() -> None:
     """A local snapshot may become durable before the write that started its term."""
     disk = CrashDisk()
     wal = open_wal(disk, SMALL)

@@ -110,7 +110,7 @@ def test_any_bit_flip_in_the_newest_snapshot_falls_back_to_the_older_one(data: P
         assert "\n" not in note
 
 
-def test_a_truncated_or_extended_snapshot_is_corrupt(data: Path) -> None:
+def test_truncated_or_extended_snapshot_is_corrupt(data: Path) -> None:
     file = file_of(data, 1, 30)
     intact = file.read_bytes()
     for content in [*(intact[:length] for length in range(len(intact))), intact + b"\0", intact + intact[-24:]]:
@@ -120,7 +120,7 @@ def test_a_truncated_or_extended_snapshot_is_corrupt(data: Path) -> None:
         assert f"{file}: corrupt at offset " in note
 
 
-def test_a_snapshot_copied_over_another_is_corrupt(data: Path) -> None:
+def test_snapshot_copied_over_another_is_corrupt(data: Path) -> None:
     file_of(data, 1, 30).write_bytes(file_of(data, 1, 20).read_bytes())
     assert start(data)[0].snapshot == OLDER
     writer = Writer(OsDirectory(data / "snapshots"), name_of(1, 30), meta_of(30, 2))
@@ -131,7 +131,7 @@ def test_a_snapshot_copied_over_another_is_corrupt(data: Path) -> None:
     assert "filename" in note
 
 
-def test_the_server_continues_after_a_fallback_and_removes_the_corrupt_snapshot(data: Path) -> None:
+def test_server_continues_after_a_fallback_and_removes_the_corrupt_snapshot(data: Path) -> None:
     file_of(data, 1, 30).write_bytes(b"rot")
     wal = open_in(data)
     wal.compact(40)
@@ -167,7 +167,7 @@ def test_two_corrupt_snapshots_require_a_complete_log(data: Path, tmp_path_facto
 
 
 @pytest.mark.parametrize("log_continues", [False, True])
-def test_a_corrupt_received_snapshot_is_rejected(received: Path, *, log_continues: bool) -> None:
+def test_corrupt_received_snapshot_is_rejected(received: Path, *, log_continues: bool) -> None:
     """It was acknowledged, and its entries aren't in the log. Using the older snapshot would lose them."""
     if log_continues:
         wal = open_in(received)
@@ -181,7 +181,7 @@ def test_a_corrupt_received_snapshot_is_rejected(received: Path, *, log_continue
     assert ("doesn't contain everything" in str(caught.value)) != log_continues
 
 
-def test_a_missing_received_snapshot_fails_startup_once_the_log_depends_on_it(received: Path) -> None:
+def test_missing_received_snapshot_fails_startup_once_the_log_depends_on_it(received: Path) -> None:
     wal = open_in(received)
     wal.append([put(21, "behind", term=2)])
     wal.close()
@@ -190,7 +190,7 @@ def test_a_missing_received_snapshot_fails_startup_once_the_log_depends_on_it(re
         start(received)
 
 
-def test_a_missing_first_segment_is_refused_without_a_snapshot_that_covers_it(data: Path) -> None:
+def test_missing_first_segment_is_rejected_without_a_snapshot_that_covers_it(data: Path) -> None:
     (data / "wal" / min(file.name for file in (data / "wal").iterdir())).unlink()
     assert start(data)[0].snapshot == NEWEST
     for index in (20, 30):
@@ -201,7 +201,7 @@ def test_a_missing_first_segment_is_refused_without_a_snapshot_that_covers_it(da
         start(data)
 
 
-def test_a_missing_segment_is_allowed_only_if_a_snapshot_covers_it(data: Path) -> None:
+def test_missing_segment_is_allowed_only_if_a_snapshot_covers_it(data: Path) -> None:
     segments = [file.name for file in segments_in(data / "wal")]
     held = {name: (data / "wal" / name).read_bytes() for name in segments}
     outcomes = []
@@ -220,7 +220,7 @@ def test_a_missing_segment_is_allowed_only_if_a_snapshot_covers_it(data: Path) -
     assert {*outcomes} == {True, False}
 
 
-def test_corruption_is_refused_even_where_a_snapshot_covers_it(data: Path) -> None:
+def test_corruption_is_rejected_even_where_a_snapshot_covers_it(data: Path) -> None:
     """A disk with corrupt data is reported as early as possible."""
     segment = min((data / "wal").iterdir())
     content = bytearray(segment.read_bytes())
@@ -230,13 +230,13 @@ def test_corruption_is_refused_even_where_a_snapshot_covers_it(data: Path) -> No
         start(data)
 
 
-def test_a_foreign_file_among_the_snapshots_is_refused(data: Path) -> None:
+def test_foreign_file_among_the_snapshots_is_rejected(data: Path) -> None:
     (data / "snapshots" / "1-20.snap").write_bytes(b"")
     with pytest.raises(StorageError, match=r"snapshots/1-20\.snap: not a snapshot"):
         start(data)
 
 
-def test_a_failed_startup_changes_nothing(received: Path) -> None:
+def test_failed_startup_changes_nothing(received: Path) -> None:
     file_of(received, 2, 20).write_bytes(b"rot")
     file_of(received, 1, 9).with_suffix(".snap.tmp").write_bytes(b"left over")
     (received / "wal" / "0000000009.wal.tmp").write_bytes(b"left over")

@@ -32,7 +32,7 @@ from tests.server.storage.helpers import (
 from tests.server.storage.lives import meta_of
 
 
-def test_everything_a_write_can_hold_comes_back(tmp_path: Path) -> None:
+def test_write_round_trip(tmp_path: Path) -> None:
     config = initial([Server("b", "127.0.0.1:2"), Server("a", "127.0.0.1:1")])
     writes = [
         Write(1, HardState(3, None), 1, [Entry(0, CONFIG, config), Entry(3, NOOP), *put(3, "", "x", term=3).entries]),
@@ -43,12 +43,12 @@ def test_everything_a_write_can_hold_comes_back(tmp_path: Path) -> None:
     assert reopened(OsDirectory(tmp_path)) == (model(writes), [])
 
 
-def test_an_empty_log_is_empty(tmp_path: Path) -> None:
+def test_new_log_is_empty(tmp_path: Path) -> None:
     assert reopened(OsDirectory(tmp_path / "new" / "log")) == (Restored(), [])
     assert reopened(OsDirectory(tmp_path / "new" / "log")) == (Restored(), [])
 
 
-def test_one_batch_is_one_sync() -> None:
+def test_batch_is_synced_once() -> None:
     disk = CrashDisk()
     wal = open_wal(disk)
     before = disk.syncs
@@ -58,7 +58,7 @@ def test_one_batch_is_one_sync() -> None:
     assert disk.syncs == before + 1
 
 
-def test_a_large_batch_is_synced_in_parts() -> None:
+def test_large_batch_is_synced_in_parts() -> None:
     disk = CrashDisk()
     batch = [put(1, "x" * 100), put(2, "y" * 1000), put(3, "z"), put(4, "w")]
     fill(disk, [batch], WalSettings(frame_bytes=300))
@@ -67,7 +67,7 @@ def test_a_large_batch_is_synced_in_parts() -> None:
     assert reopened(disk)[0] == model(batch)
 
 
-def test_a_full_segment_is_followed_by_the_next(tmp_path: Path) -> None:
+def test_full_segment_rolls_over(tmp_path: Path) -> None:
     writes = [put(index, "d" * 40) for index in range(1, 30)]
     fill(OsDirectory(tmp_path), [[write] for write in writes], SMALL)
     sizes = [file.stat().st_size for file in segments_in(tmp_path)]
@@ -76,14 +76,14 @@ def test_a_full_segment_is_followed_by_the_next(tmp_path: Path) -> None:
     assert reopened(OsDirectory(tmp_path), SMALL) == (model(writes), [])
 
 
-def test_a_write_larger_than_a_segment_gets_one_of_its_size(tmp_path: Path) -> None:
+def test_oversized_write_gets_larger_segment(tmp_path: Path) -> None:
     writes = [put(1, "a"), put(2, "b" * 5000), put(3, "c")]
     fill(OsDirectory(tmp_path), [[write] for write in writes], SMALL)
     assert [file.stat().st_size > 5000 for file in segments_in(tmp_path)] == [False, True, False]
     assert reopened(OsDirectory(tmp_path), SMALL) == (model(writes), [])
 
 
-def test_a_write_cuts_the_log_back_across_segments(tmp_path: Path) -> None:
+def test_write_truncates_log_across_segments(tmp_path: Path) -> None:
     grown = [put(index, "d" * 40) for index in range(1, 15)]
     cut = put(3, "other", term=2, hard=HardState(2, "b"))
     after = [put(4, "more" * 20, term=2), put(5, "and" * 20, term=2)]
@@ -98,7 +98,7 @@ def test_a_write_cuts_the_log_back_across_segments(tmp_path: Path) -> None:
     "write",
     [put(3, "hole"), put(0, "no index"), put(2, "old", term=0)],
 )
-def test_a_write_that_does_not_continue_the_log_never_reaches_the_disk(write: Write) -> None:
+def test_out_of_sequence_write_never_reaches_disk(write: Write) -> None:
     disk = CrashDisk()
     wal = open_wal(disk)
     wal.append([put(1, "a")])
@@ -114,7 +114,7 @@ def test_settings_must_be_positive(name: str) -> None:
 
 
 @pytest.mark.parametrize("operation", ["write", "sync"])
-def test_after_a_failure_the_log_takes_nothing_more(operation: str) -> None:
+def test_log_rejects_writes_after_disk_error(operation: str) -> None:
     disk = CrashDisk()
     wal = open_wal(disk)
     wal.append([put(1, "a")])
@@ -130,7 +130,7 @@ def test_after_a_failure_the_log_takes_nothing_more(operation: str) -> None:
     assert reopened(disk)[0] in (model([put(1, "a")]), model([put(1, "a"), put(2, "b")]))
 
 
-def test_what_a_failed_sync_left_in_the_page_cache_is_made_durable_by_the_next_start() -> None:
+def test_startup_persists_data_cached_after_failed_sync() -> None:
     """The kernel has marked the cached data as clean, so another sync alone would do nothing."""
     disk = CrashDisk()
     wal = open_wal(disk)
@@ -143,7 +143,7 @@ def test_what_a_failed_sync_left_in_the_page_cache_is_made_durable_by_the_next_s
     assert reopened(disk)[0] == model([put(1, "a")])
 
 
-def test_a_full_disk_stops_the_log_and_room_lets_it_start_again() -> None:
+def test_log_recovers_from_full_disk_once_space_is_freed() -> None:
     disk = CrashDisk(capacity=600)
     wal = open_wal(disk, SMALL)
     written = list[Write]()
@@ -164,7 +164,7 @@ def test_a_full_disk_stops_the_log_and_room_lets_it_start_again() -> None:
     assert len(reopened(disk, SMALL)[0].entries) == len(written) + 1
 
 
-def test_a_disk_that_fails_at_the_start_is_named() -> None:
+def test_startup_disk_error_includes_path() -> None:
     disk = CrashDisk()
     disk.failing["sync"] = errno.EROFS
     with pytest.raises(StorageError, match="snapshots: Read-only file system"):
@@ -193,7 +193,7 @@ def grown(disk: CrashDisk) -> list[Write]:
     return writes
 
 
-def test_b49_only_what_the_older_snapshot_stands_for_is_removed() -> None:
+def test_b49_compaction_stops_at_older_snapshot() -> None:
     disk = CrashDisk()
     writes = grown(disk)
     wal = open_wal(disk, SMALL)
@@ -217,7 +217,7 @@ def test_b49_only_what_the_older_snapshot_stands_for_is_removed() -> None:
     assert len(disk.wal.names()) < segments / 2 + 2
 
 
-def test_the_last_segment_stays_and_the_log_goes_on_after_all_was_compacted() -> None:
+def test_log_accepts_writes_after_full_compaction() -> None:
     disk = CrashDisk()
     grown(disk)
     wal = open_wal(disk, SMALL)
@@ -234,7 +234,7 @@ def test_the_last_segment_stays_and_the_log_goes_on_after_all_was_compacted() ->
     assert restored.base_index + len(restored.entries) == 41
 
 
-def test_a_vote_survives_the_segment_it_was_written_in(tmp_path: Path) -> None:
+def test_vote_survives_compaction_of_its_segment(tmp_path: Path) -> None:
     data = open_dir(tmp_path)
     data.append([vote(7, "n2"), put(1, "a" * 4000, "b", term=7)])
     data.append([put(3, "c" * 4000, term=7)])
@@ -248,7 +248,7 @@ def test_a_vote_survives_the_segment_it_was_written_in(tmp_path: Path) -> None:
     assert data.restored == Restored(HardState(7, "n2"), put(3, "c" * 4000, term=7).entries, 2, 7, meta_of(3, 7))
 
 
-def test_entries_that_a_kept_segment_replaces_below_its_beginning() -> None:
+def test_replacement_entries_survive_compaction_of_earlier_segment() -> None:
     """The log was truncated into a segment that is removed later. The replacing entries must survive."""
     disk = CrashDisk()
     wal = open_wal(disk, SMALL)
