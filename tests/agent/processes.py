@@ -68,7 +68,7 @@ class Running:
         return found[0]
 
     def end(self, number: signal.Signals) -> int:
-        """Send a signal and wait for the end. Returns the exit code."""
+        """Send a signal and wait for the process to exit. Return the exit code."""
         self.process.send_signal(number)
         return self.wait()
 
@@ -80,9 +80,9 @@ class Running:
 
 @contextmanager
 def running(*args: str, real: bool = False, **options: Any) -> Iterator[Running]:
-    """Run one command while the block runs. `real`: with a Python process, and so a pid, of its own.
+    """Run a command for the duration of the block.
 
-    `options` are those of `Popen`, and need a real process, too.
+    With `real`, start a new Python process instead of a fork. `options` are passed to `Popen` and imply `real`.
     """
     start = REAL if real or options else forked.command()
     command = Running([*start, *args], options)
@@ -99,7 +99,7 @@ def running(*args: str, real: bool = False, **options: Any) -> Iterator[Running]
 def wait_until(condition: Callable[[], object]) -> None:
     deadline = time.monotonic() + PATIENCE_S
     while not condition():
-        assert time.monotonic() < deadline, "this took too long"
+        assert time.monotonic() < deadline, "timed out waiting for the condition"
         time.sleep(0.02)
 
 

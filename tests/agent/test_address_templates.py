@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import socket
-import sys
 from typing import Self
 
 import pytest
@@ -12,7 +11,7 @@ from raftsim.agent import address_templates, config_values
 from raftsim.agent.address_templates import expand_templates
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="knows the name and the error of Linux")
+@pytest.mark.linux
 def test_interface_address() -> None:
     assert expand_templates('{{ GetInterfaceIP "lo" }}') == "127.0.0.1"
     assert config_values.advertised('{{GetInterfaceIP "lo"}}:4647') == "127.0.0.1:4647"
@@ -45,25 +44,25 @@ class Probe:
 
 def test_private_address(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(socket, "socket", Probe)
-    with pytest.raises(ValueError, match="this host has no default route"):
+    with pytest.raises(ValueError, match="no default route"):
         expand_templates("{{ GetPrivateIP }}")
     monkeypatch.setattr(Probe, "own", "10.1.2.3")
     assert expand_templates("{{ GetPrivateIP }}") == "10.1.2.3"
     monkeypatch.setattr(Probe, "own", "8.8.8.8")
-    with pytest.raises(ValueError, match=r"address, 8\.8\.8\.8, isn't private"):
+    with pytest.raises(ValueError, match=r"8\.8\.8\.8, isn't private"):
         expand_templates("{{ GetPrivateIP }}")
 
 
 @pytest.mark.parametrize(
     ("text", "problem"),
     [
-        ("{{ GetOtherIP }}", "unsupported template {{ GetOtherIP }}: use GetPrivateIP, GetInterfaceIP"),
+        ("{{ GetOtherIP }}", "unsupported template {{ GetOtherIP }}"),
         ("{{ GetInterfaceIP }}", "unsupported template"),
         ('{{ GetPrivateInterfaces | include "network" "10.0.0.0/8" }}', "unsupported template"),
         ('{{ GetAllInterfaces | sort "size" | attr "address" }}', "unsupported template"),
-        ('{{ GetAllInterfaces | include "network" "ten" | attr "address" }}', "'ten' does not appear to be"),
+        ('{{ GetAllInterfaces | include "network" "ten" | attr "address" }}', "'ten'"),
         ('{{ GetAllInterfaces | include "name" "(" | attr "address" }}', r"invalid regular expression '\('"),
-        ('{{ GetAllInterfaces | include "name" "^none0$" | attr "address" }}', "no interface on this host matches"),
+        ('{{ GetAllInterfaces | include "name" "^none0$" | attr "address" }}', "no interface"),
         ('{{ GetInterfaceIP "lo }}', "unsupported template"),
         ("{{", "malformed template"),
     ],

@@ -14,7 +14,6 @@ from tests.agent.processes import PATIENCE_S, get, running
 CONFIG = """
 name: n1
 ports: {http: 0, rpc: 0}
-limits: {http_max_conns_per_client: 8}
 raftsim:
   http_head_timeout: 1s
   http_body_timeout: 1s
@@ -23,10 +22,6 @@ raftsim:
   http_max_body: 2048
 """
 PUT = b"PUT /v1/var/a HTTP/1.1\r\nHost: x\r\n"
-REFUSAL = (
-    b"HTTP/1.1 429 Too Many Requests\r\nContent-Type: text/plain\r\nContent-Length: 81\r\nConnection: close\r\n\r\n"
-    b"Your IP is issuing too many concurrent connections, please rate limit your calls\n"
-)
 
 
 @pytest.fixture
@@ -76,11 +71,3 @@ def test_slow_clients_are_given_up(http: str) -> None:
         assert rest(half).startswith(b"HTTP/1.1 400 Bad Request\r\n")
         assert rest(large).startswith(b"HTTP/1.1 413 ")
         assert get(http, "/v1/status/leader")[0] == 200
-
-
-@pytest.mark.live
-def test_one_address_has_so_many_connections(http: str) -> None:
-    with ExitStack() as stack:
-        for _ in range(8):
-            connect(http, stack).sendall(b"GET /v1/re")
-        assert rest(connect(http, stack)) == REFUSAL

@@ -122,10 +122,10 @@ def test_weak_tls_settings_are_ignored(tmp_path: Path) -> None:
     file.write_text(f'tls {{\n  tls_min_version = "tls10"\n  tls_cipher_suites = "{strong}, {weak}"\n}}\n')
     config = load([file], {}, dev=True)
     assert (config.tls.min_version, config.tls.cipher_suites) == ("tls12", (strong,))
-    assert config.warnings == (
-        f"{file}:2: tls.tls_min_version: tls10 is too old; using tls12 instead",
-        f"{file}:3: tls.tls_cipher_suites: ignoring weak cipher suite {weak}",
-    )
+    version_warning, cipher_warning = config.warnings
+    assert version_warning.startswith(f"{file}:2: tls.tls_min_version: tls10")
+    assert cipher_warning.startswith(f"{file}:3: tls.tls_cipher_suites:")
+    assert weak in cipher_warning
     file.write_text(f'tls {{ tls_cipher_suites = "{weak}" }}')
     with pytest.raises(ConfigError, match=f'unsupported TLS cipher "{weak}"'):
         load([file], {}, dev=True)

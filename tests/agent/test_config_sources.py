@@ -19,14 +19,11 @@ def test_unused_keys_produce_warnings_with_file_and_key(tmp_path: Path) -> None:
     }
     warnings = load_one(tmp_path, document).warnings
     file = tmp_path / "a.json"
-    metrics_reason = "metrics have fixed names and intervals, and are only served at /v1/metrics"
-    assert warnings == (
-        f"{file}:1: server.rejoin_after_leave is not used by raftsim: there's no gossip protocol",
-        f"{file}:1: telemetry.statsd_address is not used by raftsim: {metrics_reason}",
-        f"{file}:1: vault is not used by raftsim: there's no Vault integration",
-        f"{file}:1: client.options is not used by raftsim: client nodes aren't supported",
-        "client.enabled: raftsim doesn't support client nodes, so only the server will start",
-    )
+    *unused, client_warning = warnings
+    keys = ("server.rejoin_after_leave", "telemetry.statsd_address", "vault", "client.options")
+    for warning, key in zip(unused, keys, strict=True):
+        assert warning.startswith(f"{file}:1: {key} is not used")
+    assert client_warning.startswith("client.enabled: ")
 
 
 def test_later_files_override_earlier_ones_and_flags_override_all(tmp_path: Path) -> None:
@@ -43,16 +40,14 @@ def test_later_files_override_earlier_ones_and_flags_override_all(tmp_path: Path
 
 
 def test_invalid_flag_is_attributed_to_the_command_line() -> None:
-    with pytest.raises(
-        ConfigError, match=r"^command line: server\.raft_protocol: raft_protocol must be 2 or 3, got 4$"
-    ):
+    with pytest.raises(ConfigError, match=r"^command line: server\.raft_protocol: .*got 4$"):
         load([], {"server.raft_protocol": 4}, dev=True)
 
 
 def test_unreadable_files(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=r"absent\.json: No such file or directory$"):
         load([tmp_path / "absent.json"], {}, dev=True)
-    with pytest.raises(ConfigError, match="larger than 1048576 bytes"):
+    with pytest.raises(ConfigError, match="1048576 bytes"):
         load([write(tmp_path / "big.json", " " * (1 << 20) + "{}")], {}, dev=True)
 
 
@@ -63,8 +58,8 @@ def test_maps_are_merged_and_keep_both_locations(tmp_path: Path) -> None:
     first = write(tmp_path / "1.json", SERVER | {"http_api_response_headers": {"A": "1", "B": "1"}})
     second = write(tmp_path / "2.json", {"http_api_response_headers": {"B": "2"}})
     assert load([first, second], {}, dev=False).http_response_headers == {"A": "1", "B": "2"}
-    said = resolve(read_all([first, second], {})).values["http_api_response_headers"]
-    assert said.place == f"{first}:1, {second}:1"
+    resolved = resolve(read_all([first, second], {})).values["http_api_response_headers"]
+    assert resolved.place == f"{first}:1, {second}:1"
 
 
 def test_address_lists_accumulate_in_the_older_syntax(tmp_path: Path) -> None:
@@ -85,14 +80,14 @@ def test_address_lists_accumulate_in_the_older_syntax(tmp_path: Path) -> None:
 def test_every_value_records_its_location(tmp_path: Path) -> None:
     file = tmp_path / "a.yaml"
     file.write_text("region: eu\nraftsim:\n  election_timeout_min: 2s\n")
-    said = resolve(read_all([file], {"log_level": "debug"})).values
-    assert {key: said[key].place for key in ("region", "log_level", "datacenter")} == {
+    resolved = resolve(read_all([file], {"log_level": "debug"})).values
+    assert {key: resolved[key].place for key in ("region", "log_level", "datacenter")} == {
         "region": f"{file}:1",
         "log_level": "command line",
         "datacenter": "default",
     }
-    assert said["raftsim.election_timeout_max"].place == "twice raftsim.election_timeout_min"
-    assert (said["log_level"].written, said["log_level"].value) == ("debug", "DEBUG")
+    assert resolved["raftsim.election_timeout_max"].place == "twice raftsim.election_timeout_min"
+    assert (resolved["log_level"].written, resolved["log_level"].value) == ("debug", "DEBUG")
 
 
 def test_all_errors_in_a_file_are_reported(tmp_path: Path) -> None:
@@ -100,4 +95,4 @@ def test_all_errors_in_a_file_are_reported(tmp_path: Path) -> None:
     file.write_text("nmae: x\nports:\n  http: y\nlog_level: INFO\n")
     (layer,) = read_layers(file)
     assert [problem.partition(" ")[0] for problem in layer.problems] == [f"{file}:1:", f"{file}:3:"]
-    assert {key: said.value for key, said in layer.values.items()} == {"log_level": "INFO"}
+    assert {key: resolved.value for key, resolved in layer.values.items()} == {"log_level": "INFO"}

@@ -20,7 +20,7 @@ from tests.agent.machines import Machines
 from tests.agent.processes import raftsim, running, wait_until
 
 pytestmark = pytest.mark.live
-WARNING = "anyone who can reach the RPC port can join as a server"
+WARNING = "anyone who can reach the RPC port"
 
 
 def test_server_without_the_key_gets_no_state(tmp_path: Path) -> None:
@@ -37,7 +37,7 @@ def test_server_without_the_key_gets_no_state(tmp_path: Path) -> None:
         address = {"NOMAD_ADDR": f"http://{machines.http[0]}"}
         refused = raftsim("server", "join", machines.rpc[1], env=address)
         assert refused.returncode == 1
-        assert "only one of the two servers has a key (server.encrypt)" in refused.stderr
+        assert "has a key (server.encrypt)" in refused.stderr
         assert raftsim("server", "join", machines.rpc[2], env=address).returncode == 0
         wait_until(lambda: len(machines.addresses(3)) == 2)
         assert machines.rpc[1] not in machines.addresses(3)
@@ -66,10 +66,10 @@ def test_running_cluster_adopts_a_key_one_server_at_a_time(tmp_path: Path) -> No
 
         agents[3].end(signal.SIGTERM)
         keyless = start(3)
-        keyless.wait_for("only one of the two servers has a key (server.encrypt)")
-        agents[1].wait_for("only one of the two servers has a key (server.encrypt)")
+        keyless.wait_for("has a key (server.encrypt)")
+        agents[1].wait_for("has a key (server.encrypt)")
         address = {"NOMAD_ADDR": f"http://{machines.http[0]}"}
-        wait_until(lambda: "server.encrypt" in raftsim("why", env=address).stdout)  # once n1 has dialled it again
+        wait_until(lambda: "server.encrypt" in raftsim("why", env=address).stdout)  # once n1 has redialed it
 
 
 def test_agent_with_acls_but_no_key_warns_once(tmp_path: Path) -> None:

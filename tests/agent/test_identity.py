@@ -139,7 +139,7 @@ def test_protocol_3_listed_id_is_written_and_cannot_change(tmp_path: Path) -> No
     assert (found.id, voters(found)) == (ID_A, (ID_A, ID_B))
     assert (tmp_path / "node-id").read_text() == ID_A
     (tmp_path / "node-id").write_text(ID_B)
-    with pytest.raises(ConfigError, match=f"node-id contains the ID {ID_B}, but raftsim.servers specifies {ID_A}"):
+    with pytest.raises(ConfigError, match=f"node-id .*{ID_B}.*{ID_A}"):
         identity_of(tmp_path, document)
 
 
@@ -219,9 +219,9 @@ def test_log_without_an_identity_is_rejected(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("before", "after", "cause"),
     [
-        ({}, {"server": {"raft_protocol": 3}}, "server.raft_protocol is 3, but the data was written with protocol 2"),
-        ({"server": {"raft_protocol": 3}}, {}, "server.raft_protocol is 2, but the data was written with protocol 3"),
-        ({}, {"ports": {"rpc": 4657}}, "in Raft protocol 2, a server's ID is its address"),
+        ({}, {"server": {"raft_protocol": 3}}, "server.raft_protocol is 3.*protocol 2"),
+        ({"server": {"raft_protocol": 3}}, {}, "server.raft_protocol is 2.*protocol 3"),
+        ({}, {"ports": {"rpc": 4657}}, ".*ID is its address"),
     ],
 )
 def test_id_mismatch_reports_the_responsible_setting(
@@ -246,11 +246,11 @@ def test_cloned_server_stops_but_a_restarted_or_moved_one_does_not(tmp_path: Pat
         elsewhere = f"-http-port={ports[0]}", f"-rpc-port={ports[1]}"
         with running(*machines.agent(3, 1, expect=3), f"-data-dir={tmp_path / 'copy'}", *elsewhere) as copy:
             assert copy.wait() == 1
-        told = f"two servers are running as n3.global (at {machines.rpc[2]} and 127.0.0.1:{ports[1]})"
-        assert f"stopping the server: {told}" in copy.output
+        conflict = f"two servers are running as n3.global (at {machines.rpc[2]} and 127.0.0.1:{ports[1]})"
+        assert f"stopping the server: {conflict}" in copy.output
         assert sum("closed the connection" in line for line in copy.lines) < 10
-        agents[1].wait_for(told)
-        assert told in raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[0]}"}).stdout
+        agents[1].wait_for(conflict)
+        assert conflict in raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[0]}"}).stdout
         assert sorted(machines.addresses(1)) == sorted(machines.rpc)
 
         for number, options in ((2, ()), (3, elsewhere)):

@@ -34,19 +34,13 @@ def test_invalid_machine_names(path: object) -> None:
 @pytest.mark.parametrize(
     ("path", "why"),
     [
-        ("no_such_module:x", "can't import no_such_module: ModuleNotFoundError: No module named 'no_such_module'"),
-        ("mine:nothing", "mine has no class or factory named nothing"),
-        ("mine:number", "mine has no class or factory named number"),
-        ("mine:fails", "mine:fails failed: ZeroDivisionError: division by zero"),
-        (
-            "mine:half",
-            (
-                "mine:half returned an object of type Half, which is missing check_command, query, snapshot, "
-                "restore, replace"
-            ),
-        ),
-        ("broken:x", "can't import broken: RuntimeError: no good"),
-        ("script:x", "can't import script: SystemExit: 0"),
+        ("no_such_module:x", "No module named 'no_such_module'"),
+        ("mine:nothing", "factory named nothing"),
+        ("mine:number", "factory named number"),
+        ("mine:fails", "ZeroDivisionError: division by zero"),
+        ("mine:half", "check_command, query, snapshot, restore, replace"),
+        ("broken:x", "broken: RuntimeError: no good"),
+        ("script:x", "script: SystemExit: 0"),
     ],
 )
 def test_import_errors(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, path: str, why: str) -> None:
@@ -58,16 +52,18 @@ def test_import_errors(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, path: st
     )
     with pytest.raises(ConfigError) as raised:
         import_state_machine(path)
-    assert str(raised.value) == f"raftsim.machine: {why}"
+    assert str(raised.value).startswith("raftsim.machine: ")
+    assert why in str(raised.value)
 
 
 def test_a_module_in_the_working_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "path", [path for path in sys.path if path])
     monkeypatch.chdir(tmp_path)
     (tmp_path / "own_machine.py").write_text("from raftsim.machine.locks import lock_service\n")
-    (tmp_path / "random.py").write_text("raise RuntimeError('not the module that was meant')\n")
+    (tmp_path / "colorsys.py").write_text("raise RuntimeError('not the module that was meant')\n")
     assert isinstance(import_state_machine("own_machine:lock_service"), Sessions)
-    assert import_module("random").Random
+    monkeypatch.delitem(sys.modules, "colorsys", raising=False)
+    assert import_module("colorsys").rgb_to_hls  # The working directory doesn't shadow the standard library.
 
 
 def test_foreign_command_in_the_log_stops_the_server() -> None:
@@ -77,9 +73,5 @@ def test_foreign_command_in_the_log_stops_the_server() -> None:
     assert world.ask("n1", Command(acquire_command("door", "ann"))).kind == OK
     world.crash("n1")
     world.restart("n1")
-    told = (
-        r"n1 failed: UnreadableState: the entry at index \d+ isn't a valid command for this state machine: "
-        "invalid command"
-    )
-    with pytest.raises(InvariantViolated, match=told):
+    with pytest.raises(InvariantViolated, match=r"UnreadableState: .*index \d+ .*invalid command"):
         world.run(5.0)

@@ -16,8 +16,8 @@ from raftsim.server.node_settings import NodeSettings
 
 async def test_faults_and_settings_are_found_again(tmp_path: Path) -> None:
     assert read_initial_faults(tmp_path, Settings(), NodeSettings())[1:] == (Settings(), NodeSettings())
-    told = {"settings": {"max_append_entries": 1, "leader_wait_s": 2.0}, "links": {"cuts": [["a", "b"]]}}
-    (tmp_path / FAULTS).write_text(json.dumps(told))
+    document = {"settings": {"max_append_entries": 1, "leader_wait_s": 2.0}, "links": {"cuts": [["a", "b"]]}}
+    (tmp_path / FAULTS).write_text(json.dumps(document))
     faults, settings, node_settings = read_initial_faults(tmp_path, Settings(), NodeSettings())
     assert (settings.max_append_entries, node_settings.leader_wait_s) == (1, 2.0)
     assert faults.links.cuts == {("a", "b")}

@@ -77,7 +77,7 @@ def test_operator_joins_two_servers(tmp_path: Path, stack: ExitStack) -> None:
     apart = f"-data-dir={tmp_path / 'other'}", "-rpc-port=0", "-http-port=0"
     with running(*machines.agent(2, 1), "-cluster-id=mine", *apart) as picky:
         assert picky.wait() == 1
-    assert "the servers in retry_join belong to cluster" in picky.output
+    assert "belong to cluster" in picky.output
     met = raftsim("server", "join", machines.rpc[2], env={"NOMAD_ADDR": f"http://{machines.http[0]}"})
     assert (met.returncode, met.stdout) == (1, "")
     assert f"{machines.rpc[2]}: n3.global belongs to cluster" in met.stderr
@@ -120,7 +120,7 @@ def test_pending_join_request_completes_after_the_server_becomes_a_member(tmp_pa
     before, _ = silent.accept()
     joined = raftsim("server", "join", machines.rpc[1], env={"NOMAD_ADDR": f"http://{machines.http[0]}"})
     assert joined.stdout == "Joined 1 servers successfully\n"
-    again, _ = silent.accept()  # the member has repeated the question
+    again, _ = silent.accept()  # the new member retries the request
     before.close()
     again.close()
     assert json.loads(asked.getresponse().read())["num_joined"] == 0
@@ -209,7 +209,7 @@ def test_server_removed_while_down_or_isolated_rejoins(tmp_path: Path, stack: Ex
     start(2)
     third = start(3)
     wait_for_voters(3)
-    for number in (1, 2):  # a first server has no vote until n3 has confirmed its disk
+    for number in (1, 2):  # an initial server can't vote until n3 has confirmed its disk
         wait_until(lambda number=number: machines.asked(number, "/v1/raftsim/status")["why"]["memory"] is None)
     third.end(signal.SIGTERM)
     wait_for_voters(2)
@@ -235,10 +235,11 @@ def test_wrong_port_is_reported_in_both_directions(tmp_path: Path, stack: ExitSt
     for address, url in ((rpc, machines.http[0]), (machines.rpc[1], machines.http[1])):
         asked = raftsim("server", "members", env={"NOMAD_ADDR": f"http://{address}"})
         assert asked.returncode == 1
-        assert f"This is a server's RPC port; the API is at http://{url}" in asked.stderr
-    logged = "received an HTTP request (this is the RPC port; the API is at http://"
+        assert "RPC port" in asked.stderr
+        assert f"http://{url}" in asked.stderr
+    logged = "API is at http://"
     single.wait_for(logged + machines.http[0])
-    waiting.end(signal.SIGTERM)  # it keeps its log back until it has joined
+    waiting.end(signal.SIGTERM)  # it buffers its log until it has joined
     waiting.wait_for(logged + machines.http[1])
 
 
@@ -251,9 +252,9 @@ def test_corrected_list_takes_effect_before_bootstrap(tmp_path: Path, stack: Exi
         return stack.enter_context(running(*machines.agent(number, server=server)))
 
     first = start(1, 3)
-    first.wait_for(f"waiting to bootstrap the cluster: found 1 of 2 servers; {machines.rpc[2]} is missing")
-    told = raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[0]}"}).stdout
-    assert f"doesn't belong to a cluster yet: found 1 of 2 servers; {machines.rpc[2]} is missing." in told
+    first.wait_for(f"found 1 of 2 servers; {machines.rpc[2]} is missing")
+    diagnosis = raftsim("why", env={"NOMAD_ADDR": f"http://{machines.http[0]}"}).stdout
+    assert f"found 1 of 2 servers; {machines.rpc[2]} is missing" in diagnosis
     first.end(signal.SIGTERM)
     start(1, 2)
     start(2, 1)
@@ -263,7 +264,7 @@ def test_corrected_list_takes_effect_before_bootstrap(tmp_path: Path, stack: Exi
 # Replaces the resolver of an agent, so that no query leaves this machine. The file "names.json" has the names.
 RESOLVER = """
 import json, pathlib, socket, sys
-sys.modules["uvloop"] = None  # it has a resolver of its own
+sys.modules["uvloop"] = None  # it has its own resolver
 real = socket.getaddrinfo
 def getaddrinfo(host, port, family=0, type=0, proto=0, flags=0):
     hosts = json.loads(pathlib.Path(__file__).with_name("names.json").read_text()).get(host, [host])
@@ -272,7 +273,7 @@ socket.getaddrinfo = getaddrinfo
 """
 
 
-class Named:
+class HostnameAgents:
     """Agents at 127.0.0.N that use the same ports, along with hostnames for them."""
 
     def __init__(self, directory: Path, stack: ExitStack) -> None:
@@ -297,14 +298,15 @@ class Named:
         return raftsim(*words, env={"NOMAD_ADDR": f"http://127.0.0.1:{self.http}"})
 
 
+@pytest.mark.linux  # macOS has no loopback addresses other than 127.0.0.1
 def test_one_hostname_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
     """With two servers, the hostname plus the server's own address looks like a complete list."""
-    named = Named(tmp_path, stack)
+    named = HostnameAgents(tmp_path, stack)
     first = named.start(1, 2, "servers")
     first.wait_for(f"found 1 of 2 servers; failed to resolve servers:{named.rpc}: ")
-    told = named.command("why").stdout
-    assert "failed to resolve servers" in told
-    assert "missing" not in told
+    diagnosis = named.command("why").stdout
+    assert "failed to resolve servers" in diagnosis
+    assert "missing" not in diagnosis
     named.name(servers="1")
     wait_until(lambda: first.lines[-1].strip() == "found 1 of 2 servers")
     second = named.start(2, 2)  # it has no list: the first one must find it
@@ -314,8 +316,9 @@ def test_one_hostname_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
     wait_until(lambda: named.command("operator", "raft", "list-peers").stdout.count(" true") == 2)
 
 
+@pytest.mark.linux  # macOS has no loopback addresses other than 127.0.0.1
 def test_member_tries_every_address_of_a_hostname(tmp_path: Path, stack: ExitStack) -> None:
-    named = Named(tmp_path, stack)
+    named = HostnameAgents(tmp_path, stack)
     named.name(servers="123", new="134")
     named.start(2, 0).wait_for(STARTED)
     first = named.start(1, 1, "servers", "misspelt")
@@ -328,12 +331,12 @@ def test_member_tries_every_address_of_a_hostname(tmp_path: Path, stack: ExitSta
 
 
 def test_misspelled_hostname_in_a_complete_list(tmp_path: Path, stack: ExitStack) -> None:
-    named = Named(tmp_path, stack)
+    named = HostnameAgents(tmp_path, stack)
     named.name(one="1")
     (tmp_path / "one.json").write_text('{"advertise": {"rpc": "one"}}')
     first = named.start(1, 2, "one", "tow", more=(f"-config={tmp_path}/one.json",))
     reason = f"found 1 of 2 servers; failed to resolve tow:{named.rpc}: "
-    first.wait_for(f"waiting to bootstrap the cluster: {reason}")
+    first.wait_for(reason)
     assert reason in named.command("why").stdout
 
 
@@ -375,7 +378,7 @@ def test_member_whose_region_changed_is_isolated(tmp_path: Path) -> None:
         agents[1].wait_for(CONFLICT)
         moved.wait_for("is in region oslo, but this server is in rome")
         wait_until(lambda: CONFLICT in why(machines, 1))
-        assert leader(machines, 1)
+        wait_until(lambda: leader(machines, 1))
         assert not leader(machines, 2)
 
 

@@ -89,11 +89,12 @@ def test_changing_the_agent_level_does_not_affect_followers(logs: Logs, written:
 def test_source_location_and_json(logs: Logs) -> None:
     plain, as_json = follow(logs, "INFO", location=True), follow(logs, "INFO", as_json=True, location=True)
     without = follow(logs, "INFO", as_json=True)
-    LOGGER.info("one")
-    assert re.fullmatch(r"\[INFO\]  agent/test_logs\.py:\d+: raftsim\.x: one", ends(plain.take().decode())[0])
+    LOGGER.info('a "quote"')
+    assert re.fullmatch(r'\[INFO\]  agent/test_logs\.py:\d+: raftsim\.x: a "quote"', ends(plain.take().decode())[0])
     line = json.loads(as_json.take())
     assert line.pop("@caller").startswith("agent/test_logs.py:")
     assert line == json.loads(without.take())
+    assert (line["@level"], line["@module"], line["@message"]) == ("info", "raftsim.x", 'a "quote"')
 
 
 def test_unread_lines_are_counted_and_dropped(logs: Logs) -> None:
@@ -101,7 +102,7 @@ def test_unread_lines_are_counted_and_dropped(logs: Logs) -> None:
     LOGGER.info("x" * (MAX_WAITING_BYTES - 100))
     for _ in range(3):
         LOGGER.info("y" * 100)
-    LOGGER.info("short enough, but what is lost is in one place")
+    LOGGER.info("this fits, but dropped lines must be contiguous")
     *lines, last = tap.take().decode().splitlines()
     assert len(lines) == 1
     assert last == "[WARN] Monitor dropped 4 logs during monitor request"
@@ -153,15 +154,6 @@ def test_lines_are_held_until_the_banner_and_use_nomad_format() -> None:
     assert len(lines) == 3
     for line, end in zip(lines, expected, strict=True):
         assert re.fullmatch(f"{time} {re.escape(end)}", line)
-
-
-def test_json_lines() -> None:
-    stream = io.StringIO()
-    logs = Logs("DEBUG", as_json=True, stream=stream)
-    logs.release()
-    logging.getLogger("raftsim.x").debug('a "quote"')
-    line = json.loads(stream.getvalue())
-    assert (line["@level"], line["@module"], line["@message"]) == ("debug", "raftsim.x", 'a "quote"')
 
 
 def test_role_leader_and_configuration_changes_are_logged() -> None:

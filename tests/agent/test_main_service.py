@@ -20,12 +20,12 @@ pytestmark = pytest.mark.live
 
 
 @pytest.fixture
-def manager(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
+def manager(socket_directory: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[socket.socket]:
     """Provide the socket that NOTIFY_SOCKET points to."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as found:
-        found.bind(str(tmp_path / "notify"))
+        found.bind(str(socket_directory / "notify"))
         found.settimeout(30)
-        monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "notify"))
+        monkeypatch.setenv("NOTIFY_SOCKET", str(socket_directory / "notify"))
         yield found
 
 
@@ -35,12 +35,11 @@ def config_file(tmp_path: Path, text: str = "") -> Path:
     return path
 
 
-@pytest.mark.linux  # on macOS tmp_path is too long for the path of a socket
 def test_service_manager_is_notified_of_start_reload_and_stop(manager: socket.socket, tmp_path: Path) -> None:
     path = config_file(tmp_path)
     with running("agent", "-dev", f"-data-dir={tmp_path}/data", f"-config={path}") as agent:
         assert manager.recv(200) == b"READY=1"
-        assert "raftsim agent started!" in agent.wait_for("raftsim agent started!")
+        agent.wait_for("raftsim agent started!")
         agent.process.send_signal(signal.SIGHUP)
         state, _, time = manager.recv(200).decode().partition("\n")
         assert state == "RELOADING=1"
@@ -58,18 +57,18 @@ def test_service_manager_is_notified_of_start_reload_and_stop(manager: socket.so
 @pytest.mark.linux
 def test_a_service_manager_may_listen_in_the_abstract_namespace(monkeypatch: pytest.MonkeyPatch) -> None:
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-        manager.bind("\0raftsim-test-notify")
-        monkeypatch.setenv("NOTIFY_SOCKET", "@raftsim-test-notify")
+        manager.bind(f"\0raftsim-test-notify-{os.getpid()}")
+        monkeypatch.setenv("NOTIFY_SOCKET", f"@raftsim-test-notify-{os.getpid()}")
         notify(READY)
         assert manager.recv(100) == b"READY=1"
 
 
 def test_missing_service_manager_is_not_fatal(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+    socket_directory: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "nobody"))
+    monkeypatch.setenv("NOTIFY_SOCKET", str(socket_directory / "missing"))
     notify(READY)
-    assert "can't send READY to the service manager: No such file or directory" in caplog.text
+    assert "No such file or directory" in caplog.text
     monkeypatch.delenv("NOTIFY_SOCKET")
     notify(READY)
     assert len(caplog.records) == 1
@@ -83,17 +82,17 @@ def test_sighup_applies_live_keys_and_reports_the_rest(tmp_path: Path) -> None:
         assert json.loads(get(http, "/v1/agent/self")[1])["config"]["HTTPAPIResponseHeaders"] == {}
         config_file(tmp_path, "log_level: DEBUG\nregion: eu\nhttp_api_response_headers: {X-A: b}\n")
         agent.process.send_signal(signal.SIGHUP)
-        assert agent.wait_for("region") == (
-            "==> WARNING: region changed, but the new value won't take effect until the agent restarts"
-        )
+        agent.wait_for("==> Reloading configuration...")
+        assert "restart" in agent.wait_for("WARNING: region")
         found: dict[str, object] = {}
 
-        def taken_over() -> bool:
+        def is_reloaded() -> bool:
             found.update(json.loads(get(http, "/v1/agent/self")[1])["config"])
             return found["LogLevel"] == "DEBUG"
 
-        wait_until(taken_over)
+        wait_until(is_reloaded)
         assert (found["HTTPAPIResponseHeaders"], found["Region"]) == ({"X-A": "b"}, "global")
+        wait_until(lambda: get(http, "/v1/regions") and "[DEBUG]" in agent.output)
 
 
 def test_sigusr1_dumps_the_state(tmp_path: Path) -> None:
@@ -143,16 +142,16 @@ def test_clients_cannot_exhaust_the_file_descriptors_that_the_log_needs(tmp_path
 
 
 def test_agent_keeps_running_when_its_output_is_closed(tmp_path: Path) -> None:
-    ready, told = os.pipe()
+    ready, ready_writer = os.pipe()
     command = [sys.executable, "-m", "raftsim", "agent", "-dev", f"-config={config_file(tmp_path)}"]
     with (
         (tmp_path / "stderr").open("wb") as stderr,
         subprocess.Popen(
-            [*command, f"-ready-fd={told}"], stdout=subprocess.PIPE, stderr=stderr, pass_fds=(told,)
+            [*command, f"-ready-fd={ready_writer}"], stdout=subprocess.PIPE, stderr=stderr, pass_fds=(ready_writer,)
         ) as agent,
         os.fdopen(ready) as reader,
     ):
-        os.close(told)
+        os.close(ready_writer)
         assert agent.stdout is not None
         agent.stdout.close()
         http = json.loads(reader.readline())["http"]

@@ -25,7 +25,7 @@ class Clock:
         return self.time
 
 
-class Told:
+class MeteredServer:
     """A server's metrics, driven by events from the test."""
 
     def __init__(self) -> None:
@@ -43,10 +43,10 @@ class Told:
 
 
 @pytest.fixture
-def leader() -> Told:
-    told = Told()
-    told.observe(ROLE, RoleChanged(LEADER, 3, "a"))
-    return told
+def leader() -> MeteredServer:
+    server = MeteredServer()
+    server.observe(ROLE, RoleChanged(LEADER, 3, "a"))
+    return server
 
 
 def entries(*kinds: int) -> list[Entry]:
@@ -57,9 +57,9 @@ def test_values_are_aggregated() -> None:
     values = Aggregate()
     for value in (1.0, 2.0, 6.0):
         values.add(value)
-    told = values.view()
-    assert told.pop("Stddev") == pytest.approx(2.6457513)
-    assert told == {"Count": 3, "Max": 6.0, "Mean": 3.0, "Min": 1.0, "Rate": 0.9, "Sum": 9.0}
+    view = values.view()
+    assert view.pop("Stddev") == pytest.approx(2.6457513)
+    assert view == {"Count": 3, "Max": 6.0, "Mean": 3.0, "Min": 1.0, "Rate": 0.9, "Sum": 9.0}
 
 
 def test_single_value_has_no_deviation() -> None:
@@ -89,7 +89,7 @@ def test_idle_interval_is_empty_and_totals_are_kept() -> None:
     assert intervals.totals() == {"x": (2, 3.5)}
 
 
-def test_a_leader_counts_commands_and_times_its_disk_and_its_commits(leader: Told) -> None:
+def test_a_leader_counts_commands_and_times_its_disk_and_its_commits(leader: MeteredServer) -> None:
     leader.after(0, WRITE, Write(1, None, 8, entries(NOOP, COMMAND, COMMAND)))
     leader.after(0.002, SYNCED, 1)
     leader.after(0.003, COMMIT, Committed(10, LEADER, 3))
@@ -100,7 +100,7 @@ def test_a_leader_counts_commands_and_times_its_disk_and_its_commits(leader: Tol
     assert view["gauges"]["raft.leader.dispatchNumLogs"] == 3.0
 
 
-def test_one_sync_or_commit_can_complete_several_writes(leader: Told) -> None:
+def test_one_sync_or_commit_can_complete_several_writes(leader: MeteredServer) -> None:
     for seq, index in ((1, 8), (2, 9), (3, 10)):
         leader.after(0.001, WRITE, Write(seq, None, index, entries(COMMAND)))
     leader.after(0.001, SYNCED, 2)
@@ -111,21 +111,21 @@ def test_one_sync_or_commit_can_complete_several_writes(leader: Told) -> None:
 
 
 def test_a_follower_times_its_disk_under_another_name_and_counts_no_commands() -> None:
-    told = Told()
-    told.observe(ROLE, RoleChanged(FOLLOWER, 3, "b"))
-    told.after(0, WRITE, Write(1, None, 8, entries(COMMAND)))
-    told.after(0.002, SYNCED, 1)
-    told.after(0, COMMIT, Committed(8, FOLLOWER, 3))
-    view = told.view()
+    server = MeteredServer()
+    server.observe(ROLE, RoleChanged(FOLLOWER, 3, "b"))
+    server.after(0, WRITE, Write(1, None, 8, entries(COMMAND)))
+    server.after(0.002, SYNCED, 1)
+    server.after(0, COMMIT, Committed(8, FOLLOWER, 3))
+    view = server.view()
     assert view["counted"]["raft.apply"] == 0
     assert list(view["samples"]) == ["raft.rpc.appendEntries.storeLogs"]
 
 
 def test_roles_are_counted_when_they_change() -> None:
-    told = Told()
+    server = MeteredServer()
     for role in (FOLLOWER, FOLLOWER, PRE_CANDIDATE, CANDIDATE, LEADER, FOLLOWER):
-        told.observe(ROLE, RoleChanged(role, 3, None))
-    assert told.view()["counted"] == {
+        server.observe(ROLE, RoleChanged(role, 3, None))
+    assert server.view()["counted"] == {
         "raft.apply": 0,
         "raft.state.candidate": 1,
         "raft.state.follower": 2,
@@ -134,46 +134,46 @@ def test_roles_are_counted_when_they_change() -> None:
     }
 
 
-def test_leader_reports_last_contact_with_its_voters(leader: Told) -> None:
+def test_leader_reports_last_contact_with_its_voters(leader: MeteredServer) -> None:
     followers = [{"id": ADDRESSES[0], "last_contact_s": 0.05}, {"id": ADDRESSES[1], "last_contact_s": 9.0}]
     leader.metrics.collect(status_of(followers=followers))  # the second one is a non-voter
     assert leader.view()["samples"]["raft.leader.lastContact"]["Max"] == 50.0
 
 
 def test_an_idle_server_has_counters_and_samples_in_every_interval() -> None:
-    told = Told()
+    server = MeteredServer()
     for _ in range(3 * INTERVAL_S):
-        told.clock.time += 1
-        told.used += 0.25
-        told.metrics.collect(status_of())
-        view = told.view()
+        server.clock.time += 1
+        server.used += 0.25
+        server.metrics.collect(status_of())
+        view = server.view()
         assert view["samples"]["raft.thread.main.saturation"]["Max"] == 0.25
         assert set(view["counters"]) == set(COUNTERS)
     assert view["counters"]["raft.apply"] == dict.fromkeys(("Count", "Max", "Mean", "Min", "Rate", "Stddev", "Sum"), 0)
 
 
 def test_gauges_are_read_on_request() -> None:
-    gauges = Told().view(last_log_index=21, snapshot_index=4)["gauges"]
+    gauges = MeteredServer().view(last_log_index=21, snapshot_index=4)["gauges"]
     assert (gauges["raft.lastIndex"], gauges["raft.appliedIndex"], gauges["state.snapshotIndex"]) == (21.0, 16.0, 4.0)
     assert (gauges["raft.peers"], gauges["nomad.agent.http.connections"]) == (2.0, 2.0)
     assert gauges["runtime.sys_bytes"] > 1 << 20
     gc.collect()
-    assert Told().view()["gauges"]["runtime.total_gc_runs"] > gauges["runtime.total_gc_runs"]
+    assert MeteredServer().view()["gauges"]["runtime.total_gc_runs"] > gauges["runtime.total_gc_runs"]
 
 
-def test_integers_are_reported_as_floats(leader: Told) -> None:
-    told = leader.view()["counters"]["raft.state.leader"]
-    assert all(type(value) is float for name, value in told.items() if name != "Count")
+def test_integers_are_reported_as_floats(leader: MeteredServer) -> None:
+    counter = leader.view()["counters"]["raft.state.leader"]
+    assert all(type(value) is float for name, value in counter.items() if name != "Count")
 
 
 def test_only_the_leader_reports_autopilot_metrics() -> None:
     seen = {"healthy": False, "failure_tolerance": 2}
-    gauges = Told().view(autopilot=seen)["gauges"]
+    gauges = MeteredServer().view(autopilot=seen)["gauges"]
     assert (gauges["nomad.autopilot.healthy"], gauges["nomad.autopilot.failure_tolerance"]) == (0.0, 2.0)
-    assert not {name for name in Told().view(autopilot=None)["gauges"] if "autopilot" in name}
+    assert not {name for name in MeteredServer().view(autopilot=None)["gauges"] if "autopilot" in name}
 
 
-def test_in_flight_writes_are_bounded(leader: Told) -> None:
+def test_in_flight_writes_are_bounded(leader: MeteredServer) -> None:
     for seq in range(2 * MAX_IN_FLIGHT):
         leader.after(0, WRITE, Write(seq, None, seq + 1, entries(COMMAND)))
     leader.after(0, SYNCED, 2 * MAX_IN_FLIGHT)
@@ -182,7 +182,7 @@ def test_in_flight_writes_are_bounded(leader: Told) -> None:
     assert view["counted"]["raft.apply"] == 2 * MAX_IN_FLIGHT
 
 
-def test_untracked_events_are_ignored(leader: Told) -> None:
+def test_untracked_events_are_ignored(leader: MeteredServer) -> None:
     before = leader.view()["counted"]
     leader.observe(APPLY, (1, entries(COMMAND)[0]))
     assert leader.view()["counted"] == before

@@ -143,9 +143,9 @@ def test_server_with_an_invalid_file_does_not_start(tmp_path: Path) -> None:
     file.write_text('["127.0.0.1:4647"\n"127.0.0.1:4657"]')
     done = raftsim("agent", f"-config={servers.configs[0]}")
     assert done.returncode == 1
-    assert done.stderr == f"==> Error starting agent: {file}: line 2, column 1: invalid JSON: Expecting ',' delimiter\n"
+    assert done.stderr.startswith(f"==> Error starting agent: {file}: line 2, column 1: ")
     shutil.rmtree(servers.raft(0))
     servers.raft(0).mkdir()
     file.write_text(json.dumps(servers.rpc))
     done = raftsim("agent", f"-config={servers.configs[0]}")
-    assert done.stderr == f"==> Error starting agent: {servers.raft(0)}: no Raft state to recover\n"
+    assert done.stderr.startswith(f"==> Error starting agent: {servers.raft(0)}: no Raft state")

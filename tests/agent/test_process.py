@@ -102,6 +102,7 @@ print(second.pid == first.pid, second.wait())
 """
 
 
+@pytest.mark.integration
 @pytest.mark.linux
 def test_a_process_that_gets_the_pid_between_the_check_and_the_signal_is_never_hit() -> None:
     own_pids = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc"]

@@ -1,5 +1,7 @@
 """The agent's warning about syncs that are too slow for the election timeout."""
 
+import re
+
 import pytest
 
 from raftsim.agent import slow_disk_log
@@ -11,9 +13,9 @@ from raftsim.trace.events import SYNCED, WRITE
 
 @pytest.fixture
 def warnings_for(monkeypatch):
-    """Return a function that plays (time, event kind, sequence number) triples and returns the warnings."""
+    """Return a function that replays (time, event kind, sequence number) triples and returns the warnings."""
 
-    def play(*events, multiplier=1):
+    def replay(*events, multiplier=1):
         warnings = []
         logger = slow_disk_log.logging.getLogger(slow_disk_log.RAFT)
         monkeypatch.setattr(logger, "warning", lambda text, *values: warnings.append(text % values))
@@ -24,24 +26,21 @@ def warnings_for(monkeypatch):
             log.acts[kind](Write(seq, None) if kind == WRITE else seq)
         return warnings
 
-    return play
+    return replay
 
 
 @pytest.mark.parametrize(
     ("sync_s", "multiplier", "limit", "advice"),
     [
-        (0.6, 1, "0.5", ", or set server.raft_multiplier to 2 on every server"),
-        (1.4, 2, "1", ", or set server.raft_multiplier to 3 on every server"),
-        (5.1, 1, "0.5", ""),
+        (0.6, 1, "0.5", ["2"]),
+        (1.4, 2, "1", ["3"]),
+        (5.1, 1, "0.5", []),
     ],
 )
 def test_the_warning_has_the_sync_time_and_a_sufficient_multiplier(warnings_for, sync_s, multiplier, limit, advice):
-    assert warnings_for((0, WRITE, 1), (sync_s, SYNCED, 1), multiplier=multiplier) == [
-        (
-            f"slow disk: a sync took {sync_s:.2f} s. Elections and writes can fail while syncs take over {limit} s. "
-            f"If this continues, use a faster disk{advice}"
-        )
-    ]
+    [warning] = warnings_for((0, WRITE, 1), (sync_s, SYNCED, 1), multiplier=multiplier)
+    assert re.findall(r"([\d.]+) s\b", warning) == [f"{sync_s:.2f}", limit]
+    assert re.findall(r"raft_multiplier to (\d+)", warning) == advice
 
 
 def test_idle_time_and_the_previous_sync_do_not_count(warnings_for):

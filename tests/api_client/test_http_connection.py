@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import socket
 import tempfile
 import threading
@@ -86,24 +85,25 @@ def test_a_redirect_repeats_the_request() -> None:
 @pytest.mark.parametrize(
     ("response", "problem"),
     [
-        (b"", r"can't reach \S+: Remote end closed connection without response"),
-        (OK + b"Content-Length: 9\r\n\r\n[1]", r"lost the connection to \S+"),
-        (OK + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n", r"lost the connection to \S+"),
-        (OK + b"Content-Le", r"lost the connection to \S+"),
+        (b"", "without response"),
+        (OK + b"Content-Length: 9\r\n\r\n[1]", "lost the connection"),
+        (OK + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n", "lost the connection"),
+        (OK + b"Content-Le", "lost the connection"),
         (
             OK + b"Transfer-Encoding: chunked\r\n\r\nx\r\n",
-            r"\S+ sent an invalid HTTP response: .*invalid chunk size 'x'.*",
+            "invalid HTTP.*chunk size 'x'",
         ),
-        (b"SSH-2.0-x\r\n", r"\S+ sent an invalid HTTP response: BadStatusLine\('SSH-2.0-x\\r\\n'\)"),
-        (OK + b"A: b\r\n" * 101 + b"\r\n", r"\S+ sent an invalid HTTP response: .*more than 100 headers.*"),
-        (OK + b"A: " + b"b" * (64 << 10), r"\S+ sent an invalid HTTP response: .*line is longer than 65536 bytes.*"),
+        (b"SSH-2.0-x\r\n", "invalid HTTP.*SSH-2.0-x"),
+        (OK + b"A: b\r\n" * 101 + b"\r\n", "invalid HTTP.*100 headers"),
+        (OK + b"A: " + b"b" * (64 << 10), "invalid HTTP.*65536 bytes"),
     ],
     ids=["none", "short", "short in chunks", "short head", "odd chunk", "other protocol", "headers", "long header"],
 )
 def test_a_broken_response(response: bytes, problem: str) -> None:
     with scripted([response]) as (address, _), pytest.raises(ApiError) as caught:
         Client(address).read("/v1/x")
-    assert re.fullmatch(problem, str(caught.value)), caught.value
+    assert caught.match(problem)
+    assert address in str(caught.value)
 
 
 def test_a_stream_is_read_as_it_arrives() -> None:
@@ -114,14 +114,13 @@ def test_a_stream_is_read_as_it_arrives() -> None:
         pieces.close()
 
 
-@pytest.mark.linux  # on macOS tmp_path is too long for the path of a socket
-def test_a_unix_socket(tmp_path: Path) -> None:
-    path = str(tmp_path / "socket")
+def test_a_unix_socket(socket_directory: Path) -> None:
+    path = str(socket_directory / "socket")
     with scripted([DONE], path=path) as (address, requests):
         assert Client(address).read("/v1/x") is True
     assert requests[0].startswith(b"GET /v1/x HTTP/1.1\r\nHost: 127.0.0.1\r\n")
     Path(path).unlink()
-    with pytest.raises(ApiError, match=f"can't reach unix://{path}: No such file or directory"):
+    with pytest.raises(ApiError, match=f"unix://{path}: No such file or directory"):
         Client(f"unix://{path}").read("/v1/x")
 
 

@@ -13,13 +13,14 @@ from raftsim.base.errors import Failure
 from raftsim.cli.main import main
 from tests.cli.scripted_server import scripted
 from tests.cli.stub import Stub
+from tests.network.helpers import reserved_ports
 
 PROXY = "HTTP_PROXY", "proxy:3128"
 LOGIN = {"Proxy-Authorization": f"Basic {base64.b64encode(b'me:p@ss').decode()}"}
 
 
 @pytest.fixture(autouse=True)
-def no_proxy_of_this_machine(monkeypatch: pytest.MonkeyPatch) -> None:
+def clear_proxy_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in ("http_proxy", "https_proxy", "no_proxy"):
         monkeypatch.delenv(name, raising=False)
         monkeypatch.delenv(name.upper(), raising=False)
@@ -39,9 +40,10 @@ def test_a_plain_request_uses_an_absolute_url(stub: Stub, monkeypatch: pytest.Mo
 
 
 def test_a_local_server_is_contacted_directly(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
     stub.on("GET", "/v1/status/leader", '"a"')
-    assert Client(stub.address).read("/v1/status/leader") == "a"
+    with reserved_ports(1) as [closed]:
+        monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{closed}")
+        assert Client(stub.address).read("/v1/status/leader") == "a"
 
 
 def test_a_tunnel() -> None:
@@ -54,10 +56,10 @@ def test_a_tunnel() -> None:
         assert head == b"CONNECT [::1]:4646 HTTP/1.1\r\nHost: [::1]:4646"
         assert login == f"{LOGIN['Proxy-Authorization']}\r\n\r\n".encode()
         theirs.sendall(b"HTTP/1.1 403 Forbidden\r\n\r\n")
-        with pytest.raises(ProxyError, match="proxy p:1 rejected the connection: 403 Forbidden"):
+        with pytest.raises(ProxyError, match=r"p:1 .*403 Forbidden"):
             HttpProxy("p", 1).tunnel(ours, "a", 1)
         theirs.shutdown(socket.SHUT_WR)
-        with pytest.raises(ProxyError, match="proxy p:1 closed the connection"):
+        with pytest.raises(ProxyError, match="p:1 closed"):
             HttpProxy("p", 1).tunnel(ours, "a", 1)
 
 
@@ -68,9 +70,9 @@ def test_errors_name_the_proxy(monkeypatch: pytest.MonkeyPatch, capsys: pytest.C
     where = address.removeprefix("http://")
     assert f"proxy {where} rejected the connection: 407 Proxy Authentication Required" in capsys.readouterr().err
     assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1
-    assert f"can't connect to proxy {where}: Connection refused" in capsys.readouterr().err
+    assert f"proxy {where}: Connection refused" in capsys.readouterr().err
     monkeypatch.setenv("HTTPS_PROXY", "socks5://127.0.0.1:1080")
-    with pytest.raises(Failure, match="HTTPS_PROXY must have the form http://host:port"):
+    with pytest.raises(Failure, match="HTTPS_PROXY"):
         Client("https://nomad.invalid:4646")
 
 

@@ -84,7 +84,9 @@ def test_the_unit() -> None:
     assert f"/var/lib/{unit['Service']['StateDirectory']}" in (DEPLOY / "server.hcl").read_text()
 
 
-@pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="there is no systemd-analyze")
+@pytest.mark.integration
+@pytest.mark.linux
+@pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="systemd-analyze isn't installed")
 def test_the_unit_is_one_for_systemd(tmp_path: Path) -> None:
     unit = tmp_path / "raftsim.service"
     text = (DEPLOY / "raftsim.service").read_text()

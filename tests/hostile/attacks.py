@@ -57,7 +57,7 @@ _CHANGES = [
     ("PUT", "/v1/raftsim/members"),
 ]
 
-# The client's behaviour after it has sent everything.
+# The client's behavior after it has sent everything.
 READ = "reads"  # until the server closes
 HALF = "closes its half"
 DROP = "goes away"
@@ -102,7 +102,7 @@ def _path(rng: Random) -> Attack:
     words = [rng.choice([*_ODD, MARK]) for _ in range(rng.randint(0, 6))]
     path = base + MARK + "/".join(words)
     method = rng.choice(["GET", "PUT", "POST", "HEAD", "PATCH", "OPTIONS", "TRACE", "M" * 30])
-    is_page = base == "/ui/" and method in ("GET", "HEAD")  # every path there shows the page
+    is_page = base == "/ui/" and method in ("GET", "HEAD")  # every path there serves the web UI
     return Attack(_request(rng, method, path.replace("#", "%23"), b""), harmless=is_page)
 
 

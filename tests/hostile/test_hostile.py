@@ -24,7 +24,7 @@ from tests.network.helpers import reserved_ports
 
 pytestmark = [pytest.mark.live, pytest.mark.linux]
 
-AT_ONCE = 40
+CONCURRENCY = 40
 CROWD = 150  # simultaneous connections; above the limit for one address
 PATIENCE_S = 90.0  # generous, so that a busy machine does not look like a hanging server
 MAX_GROWTH_KIB = 24 << 10  # of a server's memory, measured after the first tenth of the attack
@@ -53,16 +53,16 @@ def peer_addresses() -> Iterator[list[str]]:
 
 @pytest.mark.timeout(230)
 async def test_an_attack_changes_nothing(cluster: LocalCluster, peer_addresses: list[str]) -> None:
-    await attack_and_look(cluster, peer_addresses, requests=800, frames=400)
+    await attack_and_verify(cluster, peer_addresses, requests=800, frames=400)
 
 
 @pytest.mark.soak
 @pytest.mark.timeout(3600)
 async def test_a_long_attack_changes_nothing(cluster: LocalCluster, peer_addresses: list[str]) -> None:
-    await attack_and_look(cluster, peer_addresses, requests=100_000, frames=100_000)
+    await attack_and_verify(cluster, peer_addresses, requests=100_000, frames=100_000)
 
 
-async def attack_and_look(cluster: LocalCluster, peer_addresses: list[str], *, requests: int, frames: int) -> None:
+async def attack_and_verify(cluster: LocalCluster, peer_addresses: list[str], *, requests: int, frames: int) -> None:
     before = await settled(cluster)
     peers = [
         Hello(
@@ -75,15 +75,15 @@ async def attack_and_look(cluster: LocalCluster, peer_addresses: list[str], *, r
     http = [node.plan.http_port for node in cluster.nodes.values()]
     rpc = [node.plan.rpc_port for node in cluster.nodes.values()]
     await assert_handshake_succeeds(rpc[0], peers[0])
-    async with writing(http[0]) as written, dawdling([*http, *rpc]):
+    async with writing(http[0]) as written, slow_clients([*http, *rpc]):
         for part in (0.1, 0.9):
             sizes = memory(cluster)
-            await under_attack(http, int(requests * part), http_attack, seed=part)
-            await under_attack(rpc, int(frames * part), lambda rng: frame_attack(rng, peers), seed=part)
+            await run_attacks(http, int(requests * part), http_attack, seed=part)
+            await run_attacks(rpc, int(frames * part), lambda rng: frame_attack(rng, peers), seed=part)
         for port in (*http, *rpc):
             await crowd(port)
         enough = len(written) + 10
-        await until(lambda: len(written) >= enough, "writes go on")
+        await until(lambda: len(written) >= enough, "writes continue")
     growth = {name: size - sizes[name] for name, size in memory(cluster).items()}
     assert max(growth.values()) < MAX_GROWTH_KIB, growth
     after = await settled(cluster)
@@ -100,35 +100,35 @@ async def attack_and_look(cluster: LocalCluster, peer_addresses: list[str], *, r
 
 async def assert_handshake_succeeds(port: int, hello: Hello) -> None:
     """Check that the server accepts `hello`. Otherwise, the frames that follow it would never reach a decoder."""
-    response = await strike(port, Attack([encode_hello(hello)], HALF))
+    response = await send_attack(port, Attack([encode_hello(hello)], HALF))
     size = int.from_bytes(response[:4], "big")
     accept_hello(response[4 : 4 + size], hello)  # Both sides of a connection apply the same checks.
 
 
-async def under_attack(ports: list[int], count: int, draw: Callable[[Random], Attack], *, seed: float) -> None:
-    """Run `count` attacks on `ports` in turn, AT_ONCE of them concurrently."""
+async def run_attacks(ports: list[int], count: int, generate: Callable[[Random], Attack], *, seed: float) -> None:
+    """Run `count` attacks on `ports` in turn, CONCURRENCY of them concurrently."""
     turns = iter(range(count))
 
     async def attacker() -> None:
         for turn in turns:
-            attack = draw(Random(f"{seed} {turn}"))
-            answer = await strike(ports[turn % len(ports)], attack)
-            status = _STATUS.match(answer)
+            attack = generate(Random(f"{seed} {turn}"))
+            response = await send_attack(ports[turn % len(ports)], attack)
+            status = _STATUS.match(response)
             code = int(status[1]) if status else 0
-            about = f"attack {seed} {turn}: {attack.kind} {b''.join(attack.pieces)[:200]!r} got {answer[:300]!r}"
+            about = f"attack {seed} {turn}: {attack.kind} {b''.join(attack.pieces)[:200]!r} got {response[:300]!r}"
             assert attack.harmless or not 200 <= code < 300, about
-            assert b"internal error" not in answer, about
+            assert b"internal error" not in response, about
 
     async with asyncio.TaskGroup() as group:
-        for _ in range(AT_ONCE):
+        for _ in range(CONCURRENCY):
             group.create_task(attacker())
 
 
-async def strike(port: int, attack: Attack) -> bytes:
+async def send_attack(port: int, attack: Attack) -> bytes:
     """Send the attack to a port. Returns the response, which is empty if the client does not read."""
     async with asyncio.timeout(PATIENCE_S):
         reader, writer = await asyncio.open_connection("127.0.0.1", port)
-        answer = b""
+        response = b""
         try:
             for piece in attack.pieces:
                 writer.write(piece)
@@ -139,14 +139,14 @@ async def strike(port: int, attack: Attack) -> bytes:
             if attack.ending == HALF:
                 writer.write_eof()
             if attack.ending not in (DROP, RESET):
-                answer = await reader.read()
+                response = await reader.read()
         except OSError:  # the server closed the connection before the client had sent everything
             pass
         finally:
             writer.close()
             with contextlib.suppress(OSError):
                 await writer.wait_closed()
-        return answer
+        return response
 
 
 async def crowd(port: int) -> None:
@@ -160,7 +160,7 @@ async def crowd(port: int) -> None:
 
 
 @contextlib.asynccontextmanager
-async def dawdling(ports: list[int]) -> AsyncIterator[None]:
+async def slow_clients(ports: list[int]) -> AsyncIterator[None]:
     """Run slow clients in the background.
 
     Some send one byte every 0.2 s and reconnect when the server disconnects them. Others send requests and never read
@@ -179,7 +179,7 @@ async def dawdling(ports: list[int]) -> AsyncIterator[None]:
                 finally:
                     writer.transport.abort()
 
-    async def ask_and_never_read(port: int) -> None:
+    async def send_without_reading(port: int) -> None:
         with socket.socket() as sock:
             sock.settimeout(0)
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
@@ -190,7 +190,9 @@ async def dawdling(ports: list[int]) -> AsyncIterator[None]:
                     await loop.sock_sendall(sock, b"GET /v1/agent/self HTTP/1.1\r\nHost: x\r\n\r\n" * 100)
 
     async with asyncio.TaskGroup() as group:
-        tasks = [group.create_task(act(port)) for port in ports for act in (drip, ask_and_never_read) for _ in range(5)]
+        tasks = [
+            group.create_task(act(port)) for port in ports for act in (drip, send_without_reading) for _ in range(5)
+        ]
         yield
         for task in tasks:
             task.cancel()
@@ -232,9 +234,9 @@ async def settled(cluster: LocalCluster) -> dict[str, Any]:
     found: list[dict[str, Any]] = []
 
     def agreed() -> bool:
-        told = [status.raft for status in cluster.status()]
-        found[:] = [raft for raft in told if raft and raft["role"] == "leader"]
-        return len(found) == 1 and all(raft and raft["leader"] == found[0]["leader"] for raft in told)
+        reports = [status.raft for status in cluster.status()]
+        found[:] = [raft for raft in reports if raft and raft["role"] == "leader"]
+        return len(found) == 1 and all(raft and raft["leader"] == found[0]["leader"] for raft in reports)
 
     await until(agreed, "one leader")
     return found[0]

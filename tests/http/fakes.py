@@ -151,7 +151,7 @@ class FakeAgent:
     live_view: str = ""
     acl: AclInfo | None = None
     state: dict[str, Any] = field(default_factory=status_of)
-    others: list[dict[str, Any]] = field(default_factory=list)  # members beside this server
+    others: list[dict[str, Any]] = field(default_factory=list)  # members other than this server
     numbers: dict[str, Any] = field(default_factory=dict)  # result of `metrics`
     events: Events = field(default_factory=Events)
     tape: ServerEventBuffer = field(default_factory=lambda: ServerEventBuffer("n1", lambda: NOW_NS / 1e9))
@@ -195,7 +195,7 @@ class FakeAgent:
             if isinstance(text, Exception):
                 raise text
             yield text
-        await asyncio.Event().wait()  # for ever
+        await asyncio.Event().wait()  # until canceled
 
     def wall_ns(self) -> int:
         return NOW_NS

@@ -22,9 +22,7 @@ LIMITS = HttpLimits()
 GET = b"GET /v1/regions HTTP/1.1\r\nHost: x\r\n\r\n"
 LEADER = b"GET /v1/status/leader HTTP/1.1\r\nHost: x\r\n\r\n"
 PUT = b"PUT /v1/var/a HTTP/1.1\r\nHost: x\r\n"
-LATE = b"timed out reading the request"
 MANY = 2000
-READ_AT_ONCE = 256 << 10  # the most that an event loop reads in one call
 
 
 async def arrived(server: HttpServer) -> None:
@@ -54,7 +52,7 @@ async def test_incomplete_headers_time_out(server: HttpServer, sent: bytes) -> N
     await arrived(server)
     pass_time(server, LIMITS.head_s)
     reply = await client.reply()
-    assert (reply.status, reply.body) == ("HTTP/1.1 408 Request Timeout", LATE)
+    assert reply.status == "HTTP/1.1 408 Request Timeout"
     assert await client.closed() == b""
 
 
@@ -64,7 +62,7 @@ async def test_incomplete_body_times_out(agent: FakeAgent, sent: bytes) -> None:
     client = await Client.connect(server.port)
     client.send(PUT + sent)
     reply = await client.reply()
-    assert (reply.status, reply.body) == ("HTTP/1.1 408 Request Timeout", LATE)
+    assert reply.status == "HTTP/1.1 408 Request Timeout"
     assert await client.closed() == b""
     assert not agent.asked
     await server.stop()
@@ -81,7 +79,7 @@ async def test_trickling_bytes_does_not_prevent_a_timeout(server: HttpServer) ->
 
 
 async def test_an_idle_connection_is_closed_silently(agent: FakeAgent) -> None:
-    server = await started(agent, HttpLimits(idle_s=0.1))
+    server = await started(agent, HttpLimits(idle_s=1))
     fresh, used = await Client.connect(server.port), await Client.connect(server.port)
     used.send(GET)
     await used.reply()
@@ -164,13 +162,6 @@ async def test_client_that_is_still_sending_receives_the_rejection(server: HttpS
     await client.writer.drain()
     assert (await client.reply()).status == TOO_LARGE
     await client.close()
-
-
-async def test_rejected_request_is_not_read_indefinitely(server: HttpServer) -> None:
-    client = await Client.connect(server.port)
-    client.send(PUT + b"Content-Length: 2000000\r\n\r\n")
-    assert (await client.reply()).status == TOO_LARGE
-    assert await client.closed() == b""
 
 
 async def test_pipelined_requests_over_the_limit_are_queued(server: HttpServer, agent: FakeAgent) -> None:

@@ -18,14 +18,14 @@ PEERS = "GET /v1/status/peers"
 LEADER = b'"127.0.0.1:4647"'
 
 
-async def coded(server: HttpServer, request: str, accept: str, *more: str) -> Reply:
+async def request_encoded(server: HttpServer, request: str, accept: str, *more: str) -> Reply:
     return await exchange(server.port, request, headers=[f"Accept-Encoding: {accept}", *more])
 
 
 @pytest.mark.parametrize("accept", ["gzip", "gzip, deflate", "br ,gzip", "deflate;q=1, gzip", "x,,gzip , deflate"])
 async def test_the_first_name_that_is_known_decides(server: HttpServer, agent: FakeAgent, accept: str) -> None:
     agent.outcome = ok(membership())
-    reply = await coded(server, "GET /v1/status/leader", accept)
+    reply = await request_encoded(server, "GET /v1/status/leader", accept)
     assert (reply.headers["Content-Encoding"], reply.headers["Content-Type"]) == ("gzip", "application/json")
     assert reply.headers["Content-Length"] == str(len(reply.body))
     assert gzip.decompress(reply.body) == LEADER
@@ -33,7 +33,7 @@ async def test_the_first_name_that_is_known_decides(server: HttpServer, agent: F
 
 async def test_deflate_has_no_frame(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = ok(membership())
-    reply = await coded(server, "GET /v1/status/leader", "deflate, gzip")
+    reply = await request_encoded(server, "GET /v1/status/leader", "deflate, gzip")
     assert reply.headers["Content-Encoding"] == "deflate"
     assert zlib.decompress(reply.body, -15) == LEADER
 
@@ -41,34 +41,34 @@ async def test_deflate_has_no_frame(server: HttpServer, agent: FakeAgent) -> Non
 @pytest.mark.parametrize("accept", ["gzip;q=1.0", "GZIP", "*", "identity", "", "gzip;q=0, deflate;q=1"])
 async def test_names_that_are_none(server: HttpServer, agent: FakeAgent, accept: str) -> None:
     agent.outcome = ok(membership())
-    reply = await coded(server, "GET /v1/status/leader", accept)
+    reply = await request_encoded(server, "GET /v1/status/leader", accept)
     assert "Content-Encoding" not in reply.headers
     assert reply.body == LEADER
 
 
 async def test_a_request_with_upgrade_gets_no_compression(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = ok(membership())
-    assert (await coded(server, "GET /v1/status/leader", "gzip", "Upgrade: any")).body == LEADER
+    assert (await request_encoded(server, "GET /v1/status/leader", "gzip", "Upgrade: any")).body == LEADER
 
 
 async def test_empty_answers_are_a_stream_of_nothing(server: HttpServer) -> None:
-    reply = await coded(server, "PUT /v1/system/gc", "gzip")
+    reply = await request_encoded(server, "PUT /v1/system/gc", "gzip")
     assert (reply.headers["Content-Encoding"], reply.headers["Content-Length"]) == ("gzip", "23")
     assert "Content-Type" not in reply.headers
     assert gzip.decompress(reply.body) == b""
-    reply = await coded(server, "GET /v1/nope", "deflate")
+    reply = await request_encoded(server, "GET /v1/nope", "deflate")
     assert (reply.status, zlib.decompress(reply.body, -15)) == ("HTTP/1.1 404 Not Found", b"")
 
 
 async def test_errors_are_compressed_too(server: HttpServer) -> None:
-    reply = await coded(server, "GET /v1/operator/raft/x", "gzip")
+    reply = await request_encoded(server, "GET /v1/operator/raft/x", "gzip")
     assert reply.status == "HTTP/1.1 404 Not Found"
     assert reply.headers["Content-Type"] == "text/plain; charset=utf-8"
     assert gzip.decompress(reply.body) == b"Invalid method"
 
 
 async def test_no_content_stays_none(server: HttpServer) -> None:
-    reply = await coded(server, "GET /v1/operator/license", "gzip")
+    reply = await request_encoded(server, "GET /v1/operator/license", "gzip")
     assert (reply.headers["Content-Encoding"], reply.body) == ("gzip", b"")
     assert "Content-Length" not in reply.headers
 
@@ -86,7 +86,7 @@ async def test_a_type_that_is_guessed_by_the_body_is_lost(server: HttpServer, ag
 @pytest.mark.parametrize("over", [0, 1])
 async def test_a_very_long_body_is_not_compressed(server: HttpServer, agent: FakeAgent, over: int) -> None:
     agent.outcome = ok({"leader": "", "servers": [{"address": "x" * (MAX_CODED_BYTES - 4 + over)}]})
-    assert ("Content-Encoding" in (await coded(server, PEERS, "gzip")).headers) == (over == 0)
+    assert ("Content-Encoding" in (await request_encoded(server, PEERS, "gzip")).headers) == (over == 0)
 
 
 @pytest.mark.parametrize("over", [0, 1])
@@ -97,7 +97,7 @@ async def test_a_long_body_is_sent_as_a_chunk(server: HttpServer, agent: FakeAge
     assert json.loads(reply.body) == [address]
     assert ("Transfer-Encoding" in reply.headers) == (over == 1)
     assert ("Content-Length" in reply.headers) == (over == 0)
-    assert "Content-Length" in (await coded(server, PEERS, "gzip")).headers  # short after compression
+    assert "Content-Length" in (await request_encoded(server, PEERS, "gzip")).headers  # short after compression
 
 
 async def test_a_client_that_knows_no_chunks_gets_none(server: HttpServer, agent: FakeAgent) -> None:
@@ -111,5 +111,5 @@ async def test_a_client_that_knows_no_chunks_gets_none(server: HttpServer, agent
 
 async def test_failures_that_are_told_later_are_compressed(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = refused(NO_LEADER)
-    reply = await coded(server, "GET /v1/status/leader", "gzip")
+    reply = await request_encoded(server, "GET /v1/status/leader", "gzip")
     assert gzip.decompress(reply.body) == b"No cluster leader"

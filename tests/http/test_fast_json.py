@@ -15,8 +15,6 @@ from raftsim.http.endpoints.variable_json import decode_variable, variable_respo
 from raftsim.http.errors import HttpError
 from raftsim.http.request_response import make_request
 
-pytestmark = pytest.mark.skipif(not fast_json.IS_AVAILABLE, reason="orjson is not installed")
-
 ITEMS = st.dictionaries(st.text(max_size=4), st.text(max_size=6), max_size=3)
 AWKWARD = "".join(map(chr, range(0x100))) + "\u2028\u2029\uffff\U0001f600"
 

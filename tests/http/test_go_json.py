@@ -62,7 +62,7 @@ def test_truncated_json_is_an_unexpected_eof(value: Any, data: st.DataObject) ->
 
 
 @pytest.mark.parametrize(
-    ("text", "complaint"),
+    ("text", "message"),
     [
         ("", "EOF"),
         (" \r\n\t", "EOF"),
@@ -84,11 +84,11 @@ def test_truncated_json_is_an_unexpected_eof(value: Any, data: st.DataObject) ->
         ("[" * 100_000, "exceeded max depth"),
     ],
 )
-def test_complaints(text: str, complaint: str) -> None:
+def test_complaints(text: str, message: str) -> None:
     with pytest.raises(HttpError) as caught:
         decode(text)
     assert caught.value.status == 400
-    assert caught.value.text.startswith(complaint)
+    assert caught.value.text.startswith(message)
 
 
 def test_numbers_of_any_length() -> None:
@@ -105,7 +105,7 @@ def test_body() -> None:
 
 
 @pytest.mark.parametrize(
-    ("content", "headers", "complaint"),
+    ("content", "headers", "message"),
     [
         (b"", {}, "Request body is empty"),
         (b"", {"transfer-encoding": "chunked"}, "EOF"),
@@ -115,7 +115,7 @@ def test_body() -> None:
         (b"[1]", {}, "json: cannot unmarshal array into Go value of type api.Thing"),
     ],
 )
-def test_bodies_that_are_no_object(content: bytes, headers: dict[str, str], complaint: str) -> None:
+def test_bodies_that_are_no_object(content: bytes, headers: dict[str, str], message: str) -> None:
     with pytest.raises(HttpError) as caught:
         body(content, **headers)
-    assert caught.value.text == complaint
+    assert caught.value.text == message

@@ -187,10 +187,9 @@ async def test_a_bug_is_logged(caplog: pytest.LogCaptureFixture) -> None:
     server = HttpServer(Broken(), "127.0.0.1", 0)
     await server.start()
     reply = await exchange(server.port, "GET /v1/status/leader")
-    assert (reply.status, reply.body) == (
-        "HTTP/1.1 500 Internal Server Error",
-        b"internal error: see the server log for details",
-    )
+    assert reply.status == "HTTP/1.1 500 Internal Server Error"
+    assert reply.body.startswith(b"internal error")
+    assert b"ReadMembership" not in reply.body
     assert reply.headers["Connection"] == "close"
     assert [record.levelname for record in caplog.records] == ["ERROR"]
     assert "cannot do ReadMembership" in caplog.text

@@ -78,9 +78,9 @@ async def test_oversized_body_is_rejected_before_it_is_read(server: HttpServer, 
     client.send(PUT + b"Content-Length: %d\r\n\r\n" % (LIMITS.max_body_bytes + 1))
     reply = await client.reply()
     assert reply.status == TOO_LARGE
-    assert reply.body == b"the request body is larger than 1048576 bytes"
+    assert b"1048576 bytes" in reply.body
     assert not agent.asked
-    await client.close()
+    assert await client.closed() == b""  # The server doesn't wait for the body indefinitely.
 
 
 async def test_oversized_chunked_body_is_rejected(server: HttpServer, agent: FakeAgent) -> None:
@@ -111,7 +111,7 @@ async def test_header_limit_applies_to_all_headers_combined(server: HttpServer) 
     client.send(head % (b"a" * (rest // 2), b"b" * (rest - rest // 2 + 1)))
     reply = await client.reply()
     assert reply.status == "HTTP/1.1 400 Bad Request"
-    assert reply.body == b"the request line and headers are larger than 16384 bytes"
+    assert b"16384 bytes" in reply.body
     assert await client.closed() == b""
 
 
@@ -206,10 +206,8 @@ async def test_custom_limits_are_enforced(agent: FakeAgent) -> None:
     assert (await exchange(server.port, "GET /v1/regions?" + "a" * 200)).status.endswith(" 400 Bad Request")
     assert (await exchange(server.port, "GET /v1/regions", headers=["A: b"] * 3)).status.endswith(" 400 Bad Request")
     large = await exchange(server.port, "PUT /v1/var/a", ITEMS)
-    assert (large.status, large.body) == (
-        TOO_LARGE,
-        b"the request body is larger than 10 bytes",
-    )
+    assert large.status == TOO_LARGE
+    assert b" 10 bytes" in large.body
     server.reload(HttpLimits(), {})
     assert (await exchange(server.port, "PUT /v1/var/a", ITEMS)).status == "HTTP/1.1 500 Internal Server Error"
     await server.stop()

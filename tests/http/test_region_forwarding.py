@@ -30,7 +30,7 @@ async def there() -> AsyncIterator[tuple[FakeAgent, str]]:
     await server.stop()
 
 
-async def asked(here: FakeAgent, path: str, method: str = "GET", **options: Any) -> tuple[int, str, Any]:
+async def send(here: FakeAgent, path: str, method: str = "GET", **options: Any) -> tuple[int, str, Any]:
     server = HttpServer(here, HOST, 0)
     await server.start()
     try:
@@ -48,29 +48,29 @@ def closed() -> str:
     return f"http://{HOST}:{free_ports(HOST, 1)[0]}"
 
 
-def knowing(*urls: str) -> FakeAgent:
+def agent_with_region_b(*urls: str) -> FakeAgent:
     return FakeAgent(region="a", regions={"b": OtherRegion(urls, "server.b.nomad", client_context)})
 
 
 async def test_a_request_is_answered_in_the_other_region(there: tuple[FakeAgent, str]) -> None:
     agent, url = there
-    here = knowing(closed(), url)  # the first server is gone
+    here = agent_with_region_b(closed(), url)  # the first server is gone
     agent.outcome = Outcome(OK, {"leader": "x:1", "servers": []})
-    assert (await asked(here, "/v1/status/leader?region=b"))[:2] == (200, '"x:1"')
+    assert (await send(here, "/v1/status/leader?region=b"))[:2] == (200, '"x:1"')
     body = json.dumps({"Path": "p/q", "Items": {"k": "é"}})
-    await asked(here, "/v1/var/p%2Fq?region=b&cas=0", "PUT", data=body)
+    await send(here, "/v1/var/p%2Fq?region=b&cas=0", "PUT", data=body)
     assert isinstance(agent.asked[-1], Command)
     assert here.asked == []
 
 
 async def test_errors_and_headers_are_those_of_the_other_region(there: tuple[FakeAgent, str]) -> None:
-    status, text, headers = await asked(knowing(there[1]), "/v1/status/leader?region=b&stale=x")
+    status, text, headers = await send(agent_with_region_b(there[1]), "/v1/status/leader?region=b&stale=x")
     assert (status, text) == (400, "Expect `true` or `false` for `stale` query string parameter")
     assert len(headers.getall("X-Raft-Term")) == 1
 
 
 async def test_streams_arrive_as_they_are_made(there: tuple[FakeAgent, str]) -> None:
-    here = HttpServer(knowing(there[1]), HOST, 0)
+    here = HttpServer(agent_with_region_b(there[1]), HOST, 0)
     await here.start()
     url = f"http://{HOST}:{here.port}/v1/event/stream?region=b"
     async with aiohttp.ClientSession() as session, session.get(url) as response:
@@ -79,16 +79,16 @@ async def test_streams_arrive_as_they_are_made(there: tuple[FakeAgent, str]) -> 
 
 
 async def test_what_is_about_this_agent_stays_here(there: tuple[FakeAgent, str]) -> None:
-    here = knowing(there[1])
-    assert (await asked(here, "/v1/raftsim/status?region=nowhere"))[:2] == (500, "No path to region")
-    assert (await asked(here, "/v1/regions?region=b"))[:2] == (200, '["a","b"]')
-    assert json.loads((await asked(here, "/v1/agent/members?region=b"))[1])["ServerRegion"] == "a"
+    here = agent_with_region_b(there[1])
+    assert (await send(here, "/v1/raftsim/status?region=nowhere"))[:2] == (500, "No path to region")
+    assert (await send(here, "/v1/regions?region=b"))[:2] == (200, '["a","b"]')
+    assert json.loads((await send(here, "/v1/agent/members?region=b"))[1])["ServerRegion"] == "a"
 
 
 async def test_regions_that_cannot_be_reached() -> None:
-    here = knowing(closed())
-    assert (await asked(here, "/v1/status/leader?region=c"))[:2] == (500, "No path to region")
-    status, text, _ = await asked(here, "/v1/status/leader?region=b")
+    here = agent_with_region_b(closed())
+    assert (await send(here, "/v1/status/leader?region=c"))[:2] == (500, "No path to region")
+    status, text, _ = await send(here, "/v1/status/leader?region=b")
     assert status == 500
     assert text.startswith("rpc error: failed to get conn: ")
 
@@ -112,7 +112,7 @@ async def test_a_write_whose_answer_is_lost_is_unknown() -> None:
         writer.close()
 
     async with await asyncio.start_server(lose, HOST, 0) as other:
-        here = knowing(f"http://{HOST}:{other.sockets[0].getsockname()[1]}")
+        here = agent_with_region_b(f"http://{HOST}:{other.sockets[0].getsockname()[1]}")
         for method, outcome in (("PUT", "unknown"), ("GET", "refused")):
-            status, text, headers = await asked(here, "/v1/var/p?region=b", method)
+            status, text, headers = await send(here, "/v1/var/p?region=b", method)
             assert (status, text, headers["X-Raft-Outcome"]) == (500, "rpc error: EOF", outcome)

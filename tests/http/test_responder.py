@@ -59,7 +59,7 @@ def source(monkeypatch: pytest.MonkeyPatch) -> Source:
 
 
 @pytest.fixture(autouse=True)
-async def nothing_left() -> AsyncIterator[None]:
+async def no_leaks() -> AsyncIterator[None]:
     """Check that no task outlives the server, which the test itself stops."""
     yield
     assert asyncio.all_tasks() == {asyncio.current_task()}
@@ -71,14 +71,14 @@ def congested(server: HttpServer) -> bool:
     return http.writing_paused
 
 
-async def begun(server: HttpServer) -> Client:
+async def start_request(server: HttpServer) -> Client:
     client = await Client.connect(server.port)
     client.send(GET)
     return client
 
 
 async def test_chunked_body_followed_by_another_request(server: HttpServer, source: Source) -> None:
-    client = await begun(server)
+    client = await start_request(server)
     client.send(REGIONS)
     reply = await client.reply()
     assert reply.status == "HTTP/1.1 200 OK"
@@ -112,15 +112,15 @@ async def test_head_request_does_not_generate_a_body(server: HttpServer, source:
 
 async def test_error_truncates_the_body(server: HttpServer, source: Source, caplog: pytest.LogCaptureFixture) -> None:
     source.error = ValueError("broken")
-    client = await begun(server)
+    client = await start_request(server)
     assert not (await client.closed()).endswith(b"0\r\n\r\n")
-    assert [record.message for record in caplog.records] == ["failed to finish sending a response"]
+    assert [record.levelname for record in caplog.records] == ["ERROR"]
     assert source.ends == 1
 
 
 async def test_an_endless_stream_ends_cleanly_when_the_server_stops(server: HttpServer, source: Source) -> None:
     source.endless = True
-    client = await begun(server)
+    client = await start_request(server)
     await client.reader.readuntil(b"and two\r\n")
     await server.stop()
     assert await client.closed() == b"0\r\n\r\n"
@@ -129,7 +129,7 @@ async def test_an_endless_stream_ends_cleanly_when_the_server_stops(server: Http
 
 async def test_a_finite_stream_may_finish_when_the_server_stops(server: HttpServer, source: Source) -> None:
     source.chunks = [b"piece"] * 100
-    client = await begun(server)
+    client = await start_request(server)
     await client.reply()
     body, _ = await asyncio.gather(rest(client), server.stop())
     assert body == b"piece" * 100
@@ -138,7 +138,7 @@ async def test_a_finite_stream_may_finish_when_the_server_stops(server: HttpServ
 
 async def test_long_stream_is_truncated_when_the_server_stops(server: HttpServer, source: Source) -> None:
     source.chunks = [LARGE] * 1000
-    client = await begun(server)
+    client = await start_request(server)
     await eventually(lambda: source.drawn > 1)
     await server.stop()
     assert not (await client.closed()).endswith(b"0\r\n\r\n")
@@ -149,7 +149,7 @@ async def test_long_stream_is_truncated_when_the_server_stops(server: HttpServer
 @pytest.mark.parametrize("half", [True, False])
 async def test_stream_stops_when_the_client_disconnects(server: HttpServer, source: Source, half: bool) -> None:
     source.endless = True
-    client = await begun(server)
+    client = await start_request(server)
     await client.reader.readuntil(b"and two\r\n")
     if half:
         client.writer.write_eof()
@@ -160,7 +160,7 @@ async def test_stream_stops_when_the_client_disconnects(server: HttpServer, sour
 
 
 async def test_a_half_closed_client_still_gets_a_finite_stream(server: HttpServer, source: Source) -> None:
-    client = await begun(server)
+    client = await start_request(server)
     client.writer.write_eof()
     assert (await client.closed()).endswith(b"7\r\nand two\r\n0\r\n\r\n")
     assert source.ends == 1
@@ -168,7 +168,7 @@ async def test_a_half_closed_client_still_gets_a_finite_stream(server: HttpServe
 
 async def test_stalled_reader_times_out_without_delaying_others(server: HttpServer, source: Source) -> None:
     source.chunks, source.endless = [LARGE] * 1000, True
-    client = await begun(server)
+    client = await start_request(server)
     await eventually(lambda: congested(server))
     drawn = source.drawn
     assert drawn < 500  # of 64 MB, only as much is generated as the socket takes, and one chunk
@@ -184,7 +184,7 @@ async def test_stalled_reader_times_out_without_delaying_others(server: HttpServ
 
 async def test_client_that_resumes_reading_gets_the_rest(server: HttpServer, source: Source) -> None:
     source.chunks = [LARGE] * 200
-    client = await begun(server)
+    client = await start_request(server)
     await eventually(lambda: congested(server))
     await client.reply()
     assert await rest(client) == LARGE * 200
@@ -193,7 +193,7 @@ async def test_client_that_resumes_reading_gets_the_rest(server: HttpServer, sou
 
 async def test_idle_stream_does_not_time_out(server: HttpServer, source: Source) -> None:
     source.endless = True
-    client = await begun(server)
+    client = await start_request(server)
     await client.reader.readuntil(b"and two\r\n")
     for _ in range(10 * int(LIMITS.unread_s)):
         server.tick()

@@ -1,4 +1,4 @@
-"""Gives every test its own state folder, and stops the clusters in it afterwards."""
+"""Gives every test its own state directory, and stops the clusters in it afterwards."""
 
 from __future__ import annotations
 

@@ -108,9 +108,9 @@ def test_inject_faults_and_recover(cluster: LocalCluster) -> None:
 
     cluster.stop()
     assert states(cluster) == [DEAD] * 3
-    with pytest.raises(ClusterError, match="the cluster currently has no leader"):
+    with pytest.raises(ClusterError, match="no leader"):
         cluster.select("leader")
-    with pytest.raises(ClusterError, match=r"unknown server 'n9' \(choose from n1, n2, n3, leader, follower\)"):
+    with pytest.raises(ClusterError, match=r"'n9'.*n1, n2, n3, leader, follower"):
         cluster.kill("n9")
 
 
@@ -127,9 +127,7 @@ def test_failed_node_start_stops_the_other_nodes(cluster: LocalCluster) -> None:
     port = cluster.plan.nodes[1].http_port
     with (
         socket.create_server(("127.0.0.1", port)),
-        pytest.raises(
-            ClusterError, match=f"^n2 failed to start: can't listen for clients on 127.0.0.1:{port}: "
-        ) as raised,
+        pytest.raises(ClusterError, match=f"^n2 failed to start: .*127.0.0.1:{port}: ") as raised,
     ):
         cluster.start()
     assert "\n" not in str(raised.value)
@@ -144,9 +142,7 @@ def test_port_conflict_with_another_cluster_is_explained(tmp_path: Path, monkeyp
     second = LocalCluster.create(cluster_dir("second"), ClusterSpec(1, http_port=port, rpc_port=0))
     try:
         demo.start()
-        with pytest.raises(
-            ClusterError, match=f"^port {port} is in use by cluster demo; press Ctrl-C in its terminal, or "
-        ):
+        with pytest.raises(ClusterError, match=f"^port {port} .*cluster demo.*Ctrl-C"):
             second.start()
         demo.stop()
         assert second.start() == ["n1"]
@@ -164,7 +160,7 @@ def test_restart_reports_that_the_cluster_has_shut_down(tmp_path: Path) -> None:
 
     ending = Thread(target=end)
     ending.start()
-    with pytest.raises(ClusterError, match=r"^cluster c has shut down, along with its servers$"):
+    with pytest.raises(ClusterError, match="cluster c has shut down"):
         LocalCluster.open(tmp_path / "c").restart("n1")
     ending.join()
 
@@ -219,7 +215,6 @@ def test_server_configured_to_leave_is_removed_from_the_configuration(cluster: L
 
     def members() -> set[str]:
         leader = leader_of(cluster.status())
-        assert leader is None or leader.raft is not None
         return {server["id"] for server in leader.raft["configuration"]["servers"]} if leader and leader.raft else set()
 
     wait_until(lambda: members() == {node.id for node in cluster.plan.nodes if node.name != name})

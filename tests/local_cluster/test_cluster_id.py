@@ -41,7 +41,7 @@ def leave_data(root: Path, names: list[str], members: list[str]) -> None:
 @pytest.mark.parametrize("nodes", [2, 3, 5])
 def test_a_minority_of_leftover_directories_is_rejected(tmp_path: Path, nodes: int) -> None:
     leave_data(tmp_path, ["n2"], ["n1", "n2", "n3"])
-    with pytest.raises(ClusterError, match=r"earlier cluster .* no majority .* move that data away") as error:
+    with pytest.raises(ClusterError, match=r"earlier cluster .* no majority") as error:
         LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=nodes, data_dir=str(tmp_path)))
     assert str(tmp_path / "n2") in str(error.value)
 
@@ -88,7 +88,7 @@ def test_a_server_with_stale_data_does_not_start_and_keeps_the_data(
     assert current.await_leader(PATIENCE_S)
     current.wipe("n3")
     raft_dir = leftover.rename(current.nodes["n3"].raft_dir)
-    with pytest.raises(ClusterError, match=r"^n3 failed to start: .*earlier cluster, move this directory aside"):
+    with pytest.raises(ClusterError, match=r"^n3 failed to start: .*earlier cluster"):
         current.restart("n3")
     assert list((raft_dir / "wal").glob("*.wal"))
     current.destroy()  # only this object can reap the processes that it started

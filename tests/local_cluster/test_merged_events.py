@@ -44,7 +44,7 @@ def test_a_killed_leader_crashes_before_the_others_elect_a_new_one(tmp_path: Pat
         cluster.start()
         with MergedEvents(cluster) as events:
             seen = roles_and_crashes(events)
-            for _ in range(3):  # each time, the others may be faster than the look at the process
+            for _ in range(3):  # each round is a chance for the election to start before the crash is detected
                 leader = cluster.await_leader(60)
                 assert leader is not None
                 term = next(term for server, role, term in seen if (server, role) == (leader.name, LEADER))

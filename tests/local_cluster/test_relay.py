@@ -1,4 +1,4 @@
-"""The relay cuts and slows links by their sender. This process plays the sender n1, and listens for the server n2."""
+"""The relay cuts and slows links by their sender. This process acts as the sender n1, and listens for the server n2."""
 
 from __future__ import annotations
 
@@ -24,13 +24,15 @@ PATIENCE_S = 60
 
 
 class Link:
-    def __init__(self, folder, opened):
+    def __init__(self, directory, opened):
         self.opened = opened
         self.process = opened.enter_context(subprocess.Popen(["cat"], stdin=subprocess.PIPE))
         self.nodes = []
         for name, pid in (("n1", os.getpid()), ("n2", self.process.pid)):
             rpc, gossip = free_ports(LOOPBACK, 2)
-            node = ClusterNode(NodePlan(name, name, 0, rpc, str(folder / name), gossip), folder / name, tied=False)
+            node = ClusterNode(
+                NodePlan(name, name, 0, rpc, str(directory / name), gossip), directory / name, tied=False
+            )
             node.faults_path.parent.mkdir(parents=True)
             (node.directory / "pid").write_text(str(ProcessId.of(pid)))
             self.nodes.append(node)

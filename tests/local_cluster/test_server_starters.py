@@ -93,7 +93,7 @@ def test_early_exit_of_the_forking_process_is_a_one_line_error(tmp_path: Path, m
 def test_error_says_when_the_log_is_empty(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(1, http_port=0, rpc_port=0))
     node = cluster.nodes["n1"]
-    with subprocess.Popen(["true"]) as child:  # it may end before the node has noted it
+    with subprocess.Popen(["true"]) as child:  # it may exit before the node records its PID
         node.launch(lambda *_: child)
         with pytest.raises(ClusterError, match=r"^n1 failed to start: no log output$"):
             node.await_ready(time.monotonic() + PATIENCE_S)
@@ -117,7 +117,7 @@ def test_servers_start_despite_python_build_and_user_files(tmp_path: Path, monke
         assert cluster.start() == ["n1", "n2"]
         assert cluster.pause("n1") == "n1"
         assert cluster.kill("n1") == "n1"
-        assert cluster.restart("n1") == "n1"  # starts it alone, which is another way
+        assert cluster.restart("n1") == "n1"  # a single server takes a different code path
     finally:
         cluster.destroy()
 

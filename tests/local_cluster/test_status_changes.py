@@ -38,7 +38,7 @@ def status(
     return NodeStatus(name, pid if process != DEAD else None, process, "h", "r", raft if process == RUNNING else None)
 
 
-CALM = [status("n1", "leader"), status("n2")]
+HEALTHY = [status("n1", "leader"), status("n2")]
 
 
 @pytest.fixture(autouse=True)
@@ -56,27 +56,27 @@ def lines(watcher: StatusChanges, *, news: bool = True) -> list[str]:
 @pytest.mark.parametrize(
     ("now", "expected"),
     [
-        (CALM, []),
+        (HEALTHY, []),
         (
             [status("n1", term=2), status("n2", "leader", 2)],
             ["n1  FOLLOWER  term 2  leader n1", "n2  LEADER    term 2  commit 5"],
         ),
         ([status("n1", "leader", 3), status("n2", "follower", 3)], ["n1  LEADER    term 3  commit 5"]),
-        ([CALM[0], status("n2", "pre-candidate")], ["n2  PRE-CANDIDATE term 1"]),
-        ([CALM[0], status("n2", "candidate", 2)], ["n2  CANDIDATE term 2"]),
-        ([CALM[0], status("n2", process=PAUSED)], ["n2  PAUSED"]),
-        ([status("n1", process=DEAD), CALM[1]], ["n1  DOWN      exited"]),
-        ([CALM[0], status("n2", pid=7)], ["n2  RESTARTED pid 7"]),
-        ([*CALM, status("n3", pid=9)], ["n3  STARTED   pid 9"]),
-        ([status("n1", "leader", ids=IDS[:1]), CALM[1]], ["n2  REMOVED   the cluster has 1 server"]),
-        ([status("n1", "leader", ids=(*IDS, "x")), CALM[1]], ["x   ADDED     the cluster has 3 servers"]),
+        ([HEALTHY[0], status("n2", "pre-candidate")], ["n2  PRE-CANDIDATE term 1"]),
+        ([HEALTHY[0], status("n2", "candidate", 2)], ["n2  CANDIDATE term 2"]),
+        ([HEALTHY[0], status("n2", process=PAUSED)], ["n2  PAUSED"]),
+        ([status("n1", process=DEAD), HEALTHY[1]], ["n1  DOWN      exited"]),
+        ([HEALTHY[0], status("n2", pid=7)], ["n2  RESTARTED pid 7"]),
+        ([*HEALTHY, status("n3", pid=9)], ["n3  STARTED   pid 9"]),
+        ([status("n1", "leader", ids=IDS[:1]), HEALTHY[1]], ["n2  REMOVED   the cluster has 1 server"]),
+        ([status("n1", "leader", ids=(*IDS, "x")), HEALTHY[1]], ["x   ADDED     the cluster has 3 servers"]),
     ],
 )
 def test_one_change(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, now: list[NodeStatus], expected: list[str]
 ) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=2))
-    watcher = StatusChanges(cluster, CALM)
+    watcher = StatusChanges(cluster, HEALTHY)
     monkeypatch.setattr(cluster, "status", lambda: now)
     assert lines(watcher) == expected
     assert lines(watcher) == []
@@ -86,10 +86,10 @@ def test_resume_is_reported_and_no_response_is_not_a_role_change(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=2))
-    watcher = StatusChanges(cluster, CALM)
-    monkeypatch.setattr(cluster, "status", lambda: [status("n1", process=PAUSED), CALM[1]])
+    watcher = StatusChanges(cluster, HEALTHY)
+    monkeypatch.setattr(cluster, "status", lambda: [status("n1", process=PAUSED), HEALTHY[1]])
     assert lines(watcher) == ["n1  PAUSED"]
-    monkeypatch.setattr(cluster, "status", lambda: CALM)
+    monkeypatch.setattr(cluster, "status", lambda: HEALTHY)
     assert lines(watcher) == ["n1  RESUMED"]
 
 
@@ -97,12 +97,12 @@ def test_without_news_servers_are_queried_only_after_a_process_change(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=2))
-    watcher = StatusChanges(cluster, CALM)
+    watcher = StatusChanges(cluster, HEALTHY)
     monkeypatch.setattr("raftsim.local_cluster.status_changes.QUIET_S", 1e9)
     monkeypatch.setattr("raftsim.local_cluster.local_node.ClusterNode.state", lambda _: RUNNING)
-    monkeypatch.setattr(cluster, "status", lambda: CALM)
+    monkeypatch.setattr(cluster, "status", lambda: HEALTHY)
     assert lines(watcher, news=False) == []
-    monkeypatch.setattr(cluster, "status", lambda: [CALM[0], status("n2", process=PAUSED)])
+    monkeypatch.setattr(cluster, "status", lambda: [HEALTHY[0], status("n2", process=PAUSED)])
     assert lines(watcher, news=False) == []
     monkeypatch.setattr("raftsim.local_cluster.local_node.ClusterNode.state", lambda _: PAUSED)
     assert lines(watcher, news=False) == ["n2  PAUSED"]

@@ -1,7 +1,7 @@
-"""A real Nomad, asked what tokens with random policies may do.
+"""Query a real Nomad for the permissions of tokens with random policies.
 
-`python -m tests.http.acl.nomad SEED COUNT` prints its answers to COUNT tokens, a line for each. Call it as `apart`
-does: Nomad starts as a single server without clients, in a network namespace of its own that has only loopback.
+`python -m tests.http.acl.nomad SEED COUNT` prints one line of responses for each of COUNT tokens. Run it as `apart`
+does, so that Nomad starts as a single server without clients, in a separate network namespace with only loopback.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class Api(Protocol):
     def token(self, *policies: str) -> dict[str, Any]: ...
 
 
-def drawn_tokens(seed: int, count: int) -> list[list[str]]:
+def random_tokens(seed: int, count: int) -> list[list[str]]:
     """The rules of all policies of each token."""
     rng = Random(seed)
 
@@ -109,7 +109,7 @@ def obstacle(server: str = "nomad") -> str:
     """The reason why this server cannot be started here, or ""."""
     for program in (server, "unshare", "ip"):
         if shutil.which(program) is None:
-            return f"there is no {program} on the PATH"
+            return f"{program} isn't on PATH"
     return subprocess.run([*APART, "true"], capture_output=True, text=True, check=False).stderr
 
 
@@ -123,5 +123,5 @@ def apart(seed: int, count: int) -> list[str]:
 
 if __name__ == "__main__":
     with TemporaryDirectory() as place, nomad_server(Path(place)) as nomad:
-        for line in answers(nomad, drawn_tokens(*map(int, sys.argv[1:]))):
+        for line in answers(nomad, random_tokens(*map(int, sys.argv[1:]))):
             print(line)  # noqa: T201

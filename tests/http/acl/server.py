@@ -1,4 +1,4 @@
-"""One real server with ACLs on, and tokens with every combination of rights that the tests need."""
+"""One real server with ACLs on, and tokens with every combination of permissions that the tests need."""
 
 from __future__ import annotations
 

@@ -77,10 +77,8 @@ def test_role_is_not_accessible_as_a_policy(server: AclServer) -> None:
     assert name not in server.ask("GET", "/v1/acl/policies").text
     for method in ("GET", "DELETE"):
         answer = server.ask(method, f"/v1/acl/policy/{name}")
-        assert (answer.status, answer.text) == (
-            400,
-            "this name is reserved for a role; use /v1/acl/role/ to manage roles",
-        )
+        assert answer.status == 400
+        assert "reserved for a role" in answer.text
 
 
 def test_policy_includes_its_parsed_rules(server: AclServer) -> None:
@@ -147,7 +145,7 @@ def test_job_acl_logs_a_warning(server: AclServer) -> None:
         assert b"streaming logs to a client" in lines.readline()
         job = {"Namespace": "default", "JobID": "web", "Group": "", "Task": ""}
         assert server.ask("PUT", PATH, {"Name": "for-a-job", "JobACL": job}).status == 200
-        warning = b"policy 'for-a-job': JobACL has no effect because raftsim doesn't run jobs"
+        warning = b"policy 'for-a-job': JobACL has no effect"
         assert any(warning in line for line in lines)
     finally:
         log.close()

@@ -1,6 +1,6 @@
 """Calls every operation of the API with every kind of token, at the leader and at a follower.
 
-The operations are those of the OpenAPI description. An operation without a row in ROWS fails.
+The operations come from the OpenAPI description. An operation without a row in ROWS fails.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ RULES = {
         for word in ("list", "read", "write", "destroy")
     },
 }
-# A token with the first right also has the second.
+# A token with the first permission also has the second.
 IMPLIED = {
     "operator:write": {"operator:read", "operator:snapshot-save"},
     "agent:write": {"agent:read"},
@@ -48,8 +48,9 @@ IMPLIED = {
 class Row:
     """A request, and its status for each kind of token.
 
-    `needs`: a right, MANAGEMENT or ANYBODY. `allowed`: the status with that right; `none`: without a token; `invalid`:
-    with a token that is unknown or deleted, or a one-time secret. `malformed` and `expired` are the same unless given.
+    `needs` is a permission, MANAGEMENT, or ANYBODY. `allowed` is the status with that permission, and `none` is the
+    status without a token. `invalid` applies to unknown and deleted tokens and to one-time secrets, and is the default
+    for `malformed` and `expired`.
     """
 
     method: str
@@ -182,24 +183,24 @@ def rows(method: str, path: str) -> list[Row]:
 @pytest.fixture(scope="module")
 def servers() -> SimulatedAclCluster:
     servers = SimulatedAclCluster()
-    for right, rules in RULES.items():
-        servers.policy(right.replace(":", "-"), rules)
+    for permission, rules in RULES.items():
+        servers.policy(permission.replace(":", "-"), rules)
     return servers
 
 
 @pytest.fixture(scope="module")
 def token(servers: SimulatedAclCluster) -> Callable[..., str]:
-    """Returns the secret of a token with these rights, the same for equal rights."""
-    return cache(lambda *rights: new_token(servers, *rights)["SecretID"])
+    """Return a cached function that returns the secret of a token with the given permissions."""
+    return cache(lambda *permissions: new_token(servers, *permissions)["SecretID"])
 
 
-def new_token(servers: SimulatedAclCluster, *rights: str, **fields: Any) -> dict[str, Any]:
-    return servers.token(*(right.replace(":", "-") for right in rights), **fields)
+def new_token(servers: SimulatedAclCluster, *permissions: str, **fields: Any) -> dict[str, Any]:
+    return servers.token(*(permission.replace(":", "-") for permission in permissions), **fields)
 
 
 def secrets(servers: SimulatedAclCluster, token: Callable[..., str], needs: str) -> dict[str, str]:
-    """A secret of every kind. Those that a request may end are new."""
-    others = [right for right in RULES if needs not in {right, *IMPLIED.get(right, ())}]
+    """Return a secret of every kind. Tokens that a request could invalidate are recreated each time."""
+    others = [permission for permission in RULES if needs not in {permission, *IMPLIED.get(permission, ())}]
     lasting = {"without": token(*others), **({"with": token(needs)} if needs in RULES else {})}
     servers.delete(deleted := new_token(servers, *RULES))
     one_time = servers.ask("PUT", "/v1/acl/token/onetime").json["OneTimeToken"]["OneTimeSecretID"]

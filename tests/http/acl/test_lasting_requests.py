@@ -1,4 +1,4 @@
-"""The rights of a token are checked again when a blocking query ends."""
+"""A token's permissions are checked again when a blocking query ends."""
 
 from __future__ import annotations
 

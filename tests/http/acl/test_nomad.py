@@ -9,7 +9,7 @@ import pytest
 from raftsim.machine.acl_commands import put_policy_command
 from raftsim.machine.acl_policy import read_rules
 from raftsim.server.requests import OK, Command
-from tests.http.acl.nomad import answers, apart, drawn_tokens, obstacle
+from tests.http.acl.nomad import answers, apart, obstacle, random_tokens
 from tests.http.acl.simulated import SimulatedAclCluster
 
 SEED = 1
@@ -19,7 +19,7 @@ PATH_A = 'namespace "default" { variables { path "a" { capabilities = ["%s"] } }
 
 
 def differences(found: list[str], seed: int) -> list[tuple[list[str], str, str]]:
-    tokens = drawn_tokens(seed, len(found))
+    tokens = random_tokens(seed, len(found))
     mine = answers(SimulatedAclCluster(), tokens)
     return [case for case in zip(tokens, found, mine, strict=True) if case[1] != case[2]]
 
@@ -44,9 +44,9 @@ def test_reapplying_an_old_policy_exposes_no_variables(caplog: pytest.LogCapture
     assert caplog.messages == []
     servers.policy("closed", f"{text} # changed")
     assert servers.ask("GET", "/v1/var/a", token=secret).status == 200
-    assert caplog.messages == [
-        "policy 'closed': after this update, its deny rules no longer override a token's other policies"
-    ]
+    [warning] = caplog.messages
+    assert "'closed'" in warning
+    assert "deny" in warning
 
 
 @pytest.mark.products

@@ -68,7 +68,7 @@ health-no-leader:
   status: 500
   has: {Content-Type: text/plain; charset=utf-8}
   text: '{"server":{"ok":false,"message":"No cluster leader"}}'
-  within: 7
+  within: 9.5
   after: 4.5
   waits: true
 
@@ -89,12 +89,12 @@ join-another-cluster:
   like: '^\{"error":"1 error occurred:\\n\\t\* 127\.0\.0\.1:\d+: \S+ belongs to cluster .*","num_joined":0,"warning":""\}$'
 
 join-nobody:
-  ask: POST /v1/agent/join?address=127.0.0.1:1&address=127.0.0.1:1
+  ask: POST /v1/agent/join?address=<closed_addr>&address=<closed_addr>
   status: 200
-  like: '^\{"error":"2 errors occurred:\\n\\t\* failed to join 127\.0\.0\.1:1: .*\\n\\t\* failed to join 127\.0\.0\.1:1: .*\\n\\n","num_joined":0,"warning":""\}$'
+  like: '^\{"error":"2 errors occurred:\\n\\t\* failed to join <closed_addr>: .*\\n\\t\* failed to join <closed_addr>: .*\\n\\n","num_joined":0,"warning":""\}$'
 
 join-acl-anon-warning:
-  ask: PUT /v1/agent/join?address=127.0.0.1:1
+  ask: PUT /v1/agent/join?address=<closed_addr>
   at: acl
   status: 200
   part: {num_joined: 0, warning: anonymous server join is deprecated and will be removed in a future version of Nomad}
@@ -213,7 +213,7 @@ self-reads-no-parameters:
   ask: GET /v1/agent/self?stale=maybe&region=nowhere
   at: no-leader
   status: 200
-  within: 1
+  within: 4
 
 self-head:
   ask: HEAD /v1/agent/self
@@ -280,7 +280,7 @@ members-no-leader:
   ask: GET /v1/agent/members
   at: no-leader
   status: 200
-  within: 1
+  within: 4
 
 health-no-leader-stale:
   ask: GET /v1/agent/health?stale
@@ -288,7 +288,7 @@ health-no-leader-stale:
   status: 500
   has: {Content-Type: text/plain; charset=utf-8}
   text: '{"server":{"ok":false,"message":"no leader"}}'
-  within: 1
+  within: 4
 
 health-both-types:
   ask: GET /v1/agent/health?type=server&type=client

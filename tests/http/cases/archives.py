@@ -1,4 +1,4 @@
-"""Snapshot archives, valid ones and damaged ones."""
+"""Valid and corrupt snapshot archives."""
 
 from __future__ import annotations
 

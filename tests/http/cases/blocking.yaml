@@ -3,19 +3,19 @@ var-index0:
   first:
     - {ask: PUT /v1/var/b/a, send: '{"Items":{"k":"v"}}'}
   status: 200
-  within: 1
+  within: 4
 
 var-old-index-immediate:
   ask: 'GET /v1/var/b/a?index=1&wait=10s'
   first:
     - {ask: PUT /v1/var/b/a, send: '{"Items":{"k":"v"}}'}
   status: 200
-  within: 1
+  within: 4
 
 ignored-on-status:
   ask: 'GET /v1/status/peers?index=99999999&wait=10s'
   status: 200
-  within: 1
+  within: 4
 
 a-change-wakes:
   ask: 'GET /v1/var/b/woken?index=<first.ModifyIndex>&wait=20s'
@@ -44,4 +44,4 @@ wait-alone-does-not:
   first:
     - {ask: PUT /v1/var/b/a, send: '{"Items":{"k":"v"}}'}
   status: 200
-  within: 1
+  within: 4

@@ -6,17 +6,18 @@ A file is a mapping of names to cases. `<word>` in a request or an expectation i
                             or a variable of one item of `long` bytes
     at, to, dialect         the state (states.py; `single`), any | leader | follower, the raft_protocol (3; or [2, 3])
     first                   earlier requests, each with `ask`, and `as`: a name for its response
-    meanwhile               requests during the main one; `in` seconds after its beginning
+    meanwhile               requests during the main one; `in` seconds after it starts
     status, has             the status code; headers, `~` for one that must be missing
-    text, like, json, part  the body: exact, a regular expression to find, a JSON value, a part of one (match.py)
+    text, like, json, part  the body: exact, a regular expression to find, a JSON value, a subset of one (match.py)
     holds                   Python expressions over `body`, `headers` and the names of `first`
     stream                  the body has no end: check the part that arrives within `s` seconds (streams.py)
-    within, after           maximum and minimum seconds until the response is complete
+    within, after           maximum and minimum seconds until the response is complete. They only distinguish
+                            an immediate response from a wait, such as the 5 s for a leader, so keep them loose
     eventually              repeat the request until the response is right
     rest_s                  seconds to wait before the request
     waits                   the case takes seconds: it runs in parallel with all others of this kind
     breaks                  the case damages the cluster, which is repaired afterwards
-    unasked                 send nothing; the server responds by itself
+    unasked                 send nothing; the server responds anyway
 """
 
 from __future__ import annotations

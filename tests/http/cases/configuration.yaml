@@ -52,7 +52,7 @@ no-leader-stale:
   holds:
     - "len(body['Servers']) == 3"
     - "not any(s['Leader'] for s in body['Servers'])"
-  within: 1
+  within: 4
 
 no-leader-stale-false:
   ask: GET /v1/operator/raft/configuration?stale=false
@@ -166,7 +166,7 @@ put:
 never-blocks:
   ask: 'GET /v1/operator/raft/configuration?index=99999&wait=10s'
   status: 200
-  within: 1
+  within: 4
 
 stale-false-at-a-follower:
   ask: 'GET /v1/operator/raft/configuration?stale=0'

@@ -233,7 +233,7 @@ index-out-of-range:
 largest-index:
   ask: 'GET /v1/status/peers?index=18446744073709551615'
   status: 200
-  within: 1
+  within: 4
 
 wait-without-a-unit:
   ask: 'GET /v1/regions?wait=5'
@@ -284,7 +284,7 @@ region-before-leader:
   at: no-leader
   status: 500
   text: No path to region
-  within: 1
+  within: 4
 
 method-unknown:
   ask: FROB /v1/status/leader

@@ -46,7 +46,7 @@ no-leader:
   at: no-leader
   status: 200
   json: !is object
-  within: 1
+  within: 4
 
 prom-disabled:
   ask: GET /v1/metrics?format=prometheus

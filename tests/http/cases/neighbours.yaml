@@ -77,7 +77,7 @@ jwks-no-leader-stale:
   status: 200
   has: {X-Nomad-Knownleader: 'false'}
   holds: len(body['keys']) == 1
-  within: 1
+  within: 4
 
 gc-post:
   ask: POST /v1/system/gc

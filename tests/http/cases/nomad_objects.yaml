@@ -171,6 +171,7 @@ a-role-is-no-policy-in-events:
   - {ask: PUT /v1/acl/role, headers: {X-Nomad-Token: '<mgmt>'}, send: '{"Name": "viewer", "Policies": [{"Name": "readers"}]}'}
   status: 200
   stream: {s: 1, has: ACLRoleUpserted}
+  eventually: true
 
 an-old-index-counts-more-than-a-lock:
   ask: PUT /v1/var/held?cas=1

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 _WHY: Final[dict[str, tuple[str, ...]]] = {
-    "clients of Nomad up to 1.11 want chunks, and python-nomad sees no event without": (
+    "events are always chunked, because python-nomad and Nomad clients up to 1.11 require it": (
         "streams-events-raw-close-framing",
     ),
 }

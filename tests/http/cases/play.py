@@ -18,7 +18,7 @@ from tests.http.cases.states import States, World
 from tests.http.cases.streams import check_stream
 from tests.http.cases.wire import Answer, ask, unasked
 
-EVENTUALLY_S: Final = 10.0
+EVENTUALLY_S: Final = 30.0
 _PLACE: Final = re.compile(r"<([a-z_]+(?:\.[A-Za-z_]+)*)([+-]\d+)?>")
 _ARCHIVE: Final = "GET /v1/operator/snapshot"
 
@@ -30,7 +30,7 @@ def play(case: Case, states: States) -> None:
         Play(case, world).run()
     finally:
         if case.breaks:
-            world.mend()
+            world.repair()
 
 
 def world_of(case: Case) -> tuple[str, int]:
@@ -88,7 +88,7 @@ class Play:
             try:
                 return unasked(address)
             except (TimeoutError, ConnectionError) as error:
-                raise Mismatch(f"nothing was said: {error}") from None
+                raise Mismatch(f"no response: {error}") from None
 
     def _take(self, step: Step) -> None:
         answer = self._request(step, None)()

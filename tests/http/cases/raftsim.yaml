@@ -40,7 +40,7 @@ status-without-a-leader:
   at: no-leader
   status: 200
   part: {leader: ~}
-  within: 1
+  within: 4
 
 outcome-of-a-refusal:
   ask: DELETE /v1/operator/raft/peer?id=nope

@@ -138,7 +138,7 @@ no-leader-params-first:
   ask: DELETE /v1/operator/raft/peer
   at: no-leader
   status: 400
-  within: 1
+  within: 4
 
 unknown-region:
   ask: 'DELETE /v1/operator/raft/peer?id=nope&region=nowhere'
@@ -237,7 +237,7 @@ last-voter-beside-a-non-voter:
   at: stranger
   to: leader
   status: 500
-  text: 'need at least one voter in configuration: {[{Nonvoter 11111111-2222-3333-4444-555555555555 127.0.0.1:9}]}'
+  text: 'need at least one voter in configuration: {[{Nonvoter 11111111-2222-3333-4444-555555555555 <closed_addr>}]}'
 
 by-address-in-raft-protocol-3:
   ask: DELETE /v1/operator/raft/peer?address=<follower.addr>

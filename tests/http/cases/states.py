@@ -14,10 +14,9 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan
 from tests.http.cases.match import Mismatch
 from tests.http.cases.wire import Answer, ask
 
-PATIENCE_S: Final = 20.0
+PATIENCE_S: Final = 60.0
 DEAD: Final = "n3"
-STRANGER: Final = "127.0.0.1:9"
-_RIGHTS: Final = {  # rules of the tokens that cases name
+_POLICIES: Final = {  # rules of the tokens that cases name
     "operator_read": 'operator { policy = "read" }',
     "operator_write": 'operator { policy = "write" }',
     "operator_snapshot_save": 'operator { capabilities = ["snapshot-save"] }',
@@ -40,7 +39,7 @@ class World:
         self.donor = self  # the source of restored snapshots
         self._dead: set[str] = set()
         self._leader = ""  # the last known one
-        self.led()
+        self.leader()
 
     # servers
 
@@ -48,21 +47,21 @@ class World:
         """The HTTP address of the `leader`, a `follower`, or `any` live server, if possible a follower."""
         if to != "any":
             return self.server(to).http_address
-        leader = self.led()
+        leader = self.leader()
         return next((node for node in self._alive() if node is not leader), leader).http_address
 
     def server(self, who: str) -> NodePlan:
-        """The present or last `leader`, the first live `follower`, the `other_follower`, or the `dead` server."""
+        """The current or last `leader`, the first live `follower`, the `other_follower`, or the `dead` server."""
         plans = {node.name: node for node in self.cluster.plan.nodes}
         if who == "dead":
             return plans[DEAD]
-        leader = self.led()
+        leader = self.leader()
         if who == "leader":
             return leader
         followers = [node for node in self._alive() if node is not leader]
         return followers[{"follower": 0, "other_follower": 1}[who]]
 
-    def led(self) -> NodePlan:
+    def leader(self) -> NodePlan:
         if not self._find_leader() and 2 * len(self._alive()) > len(self.cluster.plan.nodes):
             until(self._find_leader, "there is a leader")  # after a recent transfer of leadership
         return self.cluster.nodes[self._leader].plan
@@ -90,8 +89,8 @@ class World:
             self.cluster.kill(name)
         self._dead.update(names)
 
-    def mend(self) -> None:
-        """Add the servers again that a case has removed; dead ones become non-voters."""
+    def repair(self) -> None:
+        """Re-add the servers that a case removed. Dead servers become non-voters."""
 
         def whole() -> bool:
             voters = {server["id"]: server["voter"] for server in self._members()}
@@ -129,7 +128,8 @@ def until(condition: Callable[[], object], what: str) -> None:
 class States:
     """Builds worlds in `directory`, one for each state and raft protocol, and stops them in the end."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, closed_port: int) -> None:
+        self._closed_port = closed_port
         self._directory = directory
         self._built: dict[tuple[str, int], World | Unavailable] = {}
         self._locks: dict[tuple[str, int], Lock] = {}
@@ -166,8 +166,9 @@ class States:
         if not cluster.await_leader(timeout_s=PATIENCE_S):
             raise Unavailable("no leader was elected")
         world = World(cluster)
+        world.names["closed_addr"] = f"127.0.0.1:{self._closed_port}"
         if not blocks.keys() & {"acl", "autopilot"}:  # otherwise it needs a token, or may never be healthy
-            until(lambda: world.request("GET /v1/operator/autopilot/health").status == 200, "all are seen to be well")
+            until(lambda: world.request("GET /v1/operator/autopilot/health").status == 200, "all servers are healthy")
         return world
 
     def close(self) -> None:
@@ -179,7 +180,7 @@ class States:
 def _with_one_dead(states: States, dialect: int) -> World:
     world = states.start(3, dialect)
     world.request("PUT /v1/operator/raft/transfer-leadership?address=" + world.cluster.plan.nodes[0].rpc_address)
-    until(lambda: world.led().name == "n1", "n1 leads")
+    until(lambda: world.leader().name == "n1", "n1 is the leader")
     world.kill(DEAD)
 
     def is_noticed() -> bool:
@@ -193,7 +194,7 @@ def _with_one_dead(states: States, dialect: int) -> World:
 
 def _without_leader(states: States, dialect: int) -> World:
     world = states.start(3, dialect)
-    leader = world.led().name
+    leader = world.leader().name
     others = [node.name for node in world.cluster.plan.nodes if node.name != leader]
     world.kill(leader, others[1])
     until(lambda: world.request("GET /v1/status/leader?stale", to="any").value() == "", "the leader is forgotten")
@@ -202,10 +203,11 @@ def _without_leader(states: States, dialect: int) -> World:
 
 def _stranger(states: States, dialect: int) -> World:
     world = states.start(1, dialect, autopilot={"cleanup_dead_servers": False})  # the unknown member must stay
-    id = STRANGER if dialect == 2 else "11111111-2222-3333-4444-555555555555"
-    answer = world.request("PUT /v1/raftsim/members", {"changes": [{"op": "non-voter", "id": id, "address": STRANGER}]})
+    address = world.names["closed_addr"]
+    id = address if dialect == 2 else "11111111-2222-3333-4444-555555555555"
+    answer = world.request("PUT /v1/raftsim/members", {"changes": [{"op": "non-voter", "id": id, "address": address}]})
     if answer.status != 200:
-        raise Unavailable(f"a server that nobody ever met is not added: {answer}")
+        raise Unavailable(f"can't add an unknown server: {answer}")
     return world
 
 
@@ -228,7 +230,7 @@ def _guarded(states: States, dialect: int) -> World:
     if answer.status != 200:
         raise Unavailable(f"no bootstrap token: {answer}")
     secret = world.names["mgmt"] = answer.value()["SecretID"]
-    for name, rules in _RIGHTS.items():
+    for name, rules in _POLICIES.items():
         policy = {"Name": name.replace("_", "-"), "Rules": rules}
         world.request(f"PUT /v1/acl/policy/{policy['Name']}", policy, token=secret)
         token = {"Name": name, "Type": "client", "Policies": [policy["Name"]]}

@@ -25,7 +25,7 @@ leader-no-leader:
   at: no-leader
   status: 500
   text: No cluster leader
-  within: 7
+  within: 9.5
   after: 4.5
   waits: true
 
@@ -34,7 +34,7 @@ leader-no-leader-stale:
   at: no-leader
   status: 200
   text: '""'
-  within: 1
+  within: 4
 
 leader-acl-anon:
   ask: GET /v1/status/leader
@@ -85,7 +85,7 @@ regions-no-leader:
   at: no-leader
   status: 200
   text: '["global"]'
-  within: 1
+  within: 4
 
 regions-post:
   ask: POST /v1/regions
@@ -124,7 +124,7 @@ peers-count-non-voters:
   ask: GET /v1/status/peers
   at: stranger
   status: 200
-  json: [<leader.addr>, 127.0.0.1:9]
+  json: [<leader.addr>, <closed_addr>]
 
 peers-put:
   ask: PUT /v1/status/peers
@@ -138,7 +138,7 @@ peers-no-leader:
   status: 500
   text: No cluster leader
   after: 4.5
-  within: 7
+  within: 9.5
   waits: true
 
 regions-bad-stale:

@@ -13,23 +13,18 @@ from tests.http.cases.match import Mismatch
 from tests.http.cases.pending import PENDING
 from tests.http.cases.play import play, world_of
 from tests.http.cases.states import States, Unavailable
+from tests.network.helpers import reserved_ports
 
 pytestmark = pytest.mark.live
 
 CASES = all_cases()
-COMMON = {("single", 3), ("three", 3), ("no-leader", 3), ("acl", 3)}  # most cases are about these states
-BUILT_AT_ONCE = 4  # clusters that start in parallel: their servers mostly wait
+PARALLEL_STARTS = 4  # clusters that start in parallel: their servers mostly wait
 
 
 def _param(case: Case) -> ParameterSet:
-    """A pending case must fail with a Mismatch or Unavailable; if it passes, it must be removed from the list.
-
-    A case is slow if clusters have to be started for it and a few others.
-    """
+    """A pending case must fail with a Mismatch or Unavailable; if it passes, it must be removed from the list."""
     why = PENDING.get(case.id)
     marks = [pytest.mark.xfail(strict=True, reason=why, raises=(Mismatch, Unavailable))] if why else []
-    if world_of(case) not in COMMON:
-        marks.append(pytest.mark.integration)
     return pytest.param(case, id=case.id, marks=marks)
 
 
@@ -38,9 +33,10 @@ PARAMS = [_param(case) for case in CASES]
 
 @pytest.fixture(scope="module")
 def states(tmp_path_factory: pytest.TempPathFactory) -> Iterator[States]:
-    states = States(tmp_path_factory.mktemp("worlds"))
-    yield states
-    states.close()
+    with reserved_ports(1) as [closed_port]:
+        states = States(tmp_path_factory.mktemp("worlds"), closed_port)
+        yield states
+        states.close()
 
 
 @pytest.fixture(scope="module")
@@ -49,7 +45,7 @@ def waiting(states: States, request: pytest.FixtureRequest) -> Iterator[dict[str
     params = [item.callspec.params.get("case") for item in request.session.items if hasattr(item, "callspec")]
     selected = [case for case in params if isinstance(case, Case)]
     slow = [case for case in selected if case.waits]
-    with ThreadPoolExecutor(BUILT_AT_ONCE) as builders, ThreadPoolExecutor(max(1, len(slow))) as pool:
+    with ThreadPoolExecutor(PARALLEL_STARTS) as builders, ThreadPoolExecutor(max(1, len(slow))) as pool:
         for world in dict.fromkeys(world_of(case) for case in selected):
             builders.submit(states.world, *world)  # a failure is reported by the cases that need the state
         yield {case.id: pool.submit(play, case, states) for case in slow}

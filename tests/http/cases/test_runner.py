@@ -73,34 +73,34 @@ def world() -> Iterator[World]:
         thread.join()
 
 
-def made(told: str, path: str = "/json") -> Case:
+def make_case(expectation: str, path: str = "/json") -> Case:
     yaml = YAML(typ="safe", pure=True)
     for tag in TAGS:
         yaml.register_class(tag)
-    document = {"ask": f"GET {path}", "status": 200, **yaml.load(told)}
-    return next(case("made", document))
+    document = {"ask": f"GET {path}", "status": 200, **yaml.load(expectation)}
+    return next(case("sample", document))
 
 
 @pytest.mark.parametrize(
-    ("path", "told"),
+    ("path", "expectation"),
     [
-        ("/json", f"{{text: '{BODY}', has: {{X-Kind: known, X-Other: ~}}, within: 5, after: 0}}"),
+        ("/json", f"{{text: '{BODY}', has: {{X-Kind: known, X-Other: ~}}, within: 60, after: 0}}"),
         ("/json", f"{{text: '{BODY}', has: {{Content-Encoding: gzip}}, headers: {{Accept-Encoding: gzip}}}}"),
         ("/json", "{like: '\"d\":1', has: {X-Kind: !like '^kn', x-kind: <secret>}}"),
         ("/json", "{json: {a: 1, b: [true, !is string], c: {d: !above 1, e: ~}}}"),
         ("/json", "{part: {a: !any x, b: !with x, c: {e: ~}}}"),
         ("/json", "{first: [{ask: GET /json, as: before}], holds: \"body['a'] == before['a'] == <before.a>\"}"),
-        ("/frames", "{stream: {s: 0.2, frames: logged}}"),
-        ("/lines", "{stream: {s: 0.2, has: Events, line: {Events: [{Key: k}]}}}"),
-        ("/idle", "{stream: {s: 0.2, only: '{}'}}"),
+        ("/frames", "{stream: {s: 30, frames: logged}}"),
+        ("/lines", "{stream: {s: 30, has: Events, line: {Events: [{Key: k}]}}}"),
+        ("/idle", "{stream: {s: 30, only: '{}'}}"),
     ],
 )
-def test_right_expectations_pass(world: World, path: str, told: str) -> None:
-    Play(made(told, path), world).run()
+def test_right_expectations_pass(world: World, path: str, expectation: str) -> None:
+    Play(make_case(expectation, path), world).run()
 
 
 @pytest.mark.parametrize(
-    ("path", "told"),
+    ("path", "expectation"),
     [
         ("/json", "{status: 201}"),
         ("/json", "{has: {X-Kind: other}}"),
@@ -131,42 +131,44 @@ def test_right_expectations_pass(world: World, path: str, told: str) -> None:
         ("/json", "{holds: \"body['missing']\"}"),
         ("/json", "{holds: [\"body['a']\", \"not body['b']\"]}"),
         ("/json", "{within: 0}"),
-        ("/json", "{after: 5}"),
+        ("/json", "{after: 600}"),
         ("/json", "{first: [{ask: GET /json, status: 404}]}"),
         ("/lines", "{part: {}}"),
-        ("/frames", "{stream: {s: 0.2, frames: other}}"),
-        ("/lines", "{stream: {s: 0.2, frames: k}}"),
-        ("/lines", "{stream: {s: 0.2, has: other}}"),
-        ("/lines", "{stream: {s: 0.2, only: '{}'}}"),
-        ("/lines", "{stream: {s: 0.2, line: {Events: [{Key: other}]}}}"),
+        ("/frames", "{stream: {s: 30, frames: other}}"),
+        ("/lines", "{stream: {s: 30, frames: k}}"),
+        ("/lines", "{stream: {s: 30, has: other}}"),
+        ("/lines", "{stream: {s: 30, only: '{}'}}"),
+        ("/lines", "{stream: {s: 30, line: {Events: [{Key: other}]}}}"),
     ],
 )
-def test_wrong_expectations_fail(world: World, path: str, told: str) -> None:
+def test_wrong_expectations_fail(world: World, path: str, expectation: str) -> None:
     with pytest.raises(Mismatch):
-        Play(made(told, path), world).run()
+        Play(make_case(expectation, path), world).run()
 
 
 def test_meanwhile_requests_are_sent_before_the_response_arrives(world: World) -> None:
-    told = "{meanwhile: [{ask: GET /go, in: 0.05, as: go}], after: 0.05, within: 5, holds: go == body}"
-    Play(made(told, "/slow"), world).run()
+    expectation = "{meanwhile: [{ask: GET /go, in: 0.05, as: go}], within: 60, holds: go == body}"
+    Play(make_case(expectation, "/slow"), world).run()
 
 
 def test_an_eventual_expectation_fails_if_it_is_never_met(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tests.http.cases.play.EVENTUALLY_S", 0.2)
     with pytest.raises(Mismatch):
-        Play(made("{part: {a: 2}, eventually: true}"), world).run()
+        Play(make_case("{part: {a: 2}, eventually: true}"), world).run()
 
 
 def test_an_unasked_response_that_never_comes_fails(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tests.http.cases.wire.UNASKED_S", 0.1)
-    with pytest.raises(Mismatch, match="nothing was said"):
-        Play(made("{unasked: true}"), world).run()
+    with pytest.raises(Mismatch, match="no response"):
+        Play(make_case("{unasked: true}"), world).run()
 
 
-@pytest.mark.parametrize("told", ["{stats: 200}", "{first: [{ask: GET /json, sned: x}]}", "{meanwhile: [{ak: x}]}"])
-def test_a_case_with_unknown_keys_or_values_is_invalid(told: str) -> None:
-    with pytest.raises(ValueError, match="made"):
-        made(told)
+@pytest.mark.parametrize(
+    "expectation", ["{stats: 200}", "{first: [{ask: GET /json, sned: x}]}", "{meanwhile: [{ak: x}]}"]
+)
+def test_a_case_with_unknown_keys_or_values_is_invalid(expectation: str) -> None:
+    with pytest.raises(ValueError, match="sample"):
+        make_case(expectation)
 
 
 def test_the_sums_of_a_snapshot_are_checked() -> None:

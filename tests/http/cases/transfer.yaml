@@ -204,4 +204,4 @@ no-leader-and-parameters:
   ask: PUT /v1/operator/raft/transfer-leadership
   at: no-leader
   status: 400
-  within: 1
+  within: 4

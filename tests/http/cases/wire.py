@@ -40,7 +40,7 @@ class Answer:
 def ask(
     address: str, method: str, target: str, headers: dict[str, str], body: bytes | None, *, read_s: float | None = None
 ) -> Answer:
-    """`read_s`: the response has no end; read it for so many seconds."""
+    """Send a request. If the response is an endless stream, read it for `read_s` seconds."""
     began = time.monotonic()
     connection = HTTPConnection(address, timeout=PATIENCE_S)
     try:

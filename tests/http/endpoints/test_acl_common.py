@@ -104,7 +104,7 @@ async def test_the_token_is_read_with_the_consistency_of_the_request(
 async def test_owner_token_is_verified_locally(server: HttpServer, agent: FakeAgent) -> None:
     agent.acl = FakeAcl()
     reply = await exchange(server.port, "GET /v1/raftsim/fault/link", headers=["X-Nomad-Token: the owner's"])
-    assert reply.body == b"this server was started without -faults"
+    assert b"without -faults" in reply.body
     assert agent.asked == []
 
 
@@ -124,5 +124,5 @@ def test_role_limit_error_mentions_policies_and_roles() -> None:
     assert isinstance(answer, NodeRequest)
     answer = answer.render(Outcome(OK, {"policies": [{"name": "members"}], "index": 1}))
     assert isinstance(answer, NodeRequest)
-    with pytest.raises(HttpError, match="the limit of 1024 policies and roles has been reached"):
+    with pytest.raises(HttpError, match="1024 policies and roles"):
         answer.render(Outcome(OK, {"result": FULL, "index": 2}))

@@ -22,7 +22,7 @@ CASES = [
     ),
     Case(f"POST {JOIN}?address={A}&address={B}", 200, BOTH_SHOWN, JSON, ContactServers((A, B)), ok(BOTH)),
     Case(f"PUT {JOIN}?address={B}", 200, FAILED_SHOWN, JSON, ContactServers((B,)), ok(FAILED)),
-    Case(  # Nomad's clients take any error for a failure
+    Case(  # Nomad's clients treat any error as a failure
         f"PUT {JOIN}?address={B}&address={A}",
         200,
         '{"error":"","num_joined":1,"warning":""}',

@@ -19,7 +19,7 @@ CONFIGURATION = "/v1/operator/autopilot/configuration"
 HEALTH = "/v1/operator/autopilot/health"
 GET, PUT = f"GET {CONFIGURATION}", f"PUT {CONFIGURATION}"
 READ = Query(("autopilot",))
-UNFIT = "json: cannot unmarshal"
+UNMARSHAL = "json: cannot unmarshal"
 TIMES = ("last_contact_threshold_ns", "server_stabilization_time_ns", "modify_index")
 ZERO = AutopilotConfig(0, 0, cleanup_dead_servers=False, max_trailing_logs=0)
 ALL = AutopilotConfig(
@@ -96,13 +96,19 @@ CHANGES = [
             ("[]", "json: cannot unmarshal array into Go value of type structs.AutopilotConfig"),
             (
                 '{"ServerStabilizationTime": true}',
-                f"{UNFIT} bool into Go struct field .ServerStabilizationTime of type string",
+                f"{UNMARSHAL} bool into Go struct field .ServerStabilizationTime of type string",
             ),
-            ('{"CleanupDeadServers": "true"}', f"{UNFIT} string into Go struct field .CleanupDeadServers of type bool"),
-            ('{"MaxTrailingLogs": -1}', f"{UNFIT} number -1 into Go struct field .MaxTrailingLogs of type uint64"),
-            ('{"MaxTrailingLogs": 2.5}', f"{UNFIT} number 2.5 into Go struct field .MaxTrailingLogs of type uint64"),
-            ('{"MinQuorum": "3"}', f"{UNFIT} string into Go struct field .MinQuorum of type uint"),
-            ('{"MinQuorum": []}', f"{UNFIT} array into Go struct field .MinQuorum of type uint"),
+            (
+                '{"CleanupDeadServers": "true"}',
+                f"{UNMARSHAL} string into Go struct field .CleanupDeadServers of type bool",
+            ),
+            ('{"MaxTrailingLogs": -1}', f"{UNMARSHAL} number -1 into Go struct field .MaxTrailingLogs of type uint64"),
+            (
+                '{"MaxTrailingLogs": 2.5}',
+                f"{UNMARSHAL} number 2.5 into Go struct field .MaxTrailingLogs of type uint64",
+            ),
+            ('{"MinQuorum": "3"}', f"{UNMARSHAL} string into Go struct field .MinQuorum of type uint"),
+            ('{"MinQuorum": []}', f"{UNMARSHAL} array into Go struct field .MinQuorum of type uint"),
             ('{"LastContactThreshold": "-1.5"}', 'time: missing unit in duration "-1.5"'),
             ('{"LastContactThreshold": "5s3"}', 'time: missing unit in duration "5s3"'),
             ('{"LastContactThreshold": "5 s"}', 'time: unknown unit " s" in duration "5 s"'),
@@ -133,7 +139,7 @@ def server(**changes: Any) -> dict[str, Any]:
     return {**found, **changes}
 
 
-def told(*, healthy: bool, tolerance: int, servers: list[dict[str, Any]], voters: list[str]) -> Any:
+def health(*, healthy: bool, tolerance: int, servers: list[dict[str, Any]], voters: list[str]) -> Any:
     seen = {"healthy": healthy, "failure_tolerance": tolerance, "servers": servers, "voters": voters}
     return ok(status_of(autopilot=seen))
 
@@ -158,8 +164,8 @@ SECOND_SHOWN = (
     f'"Version":"{semantic_version(__version__)}","Leader":false,"LastTerm":2,"LastIndex":14,"Healthy":false,"Voter":false,'
     '"StableSince":"2026-01-02T03:04:05Z"}'
 )
-ALONE = told(healthy=True, tolerance=0, servers=[server()], voters=[ADDRESSES[0]])
-SICK = told(healthy=False, tolerance=1, servers=[server(), SECOND], voters=[ADDRESSES[0]])
+ALONE = health(healthy=True, tolerance=0, servers=[server()], voters=[ADDRESSES[0]])
+UNHEALTHY = health(healthy=False, tolerance=1, servers=[server(), SECOND], voters=[ADDRESSES[0]])
 EMPTY = '{"FailureTolerance":0,"Healthy":false,"Leader":"","Servers":null,"Voters":[]}'
 ASKS = ReadStatus(leader=True)
 
@@ -190,7 +196,7 @@ HEALTHS = [
         "}\n",
         TEXT,
         ASKS,
-        SICK,
+        UNHEALTHY,
     ),
     Case(f"GET {HEALTH}", 500, "No cluster leader", REFUSED, ASKS, refused(NO_LEADER)),
 ]
@@ -202,7 +208,7 @@ async def test_the_contract(server: HttpServer, agent: FakeAgent, case: Case) ->
 
 
 @pytest.mark.parametrize(
-    "outcome", [ok(status_of(autopilot=None)), told(healthy=False, tolerance=0, servers=[], voters=[])]
+    "outcome", [ok(status_of(autopilot=None)), health(healthy=False, tolerance=0, servers=[], voters=[])]
 )
 async def test_without_a_health_a_new_leader_is_waited_for(server: HttpServer, agent: FakeAgent, outcome: Any) -> None:
     agent.outcome = outcome

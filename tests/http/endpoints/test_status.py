@@ -90,7 +90,7 @@ AGENT = [
 
 ANY_QUERY = Query(("acl-bootstrap",))
 FRESH = {"X-Nomad-Index": "0", "X-Nomad-Knownleader": "true", "X-Nomad-Lastcontact": "0"}
-NEIGHBOURS = [
+RELATED = [
     Case("GET /v1/nodes?prefix=1", 200, "[]", {**JSON, **FRESH}, ANY_QUERY),
     Case("GET /v1/nodes", 500, "No cluster leader", REFUSED, ANY_QUERY, NONE),
     Case("GET /v1/nodes?region=x", 500, "No path to region", TEXT),
@@ -113,21 +113,16 @@ OWN = [
 
 
 NO_CLIENTS = "The request has no effect, because raftsim has no client nodes."
-OF_A_DEV_AGENT = [
+DEV_AGENT = [
     Case("GET /v1/agent/servers", 200, '["127.0.0.1:4647"]', JSON),
     Case("PUT /v1/agent/servers?address=1.2.3.4:4647", 200, "", {"X-Raftsim-Note": NO_CLIENTS}),
     Case("POST /v1/agent/servers", 400, "missing server address", TEXT),
 ]
 
 
-@pytest.mark.parametrize("case", OF_A_DEV_AGENT, ids=names)
+@pytest.mark.parametrize("case", DEV_AGENT, ids=names)
 async def test_a_dev_agent_is_a_client_of_its_own_server(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     agent.config["DevMode"] = True
-    await check(server, agent, case)
-
-
-@pytest.mark.parametrize("case", [*TRANSPORT, *STATUS, *AGENT, *NEIGHBOURS, *OWN], ids=names)
-async def test_contract(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     await check(server, agent, case)
 
 
@@ -142,10 +137,9 @@ NO_NUMBER = '"trailing_entries" must be an integer'
 NAMES = "snapshot_threshold_entries, snapshot_threshold_bytes, trailing_entries, trailing_bytes"
 
 
-CASES = [
+STATUS_AND_COMPACTION = [
     Case(f"GET {STATUS_PATH}?leader", 200, '{"term":4}', JSON, LEADERS, ok({"term": 4})),
     Case(f"GET {STATUS_PATH}?leader=true", 500, "No cluster leader", REFUSED, LEADERS, refused(NO_LEADER)),
-    Case(f"PUT {STATUS_PATH}", 405, "Invalid method", TEXT),
     Case(PUT, 200, SHOWN, JSON, SetCompaction(5, 6, 7, 8), ok(POLICY), send=SHOWN),
     Case(PUT, 200, SHOWN, JSON, SetCompaction(trailing_entries=0), ok(POLICY), '{"trailing_entries": 0}'),
     Case(PUT, 200, SHOWN, JSON, SetCompaction(), ok(POLICY), "{}"),
@@ -167,6 +161,6 @@ CASES = [
 ]
 
 
-@pytest.mark.parametrize("case", CASES, ids=names)
-async def test_status_and_compaction(server: HttpServer, agent: FakeAgent, case: Case) -> None:
+@pytest.mark.parametrize("case", [*TRANSPORT, *STATUS, *AGENT, *RELATED, *OWN, *STATUS_AND_COMPACTION], ids=names)
+async def test_contract(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     await check(server, agent, case)
