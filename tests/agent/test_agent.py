@@ -53,7 +53,7 @@ def rest(client: socket.socket) -> bytes:
 
 
 @pytest.mark.live
-def test_slow_clients_are_given_up(http: str) -> None:
+def test_slow_clients_time_out(http: str) -> None:
     with ExitStack() as stack:
         head, body, chunk, idle, half, large, unread = (
             connect(http, stack, receive_bytes=4096 if place == 6 else 0) for place in range(7)

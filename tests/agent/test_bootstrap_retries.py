@@ -23,7 +23,7 @@ def wait_for_leader(machines: Machines) -> None:
     wait_until(lambda: all(machines.asked(number, "/v1/status/leader") for number in numbers))
 
 
-def test_a_server_with_a_complete_list_waits_for_a_late_server(tmp_path: Path) -> None:
+def test_server_with_a_complete_list_waits_for_a_late_server(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     patient, impatient = server(3, retry_join=machines.rpc), server(3, start_join=machines.rpc)
     with ExitStack() as stack:
@@ -33,7 +33,7 @@ def test_a_server_with_a_complete_list_waits_for_a_late_server(tmp_path: Path) -
         wait_for_leader(machines)
 
 
-def test_a_server_that_reaches_no_other_server_gives_up(tmp_path: Path) -> None:
+def test_start_join_fails_if_no_peer_is_reachable(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     with running(*machines.agent(1, server=server(3, start_join=machines.rpc))) as agent:
         assert agent.wait() == 1
@@ -49,7 +49,7 @@ def test_one_attempt_is_enough_if_the_other_server_is_the_coordinator(tmp_path: 
             wait_for_leader(machines)
 
 
-def test_a_listed_server_whose_start_join_is_its_own_address_waits(tmp_path: Path) -> None:
+def test_listed_server_whose_start_join_is_its_own_address_waits(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 2)
     settings: dict[str, Any] = {
         "server": server(2, start_join=machines.rpc[:1]),

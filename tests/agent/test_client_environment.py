@@ -20,7 +20,7 @@ LOCAL = "127.0.0.1,localhost"
         ({"http_proxy": "p", "NO_PROXY": "*"}, "*", "*"),
     ],
 )
-def test_both_spellings_exclude_this_machine(given: dict[str, str], upper: str, lower: str) -> None:
+def test_no_proxy_includes_loopback_in_upper_and_lower_case(given: dict[str, str], upper: str, lower: str) -> None:
     assert reach_loopback(given) == {"NO_PROXY": upper, "no_proxy": lower}
 
 
@@ -28,7 +28,7 @@ def test_nothing_is_set_without_a_proxy() -> None:
     assert reach_loopback({"NO_PROXY": "a", "http_proxy": ""}) == {}
 
 
-def test_the_variables_of_another_cluster_become_empty(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_inherited_nomad_variables_are_cleared(monkeypatch: pytest.MonkeyPatch) -> None:
     for name in [name for name in os.environ if name.startswith("NOMAD_") or name.lower().endswith("_proxy")]:
         monkeypatch.delenv(name)
     address = {"NOMAD_ADDR": "https://127.0.0.1:4646"}

@@ -43,7 +43,7 @@ def error_of(tmp_path: Path, document: object) -> str:
     return message
 
 
-def test_defaults_suit_a_local_rehearsal() -> None:
+def test_dev_mode_defaults() -> None:
     config = load([], {}, dev=True)
     assert (config.http_bind, config.rpc_bind) == (("127.0.0.1", 4646), ("127.0.0.1", 4647))
     assert (config.http_address, config.rpc_address) == ("127.0.0.1:4646", "127.0.0.1:4647")
@@ -200,7 +200,7 @@ def test_zero_ports_are_chosen_unless_the_file_lists_addresses(tmp_path: Path) -
         choose_ports(listed)
 
 
-def test_the_operator_api_can_have_several_addresses(tmp_path: Path) -> None:
+def test_multiple_http_addresses(tmp_path: Path) -> None:
     config = load_one(tmp_path, SERVER | {"addresses": {"http": "127.0.0.1 127.0.0.2"}})
     assert config.http_hosts == ("127.0.0.1", "127.0.0.2")
     assert config.http_bind == ("127.0.0.1", 4646)

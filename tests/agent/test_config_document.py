@@ -33,7 +33,7 @@ SHOWN: dict[str, Any] = dict(
 )
 
 
-def test_every_block_is_there() -> None:
+def test_all_blocks_are_present() -> None:
     single = {"BindAddr", "DataDir", "Datacenter", "DevMode", "EnableDebug", "LogLevel", "NodeName", "Region"}
     blocks = {"ACL", "Addresses", "AdvertiseAddrs", "Client", "HTTPAPIResponseHeaders", "Ports", "Server", "TLSConfig"}
     assert single | blocks | {"Telemetry", "Version"} <= set(SHOWN)
@@ -46,11 +46,11 @@ def test_every_block_is_there() -> None:
 
 
 @pytest.mark.parametrize("block", ["Addresses", "AdvertiseAddrs", "Ports"])
-def test_the_links_between_servers_stand_for_gossip(block: str) -> None:
+def test_serf_address_equals_rpc_address(block: str) -> None:
     assert sorted(SHOWN[block]) == ["HTTP", "RPC", "Serf"]
     assert SHOWN[block]["Serf"] == SHOWN[block]["RPC"]
 
 
-def test_addresses_are_those_in_force() -> None:
+def test_effective_addresses_are_reported() -> None:
     assert SHOWN["Ports"] == {"HTTP": 4646, "RPC": 5000, "Serf": 5000}
     assert SHOWN["AdvertiseAddrs"]["RPC"] == "127.0.0.1:5000"

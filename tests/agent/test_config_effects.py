@@ -45,12 +45,12 @@ def test_null_in_lists_and_maps_and_later_files(tmp_path: Path) -> None:
     assert (config.name, config.retry_join, config.http_response_headers) == ("n1", ("a:1",), {"B": "b"})
 
 
-def test_a_misspelled_key_is_an_error_even_if_it_is_null(tmp_path: Path) -> None:
+def test_misspelled_key_is_an_error_even_if_it_is_null(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match="unknown key"):
         loaded(tmp_path, {"naem": None})
 
 
-def test_the_scheduler_block_replaces_the_defaults_and_earlier_blocks(tmp_path: Path) -> None:
+def test_scheduler_block_replaces_the_defaults_and_earlier_blocks(tmp_path: Path) -> None:
     block = "server.default_scheduler_config"
     first = nested(block, {"scheduler_algorithm": "spread", "preemption_config": {"batch_scheduler_enabled": True}})
     expected = SchedulerConfig("spread", preempt_for_system=False, preempt_for_batch=True)
@@ -73,14 +73,14 @@ def test_the_scheduler_block_replaces_the_defaults_and_earlier_blocks(tmp_path: 
         ("server.default_scheduler_config.new_in_nomad", 1, "no scheduler"),
     ],
 )
-def test_a_setting_without_an_effect_says_why(tmp_path: Path, key: str, value: object, reason: str) -> None:
+def test_ignored_setting_warns_with_reason(tmp_path: Path, key: str, value: object, reason: str) -> None:
     [warning] = loaded(tmp_path, nested(key, value)).warnings
     assert key in warning
     assert reason in warning
 
 
 @pytest.mark.live
-def test_the_first_responses_of_a_new_server_reflect_its_settings(tmp_path: Path) -> None:
+def test_initial_settings_apply_before_first_response(tmp_path: Path) -> None:
     config = {
         "data_dir": str(tmp_path / "data"),
         "ports": {"http": 0, "rpc": 0},
@@ -100,7 +100,7 @@ def test_the_first_responses_of_a_new_server_reflect_its_settings(tmp_path: Path
         assert get(address, "/ui/jobs") == (200, b"<html><p>Nomad UI is disabled</p></html>")
 
 
-def test_an_empty_yaml_block_is_still_a_mistake(tmp_path: Path) -> None:
+def test_empty_yaml_block_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text("server:\nname: n1\n")
     with pytest.raises(ConfigError, match="got null; in YAML, indent"):
         load([tmp_path], {}, dev=True)

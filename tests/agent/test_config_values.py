@@ -103,7 +103,7 @@ def test_invalid_values_report_the_file_and_key(tmp_path: Path, document: object
     assert expected in message
 
 
-def test_values_are_read_as_nomad_reads_them(tmp_path: Path) -> None:
+def test_value_coercion_matches_nomad(tmp_path: Path) -> None:
     """Covers quoted numbers and booleans, a block given as a list, mixed-case keys, and no handshake timeout."""
     document = {
         "Data_Dir": "/data",
@@ -134,7 +134,7 @@ def test_ipv6_with_and_without_brackets(tmp_path: Path) -> None:
     assert config.retry_join == ("[::2]:4647",)
 
 
-def test_a_retry_interval_of_zero_is_the_default(tmp_path: Path) -> None:
+def test_zero_retry_interval_uses_default(tmp_path: Path) -> None:
     assert load_one(tmp_path, SERVER, **{"server.server_join.retry_interval": "0s"}).retry_interval_s == 30
 
 

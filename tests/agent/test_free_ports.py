@@ -10,7 +10,7 @@ from raftsim.agent.free_ports import free_ports, reserve
 from tests.capabilities import require_ipv6
 
 
-def test_free_ports_are_different_and_free() -> None:
+def test_free_ports_are_unique_and_bindable() -> None:
     ports = free_ports("127.0.0.1", 20)
     assert len(set(ports)) == 20
     for port in ports:
@@ -18,7 +18,7 @@ def test_free_ports_are_different_and_free() -> None:
 
 
 @pytest.mark.parametrize("host", ["127.0.0.1", "::1"])
-def test_a_port_is_reserved_once_and_servers_can_have_it(host: str) -> None:
+def test_reserved_port_is_exclusive_but_bindable(host: str) -> None:
     if host == "::1":
         require_ipv6()
     (port,) = free_ports(host, 1)
@@ -27,6 +27,6 @@ def test_a_port_is_reserved_once_and_servers_can_have_it(host: str) -> None:
         assert not reserve(host, port)
 
 
-def test_no_free_ports_on_an_address_of_another_machine() -> None:
+def test_free_ports_fails_for_non_local_address() -> None:
     with pytest.raises(OSError, match=r"no free port found on 192\.0\.2\.1"):
         free_ports("192.0.2.1", 1)

@@ -112,7 +112,7 @@ def test_join_excludes_bootstrap_settings(tmp_path: Path, document: dict[str, An
         identity_of(tmp_path, document)
 
 
-def test_the_order_of_the_list_does_not_matter(tmp_path: Path) -> None:
+def test_server_list_order_is_ignored(tmp_path: Path) -> None:
     servers = [{"address": A, "name": "n1"}, {"address": B}]
     one = identity_of(tmp_path, {"raftsim": {"servers": servers}})
     other = identity_of(tmp_path, {"raftsim": {"servers": servers[::-1]}})
@@ -189,7 +189,7 @@ def test_invalid_initial_server_settings_are_rejected(tmp_path: Path, document: 
         ({"bootstrap_expect": 3, "retry_join": ["127.0.0.1:4648", "127.0.0.2:4648"]}, False),  # no RPC ports
     ],
 )
-def test_which_settings_list_all_initial_servers(tmp_path: Path, server: dict[str, Any], has_plan: bool) -> None:
+def test_complete_initial_server_list_is_detected(tmp_path: Path, server: dict[str, Any], has_plan: bool) -> None:
     assert (identity_of(tmp_path, {"server": server}).first is not None) == has_plan
 
 

@@ -56,7 +56,7 @@ def test_import_errors(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, path: st
     assert why in str(raised.value)
 
 
-def test_a_module_in_the_working_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_import_from_working_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "path", [path for path in sys.path if path])
     monkeypatch.chdir(tmp_path)
     (tmp_path / "own_machine.py").write_text("from raftsim.machine.locks import lock_service\n")

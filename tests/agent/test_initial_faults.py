@@ -14,7 +14,7 @@ from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 
 
-async def test_faults_and_settings_are_found_again(tmp_path: Path) -> None:
+async def test_faults_and_settings_are_loaded(tmp_path: Path) -> None:
     assert read_initial_faults(tmp_path, Settings(), NodeSettings())[1:] == (Settings(), NodeSettings())
     document = {"settings": {"max_append_entries": 1, "leader_wait_s": 2.0}, "links": {"cuts": [["a", "b"]]}}
     (tmp_path / FAULTS).write_text(json.dumps(document))
@@ -27,7 +27,7 @@ async def test_faults_and_settings_are_found_again(tmp_path: Path) -> None:
     "text",
     ["{", "[]", '{"nonsense": 1}', '{"settings": {"max_append_entries": 0}}', '{"settings": {"leader_wait_s": []}}'],
 )
-async def test_a_file_that_makes_no_sense_is_named(text: str, tmp_path: Path) -> None:
+async def test_invalid_file_error_includes_filename(text: str, tmp_path: Path) -> None:
     (tmp_path / FAULTS).write_text(text)
     with pytest.raises(ConfigError, match=FAULTS):
         read_initial_faults(tmp_path, Settings(), NodeSettings())

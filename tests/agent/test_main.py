@@ -46,7 +46,7 @@ def banner_value(agent: Running, key: str) -> str:
     return agent.wait_for(f"{key}: ").partition(": ")[2]
 
 
-def test_a_dev_agent_serves_and_leaves_nothing_behind(own_temporary_directory: Path) -> None:
+def test_dev_agent_serves_requests_and_cleans_up(own_temporary_directory: Path) -> None:
     with running("agent", "-dev", "-node=solo", *ANY_PORTS) as agent:
         agent.wait_for("entering leader state")
         http = banner_value(agent, "Bind Addrs").partition("[")[2].partition("]")[0]
@@ -98,7 +98,7 @@ def test_agent_configured_to_leave_exits_with_0(tmp_path: Path, number: signal.S
     assert "last voter" in agent.output
 
 
-def test_a_slow_disk_is_logged(tmp_path: Path) -> None:
+def test_slow_disk_is_logged(tmp_path: Path) -> None:
     path = config_file(tmp_path)
     server_dir = tmp_path / "data" / "server"
     server_dir.mkdir(parents=True)
@@ -115,7 +115,7 @@ def test_state_survives_a_kill(tmp_path: Path) -> None:
             agent.end(signal.SIGKILL)
 
 
-def test_the_log_can_be_json(tmp_path: Path) -> None:
+def test_log_json_flag(tmp_path: Path) -> None:
     with running("agent", f"-config={config_file(tmp_path)}", "-log-json") as agent:
         line = json.loads(agent.wait_for("entering leader state"))
         assert (line["@level"], line["@module"]) == ("info", "raftsim.raft")
@@ -141,7 +141,7 @@ def test_agent_exits_if_ready_fd_has_no_reader() -> None:
         assert "no longer waiting" in agent.output
 
 
-def test_an_agent_can_die_with_its_parent() -> None:
+def test_die_with_parent_flag() -> None:
     script = (
         "import subprocess, sys, time\n"
         "command = [sys.executable, '-m', 'raftsim', 'agent', '-dev', '-http-port=0', '-rpc-port=0']\n"

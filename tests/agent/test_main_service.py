@@ -55,7 +55,7 @@ def test_service_manager_is_notified_of_start_reload_and_stop(manager: socket.so
 
 
 @pytest.mark.linux
-def test_a_service_manager_may_listen_in_the_abstract_namespace(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_notify_supports_abstract_sockets(monkeypatch: pytest.MonkeyPatch) -> None:
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(f"\0raftsim-test-notify-{os.getpid()}")
         monkeypatch.setenv("NOTIFY_SOCKET", f"@raftsim-test-notify-{os.getpid()}")

@@ -68,7 +68,7 @@ def test_single_value_has_no_deviation() -> None:
     assert values.view()["Stddev"] == 0.0
 
 
-def test_last_complete_interval_is_reported_or_else_the_first() -> None:
+def test_last_complete_interval_is_reported_once_available() -> None:
     intervals = Intervals(1003.0)
     intervals.add("x", 1, 1004.0)
     began_s, values = intervals.latest(1009.0)
@@ -89,7 +89,7 @@ def test_idle_interval_is_empty_and_totals_are_kept() -> None:
     assert intervals.totals() == {"x": (2, 3.5)}
 
 
-def test_a_leader_counts_commands_and_times_its_disk_and_its_commits(leader: MeteredServer) -> None:
+def test_leader_records_applies_and_sync_and_commit_latency(leader: MeteredServer) -> None:
     leader.after(0, WRITE, Write(1, None, 8, entries(NOOP, COMMAND, COMMAND)))
     leader.after(0.002, SYNCED, 1)
     leader.after(0.003, COMMIT, Committed(10, LEADER, 3))
@@ -110,7 +110,7 @@ def test_one_sync_or_commit_can_complete_several_writes(leader: MeteredServer) -
     assert samples["raft.commitTime"]["Max"] == pytest.approx(4)
 
 
-def test_a_follower_times_its_disk_under_another_name_and_counts_no_commands() -> None:
+def test_follower_records_only_store_logs_latency() -> None:
     server = MeteredServer()
     server.observe(ROLE, RoleChanged(FOLLOWER, 3, "b"))
     server.after(0, WRITE, Write(1, None, 8, entries(COMMAND)))
@@ -140,7 +140,7 @@ def test_leader_reports_last_contact_with_its_voters(leader: MeteredServer) -> N
     assert leader.view()["samples"]["raft.leader.lastContact"]["Max"] == 50.0
 
 
-def test_an_idle_server_has_counters_and_samples_in_every_interval() -> None:
+def test_idle_server_has_counters_and_samples_in_every_interval() -> None:
     server = MeteredServer()
     for _ in range(3 * INTERVAL_S):
         server.clock.time += 1

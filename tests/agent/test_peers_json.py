@@ -204,7 +204,7 @@ def test_correcting_the_file_on_one_survivor_keeps_the_survivors_together(tmp_pa
     assert history_of(first) == history_of(second)
 
 
-def test_recovering_again_after_a_leader_renews_the_history(tmp_path: Path) -> None:
+def test_second_recovery_after_election_creates_new_history(tmp_path: Path) -> None:
     write_peers(fill(tmp_path), [A, B])
     recover_as(tmp_path)
     first = history_of(tmp_path)
@@ -218,7 +218,7 @@ def test_recovering_again_after_a_leader_renews_the_history(tmp_path: Path) -> N
     assert history_of(tmp_path).recoveries == 2
 
 
-def test_an_undone_recovery_is_never_entered_again(tmp_path: Path) -> None:
+def test_undone_recovery_history_is_never_reused(tmp_path: Path) -> None:
     histories = []
     for name, id in (("a", A), ("b", B)):
         path = fill(tmp_path / name, id=id)
@@ -332,7 +332,7 @@ def test_nothing_to_recover(tmp_path: Path, *, begun: bool) -> None:
     assert file.exists()
 
 
-def test_running_server_and_foreign_data_are_left_alone(tmp_path: Path) -> None:
+def test_recovery_rejects_locked_or_foreign_data(tmp_path: Path) -> None:
     fill(tmp_path)
     file = write_peers(tmp_path, [A, B])
     with pytest.raises(StorageError, match=f"'{A}'.*'{B}'"):
@@ -413,7 +413,7 @@ def test_misplaced_file_is_not_ignored(tmp_path: Path, place: str) -> None:
         reject_misplaced(tmp_path, server)
 
 
-def test_file_is_parsed_as_nomad_parses_it(tmp_path: Path) -> None:
+def test_parsing_matches_nomad(tmp_path: Path) -> None:
     file = tmp_path / PEERS_JSON
     file.write_text(json.dumps([{"ID": ID_A, "Address": A, "Suffrage": "?"}]), encoding="utf-8-sig")
     members = read_peers(file, 3)

@@ -113,7 +113,7 @@ def test_two_of_three_servers_are_permanently_lost(tmp_path: Path, raft_protocol
     assert len(list(servers.raft(keeper).parent.glob("before-recovery-*"))) == 1
 
 
-def test_two_survivors_with_the_same_file_continue_together(tmp_path: Path) -> None:
+def test_two_survivors_with_the_same_file_form_a_cluster(tmp_path: Path) -> None:
     servers = ThreeAgents(tmp_path, 2)
     with ExitStack() as stack:
         agents = [servers.start(stack, number) for number in range(3)]

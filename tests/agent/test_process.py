@@ -31,7 +31,7 @@ def identify(child: subprocess.Popen[bytes]) -> ProcessId:
     return found
 
 
-def test_running_paused_dead(child: subprocess.Popen[bytes]) -> None:
+def test_process_state_transitions(child: subprocess.Popen[bytes]) -> None:
     process = identify(child)
     assert process.state() == RUNNING
     assert process.signal(signal.SIGSTOP)
@@ -57,7 +57,7 @@ ctypes.CDLL(None).syscall(ctypes.c_long(60 if os.uname().machine == "x86_64" els
 
 
 @pytest.mark.linux
-def test_a_process_lives_until_its_last_thread_is_gone() -> None:
+def test_process_is_running_until_last_thread_exits() -> None:
     """The first thread of a killed process can be a zombie while others still hold its ports and its lock."""
     with subprocess.Popen([sys.executable, "-c", _LEAVE_ONE_THREAD], stdin=subprocess.PIPE) as child:
         process = identify(child)
@@ -70,7 +70,7 @@ def test_a_process_lives_until_its_last_thread_is_gone() -> None:
         assert child.poll() == -signal.SIGKILL
 
 
-def test_another_process_with_the_same_pid_is_never_hit(child: subprocess.Popen[bytes]) -> None:
+def test_reused_pid_is_not_signaled(child: subprocess.Popen[bytes]) -> None:
     process = identify(child)
     former = ProcessId(process.pid, process.started - 1)
     assert former.state() == DEAD
@@ -104,7 +104,7 @@ print(second.pid == first.pid, second.wait())
 
 @pytest.mark.integration
 @pytest.mark.linux
-def test_a_process_that_gets_the_pid_between_the_check_and_the_signal_is_never_hit() -> None:
+def test_pid_reused_between_check_and_signal_is_not_signaled() -> None:
     own_pids = ["unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc"]
     # Choosing the next PID needs a private PID namespace and a kernel built with checkpoint/restore support.
     require_command([*own_pids, "sh", "-c", "echo 100 > /proc/sys/kernel/ns_last_pid"])
@@ -114,7 +114,7 @@ def test_a_process_that_gets_the_pid_between_the_check_and_the_signal_is_never_h
     assert run.stdout.decode().split() == ["True", str(-signal.SIGTERM)]
 
 
-def test_it_is_kept_as_text() -> None:
+def test_process_id_round_trip() -> None:
     process = ProcessId.of(os.getpid())
     assert process is not None
     assert ProcessId.parse(f"{process}\n") == process
@@ -122,7 +122,7 @@ def test_it_is_kept_as_text() -> None:
         assert ProcessId.parse(text) is None
 
 
-def test_a_process_from_an_earlier_boot_is_dead(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_process_from_an_earlier_boot_is_dead(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("raftsim.base.system.boot_id", lambda: "a" * 36)
     stored = ProcessId.parse(str(ProcessId.of(os.getpid())))
     assert stored is not None

@@ -25,7 +25,7 @@ def site(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Site]:
         yield site
 
 
-def test_a_stale_server_is_rejected_until_its_data_is_removed(site: Site) -> None:
+def test_stale_server_is_rejected_until_its_data_is_removed(site: Site) -> None:
     rebuild_with_stale_n3(site)
     assert site.read(3) is None
     assert site.read(1) == "new"

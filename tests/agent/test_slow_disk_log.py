@@ -37,7 +37,7 @@ def warnings_for(monkeypatch):
         (5.1, 1, "0.5", []),
     ],
 )
-def test_the_warning_has_the_sync_time_and_a_sufficient_multiplier(warnings_for, sync_s, multiplier, limit, advice):
+def test_warning_has_the_sync_time_and_a_sufficient_multiplier(warnings_for, sync_s, multiplier, limit, advice):
     [warning] = warnings_for((0, WRITE, 1), (sync_s, SYNCED, 1), multiplier=multiplier)
     assert re.findall(r"([\d.]+) s\b", warning) == [f"{sync_s:.2f}", limit]
     assert re.findall(r"raft_multiplier to (\d+)", warning) == advice

@@ -93,14 +93,14 @@ def write_log(path, *writes):
     [Write(1, HardState(1)), Write(1, HardState(founder=True)), Write(1, None, 2, [Entry(0, NOOP)])],
     ids=["term", "founder", "entry"],
 )
-def test_anything_beyond_the_plan_is_data(tmp_path, write) -> None:
+def test_any_write_after_bootstrap_sets_has_data(tmp_path, write) -> None:
     write_log(tmp_path / "plan")
     assert read_stored_state(tmp_path / "plan") == PLANNED
     write_log(tmp_path / "data", write)
     assert read_stored_state(tmp_path / "data").has_data
 
 
-def test_missing_or_corrupt_log_may_have_held_data(tmp_path) -> None:
+def test_missing_or_corrupt_log_sets_has_data(tmp_path) -> None:
     write_log(tmp_path)
     (segment,) = (tmp_path / "raft" / "wal").glob("*.wal")
     segment.write_bytes(b"corrupt")
@@ -128,7 +128,7 @@ def test_discarding_a_log_keeps_a_link_to_its_directory(tmp_path) -> None:
     assert read_stored_state(tmp_path) == EMPTY
 
 
-def test_cluster_file_records_what_the_settings_do_not(tmp_path) -> None:
+def test_cluster_file_is_written_only_for_discovered_clusters(tmp_path) -> None:
     record_decision(tmp_path, SEEDED, Decision("c", History("c"), THREE))
     assert read_stored_state(tmp_path).cluster_file == DISCOVERED
     record_decision(tmp_path, LISTED, Decision("d", History("d"), None))

@@ -12,7 +12,7 @@ from raftsim.server.regions import Regions, RegionServer
 from raftsim.server.requests import OK, Outcome, ReadStatus, Request
 
 
-async def test_requests_that_wait_for_a_leader_go_to_the_member_that_it_becomes() -> None:
+async def test_pending_requests_are_handed_over_after_joining() -> None:
     config = replace(load([], {}, dev=True), rpc_bind=("127.0.0.1", 0))
     regions = Regions(RegionServer("global", "a", "http://a"))
     info = PeerInfo("a", "a.global", "a", 3)

@@ -27,7 +27,7 @@ def dead_address() -> Iterator[str]:
         yield f"http://127.0.0.1:{closed}"
 
 
-def test_a_server_that_is_down(dead_address: str) -> None:
+def test_connection_refused(dead_address: str) -> None:
     args = ("operator", "raft", "list-peers")
     error = f"Failed to retrieve raft configuration: can't reach {dead_address}: Connection refused\n"
     assert run(*args, NOMAD_ADDR=dead_address, NOMAD_CLI_SHOW_HINTS="0") == (1, "", error)
@@ -44,14 +44,14 @@ def test_a_server_that_is_down(dead_address: str) -> None:
         ("ftp://h:1", "http://host:port"),
     ],
 )
-def test_a_bad_address(address: str, error: str) -> None:
+def test_invalid_address(address: str, error: str) -> None:
     code, out, err = run("var", "list", NOMAD_ADDR=address)
     assert (code, out) == (1, "")
     assert err.startswith(f'Error initializing client: invalid address "{address}"')
     assert error in err
 
 
-def test_a_server_that_does_not_speak_http() -> None:
+def test_non_http_response() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = f"http://127.0.0.1:{server.getsockname()[1]}"
         with subprocess.Popen(
@@ -68,7 +68,9 @@ def test_a_server_that_does_not_speak_http() -> None:
     assert err.count("\n") == 1
 
 
-def test_a_server_that_hangs(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_unresponsive_server_times_out(
+    stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
     monkeypatch.setattr("raftsim.api_client.client.TIMEOUT_S", 0.01)
     stub.hold = "/v1/vars"
     assert main(["var", "list", f"-address={stub.address}"]) == 1
@@ -77,7 +79,7 @@ def test_a_server_that_hangs(stub: Stub, monkeypatch: pytest.MonkeyPatch, capsys
 
 
 @pytest.mark.parametrize("token", ["a\nb", "\udcff"])
-def test_a_token_that_cannot_be_sent(stub: Stub, token: str) -> None:
+def test_token_with_invalid_header_characters_is_rejected(stub: Stub, token: str) -> None:
     code, out, err = run("var", "list", f"-token={token}", NOMAD_ADDR=stub.address)
     assert (code, out) == (1, "")
     assert err.startswith("Error initializing client: ")
@@ -125,7 +127,7 @@ LONG = OK + b"Content-Length: 2000\r\n\r\n"
     "command",
     ["operator raft list-peers", "var list", "why", "twin", "server members"],
 )
-def test_a_command_times_out_even_if_bytes_trickle_in(
+def test_command_times_out_even_if_bytes_trickle_in(
     command: str,
     begin: bytes,
     drip: bytes,
@@ -149,7 +151,7 @@ def test_monitor_times_out_without_a_complete_line(
 
 
 @pytest.mark.parametrize(("part", "complete"), [(api_client.TRANSFER_PART_BYTES, True), (1 << 10, False)])
-def test_a_slow_snapshot_transfer_continues_while_it_makes_progress(
+def test_slow_snapshot_transfer_continues_while_it_makes_progress(
     part: int, complete: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each part takes two thirds of the time limit."""

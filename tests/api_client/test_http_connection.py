@@ -45,7 +45,7 @@ def test_response_formats(response: bytes) -> None:
     ]
 
 
-def test_a_response_without_a_body() -> None:
+def test_response_without_a_body() -> None:
     with scripted([PROBE, b"HTTP/1.1 204 No Content\r\n\r\n"]) as (address, _):
         assert Client(address).write("DELETE", "/v1/x") is None
 
@@ -59,7 +59,7 @@ def test_a_response_without_a_body() -> None:
     ],
     ids=["kept", "closed", "HTTP/1.0"],
 )
-def test_a_write_reuses_the_connection_unless_the_server_closes_it(connections: Sequence[Sequence[bytes]]) -> None:
+def test_write_reuses_the_connection_unless_the_server_closes_it(connections: Sequence[Sequence[bytes]]) -> None:
     with scripted(*connections) as (address, requests):
         assert Client(address).write("PUT", "/v1/x", {"a": "ö"}) is True
     probe, change = requests
@@ -68,13 +68,13 @@ def test_a_write_reuses_the_connection_unless_the_server_closes_it(connections: 
     assert change.endswith('\r\nContent-Length: 11\r\n\r\n{"a": "ö"}'.encode())
 
 
-def test_a_write_without_a_document_has_an_empty_body() -> None:
+def test_write_without_a_document_has_an_empty_body() -> None:
     with scripted([PROBE, DONE]) as (address, requests):
         Client(address).write("PUT", "/v1/x")
     assert b"\r\nContent-Length: 0\r\n" in requests[1]
 
 
-def test_a_redirect_repeats_the_request() -> None:
+def test_redirect_repeats_the_request() -> None:
     moved = b"HTTP/1.1 307 Temporary Redirect\r\nLocation: /v1/a/b\r\nContent-Length: 3\r\n\r\n..."
     with scripted([PROBE, moved, DONE]) as (address, requests):
         assert Client(address).write("PUT", "/v1/a//b", [1]) is True
@@ -99,14 +99,14 @@ def test_a_redirect_repeats_the_request() -> None:
     ],
     ids=["none", "short", "short in chunks", "short head", "odd chunk", "other protocol", "headers", "long header"],
 )
-def test_a_broken_response(response: bytes, problem: str) -> None:
+def test_malformed_response(response: bytes, problem: str) -> None:
     with scripted([response]) as (address, _), pytest.raises(ApiError) as caught:
         Client(address).read("/v1/x")
     assert caught.match(problem)
     assert address in str(caught.value)
 
 
-def test_a_stream_is_read_as_it_arrives() -> None:
+def test_stream_is_read_as_it_arrives() -> None:
     begun = OK + b"Transfer-Encoding: chunked\r\n\r\n2\r\n{}\r\n"
     with scripted([begun, b"no further request comes"]) as (address, _):
         pieces = Client(address).stream("/v1/agent/monitor")
@@ -114,7 +114,7 @@ def test_a_stream_is_read_as_it_arrives() -> None:
         pieces.close()
 
 
-def test_a_unix_socket(socket_directory: Path) -> None:
+def test_unix_socket(socket_directory: Path) -> None:
     path = str(socket_directory / "socket")
     with scripted([DONE], path=path) as (address, requests):
         assert Client(address).read("/v1/x") is True
@@ -124,7 +124,7 @@ def test_a_unix_socket(socket_directory: Path) -> None:
         Client(f"unix://{path}").read("/v1/x")
 
 
-def test_an_upload_from_a_pipe_is_sent_in_chunks() -> None:
+def test_upload_from_a_pipe_is_sent_in_chunks() -> None:
     ours, theirs = os.pipe()
     with open(theirs, "wb") as sink:
         sink.write(b"state")
@@ -133,7 +133,7 @@ def test_an_upload_from_a_pipe_is_sent_in_chunks() -> None:
     assert requests[1].endswith(b"\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nstate\r\n0\r\n\r\n")
 
 
-def test_an_upload_that_is_refused_early_shows_the_reason() -> None:
+def test_early_upload_rejection_reports_the_reason() -> None:
     """The server closes the connection while the file is still being sent."""
     with socket.create_server(("127.0.0.1", 0)) as listening, tempfile.TemporaryFile() as file:
         file.truncate(64 << 20)

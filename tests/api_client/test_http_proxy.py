@@ -26,7 +26,7 @@ def clear_proxy_environment(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.delenv(name.upper(), raising=False)
 
 
-def test_a_plain_request_uses_an_absolute_url(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_plain_request_uses_an_absolute_url(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
     server = "http://nomad.invalid:4646"
     monkeypatch.setenv("HTTP_PROXY", stub.address.replace("//", "//me:p%40ss@"))
     stub.on("GET", f"{server}/v1/status/leader", "moved", 307, Location="/v1/status")
@@ -39,14 +39,14 @@ def test_a_plain_request_uses_an_absolute_url(stub: Stub, monkeypatch: pytest.Mo
     assert all(request.headers.items() >= {"Host": "nomad.invalid:4646", **LOGIN}.items() for request in stub.requests)
 
 
-def test_a_local_server_is_contacted_directly(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_local_server_is_contacted_directly(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
     stub.on("GET", "/v1/status/leader", '"a"')
     with reserved_ports(1) as [closed]:
         monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{closed}")
         assert Client(stub.address).read("/v1/status/leader") == "a"
 
 
-def test_a_tunnel() -> None:
+def test_connect_tunnel() -> None:
     ours, theirs = socket.socketpair()
     with ours, theirs:
         theirs.sendall(b"HTTP/1.1 200 Connection established\r\nVia: me\r\n\r\nhello")
@@ -63,7 +63,7 @@ def test_a_tunnel() -> None:
             HttpProxy("p", 1).tunnel(ours, "a", 1)
 
 
-def test_errors_name_the_proxy(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+def test_errors_include_proxy_address(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
     with scripted([b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n"]) as (address, _):
         monkeypatch.setenv("HTTPS_PROXY", address)
         assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1

@@ -73,7 +73,7 @@ def built_image() -> str:
     return command[1]
 
 
-def test_the_unit() -> None:
+def test_systemd_unit_settings() -> None:
     unit = configparser.RawConfigParser(strict=True)
     unit.optionxform = str  # type: ignore[assignment,method-assign]
     unit.read(DEPLOY / "raftsim.service")
@@ -87,7 +87,7 @@ def test_the_unit() -> None:
 @pytest.mark.integration
 @pytest.mark.linux
 @pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="systemd-analyze isn't installed")
-def test_the_unit_is_one_for_systemd(tmp_path: Path) -> None:
+def test_systemd_analyze_accepts_unit(tmp_path: Path) -> None:
     unit = tmp_path / "raftsim.service"
     text = (DEPLOY / "raftsim.service").read_text()
     unit.write_text(text.replace("/usr/local/bin/raftsim", sys.executable))  # the program must exist
@@ -102,7 +102,7 @@ def test_the_unit_is_one_for_systemd(tmp_path: Path) -> None:
     assert (found.returncode, mine) == (0, [])
 
 
-def test_the_configuration_for_three_machines(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_server_config_is_valid(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["config", "validate", str(DEPLOY / "server.hcl")]) == 0
     assert capsys.readouterr().err == ""
     for name, address in (("n1", "10.0.0.1:4647"), ("n3", "10.0.0.3:4647")):
@@ -110,7 +110,7 @@ def test_the_configuration_for_three_machines(tmp_path: Path, capsys: pytest.Cap
         assert own.address == address
 
 
-def test_the_page_shows_that_configuration() -> None:
+def test_docs_match_server_config() -> None:
     page = DOCS / "how-to/run-agents.md"
     (shown,) = [block.body for block in blocks(page) if block.options.get("file") == "server.hcl"]
     kept = [line for line in (DEPLOY / "server.hcl").read_text().splitlines() if not line.startswith("#")]
@@ -152,7 +152,7 @@ def test_kubernetes(tmp_path: Path) -> None:
     assert of_kind("PodDisruptionBudget")["spec"]["minAvailable"] == spec["replicas"] // 2 + 1
 
 
-def test_the_image() -> None:
+def test_dockerfile_entrypoint_and_extras() -> None:
     text = (DEPLOY / "Dockerfile").read_text()
     assert 'ENTRYPOINT ["raftsim"]' in text
     extras = re.search(r"/src\[([a-z,]+)\]", text)

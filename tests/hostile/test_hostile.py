@@ -52,13 +52,13 @@ def peer_addresses() -> Iterator[list[str]]:
 
 
 @pytest.mark.timeout(230)
-async def test_an_attack_changes_nothing(cluster: LocalCluster, peer_addresses: list[str]) -> None:
+async def test_cluster_survives_malformed_input(cluster: LocalCluster, peer_addresses: list[str]) -> None:
     await attack_and_verify(cluster, peer_addresses, requests=800, frames=400)
 
 
 @pytest.mark.soak
 @pytest.mark.timeout(3600)
-async def test_a_long_attack_changes_nothing(cluster: LocalCluster, peer_addresses: list[str]) -> None:
+async def test_cluster_survives_sustained_malformed_input(cluster: LocalCluster, peer_addresses: list[str]) -> None:
     await attack_and_verify(cluster, peer_addresses, requests=100_000, frames=100_000)
 
 

@@ -25,7 +25,7 @@ async def asked(server: HttpServer, agent: FakeAgent, target: str) -> Query:
     ("wait", "least_s"),
     [("", 300), ("&wait=0", 300), ("&wait=-5s", 300), ("&wait=2h", 300), ("&wait=1600ms", 1.6), ("&wait=1m", 60)],
 )
-async def test_waits_are_bounded_and_spread(
+async def test_wait_is_capped_and_jitter_is_bounded(
     server: HttpServer, agent: FakeAgent, target: str, wait: str, least_s: float
 ) -> None:
     query = await asked(server, agent, f"{target}index=18446744073709551615{wait}")
@@ -33,7 +33,7 @@ async def test_waits_are_bounded_and_spread(
     assert least_s <= query.wait_s <= least_s * 17 / 16
 
 
-async def test_not_all_waits_are_equal(server: HttpServer, agent: FakeAgent) -> None:
+async def test_wait_has_jitter(server: HttpServer, agent: FakeAgent) -> None:
     waits = set()
     for _ in range(8):
         waits.add((await asked(server, agent, "/v1/var/a?index=3&wait=1m&stale")).wait_s)
@@ -42,11 +42,11 @@ async def test_not_all_waits_are_equal(server: HttpServer, agent: FakeAgent) -> 
 
 
 @pytest.mark.parametrize("query", ["", "index=0", "wait=1m", "index=0&wait=1m"])
-async def test_without_an_index_nothing_waits(server: HttpServer, agent: FakeAgent, query: str) -> None:
+async def test_query_without_index_does_not_block(server: HttpServer, agent: FakeAgent, query: str) -> None:
     assert (await asked(server, agent, f"/v1/vars?{query}")).after is None
 
 
-async def test_too_many_that_wait_are_refused(server: HttpServer, agent: FakeAgent) -> None:
+async def test_blocking_query_limit_returns_429(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = refused(BUSY, "max_blocking_queries")
     reply = await exchange(server.port, "GET /v1/vars?index=1")
     assert reply.status == "HTTP/1.1 429 Too Many Requests"

@@ -78,7 +78,7 @@ async def test_trickling_bytes_does_not_prevent_a_timeout(server: HttpServer) ->
     await client.close()
 
 
-async def test_an_idle_connection_is_closed_silently(agent: FakeAgent) -> None:
+async def test_idle_connection_is_closed_silently(agent: FakeAgent) -> None:
     server = await started(agent, HttpLimits(idle_s=1))
     fresh, used = await Client.connect(server.port), await Client.connect(server.port)
     used.send(GET)
@@ -125,7 +125,7 @@ async def test_slow_response_does_not_time_out(server: HttpServer, agent: FakeAg
 
 
 @pytest.mark.parametrize("last", [b"", b"Connection: close\r\n"])
-async def test_a_client_that_does_not_read_is_disconnected(server: HttpServer, agent: FakeAgent, last: bytes) -> None:
+async def test_client_that_does_not_read_is_disconnected(server: HttpServer, agent: FakeAgent, last: bytes) -> None:
     large(agent)
     client = await Client.connect(server.port)
     client.send(b"GET /v1/status/peers HTTP/1.1\r\nHost: x\r\n" + last + b"\r\n")
@@ -137,7 +137,7 @@ async def test_a_client_that_does_not_read_is_disconnected(server: HttpServer, a
     await client.close()
 
 
-async def test_a_slow_reader_gets_everything(server: HttpServer, agent: FakeAgent) -> None:
+async def test_slow_reader_receives_full_response(server: HttpServer, agent: FakeAgent) -> None:
     large(agent)
     with socket.socket() as sock:
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 64 << 10)  # unread bytes stay in the server

@@ -23,7 +23,7 @@ async def request_encoded(server: HttpServer, request: str, accept: str, *more: 
 
 
 @pytest.mark.parametrize("accept", ["gzip", "gzip, deflate", "br ,gzip", "deflate;q=1, gzip", "x,,gzip , deflate"])
-async def test_the_first_name_that_is_known_decides(server: HttpServer, agent: FakeAgent, accept: str) -> None:
+async def test_first_supported_encoding_is_used(server: HttpServer, agent: FakeAgent, accept: str) -> None:
     agent.outcome = ok(membership())
     reply = await request_encoded(server, "GET /v1/status/leader", accept)
     assert (reply.headers["Content-Encoding"], reply.headers["Content-Type"]) == ("gzip", "application/json")
@@ -31,7 +31,7 @@ async def test_the_first_name_that_is_known_decides(server: HttpServer, agent: F
     assert gzip.decompress(reply.body) == LEADER
 
 
-async def test_deflate_has_no_frame(server: HttpServer, agent: FakeAgent) -> None:
+async def test_deflate_has_no_zlib_header(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = ok(membership())
     reply = await request_encoded(server, "GET /v1/status/leader", "deflate, gzip")
     assert reply.headers["Content-Encoding"] == "deflate"
@@ -39,19 +39,19 @@ async def test_deflate_has_no_frame(server: HttpServer, agent: FakeAgent) -> Non
 
 
 @pytest.mark.parametrize("accept", ["gzip;q=1.0", "GZIP", "*", "identity", "", "gzip;q=0, deflate;q=1"])
-async def test_names_that_are_none(server: HttpServer, agent: FakeAgent, accept: str) -> None:
+async def test_unsupported_encodings_are_ignored(server: HttpServer, agent: FakeAgent, accept: str) -> None:
     agent.outcome = ok(membership())
     reply = await request_encoded(server, "GET /v1/status/leader", accept)
     assert "Content-Encoding" not in reply.headers
     assert reply.body == LEADER
 
 
-async def test_a_request_with_upgrade_gets_no_compression(server: HttpServer, agent: FakeAgent) -> None:
+async def test_upgrade_header_disables_compression(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = ok(membership())
     assert (await request_encoded(server, "GET /v1/status/leader", "gzip", "Upgrade: any")).body == LEADER
 
 
-async def test_empty_answers_are_a_stream_of_nothing(server: HttpServer) -> None:
+async def test_empty_body_is_compressed(server: HttpServer) -> None:
     reply = await request_encoded(server, "PUT /v1/system/gc", "gzip")
     assert (reply.headers["Content-Encoding"], reply.headers["Content-Length"]) == ("gzip", "23")
     assert "Content-Type" not in reply.headers
@@ -60,20 +60,20 @@ async def test_empty_answers_are_a_stream_of_nothing(server: HttpServer) -> None
     assert (reply.status, zlib.decompress(reply.body, -15)) == ("HTTP/1.1 404 Not Found", b"")
 
 
-async def test_errors_are_compressed_too(server: HttpServer) -> None:
+async def test_error_response_is_compressed(server: HttpServer) -> None:
     reply = await request_encoded(server, "GET /v1/operator/raft/x", "gzip")
     assert reply.status == "HTTP/1.1 404 Not Found"
     assert reply.headers["Content-Type"] == "text/plain; charset=utf-8"
     assert gzip.decompress(reply.body) == b"Invalid method"
 
 
-async def test_no_content_stays_none(server: HttpServer) -> None:
+async def test_no_content_response_has_no_body(server: HttpServer) -> None:
     reply = await request_encoded(server, "GET /v1/operator/license", "gzip")
     assert (reply.headers["Content-Encoding"], reply.body) == ("gzip", b"")
     assert "Content-Length" not in reply.headers
 
 
-async def test_a_type_that_is_guessed_by_the_body_is_lost(server: HttpServer, agent: FakeAgent) -> None:
+async def test_compression_omits_sniffed_content_type(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = ok({"result": "conflict", "variable": None, "index": 0})
     plain = await exchange(server.port, "PUT /v1/var/a", b'{"Items":{"k":"v"}}')
     assert plain.headers["Content-Type"] == "text/plain; charset=utf-8"
@@ -84,13 +84,13 @@ async def test_a_type_that_is_guessed_by_the_body_is_lost(server: HttpServer, ag
 
 
 @pytest.mark.parametrize("over", [0, 1])
-async def test_a_very_long_body_is_not_compressed(server: HttpServer, agent: FakeAgent, over: int) -> None:
+async def test_very_long_body_is_not_compressed(server: HttpServer, agent: FakeAgent, over: int) -> None:
     agent.outcome = ok({"leader": "", "servers": [{"address": "x" * (MAX_CODED_BYTES - 4 + over)}]})
     assert ("Content-Encoding" in (await request_encoded(server, PEERS, "gzip")).headers) == (over == 0)
 
 
 @pytest.mark.parametrize("over", [0, 1])
-async def test_a_long_body_is_sent_as_a_chunk(server: HttpServer, agent: FakeAgent, over: int) -> None:
+async def test_long_body_is_sent_as_a_chunk(server: HttpServer, agent: FakeAgent, over: int) -> None:
     address = "x" * (SIZED_BYTES - 4 + over)
     agent.outcome = ok({"leader": "", "servers": [{"address": address}]})
     reply = await exchange(server.port, PEERS)
@@ -100,7 +100,7 @@ async def test_a_long_body_is_sent_as_a_chunk(server: HttpServer, agent: FakeAge
     assert "Content-Length" in (await request_encoded(server, PEERS, "gzip")).headers  # short after compression
 
 
-async def test_a_client_that_knows_no_chunks_gets_none(server: HttpServer, agent: FakeAgent) -> None:
+async def test_http_1_0_response_is_not_chunked(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = ok({"leader": "", "servers": [{"address": "x" * 10_000}]})
     client = await Client.connect(server.port)
     client.send(f"{PEERS} HTTP/1.0\r\n\r\n".encode())
@@ -109,7 +109,7 @@ async def test_a_client_that_knows_no_chunks_gets_none(server: HttpServer, agent
     assert await client.closed() == b""
 
 
-async def test_failures_that_are_told_later_are_compressed(server: HttpServer, agent: FakeAgent) -> None:
+async def test_deferred_error_is_compressed(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = refused(NO_LEADER)
     reply = await request_encoded(server, "GET /v1/status/leader", "gzip")
     assert gzip.decompress(reply.body) == b"No cluster leader"

@@ -32,7 +32,7 @@ def assert_same_without_orjson(action: Callable[[], object]) -> None:
         assert with_orjson == result()
 
 
-def test_the_usual_write_uses_orjson() -> None:
+def test_typical_write_uses_orjson() -> None:
     assert fast_json.decode_items(b'{"Items": {"a": "b"}}') == {"a": "b"}
     assert fast_json.encode_without_floats({"b": 1, "a": None}) == b'{"a":null,"b":1}'
 

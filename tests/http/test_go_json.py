@@ -48,7 +48,7 @@ VALUES = st.recursive(
 
 
 @given(VALUES)
-def test_encoded_values_can_be_decoded(value: Any) -> None:
+def test_json_round_trip(value: Any) -> None:
     assert decode(encode(value).decode()) == value
     assert decode(encode(value, pretty=True).decode() + "trailing") == value
 
@@ -84,14 +84,14 @@ def test_truncated_json_is_an_unexpected_eof(value: Any, data: st.DataObject) ->
         ("[" * 100_000, "exceeded max depth"),
     ],
 )
-def test_complaints(text: str, message: str) -> None:
+def test_decode_errors(text: str, message: str) -> None:
     with pytest.raises(HttpError) as caught:
         decode(text)
     assert caught.value.status == 400
     assert caught.value.text.startswith(message)
 
 
-def test_numbers_of_any_length() -> None:
+def test_huge_number_decodes_as_infinity() -> None:
     assert decode("9" * 10_000) == float("inf")
 
 
@@ -99,7 +99,7 @@ def body(content: bytes, **headers: str) -> dict[str, Any]:
     return decode_body(make_request("PUT", "/", body=content, headers=headers), "api.Thing")
 
 
-def test_body() -> None:
+def test_decode_body() -> None:
     assert body(b'{"A":1,"bC":"\xff\\ud800"} x') == {"a": 1.0, "bc": "\ufffd\ufffd"}
     assert body(b"null") == {}
 
@@ -115,7 +115,7 @@ def test_body() -> None:
         (b"[1]", {}, "json: cannot unmarshal array into Go value of type api.Thing"),
     ],
 )
-def test_bodies_that_are_no_object(content: bytes, headers: dict[str, str], message: str) -> None:
+def test_non_object_body_is_rejected(content: bytes, headers: dict[str, str], message: str) -> None:
     with pytest.raises(HttpError) as caught:
         body(content, **headers)
     assert caught.value.text == message

@@ -98,7 +98,7 @@ def test_duration(ns: int, text: str) -> None:
 
 
 @given(st.integers(min_value=-(2**63) + 1, max_value=2**63 - 1))
-def test_durations_survive_being_printed(ns: int) -> None:
+def test_duration_round_trip(ns: int) -> None:
     assert parse_duration(duration(ns)) == ns
 
 

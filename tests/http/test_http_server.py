@@ -179,7 +179,7 @@ async def test_node_is_notified_when_a_client_disconnects(server: HttpServer, ag
     await silent.close()
 
 
-async def test_a_bug_is_logged(caplog: pytest.LogCaptureFixture) -> None:
+async def test_unexpected_exception_is_logged_and_returns_500(caplog: pytest.LogCaptureFixture) -> None:
     class Broken(FakeAgent):
         def client_request(self, request: Request, done: Callable[[Outcome], None]) -> None:  # noqa: ARG002
             raise RuntimeError(f"cannot do {type(request).__name__}")

@@ -182,7 +182,7 @@ async def test_too_many_connections_in_total(agent: FakeAgent) -> None:
     await server.stop()
 
 
-async def test_a_new_connection_replaces_the_longest_idle_one(agent: FakeAgent) -> None:
+async def test_new_connection_replaces_the_longest_idle_one(agent: FakeAgent) -> None:
     server = HttpServer(agent, "127.0.0.1", 0, HttpLimits(max_conns=2))
     await server.start()
     clients = []

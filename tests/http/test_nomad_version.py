@@ -16,18 +16,18 @@ from raftsim.testing import RaftsimCluster
     ("python", "semantic"),
     [("0.2.0", "0.2.0"), ("0.3.0.dev12", "0.3.0-dev.12"), ("0.3.0-dev.1", "0.3.0-dev.1"), ("", "")],
 )
-def test_a_version_is_translated(python: str, semantic: str) -> None:
+def test_semantic_version(python: str, semantic: str) -> None:
     assert semantic_version(python) == semantic
 
 
 @pytest.mark.parametrize(("python", "prerelease"), [("0.3.0", ""), ("0.3.0.dev12", "dev.12")])
-def test_the_prerelease_has_its_own_field(python: str, prerelease: str) -> None:
+def test_prerelease_has_its_own_field(python: str, prerelease: str) -> None:
     found = split_prerelease({"Version": python, "Revision": ""})
     assert found == {"Version": "0.3.0", "VersionPrerelease": prerelease, "Revision": ""}
 
 
 @pytest.mark.live
-def test_an_agent_reports_a_semantic_version(raftsim_cluster: RaftsimCluster) -> None:
+def test_agent_reports_a_semantic_version(raftsim_cluster: RaftsimCluster) -> None:
     with urlopen(f"{raftsim_cluster.address}/v1/agent/self") as response:
         agent = json.load(response)
     assert agent["member"]["Tags"]["build"] == semantic_version(__version__)

@@ -43,7 +43,7 @@ LITERALS = st.sampled_from("a+=é\udcc3\udcff") | st.characters(codec="utf-8", e
 
 
 @given(st.lists(st.tuples(ESCAPES, st.lists(LITERALS, max_size=2).map("".join)).map("".join), min_size=1).map("".join))
-def test_every_unescaped_text_can_be_encoded(text: str) -> None:
+def test_unescape_matches_urllib_and_replaces_invalid_utf8(text: str) -> None:
     raw = text.encode(errors="surrogateescape")
     assert unescape(text) == unquote_to_bytes(raw).decode(errors="replace")
     value = unquote_to_bytes(raw.replace(b"+", b" ")).decode(errors="replace")
@@ -51,18 +51,18 @@ def test_every_unescaped_text_can_be_encoded(text: str) -> None:
 
 
 @given(st.text(max_size=20, alphabet=st.characters(exclude_categories=["Cs"])))
-def test_unescape_undoes_escaping(text: str) -> None:
+def test_escape_round_trip(text: str) -> None:
     assert unescape("".join(f"%{byte:02X}" for byte in text.encode())) == text
 
 
 @pytest.mark.parametrize("target", ["", "x", "*", "/%", "/%zz?a", "host:1", "ftp://h/"])
-def test_targets_that_are_no_path(target: str) -> None:
+def test_invalid_target_is_rejected(target: str) -> None:
     with pytest.raises(HttpError) as caught:
         make_request("GET", target)
     assert (caught.value.status, caught.value.text) == (400, "400 Bad Request")
 
 
-def test_a_target_is_taken_apart() -> None:
+def test_target_is_split_into_path_and_query() -> None:
     request = make_request("GET", "https://h:1/a%2Fb?c=%20?&d", headers={"x-y": "z"})
     assert (request.raw_path, request.path, request.raw_query) == ("/a%2Fb", "/a/b", "c=%20?&d")
     assert (request.query, request.headers) == ({"c": [" ?"], "d": [""]}, {"x-y": "z"})

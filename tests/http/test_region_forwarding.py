@@ -52,7 +52,7 @@ def agent_with_region_b(*urls: str) -> FakeAgent:
     return FakeAgent(region="a", regions={"b": OtherRegion(urls, "server.b.nomad", client_context)})
 
 
-async def test_a_request_is_answered_in_the_other_region(there: tuple[FakeAgent, str]) -> None:
+async def test_request_is_forwarded_to_remote_region(there: tuple[FakeAgent, str]) -> None:
     agent, url = there
     here = agent_with_region_b(closed(), url)  # the first server is gone
     agent.outcome = Outcome(OK, {"leader": "x:1", "servers": []})
@@ -63,13 +63,13 @@ async def test_a_request_is_answered_in_the_other_region(there: tuple[FakeAgent,
     assert here.asked == []
 
 
-async def test_errors_and_headers_are_those_of_the_other_region(there: tuple[FakeAgent, str]) -> None:
+async def test_remote_errors_and_headers_are_passed_through(there: tuple[FakeAgent, str]) -> None:
     status, text, headers = await send(agent_with_region_b(there[1]), "/v1/status/leader?region=b&stale=x")
     assert (status, text) == (400, "Expect `true` or `false` for `stale` query string parameter")
     assert len(headers.getall("X-Raft-Term")) == 1
 
 
-async def test_streams_arrive_as_they_are_made(there: tuple[FakeAgent, str]) -> None:
+async def test_forwarded_stream_is_not_buffered(there: tuple[FakeAgent, str]) -> None:
     here = HttpServer(agent_with_region_b(there[1]), HOST, 0)
     await here.start()
     url = f"http://{HOST}:{here.port}/v1/event/stream?region=b"
@@ -78,14 +78,14 @@ async def test_streams_arrive_as_they_are_made(there: tuple[FakeAgent, str]) -> 
     await here.stop()
 
 
-async def test_what_is_about_this_agent_stays_here(there: tuple[FakeAgent, str]) -> None:
+async def test_agent_local_endpoints_are_not_forwarded(there: tuple[FakeAgent, str]) -> None:
     here = agent_with_region_b(there[1])
     assert (await send(here, "/v1/raftsim/status?region=nowhere"))[:2] == (500, "No path to region")
     assert (await send(here, "/v1/regions?region=b"))[:2] == (200, '["a","b"]')
     assert json.loads((await send(here, "/v1/agent/members?region=b"))[1])["ServerRegion"] == "a"
 
 
-async def test_regions_that_cannot_be_reached() -> None:
+async def test_unreachable_region() -> None:
     here = agent_with_region_b(closed())
     assert (await send(here, "/v1/status/leader?region=c"))[:2] == (500, "No path to region")
     status, text, _ = await send(here, "/v1/status/leader?region=b")
@@ -93,7 +93,7 @@ async def test_regions_that_cannot_be_reached() -> None:
     assert text.startswith("rpc error: failed to get conn: ")
 
 
-async def test_a_forwarded_request_is_not_forwarded_again(there: tuple[FakeAgent, str]) -> None:
+async def test_forwarded_request_is_not_forwarded_again(there: tuple[FakeAgent, str]) -> None:
     """The two servers disagree on their regions: each knows the other one as a server of region c."""
     agent, url = there
     here = FakeAgent(region="a", regions={"c": OtherRegion((url,), "server.c.nomad", client_context)})
@@ -106,7 +106,7 @@ async def test_a_forwarded_request_is_not_forwarded_again(there: tuple[FakeAgent
     await server.stop()
 
 
-async def test_a_write_whose_answer_is_lost_is_unknown() -> None:
+async def test_lost_write_response_has_unknown_outcome() -> None:
     async def lose(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         await reader.readuntil(b"\r\n\r\n")
         writer.close()

@@ -92,7 +92,7 @@ async def test_chunked_body_followed_by_another_request(server: HttpServer, sour
     await client.close()
 
 
-async def test_for_http_1_0_a_streamed_body_ends_with_the_connection(server: HttpServer, source: Source) -> None:
+async def test_http_1_0_stream_is_close_delimited(server: HttpServer, source: Source) -> None:
     client = await Client.connect(server.port)
     client.send(b"GET /made HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")
     reply = await client.reply()
@@ -118,7 +118,7 @@ async def test_error_truncates_the_body(server: HttpServer, source: Source, capl
     assert source.ends == 1
 
 
-async def test_an_endless_stream_ends_cleanly_when_the_server_stops(server: HttpServer, source: Source) -> None:
+async def test_endless_stream_ends_cleanly_when_the_server_stops(server: HttpServer, source: Source) -> None:
     source.endless = True
     client = await start_request(server)
     await client.reader.readuntil(b"and two\r\n")
@@ -127,7 +127,7 @@ async def test_an_endless_stream_ends_cleanly_when_the_server_stops(server: Http
     assert source.ends == 1
 
 
-async def test_a_finite_stream_may_finish_when_the_server_stops(server: HttpServer, source: Source) -> None:
+async def test_finite_stream_may_finish_when_the_server_stops(server: HttpServer, source: Source) -> None:
     source.chunks = [b"piece"] * 100
     client = await start_request(server)
     await client.reply()
@@ -159,7 +159,7 @@ async def test_stream_stops_when_the_client_disconnects(server: HttpServer, sour
     await eventually(lambda: source.ends == 1 and server.connections == 0)
 
 
-async def test_a_half_closed_client_still_gets_a_finite_stream(server: HttpServer, source: Source) -> None:
+async def test_half_closed_client_still_gets_a_finite_stream(server: HttpServer, source: Source) -> None:
     client = await start_request(server)
     client.writer.write_eof()
     assert (await client.closed()).endswith(b"7\r\nand two\r\n0\r\n\r\n")

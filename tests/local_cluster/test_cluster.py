@@ -192,7 +192,7 @@ def test_stopped_cluster_resumes_with_its_state(tmp_path: Path) -> None:
     assert (tmp_path / "data" / "n1" / "server" / "node-id").read_text() == cluster.plan.nodes[0].id
 
 
-def test_a_node_that_does_not_stop_in_time_is_killed(cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_node_that_does_not_stop_in_time_is_killed(cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("raftsim.local_cluster.cluster.STOP_TIMEOUT_S", 0.0)
     cluster.start()
     cluster.nodes["n1"].signal(signal.SIGSTOP)

@@ -8,7 +8,7 @@ from raftsim.local_cluster.cluster_faults import CUT, ServerFaults, link_changes
 from raftsim.server.faults.clock_model import TRUE_CLOCK
 
 
-def test_a_mended_link_leaves_the_others_as_they_are() -> None:
+def test_healing_one_link_preserves_other_faults() -> None:
     slow = {("n1", "n2"): "delay 0.3 s"}
     before = {**slow, ("n1", "n3"): CUT, ("n3", "n1"): CUT}
     assert list(link_changes({}, before)) == [
@@ -21,7 +21,7 @@ def test_a_mended_link_leaves_the_others_as_they_are() -> None:
     assert list(link_changes(slow, {})) == [["link", "n1", "n2", "None"]]
 
 
-def test_what_was_done_to_a_server() -> None:
+def test_disk_and_clock_fault_events() -> None:
     """The disk stalls for 5 s and fails to sync; then only the stall is left. The clock jumps, then runs fast."""
     hangs = {"stalled_until": 105.0}
     bad = ServerFaults({**hangs, "failing": {"sync": "EIO"}}, TRUE_CLOCK.adjusted(100, 1, 5))

@@ -39,7 +39,7 @@ def leave_data(root: Path, names: list[str], members: list[str]) -> None:
 
 
 @pytest.mark.parametrize("nodes", [2, 3, 5])
-def test_a_minority_of_leftover_directories_is_rejected(tmp_path: Path, nodes: int) -> None:
+def test_minority_of_leftover_directories_is_rejected(tmp_path: Path, nodes: int) -> None:
     leave_data(tmp_path, ["n2"], ["n1", "n2", "n3"])
     with pytest.raises(ClusterError, match=r"earlier cluster .* no majority") as error:
         LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=nodes, data_dir=str(tmp_path)))
@@ -58,19 +58,19 @@ def test_whole_cluster_restarts_with_a_different_node_count(
     assert LocalCluster.create(tmp_path / "c", spec).plan.cluster_id == cluster_id
 
 
-def test_a_minority_can_be_recovered_with_peers_json(tmp_path: Path) -> None:
+def test_minority_can_be_recovered_with_peers_json(tmp_path: Path) -> None:
     leave_data(tmp_path, ["n2"], ["n1", "n2", "n3"])
     (tmp_path / "n2" / "server" / "raft" / "peers.json").write_text("[]")
     assert LocalCluster.create(tmp_path / "c", ClusterSpec(data_dir=str(tmp_path))).plan.cluster_id == ""
 
 
-def test_a_sole_server_generates_its_own_id(tmp_path: Path) -> None:
+def test_single_server_generates_its_own_id(tmp_path: Path) -> None:
     plan = LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=1)).plan
     assert "cluster_id" not in plan.agent_config(plan.nodes[0])["raftsim"]
 
 
 @pytest.mark.live
-def test_a_server_with_stale_data_does_not_start_and_keeps_the_data(
+def test_server_with_stale_data_does_not_start_and_keeps_the_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     spec = ClusterSpec(http_port=0, rpc_port=0)
@@ -125,7 +125,7 @@ def test_wiped_initial_servers_only_bootstrap_again_once_no_added_server_has_dat
 
 
 @pytest.mark.live
-def test_a_new_cluster_has_agreed_on_its_history_once_it_has_started(tmp_path: Path) -> None:
+def test_start_waits_for_agreement_on_history(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(http_port=0, rpc_port=0), tied=True)
     try:
         cluster.start()

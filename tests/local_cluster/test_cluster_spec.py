@@ -17,19 +17,19 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names, existing_cluster
 
 
-def test_node_i_listens_on_the_base_ports_plus_ten_times_i(tmp_path: Path) -> None:
+def test_node_ports_are_spaced_by_ten(tmp_path: Path) -> None:
     nodes = make_plan(ClusterSpec(), tmp_path).nodes
     assert [node.name for node in nodes] == ["n1", "n2", "n3"]
     assert [node.http_address for node in nodes] == ["127.0.0.1:4646", "127.0.0.1:4656", "127.0.0.1:4666"]
     assert [node.id for node in nodes] == ["127.0.0.1:4647", "127.0.0.1:4657", "127.0.0.1:4667"]
 
 
-def test_zero_ports_are_all_different(tmp_path: Path) -> None:
+def test_automatic_ports_are_unique(tmp_path: Path) -> None:
     nodes = make_plan(ClusterSpec(nodes=25, http_port=0, rpc_port=0), tmp_path).nodes
     assert len({port for node in nodes for port in (node.http_port, node.rpc_port)}) == 50
 
 
-def test_in_protocol_3_ids_are_uuids_and_stay_with_the_data(tmp_path: Path) -> None:
+def test_protocol_3_ids_are_persistent_uuids(tmp_path: Path) -> None:
     spec = ClusterSpec(raft_protocol=3, data_dir=str(tmp_path / "data"))
     plan = make_plan(spec, tmp_path)
     assert len({uuid.UUID(node.id) for node in plan.nodes}) == 3
@@ -120,7 +120,7 @@ def test_moved_node_changes_only_its_rpc_port(tmp_path: Path) -> None:
     assert moved.nodes[1] == replace(plan.nodes[1], rpc_port=moved.nodes[1].rpc_port) != plan.nodes[1]
 
 
-def test_an_address_that_is_an_id_cannot_change(tmp_path: Path) -> None:
+def test_protocol_2_address_cannot_change(tmp_path: Path) -> None:
     plan = make_plan(ClusterSpec(nodes=2, raft_protocol=2), tmp_path)
     with pytest.raises(ClusterError, match="its ID"):
         plan.with_new_rpc_port("n2")

@@ -38,7 +38,7 @@ def roles_and_crashes(events: MergedEvents) -> Iterator[tuple[str, str, int]]:
 
 
 @pytest.mark.live
-def test_a_killed_leader_crashes_before_the_others_elect_a_new_one(tmp_path: Path) -> None:
+def test_leader_crash_event_precedes_election_events(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(3, http_port=0, rpc_port=0), tied=True)
     try:
         cluster.start()
@@ -59,7 +59,7 @@ def test_a_killed_leader_crashes_before_the_others_elect_a_new_one(tmp_path: Pat
 
 
 @pytest.mark.live
-def test_a_page_gets_heartbeats_without_a_second_start_of_the_servers(tmp_path: Path) -> None:
+def test_subscriber_receives_heartbeats_without_duplicate_start_events(tmp_path: Path) -> None:
     def records(lines: Iterable[list[str]]) -> Iterator[dict[str, Any]]:
         return (record for some in lines for record in map(json.loads, some) if "kind" in record)
 
@@ -84,7 +84,7 @@ def test_a_page_gets_heartbeats_without_a_second_start_of_the_servers(tmp_path: 
 
 
 @pytest.mark.live
-def test_a_server_that_waited_for_its_cluster_starts_only_once(tmp_path: Path) -> None:
+def test_delayed_bootstrap_emits_one_start_event(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
 
     def records_of_n1(kind: str) -> list[Any]:

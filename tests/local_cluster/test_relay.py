@@ -77,7 +77,7 @@ def has_nothing(connection):
     return True
 
 
-def test_a_cut_holds_one_direction_back_until_it_ends(link):
+def test_one_way_cut_buffers_data_until_healed(link):
     near, far = link.dial(), link.accept()
     link.set(cuts=[["n1", "n2"]])
     near.sendall(b"there")
@@ -89,7 +89,7 @@ def test_a_cut_holds_one_direction_back_until_it_ends(link):
     assert far.recv(9) == b"there"
 
 
-def test_a_cut_that_another_command_wrote_stops_new_connections(link):
+def test_blocked_file_stalls_new_connections(link):
     (link.sender.directory / BLOCKED).write_text('["n2"]')
     wait_until(lambda: link.relay._cuts)
     link.dial().sendall(b"late")
@@ -98,14 +98,14 @@ def test_a_cut_that_another_command_wrote_stops_new_connections(link):
     assert link.accept().recv(9) == b"late"
 
 
-def test_a_program_that_is_no_server_passes_a_cut(link):
+def test_cut_does_not_affect_non_server_processes(link):
     link.set(cuts=[["n1", "n2"]])
     (link.sender.directory / "pid").unlink()
     link.dial().sendall(b"tool")
     assert link.accept().recv(9) == b"tool"
 
 
-def test_a_slow_link_delays_bytes(link):
+def test_slow_link_delays_bytes(link):
     near, far = link.dial(), link.accept()
     link.set(models={"n2": {"delay": {"uniform": [0.05, 0.05]}, "bytes_per_s": 100}})
     sent = time.monotonic()
@@ -115,7 +115,7 @@ def test_a_slow_link_delays_bytes(link):
     assert link.relay.effects["n1", "n2", "thin"] == 1
 
 
-def test_gossip_is_lost_in_a_cut_and_comes_from_the_advertised_address(link):
+def test_gossip_is_dropped_by_cut_and_relayed_from_advertised_address(link):
     ours, theirs = (link.opened.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in link.nodes)
     ours.bind((BACKEND_HOST, link.sender.plan.gossip_port))
     theirs.bind((BACKEND_HOST, link.server.plan.gossip_port))
@@ -128,13 +128,13 @@ def test_gossip_is_lost_in_a_cut_and_comes_from_the_advertised_address(link):
     assert theirs.recvfrom(9) == (b"heard", (LOOPBACK, link.sender.plan.gossip_port))
 
 
-def test_the_port_of_a_dead_server_refuses(link):
+def test_dead_server_port_refuses_connections(link):
     link.end()
     with pytest.raises(ConnectionRefusedError):
         link.dial()
 
 
-def test_bytes_behind_held_bytes_are_counted(link):
+def test_each_write_during_clog_is_counted(link):
     near, _ = link.dial(), link.accept()
     link.set(clogs=[["n1", "n2", time.monotonic() + 1000]])
     for count in (1, 2):
@@ -143,7 +143,7 @@ def test_bytes_behind_held_bytes_are_counted(link):
     assert link.relay.effects.total() == 2
 
 
-def test_a_clog_that_extends_another_is_counted_without_new_bytes(link):
+def test_extended_clog_is_counted_without_new_data(link):
     near, far = link.dial(), link.accept()
     link.set(clogs=[["n1", "n2", time.monotonic() + 1000]])
     near.sendall(b"x")

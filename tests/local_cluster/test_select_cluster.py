@@ -25,20 +25,20 @@ def demo_and_drill(tmp_path, monkeypatch):
     create("drill", 7000)
 
 
-def test_the_address_selects_a_cluster():
+def test_address_selects_a_cluster():
     without_plan = cluster_dir("corrupt")
     without_plan.mkdir()
     assert select_cluster(None).name == "drill"
     without_plan.rmdir()  # the cleanup opens every cluster
 
 
-def test_a_name_and_the_default_cluster_take_precedence():
+def test_explicit_name_and_default_cluster_take_precedence():
     assert select_cluster("demo").name == "demo"
     create("default", 8000)
     assert select_cluster(None).name == "default"
 
 
-def test_a_running_drill_at_the_address_takes_precedence_over_the_default_cluster(monkeypatch):
+def test_running_drill_at_the_address_takes_precedence_over_the_default_cluster(monkeypatch):
     create("default", 9000)
     create("drill-9000", 9000)
     owner = cluster_dir("drill-9000") / "owner"
@@ -50,7 +50,7 @@ def test_a_running_drill_at_the_address_takes_precedence_over_the_default_cluste
     assert (elsewhere, during_drill, select_cluster(None).name) == ("default", "drill-9000", "default")
 
 
-def test_an_ambiguous_or_unknown_address_selects_nothing(monkeypatch):
+def test_ambiguous_or_unknown_address_selects_nothing(monkeypatch):
     create("other", 7000)
     with pytest.raises(NoCluster):
         select_cluster(None)

@@ -100,7 +100,9 @@ def test_error_says_when_the_log_is_empty(tmp_path: Path) -> None:
         node.abandon()
 
 
-def test_servers_start_despite_python_build_and_user_files(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_servers_start_with_missing_os_functions_and_shadowed_modules(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """The conda and uv builds of Python lack some functions, and files in the working directory shadow modules."""
     for name in ("queue", "random", "types", "token", "aiohttp"):
         (tmp_path / f"{name}.py").write_text("raise RuntimeError('not the module that was meant')")

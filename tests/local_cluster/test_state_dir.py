@@ -32,12 +32,12 @@ def test_new_clusters_go_to_xdg_state_home_and_old_ones_are_found(tmp_path: Path
 
 
 @pytest.mark.parametrize("value", ["", "relative"])
-def test_an_invalid_xdg_state_home_is_ignored(old_cluster: Path, monkeypatch: pytest.MonkeyPatch, value: str) -> None:
+def test_invalid_xdg_state_home_is_ignored(old_cluster: Path, monkeypatch: pytest.MonkeyPatch, value: str) -> None:
     monkeypatch.setenv("XDG_STATE_HOME", value)
     assert state_dir() == old_cluster.parents[1]
 
 
 @pytest.mark.usefixtures("old_cluster")
-def test_raftsim_home_hides_every_other_location(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_raftsim_home_overrides_other_locations(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path / "own"))
     assert (state_dir(), cluster_names()) == (tmp_path / "own", [])

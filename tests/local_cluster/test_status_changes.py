@@ -93,7 +93,7 @@ def test_resume_is_reported_and_no_response_is_not_a_role_change(
     assert lines(watcher) == ["n1  RESUMED"]
 
 
-def test_without_news_servers_are_queried_only_after_a_process_change(
+def test_idle_watcher_queries_servers_only_after_a_process_change(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(nodes=2))
@@ -144,7 +144,7 @@ def test_link_faults_and_heals_are_reported(
     assert lines(watcher) == [healed]
 
 
-def test_a_cut_is_not_healed_by_growing_or_by_a_pause(
+def test_widened_cut_or_pause_is_not_reported_as_healed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, links: dict
 ) -> None:
     now = [status("n1"), status("n2"), status("n3")]
@@ -158,7 +158,7 @@ def test_a_cut_is_not_healed_by_growing_or_by_a_pause(
     assert lines(watcher) == ["n1  PAUSED"]
 
 
-def test_an_election_between_two_queries_is_reported_in_order(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_election_between_two_queries_is_reported_in_order(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     now, reports = [status("n1", "leader"), status("n2")], []
     watcher = watch(tmp_path, monkeypatch, now, reports)
     start = time.time()
@@ -180,7 +180,7 @@ def test_an_election_between_two_queries_is_reported_in_order(tmp_path: Path, mo
     ]
 
 
-def test_a_fault_that_is_still_spreading_is_reported_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_partially_applied_fault_is_reported_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     watcher = watch(tmp_path, monkeypatch, [status("n1"), status("n2"), status("n3")])
     observations = iter([cuts("12"), cuts("12", "13"), cuts("12", "13")])
     monkeypatch.setattr("raftsim.local_cluster.status_changes.link_faults", lambda _: next(observations))

@@ -43,7 +43,7 @@ def test_request_without_a_token_is_anonymous(server: AclServer) -> None:
     assert server.ask("GET", "/v1/acl/token/self", headers={"Authorization": "Basic Zm9v"}, token="").json == own
 
 
-def test_the_anonymous_policy_applies_to_every_client(server: AclServer) -> None:
+def test_anonymous_policy_applies_to_every_client(server: AclServer) -> None:
     assert server.ask("GET", "/v1/agent/members", token="").status == 403
     server.policy("anonymous", 'node { policy = "read" }')
     assert server.ask("GET", "/v1/agent/members", token="").status == 200
@@ -77,7 +77,7 @@ def test_malformed_tokens(server: AclServer, path: str, status: int, text: str) 
     assert server.ask("GET", path, token="\xff\xfe").status == status
 
 
-def test_a_client_sees_its_own_token_and_policies_and_no_others(server: AclServer) -> None:
+def test_client_can_read_only_its_own_token_and_policies(server: AclServer) -> None:
     server.policy("mine", "")
     server.policy("yours", "")
     own, other = server.token("mine"), server.token("yours")
@@ -173,7 +173,7 @@ def test_client_token_can_specify_its_ids(server: AclServer) -> None:
     assert "already uses" in same_secret.text
 
 
-def test_a_one_time_secret_is_exchanged_once(server: AclServer) -> None:
+def test_one_time_secret_is_exchanged_once(server: AclServer) -> None:
     made = server.token("p")
 
     def one_time(token: str) -> str:
@@ -200,7 +200,7 @@ def test_a_one_time_secret_is_exchanged_once(server: AclServer) -> None:
     assert exchange(orphan).status == 403
 
 
-def test_an_update_cannot_change_the_secret_or_the_expiry(server: AclServer) -> None:
+def test_update_cannot_change_the_secret_or_the_expiry(server: AclServer) -> None:
     made = server.token("p", ExpirationTTL="1h")
     path = f"/v1/acl/token/{made['AccessorID']}"
     for change, text in [
@@ -310,7 +310,7 @@ def test_unlistable_variables_are_hidden_and_conflicts_leak_no_secrets(server: A
     assert (elsewhere.status, elsewhere.text) == (403, "Permission denied")
 
 
-def test_errors_in_a_request_come_before_permission_denied(server: AclServer) -> None:
+def test_request_errors_take_precedence_over_permission_denied(server: AclServer) -> None:
     for method, path, body, text in [
         ("DELETE", "/v1/operator/raft/peer", "", "Must specify either ?id"),
         ("GET", "/v1/agent/members?wait=5", "", "Invalid wait time"),

@@ -220,7 +220,9 @@ def secrets(servers: SimulatedAclCluster, token: Callable[..., str], needs: str)
 
 @pytest.mark.parametrize("via", ["leader", "follower"])
 @pytest.mark.parametrize(("method", "path"), OPERATIONS)
-def test_operation(servers: SimulatedAclCluster, token: Callable[..., str], method: str, path: str, via: str) -> None:
+def test_operation_status_for_each_token_kind(
+    servers: SimulatedAclCluster, token: Callable[..., str], method: str, path: str, via: str
+) -> None:
     assert rows(method, path), "this operation has no row"
     for row in rows(method, path):
         found = {
@@ -232,7 +234,7 @@ def test_operation(servers: SimulatedAclCluster, token: Callable[..., str], meth
         assert texts <= {"Permission denied"}
 
 
-def test_every_route_is_in_the_description() -> None:
+def test_every_route_is_in_openapi_spec() -> None:
     places = set(routes.ROUTES)
     places -= {path for path, _ in absent_routes()} - {"/v1/nodes"}
     assert "/ui/" in places  # a page, not a part of the API

@@ -42,7 +42,7 @@ def test_roles_are_created_changed_and_deleted_in_every_version(servers: Simulat
 
 
 @pytest.mark.parametrize("via", WAYS)
-def test_a_deleted_role_does_not_come_back(via: Way) -> None:
+def test_concurrent_update_does_not_recreate_deleted_role(via: Way) -> None:
     servers = SimulatedAclCluster()
     servers.policy("p", "")
     made = servers.ask("PUT", "/v1/acl/role", VIEWER).json
@@ -52,7 +52,7 @@ def test_a_deleted_role_does_not_come_back(via: Way) -> None:
 
 
 @pytest.mark.parametrize("via", WAYS)
-def test_only_one_role_gets_a_name(via: Way) -> None:
+def test_concurrent_role_creation_keeps_names_unique(via: Way) -> None:
     servers = SimulatedAclCluster()
     servers.policy("p", "")
     creation = ("PUT", "/v1/acl/role", VIEWER)
@@ -60,7 +60,7 @@ def test_only_one_role_gets_a_name(via: Way) -> None:
     assert len(servers.ask("GET", "/v1/acl/roles").json) == 1
 
 
-def test_a_wrong_clock_removes_no_valid_token() -> None:
+def test_clock_skew_does_not_purge_valid_tokens() -> None:
     servers = SimulatedAclCluster()
     servers.policy("p", "")
     token = servers.token("p", ExpirationTTL="8h")
@@ -91,7 +91,7 @@ def test_expired_tokens_do_not_block_new_ones(servers: SimulatedAclCluster, monk
         ("PUT", "/v1/var/a", {"Items": {"k": "v"}}),
     ],
 )
-def test_a_revoked_token_changes_nothing_through_a_lagging_server(method: str, path: str, body: object) -> None:
+def test_revoked_token_cannot_write_through_lagging_server(method: str, path: str, body: object) -> None:
     servers = SimulatedAclCluster()
     servers.policy("p", "")
     assert servers.ask("PUT", "/v1/namespace/team", {"Name": "team"}).status == 200

@@ -38,7 +38,7 @@ def expire(servers: SimulatedAclCluster, _: Token) -> None:
 @pytest.mark.parametrize("via", ["leader", "follower"])
 @pytest.mark.parametrize("query", ["", "&stale"])
 @pytest.mark.parametrize("loss", [delete, remove_policy, take_policy_away, expire])
-def test_a_token_without_rights_does_not_see_the_new_value(
+def test_blocking_query_is_denied_after_permission_loss(
     servers: SimulatedAclCluster, loss: Callable[[SimulatedAclCluster, Token], None], via: str, query: str
 ) -> None:
     servers.policy("reader", READER)
@@ -55,7 +55,7 @@ def test_a_token_without_rights_does_not_see_the_new_value(
     assert allowed[0].json["Items"] == {"k": "new"}
 
 
-def test_a_list_has_only_what_the_token_may_list_now(servers: SimulatedAclCluster) -> None:
+def test_blocking_list_uses_current_permissions(servers: SimulatedAclCluster) -> None:
     servers.policy("reader", READER)
     token = servers.token("reader")
     index = servers.ask("PUT", "/v1/var/a", {"Items": {"k": "old"}}).json["ModifyIndex"]

@@ -35,7 +35,7 @@ def first_line(server: AclServer, secret: str) -> str:
 
 
 @pytest.mark.parametrize("path", ["/v1/var/locked/a", "/v1/vars?prefix=locked"])
-def test_reads(server: AclServer, lock_id: str, reader: str, path: str) -> None:
+def test_reads_hide_lock_id_from_read_only_token(server: AclServer, lock_id: str, reader: str, path: str) -> None:
     assert lock_id in server.ask("GET", path).text
     shown = server.ask("GET", path, token=reader)
     assert shown.status == 200
@@ -43,14 +43,14 @@ def test_reads(server: AclServer, lock_id: str, reader: str, path: str) -> None:
     assert lock_id not in shown.text
 
 
-def test_events(server: AclServer, lock_id: str, reader: str) -> None:
+def test_events_hide_lock_id_from_read_only_token(server: AclServer, lock_id: str, reader: str) -> None:
     assert lock_id in first_line(server, server.management)
     shown = first_line(server, reader)
     assert "locked/a" in shown
     assert lock_id not in shown
 
 
-def test_a_token_that_may_only_write_sees_no_items(server: AclServer) -> None:
+def test_write_only_token_cannot_read_items(server: AclServer) -> None:
     server.policy("locker", RULES.replace('"read", "list"', '"write"'))
     secret = server.token("locker")["SecretID"]
     path = "/v1/var/locked/b"

@@ -27,7 +27,7 @@ def test_stale_requests_report_that_the_server_is_behind() -> None:
 
 
 @pytest.mark.parametrize("path", ["/v1/var/app?stale", "/v1/acl/tokens?stale", "/v1/namespace/default?stale&index=1"])
-def test_a_deleted_token_in_the_snapshot_does_not_read_newer_data(path: str) -> None:
+def test_deleted_token_in_the_snapshot_does_not_read_newer_data(path: str) -> None:
     cluster = SimulatedAclCluster()
     world = cluster.target._world
     cluster.policy("any", 'namespace "default" { policy = "read" }')

@@ -46,7 +46,7 @@ def write(servers: SimulatedAclCluster, path: str) -> dict[str, Any]:
     return variable
 
 
-def test_an_old_key_is_listed_and_published_until_it_is_removed(servers: SimulatedAclCluster) -> None:
+def test_old_key_is_listed_and_published_until_it_is_removed(servers: SimulatedAclCluster) -> None:
     [old] = states(servers)
     new = rotate(servers)
     assert states(servers) == {old: "inactive", new: "active"}
@@ -61,7 +61,7 @@ def test_an_old_key_is_listed_and_published_until_it_is_removed(servers: Simulat
 
 
 @pytest.mark.parametrize("release", ["full", "rewrite", "delete", "force"])
-def test_a_key_in_use_is_kept(servers: SimulatedAclCluster, release: str) -> None:
+def test_key_in_use_is_kept(servers: SimulatedAclCluster, release: str) -> None:
     [unused] = states(servers)
     used = rotate(servers)
     write(servers, "a")
@@ -77,7 +77,7 @@ def test_a_key_in_use_is_kept(servers: SimulatedAclCluster, release: str) -> Non
     assert remove(servers, f"{used}?force={release == 'force'}") == ""
 
 
-def test_a_full_rotation_moves_variables_to_the_new_key(servers: SimulatedAclCluster) -> None:
+def test_full_rotation_moves_variables_to_the_new_key(servers: SimulatedAclCluster) -> None:
     write(servers, "a")
     full = rotate(servers, "full=true")
     rotate(servers, "full=false")
@@ -106,7 +106,7 @@ def test_concurrent_rotations_keep_both_keys(servers: SimulatedAclCluster) -> No
 
 
 @pytest.mark.parametrize("delay_ms", [0, 1, 2, 4, 8, 50])
-def test_a_failover_during_a_rotation_leaves_one_active_key(servers: SimulatedAclCluster, delay_ms: int) -> None:
+def test_failover_during_a_rotation_leaves_one_active_key(servers: SimulatedAclCluster, delay_ms: int) -> None:
     [old] = states(servers)
     replies = servers.begin("PUT", f"{KEYRING}/rotate", via=servers.follower)
     servers.pass_time(delay_ms / 1000)
@@ -120,7 +120,7 @@ def test_a_failover_during_a_rotation_leaves_one_active_key(servers: SimulatedAc
         assert sorted(keys.values()) in (["active"], ["active", "inactive"])
 
 
-def test_a_new_leader_activates_a_prepublished_key(servers: SimulatedAclCluster) -> None:
+def test_new_leader_activates_a_prepublished_key(servers: SimulatedAclCluster) -> None:
     servers.ahead_s[servers.leader] = EPOCH_NS / 1e9  # match the clock that the leader activates keys by
     [old] = states(servers)
     new = rotate(servers, f"publish_time={write(servers, 'a')['ModifyTime'] + 4 * 10**9}")
@@ -129,7 +129,7 @@ def test_a_new_leader_activates_a_prepublished_key(servers: SimulatedAclCluster)
     assert states(servers) == {old: "inactive", new: "active"}
 
 
-def test_the_limit_drops_only_unused_keys(servers: SimulatedAclCluster, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_limit_drops_only_unused_keys(servers: SimulatedAclCluster, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(keyring, "MAX_ROOT_KEYS", 2)
     [first] = states(servers)
     write(servers, "a")
@@ -161,7 +161,7 @@ def test_permissions(servers: SimulatedAclCluster, rule: str, statuses: list[int
     assert [servers.ask(method, f"{KEYRING}/{path}", token=secret).status for method, path in requests] == statuses
 
 
-def test_the_key_of_an_earlier_release_is_read_and_stays_readable_for_it() -> None:
+def test_key_format_is_compatible_with_earlier_releases() -> None:
     machine = WithAcl(Variables())
     machine.apply(5, put_object_command(object_id("RootKey"), "", {"RootKey": "old", "CreateTime": 70}))
     stored = Keyring.stored(machine.query(root_keys.QUERY)["policy"])
@@ -171,7 +171,7 @@ def test_the_key_of_an_earlier_release_is_read_and_stays_readable_for_it() -> No
     assert (key["RootKey"], key["CreateTime"]) == ("new", 90)
 
 
-def test_keys_survive_a_restore_into_a_younger_cluster() -> None:
+def test_keys_survive_restore_at_lower_index() -> None:
     machine, restored = WithAcl(Variables()), WithAcl(Variables())
     initial = Keyring((RootKey("old", ACTIVE, 0, create_index=400, modify_index=400),))
     machine.apply(500, initial.with_key(RootKey("new", ACTIVE, 90)).activated("new", 90).command())

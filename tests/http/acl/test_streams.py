@@ -41,7 +41,7 @@ def events(answer: HTTPResponse, count: int) -> list[dict[str, Any]]:
     return found
 
 
-def test_tokens_and_policies(server: AclServer) -> None:
+def test_token_and_policy_events_omit_secrets(server: AclServer) -> None:
     server.policy("told", RULES)
     token = server.token("told")
     accessor = token["AccessorID"]

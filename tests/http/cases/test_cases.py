@@ -59,9 +59,9 @@ def test_case(case: Case, states: States, waiting: dict[str, Future[None]]) -> N
         play(case, states)
 
 
-def test_only_cases_are_pending() -> None:
+def test_pending_cases_exist() -> None:
     assert PENDING.keys() <= {case.id for case in CASES}
 
 
-def test_no_two_cases_have_the_same_name() -> None:
+def test_case_ids_are_unique() -> None:
     assert len({case.id for case in CASES}) == len(CASES)

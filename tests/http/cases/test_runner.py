@@ -95,7 +95,7 @@ def make_case(expectation: str, path: str = "/json") -> Case:
         ("/idle", "{stream: {s: 30, only: '{}'}}"),
     ],
 )
-def test_right_expectations_pass(world: World, path: str, expectation: str) -> None:
+def test_matching_expectations_pass(world: World, path: str, expectation: str) -> None:
     Play(make_case(expectation, path), world).run()
 
 
@@ -141,23 +141,23 @@ def test_right_expectations_pass(world: World, path: str, expectation: str) -> N
         ("/lines", "{stream: {s: 30, line: {Events: [{Key: other}]}}}"),
     ],
 )
-def test_wrong_expectations_fail(world: World, path: str, expectation: str) -> None:
+def test_mismatched_expectations_fail(world: World, path: str, expectation: str) -> None:
     with pytest.raises(Mismatch):
         Play(make_case(expectation, path), world).run()
 
 
-def test_meanwhile_requests_are_sent_before_the_response_arrives(world: World) -> None:
+def test_concurrent_requests_are_sent_before_the_response_arrives(world: World) -> None:
     expectation = "{meanwhile: [{ask: GET /go, in: 0.05, as: go}], within: 60, holds: go == body}"
     Play(make_case(expectation, "/slow"), world).run()
 
 
-def test_an_eventual_expectation_fails_if_it_is_never_met(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_eventual_expectation_fails_if_it_is_never_met(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tests.http.cases.play.EVENTUALLY_S", 0.2)
     with pytest.raises(Mismatch):
         Play(make_case("{part: {a: 2}, eventually: true}"), world).run()
 
 
-def test_an_unasked_response_that_never_comes_fails(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_unsolicited_response_fails(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tests.http.cases.wire.UNASKED_S", 0.1)
     with pytest.raises(Mismatch, match="no response"):
         Play(make_case("{unasked: true}"), world).run()
@@ -166,12 +166,12 @@ def test_an_unasked_response_that_never_comes_fails(world: World, monkeypatch: p
 @pytest.mark.parametrize(
     "expectation", ["{stats: 200}", "{first: [{ask: GET /json, sned: x}]}", "{meanwhile: [{ak: x}]}"]
 )
-def test_a_case_with_unknown_keys_or_values_is_invalid(expectation: str) -> None:
+def test_case_with_unknown_keys_or_values_is_invalid(expectation: str) -> None:
     with pytest.raises(ValueError, match="sample"):
         make_case(expectation)
 
 
-def test_the_sums_of_a_snapshot_are_checked() -> None:
+def test_snapshot_checksums_are_verified() -> None:
     meta = b'{"Version":1,"ID":"","Index":1,"Term":1,"Peers":null,"Configuration":{},"ConfigurationIndex":1,"Size":2}'
     files = {archives.META: meta, archives.STATE: b"ab"}
     good = archives.pack({**files, archives.SUMS: archives.sums(files)})
@@ -184,7 +184,7 @@ def test_the_sums_of_a_snapshot_are_checked() -> None:
             archives.check_archive(bad, archives.digest(bad))
 
 
-def test_a_pending_case_that_passes_fails_the_run() -> None:
+def test_pending_case_that_passes_fails_the_run() -> None:
     from tests.http.cases import test_cases  # parses every case file, so keep it out of collection
 
     pending = {param.id: mark for param in test_cases.PARAMS for mark in param.marks if mark.name == "xfail"}
@@ -192,7 +192,7 @@ def test_a_pending_case_that_passes_fails_the_run() -> None:
     assert all(mark.kwargs["strict"] for mark in pending.values())
 
 
-def test_keys_that_the_api_description_lacks() -> None:
+def test_keys_missing_from_openapi_spec_are_reported() -> None:
     status = {"id": "a", "new": 1, "why": {"memory": None, "else": {}}, "followers": [{"id": "b"}, {"nobody": 0}]}
     assert undescribed("GET", "/v1/raftsim/status", 200, status) == [".followers.nobody", ".new", ".why.else"]
     token = {"AccessorID": "a", "SecretID": "b", "Roles": [{"ID": "c"}]}

@@ -90,7 +90,7 @@ def nobody(**policies: Any) -> Outcome:
         ),
     ],
 )
-async def test_the_token_is_read_with_the_consistency_of_the_request(
+async def test_token_lookup_uses_request_consistency_mode(
     server: HttpServer, agent: FakeAgent, request_line: str, stale: bool, outcome: Outcome, status: str, text: str
 ) -> None:
     agent.acl, agent.outcome = FakeAcl(), outcome
@@ -108,7 +108,7 @@ async def test_owner_token_is_verified_locally(server: HttpServer, agent: FakeAg
     assert agent.asked == []
 
 
-async def test_endpoints_without_authorization_read_no_token(server: HttpServer, agent: FakeAgent) -> None:
+async def test_public_endpoints_skip_token_lookup(server: HttpServer, agent: FakeAgent) -> None:
     agent.acl = FakeAcl()
     assert (await exchange(server.port, "GET /v1/regions")).body == b'["global"]'
     assert agent.asked == []

@@ -64,7 +64,7 @@ def parse(text: str) -> dict[str, Family]:
     return families
 
 
-def test_json_is_sorted_by_name_and_labelled_with_the_host() -> None:
+def test_json_is_sorted_by_name_and_has_host_label() -> None:
     labels = {"host": socket.gethostname()}
     response = ask(agent(), "/v1/metrics")
     assert response.headers == {"Content-Type": "application/json"}
@@ -83,7 +83,7 @@ def test_json_is_sorted_by_name_and_labelled_with_the_host() -> None:
 
 
 @pytest.mark.parametrize("query", ["?format=xml", "?format=", "?region=nowhere&stale=x"])
-def test_any_other_format_is_json_and_no_parameter_matters(query: str) -> None:
+def test_unknown_format_and_parameters_are_ignored(query: str) -> None:
     assert ask(agent(), f"/v1/metrics{query}").body == ask(agent(), "/v1/metrics").body
 
 
@@ -92,12 +92,12 @@ def test_prometheus_must_be_enabled() -> None:
     assert (response.status, response.body) == (415, b"Prometheus is not enabled")
 
 
-def test_other_methods() -> None:
+def test_put_is_not_allowed() -> None:
     response = ask(agent(), "/v1/metrics", "PUT")
     assert (response.status, response.body) == (405, b"Invalid method")
 
 
-def test_the_text_for_prometheus_has_gauges_and_totals() -> None:
+def test_prometheus_format_has_gauges_and_totals() -> None:
     response = ask(agent(prometheus=True), "/v1/metrics?format=prometheus")
     assert response.headers == {"Content-Type": "text/plain; version=0.0.4; charset=utf-8"}
     families = parse(response.body.decode())
@@ -113,6 +113,6 @@ def test_the_text_for_prometheus_has_gauges_and_totals() -> None:
     }
 
 
-def test_odd_host_names_are_escaped() -> None:
+def test_hostname_label_is_escaped() -> None:
     families = parse(exposition(NUMBERS, 'a"b\\c\nd'))
     assert list(families["nomad_raft_lastIndex"].samples) == ['nomad_raft_lastIndex{host="a\\"b\\\\c\\nd"}']

@@ -203,14 +203,16 @@ HEALTHS = [
 
 
 @pytest.mark.parametrize("case", CONFIGURATIONS + CHANGES + HEALTHS, ids=names)
-async def test_the_contract(server: HttpServer, agent: FakeAgent, case: Case) -> None:
+async def test_contract(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     await check(server, agent, case)
 
 
 @pytest.mark.parametrize(
     "outcome", [ok(status_of(autopilot=None)), health(healthy=False, tolerance=0, servers=[], voters=[])]
 )
-async def test_without_a_health_a_new_leader_is_waited_for(server: HttpServer, agent: FakeAgent, outcome: Any) -> None:
+async def test_health_is_retried_if_new_leader_has_no_report(
+    server: HttpServer, agent: FakeAgent, outcome: Any
+) -> None:
     agent.outcome = outcome
     reply = await exchange(server.port, f"GET {HEALTH}")
     assert (reply.status, reply.body) == ("HTTP/1.1 429 Too Many Requests", EMPTY.encode())

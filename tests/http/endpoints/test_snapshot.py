@@ -123,9 +123,7 @@ async def test_contract(server: HttpServer, agent: FakeAgent, case: Case) -> Non
     await check(server, agent, case)
 
 
-async def test_a_saved_snapshot_has_a_digest_and_the_connection_stays_open(
-    server: HttpServer, agent: FakeAgent
-) -> None:
+async def test_saved_snapshot_has_a_digest_and_the_connection_stays_open(server: HttpServer, agent: FakeAgent) -> None:
     parts = [os.urandom(1 << 20), os.urandom(300_000)]
     agent.outcome = state(*parts)
     client = await start_request(server, GET + REGIONS)
@@ -140,7 +138,7 @@ async def test_a_saved_snapshot_has_a_digest_and_the_connection_stays_open(
 
 
 @pytest.mark.parametrize("framed", [sized, lambda body: chunked(body, 100_000), lambda body: chunked(body, 3 << 20)])
-async def test_a_restored_snapshot_may_be_larger_than_other_bodies(
+async def test_restore_is_exempt_from_default_body_limit(
     server: HttpServer, agent: FakeAgent, framed: Callable[[bytes], bytes]
 ) -> None:
     whole = os.urandom(5 << 20)
@@ -155,7 +153,7 @@ async def test_a_restored_snapshot_may_be_larger_than_other_bodies(
 
 
 @pytest.mark.parametrize(("query", "min_index"), [(b"", 10), (b"?min_index=3", 10), (b"?min_index=500", 500)])
-async def test_a_restore_continues_above_the_archives_index(
+async def test_restore_continues_above_the_archives_index(
     server: HttpServer, agent: FakeAgent, query: bytes, min_index: int
 ) -> None:
     agent.outcome = accepted()
@@ -166,7 +164,7 @@ async def test_a_restore_continues_above_the_archives_index(
 
 
 @pytest.mark.parametrize("same_history", [False, True])
-async def test_a_restore_recognizes_an_archive_from_its_own_history(
+async def test_restore_recognizes_an_archive_from_its_own_history(
     server: HttpServer, agent: FakeAgent, same_history: bool
 ) -> None:
     agent.outcome = state(b"state")
@@ -182,7 +180,7 @@ async def test_a_restore_recognizes_an_archive_from_its_own_history(
     await client.close()
 
 
-async def test_a_stale_save_checks_the_token_again_after_it_has_the_state(server: HttpServer, agent: FakeAgent) -> None:
+async def test_stale_save_rechecks_token_after_reading_state(server: HttpServer, agent: FakeAgent) -> None:
     token = {"type": MANAGEMENT, "accessor": "a", "policies": [], "expires_ns": 0}
     lookup: dict[str, object] = {"token": token, "policies": {}, "missing": [], "changed": 1}
 
@@ -220,9 +218,7 @@ async def test_restore_rejected_by_the_cluster(
     await client.close()
 
 
-async def test_an_archive_from_a_server_that_had_applied_nothing_is_rejected(
-    server: HttpServer, agent: FakeAgent
-) -> None:
+async def test_archive_with_index_zero_is_rejected(server: HttpServer, agent: FakeAgent) -> None:
     client = await start_request(server, sized(archive(described=meta(Index=0))))
     reply = await client.reply()
     assert reply.status[9:12] == "500"
@@ -256,7 +252,7 @@ async def test_partial_archive_never_reaches_the_cluster(server: HttpServer, age
     assert agent.asked == []
 
 
-async def test_a_malformed_chunk(server: HttpServer, agent: FakeAgent) -> None:
+async def test_malformed_chunk_is_rejected(server: HttpServer, agent: FakeAgent) -> None:
     client = await start_request(server, PUT + CHUNKED + b"5\r\nhello\r\nnope\r\n")
     assert (await client.reply()).status.endswith(" 400 Bad Request")
     client.send(b"more of it")
@@ -265,7 +261,7 @@ async def test_a_malformed_chunk(server: HttpServer, agent: FakeAgent) -> None:
 
 
 @pytest.mark.parametrize("framing", [b"Content-Length: 5000000\r\n\r\n", CHUNKED + b"4c4b40\r\n" + bytes(5_000_000)])
-async def test_a_body_that_is_too_large(
+async def test_oversized_upload_is_rejected(
     server: HttpServer, agent: FakeAgent, framing: bytes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(snapshot, "MAX_UPLOAD_BYTES", 4 << 20)

@@ -121,7 +121,7 @@ DEV_AGENT = [
 
 
 @pytest.mark.parametrize("case", DEV_AGENT, ids=names)
-async def test_a_dev_agent_is_a_client_of_its_own_server(server: HttpServer, agent: FakeAgent, case: Case) -> None:
+async def test_agent_servers_in_dev_mode(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     agent.config["DevMode"] = True
     await check(server, agent, case)
 

@@ -61,7 +61,7 @@ CASES = [
 
 
 @pytest.mark.parametrize("case", CASES, ids=names)
-async def test_refused_requests(server: HttpServer, agent: FakeAgent, case: Case) -> None:
+async def test_invalid_requests_are_rejected(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     agent.others = [
         member_of("n2.global", id=ADDRESSES[1], address=ADDRESSES[1]),
         member_of("n9.global", id="127.0.0.1:9", address="127.0.0.1:9", status="left"),
@@ -70,7 +70,7 @@ async def test_refused_requests(server: HttpServer, agent: FakeAgent, case: Case
     assert not agent.taps
 
 
-async def test_the_leader_is_not_followed_without_one(server: HttpServer, agent: FakeAgent) -> None:
+async def test_monitoring_leader_fails_without_leader(server: HttpServer, agent: FakeAgent) -> None:
     agent.state = status_of("follower")
     async with streamed(server, f"{MONITOR}?server_id=leader") as (reply, _):
         assert reply.status == "HTTP/1.1 500 Internal Server Error"
@@ -99,7 +99,7 @@ def change(index: int, key: str = "my/path", **changes: Any) -> Change:
     return Change(index=index, key=key, **{**fields, **changes})
 
 
-async def test_events_come_a_line_for_each_entry(server: HttpServer, agent: FakeAgent) -> None:
+async def test_events_are_batched_by_log_index(server: HttpServer, agent: FakeAgent) -> None:
     agent.events.changed(change(9))
     async with streamed(server, EVENTS) as (reply, client):
         assert reply.status == "HTTP/1.1 200 OK"
@@ -148,20 +148,20 @@ async def test_topics_and_keys(server: HttpServer, agent: FakeAgent, query: str,
         assert await chunk(client) == ""  # the end
 
 
-async def test_a_quiet_stream_has_heartbeats(server: HttpServer, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_idle_stream_sends_heartbeats(server: HttpServer, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(event_stream, "HEARTBEAT_S", 0.01)
     async with streamed(server, EVENTS) as (_, client):
         assert [await lines(client) for _ in range(3)] == [[{}], [{}], [{}]]
 
 
-async def test_a_follower_that_left_is_forgotten(server: HttpServer, agent: FakeAgent) -> None:
+async def test_disconnected_subscriber_is_removed(server: HttpServer, agent: FakeAgent) -> None:
     async with streamed(server, EVENTS) as (_, client):
         await lines(client)
         assert len(agent.events._wake_callbacks) == 1
     await eventually(lambda: not agent.events._wake_callbacks)
 
 
-async def test_the_log_comes_in_frames(server: HttpServer, agent: FakeAgent) -> None:
+async def test_monitor_sends_json_frames(server: HttpServer, agent: FakeAgent) -> None:
     agent.log = b"a line\n" + b"x" * 1024
     async with streamed(server, f"{MONITOR}?log_level=debug&log_json=true") as (reply, client):
         assert reply.headers["Content-Type"] == "application/json"
@@ -176,7 +176,7 @@ async def test_the_log_comes_in_frames(server: HttpServer, agent: FakeAgent) -> 
     await eventually(lambda: agent.taps[0].closed)
 
 
-async def test_the_log_comes_as_it_is(server: HttpServer, agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_monitor_sends_plain_text(server: HttpServer, agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(log_monitor, "WINDOW_S", 0.001)
     agent.log = b"a line\nanother\n"
     for query, asked in (
@@ -193,7 +193,7 @@ async def test_the_log_comes_as_it_is(server: HttpServer, agent: FakeAgent, monk
             assert agent.taps[-1].asked == asked
 
 
-async def test_the_log_of_another_server(server: HttpServer, agent: FakeAgent) -> None:
+async def test_monitor_streams_remote_log(server: HttpServer, agent: FakeAgent) -> None:
     agent.others = [member_of("n2.global", id="a-uuid", address=ADDRESSES[1])]
     agent.others_log = {ADDRESSES[1]: [b"one\n", b"", b"two\n", TimeoutError()]}
     async with streamed(server, f"{MONITOR}?server_id=n2.global&plain=1&log_json=1") as (reply, client):
@@ -206,7 +206,7 @@ async def test_the_log_of_another_server(server: HttpServer, agent: FakeAgent) -
     assert not agent.taps
 
 
-async def test_a_half_closed_client_gets_no_log_of_another_server(server: HttpServer, agent: FakeAgent) -> None:
+async def test_half_close_ends_remote_log_stream(server: HttpServer, agent: FakeAgent) -> None:
     """A client that half-closes has probably gone, before or after the other server was reached."""
     agent.others = [member_of("n2.global", id="a-uuid", address=ADDRESSES[1])]
     agent.others_log = {ADDRESSES[1]: []}
@@ -246,7 +246,7 @@ async def next_lines(answer: Streamed) -> list[dict[str, Any]]:
         return [json.loads(line) for line in (await anext(answer.chunks)).splitlines()]
 
 
-async def test_a_token_sees_only_variables_that_it_may_list(agent: FakeAgent) -> None:
+async def test_token_sees_only_variables_that_it_may_list(agent: FakeAgent) -> None:
     for index, key in ((2, "app/a"), (3, "secret/a"), (4, "app/b"), (4, "secret/b")):
         agent.events.changed(changed_variable(index, key))
     agent.events.changed(changed_variable(5, "app/c", namespace="other"))
@@ -269,7 +269,7 @@ async def test_hidden_changes_do_not_stop_the_stream(agent: FakeAgent) -> None:
     await answer.chunks.aclose()
 
 
-async def test_a_stream_ends_when_its_token_expires(agent: FakeAgent) -> None:
+async def test_stream_ends_when_its_token_expires(agent: FakeAgent) -> None:
     for expires_ns, seen in ((0, True), (NOW_NS + 1, True), (NOW_NS, False)):
         answer = follow_events(agent, Access(management=True, expires_ns=expires_ns))
         assert await next_lines(answer) == [{}]
@@ -284,7 +284,7 @@ async def _events(answer: Streamed) -> Any:
         return
 
 
-async def test_heartbeats_come_whatever_else_changes(agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_filtered_events_do_not_suppress_heartbeats(agent: FakeAgent, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(event_stream, "HEARTBEAT_S", 0.01)
 
     async def change_all_the_time() -> None:

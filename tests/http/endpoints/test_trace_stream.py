@@ -27,7 +27,7 @@ def commit(agent: FakeAgent, index: int) -> None:
     agent.tape.acts[COMMIT](Committed(index, "leader", 3))
 
 
-async def test_the_state_of_the_server_comes_first_then_its_events(agent: FakeAgent) -> None:
+async def test_stream_starts_with_state_and_resumes_from_last_event_id(agent: FakeAgent) -> None:
     answer = follow_trace(agent)
     assert answer.headers["Content-Type"] == "text/event-stream"
     [begin] = await events(answer)
@@ -47,14 +47,14 @@ async def test_the_state_of_the_server_comes_first_then_its_events(agent: FakeAg
     await again.chunks.aclose()
 
 
-async def test_an_unknown_last_id_gives_a_new_beginning(agent: FakeAgent) -> None:
+async def test_unknown_last_event_id_restarts_stream(agent: FakeAgent) -> None:
     for last in ("99", "x", "-1", "\u0661", "9" * 400):
         answer = follow_trace(agent, last)
         assert [event["event"] for event in await events(answer)] == ["begin"]
         await answer.chunks.aclose()
 
 
-async def test_a_sign_of_life(agent: FakeAgent, monkeypatch: Any) -> None:
+async def test_idle_stream_sends_heartbeat(agent: FakeAgent, monkeypatch: Any) -> None:
     monkeypatch.setattr(event_stream, "HEARTBEAT_S", 0.01)
     answer = follow_trace(agent)
     await events(answer)
