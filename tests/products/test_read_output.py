@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 import json
+import re
 from dataclasses import replace
 from typing import Any
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.products.merge_outputs import merge
 from raftsim.products.observed_cluster import Assumption, Observed, Unreadable
 from raftsim.products.read_output import UNKNOWN_FORMAT, decode, read_document, read_outputs
 from raftsim.scenario.language.load import parse
+from tests.hypothesis_profiles import scaled_examples
 from tests.products import samples
 from tests.products.saved import model_of, read, scenario_of, summary_of
 from tests.products.titles import CONSUL, ETCD, NOMAD, VAULT
@@ -285,10 +287,10 @@ VALUES = st.one_of(
 
 def changed(document: Any, draw: st.DrawFn) -> Any:
     """The document with another value somewhere."""
-    if isinstance(document, dict) and document and draw(st.integers(0, 9)):
+    if isinstance(document, dict) and document and draw(st.integers(0, 9)) < 9:
         key = draw(st.sampled_from(sorted(document)))
         return {**document, key: changed(document[key], draw)}
-    if isinstance(document, list) and document and draw(st.integers(0, 9)):
+    if isinstance(document, list) and document and draw(st.integers(0, 9)) < 9:
         number = draw(st.integers(0, len(document) - 1))
         return [*document[:number], changed(document[number], draw), *document[number + 1 :]]
     return draw(VALUES)
@@ -302,6 +304,7 @@ def documents(draw: st.DrawFn) -> Any:
     return document
 
 
+@settings(max_examples=scaled_examples(150))
 @given(documents())
 def test_changed_json(document: Any) -> None:
     try:
@@ -311,10 +314,24 @@ def test_changed_json(document: Any) -> None:
     parse(text, "mine.yaml")
 
 
-@given(st.text(), st.sampled_from([samples.NOMAD_TABLE, samples.VAULT_TABLE, ""]), st.integers(0, 400))
-def test_changed_text(added: str, table: str, at: int) -> None:
+@st.composite
+def edited_tables(draw: st.DrawFn) -> str:
+    """Draw a table with text inserted anywhere, or with a word added to a server's name, which usually still parses."""
+    if draw(st.booleans()):
+        table = draw(st.sampled_from([samples.NOMAD_TABLE, samples.VAULT_TABLE, ""]))
+        position, added = draw(st.integers(0, len(table))), draw(st.text())
+    else:
+        table = draw(st.sampled_from([samples.NOMAD_TABLE, samples.VAULT_TABLE]))
+        position = draw(st.sampled_from([name.end() for name in re.finditer("oslo|Safe", table)]))
+        added = draw(st.text(st.characters(exclude_categories=["C", "Z"]), min_size=1))
+    return table[:position] + added + table[position:]
+
+
+@settings(max_examples=scaled_examples(100))
+@given(edited_tables(), st.text())
+def test_changed_text(table: str, filename: str) -> None:
     try:
-        text = scenario_of(read(table[:at] + added + table[at:]), "mine", added)
+        text = scenario_of(read(table), "mine", filename)
     except Unreadable:
         return
     parse(text, "mine.yaml")

@@ -17,6 +17,8 @@ from raftsim.scenario.language.yaml_output import Step
 from tests.ops.plan.plans import model, plan
 
 PRODUCTS = ("raftsim", "nomad", "consul", "vault", "etcd")
+# Hypothesis favors the first choices, and almost any step stops a cluster of one or two voters.
+VOTER_COUNTS = st.sampled_from([5, 7, 3, 6, 4, 2, 1])
 
 
 def can_commit(voters: set[str], up: set[str]) -> bool:
@@ -62,7 +64,7 @@ class Reference:
         self.tolerances.append(brute_force_tolerance(self.voters, self.up))
 
 
-@given(st.sampled_from(PRODUCTS), st.integers(1, 7), st.data())
+@given(st.sampled_from(PRODUCTS), VOTER_COUNTS, st.data())
 def test_tolerance_matches_brute_force(product: str, size: int, data: st.DataObject) -> None:
     names = {f"n{number}" for number in range(1, size + 1)}
     reference = Reference(set(names), set(names), tolerances=[brute_force_tolerance(names, names)])
@@ -82,7 +84,7 @@ def test_tolerance_matches_brute_force(product: str, size: int, data: st.DataObj
         assert result.outcome == ("outage" if min(reference.tolerances) < 0 else "no-fault-tolerance")
 
 
-@given(st.sampled_from(PRODUCTS), st.integers(1, 7), st.integers(0, 2), st.integers(1, 4))
+@given(st.sampled_from(PRODUCTS), VOTER_COUNTS, st.integers(0, 2), st.integers(1, 4))
 def test_a_selector_is_as_bad_as_its_worst_choice(product: str, voters: int, non_voters: int, stops: int) -> None:
     roles = {f"n{voters + number + 1}": {"voter": False} for number in range(non_voters)}
     start = initial_state(plan(model(product, voters + non_voters, "", **roles), "stop n1").cluster)

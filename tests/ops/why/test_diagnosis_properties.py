@@ -5,18 +5,19 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from itertools import combinations
 
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
-from raftsim.ops.why.findings import Cause
+from raftsim.ops.why.findings import Cause, Confidence
 from raftsim.ops.why.report import diagnosis_json
 from raftsim.products.observation import Alarm, Member, Observation, Reach, Round, Survey
 from raftsim.products.survey_json import dump_survey, load_survey
+from tests.hypothesis_profiles import scaled_examples
 
 REACH = {"down": Reach.REFUSED, "paused": Reach.SILENT, "dark": Reach.UNREACHABLE}
-CONDITIONS = ("ok", "ok", "ok", "ok", "isolated", "foreign", *REACH)
-EXAMPLES = settings(max_examples=max(200, settings().max_examples))
+FAULTS = ("isolated", "foreign", *REACH)
+EXAMPLES = settings(max_examples=scaled_examples(200))
 
 
 @dataclass(frozen=True)
@@ -89,10 +90,14 @@ class Model:
 @st.composite
 def clusters(draw: st.DrawFn) -> tuple[Model, list[int], int]:
     """Draw a cluster, an order of its servers, and how many of them are queried."""
-    conditions = draw(st.lists(st.sampled_from(CONDITIONS), min_size=1, max_size=7))
-    model = Model(tuple(conditions), draw(st.integers(1, len(conditions))), draw(st.sampled_from([False] * 4 + [True])))
-    order = draw(st.permutations(range(len(conditions))))
-    return model, list(order), draw(st.integers(1, len(conditions)))
+    # Hypothesis favors first choices and small numbers, so those stand for a typical cluster with few faults.
+    size = draw(st.sampled_from([5, 3, 7, 4, 6, 2, 1]))
+    non_voters = draw(st.just(0) | st.integers(0, size - 1))
+    fault_count = draw(st.integers(0, size // 2) | st.integers(0, size))
+    faults = [draw(st.sampled_from(FAULTS)) for _ in range(fault_count)]
+    conditions = draw(st.permutations(faults + ["ok"] * (size - fault_count)))
+    model = Model(tuple(conditions), size - non_voters, has_alarm=draw(st.sampled_from([False] * 4 + [True])))
+    return model, list(draw(st.permutations(range(size)))), draw(st.integers(1, size))
 
 
 def named(diagnosis: Diagnosis, model: Model) -> set[int]:
@@ -109,10 +114,15 @@ def shows_the_cluster(model: Model, queried: list[int]) -> bool:
 
 @EXAMPLES
 @given(clusters())
+@example((Model(("ok", "isolated"), 2, has_alarm=False), [0, 1], 2))
 def test_no_claim_exceeds_the_truth(cluster: tuple[Model, list[int], int]) -> None:
     model, order, count = cluster
     diagnosis = diagnose(model.survey(order[:count]))
-    assert not named(diagnosis, model) & model.working
+    for finding in diagnosis.findings:
+        if named(replace(diagnosis, findings=(finding,)), model) & model.working:
+            # When the only two voters can't reach each other, nothing shows which end of the link is broken.
+            assert (model.voter_count, sorted(model.conditions)) == (2, ["isolated", "ok"])
+            assert (finding.cause, finding.confidence) == (Cause.NETWORK, Confidence.SYMPTOM)
     if diagnosis.health is Health.HEALTHY:
         assert [model.conditions[number] for number in order[:count]] == ["foreign"] or count == len(model.working)
     if shows_the_cluster(model, order[:count]):

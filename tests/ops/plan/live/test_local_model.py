@@ -3,18 +3,22 @@
 from __future__ import annotations
 
 import re
+from functools import cache
 
 import pytest
-from hypothesis import example, given
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from raftsim.ops.plan.live.local_model import LocalIdentity, local_names, local_plan, local_spec
 from raftsim.ops.plan.runbook import runbook_steps
 from raftsim.products.registry import PRODUCTS
+from tests.hypothesis_profiles import scaled_examples
 from tests.ops.plan.live.models import installed, model, plan_for, uuid_of
 
 REMOVAL = "stop n2; remove n2"
-FOREIGN_TEXT = st.text(st.sampled_from("ab1 '\"`$();|&<>\\\n/=-.*{}#"), min_size=1, max_size=20)
+FOREIGN_TEXT = st.text(st.sampled_from("ab1 '\"`$();|&<>\\\n/=-.*{}#"), min_size=1, max_size=20).filter(
+    lambda text: not re.fullmatch(r"\w[\w.-]*", text)
+)
 
 
 def localized(plan, product):
@@ -57,18 +61,21 @@ def test_no_command_has_an_address_from_the_model(product, protocol):
     assert "127.0.0.1:7001" in "".join(local_commands)
 
 
+@cache
+def localized_with(product, key, value):
+    """Return `localized` for a model in which n2's `key` is `value`."""
+    nodes = [{"id": f"n{number}", key: value if number == 2 else f"other{number}"} for number in range(1, 6)]
+    return localized(plan_for(model(product, 5, nodes=nodes), REMOVAL), product)
+
+
 @pytest.mark.parametrize("key", ["product_id", "product_name"])
+@settings(max_examples=scaled_examples(25))
 @given(product=st.sampled_from(sorted(PRODUCTS)), text=FOREIGN_TEXT)
 @example(product="vault", text="-address=http://real.invalid:8200")
 @example(product="vault", text="../../outside")
 @example(product="vault", text="URL")
 def test_only_plain_words_from_the_model_reach_a_command_or_a_server(key, product, text):
-    def local_version(value):
-        nodes = [{"id": f"n{number}", key: value if number == 2 else f"other{number}"} for number in range(1, 6)]
-        return localized(plan_for(model(product, 5, nodes=nodes), REMOVAL), product)
-
-    if text == "URL" or not re.fullmatch(r"\w[\w.-]*", text):
-        assert local_version(text) == local_version("$(not plain)")
+    assert localized_with(product, key, text) == localized_with(product, key, "$(not plain)")
 
 
 def test_servers_get_their_real_names_unless_those_clash():
