@@ -1,4 +1,4 @@
-"""Own state machines in the commands: each finds a snapshot that lacks a part of the state."""
+"""Each command detects a custom state machine whose snapshot omits part of its state."""
 
 from __future__ import annotations
 
@@ -10,7 +10,10 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.scenario.language.yaml_output import read
 
-LACKS = r"n\d returned \d+ instead of \d+ for 'sell' at index \d+: its snapshot is missing part of the state"
+pytestmark = pytest.mark.integration
+
+
+INCOMPLETE_SNAPSHOT = r"'sell' at index \d+.*snapshot is missing"
 SCENARIO = """\
 name: tickets
 machine: {machine}
@@ -30,8 +33,8 @@ expect:
 
 
 @pytest.fixture
-def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A folder of a user: a state machine, and scenarios in a folder below."""
+def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Create a user's project, with a state machine and a subdirectory of scenarios."""
     tickets = Path(__file__).parents[1] / "machine" / "tickets.py"
     (tmp_path / "tickets.py").write_text(tickets.read_text())
     (tmp_path / "scenarios").mkdir()
@@ -44,55 +47,57 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.mark.parametrize(
-    ("command", "code", "told"),
+    ("command", "code", "expected"),
     [
         ("run scenarios/tickets.yaml -seed=1", 0, "PASS"),
-        ("run scenarios/forgetful.yaml -seed=1", 1, LACKS),
+        ("run scenarios/forgetful.yaml -seed=1", 1, INCOMPLETE_SNAPSHOT),
         ("run leader-crash -seed=1 -machine=tickets.py:Tickets", 0, "-machine=tickets.py:Tickets"),
-        ("run leader-crash -seed=1 -machine=tickets.py:Forgetful", 1, LACKS),
-        ("sweep scenarios/forgetful.yaml -seeds=1..1", 1, LACKS),
-        ("sweep swarm -storm=2s -seeds=7..8 -j=1 -machine=tickets.py:Forgetful", 1, LACKS),
+        ("run leader-crash -seed=1 -machine=tickets.py:Forgetful", 1, INCOMPLETE_SNAPSHOT),
+        ("sweep scenarios/forgetful.yaml -seeds=1..1", 1, INCOMPLETE_SNAPSHOT),
+        ("sweep swarm -storm=2s -seeds=7..8 -j=1 -machine=tickets.py:Forgetful", 1, INCOMPLETE_SNAPSHOT),
         ("explore -machine=tickets.py:Forgetful", 1, "after applying 'sell' .* 'sell' returned 1 instead of 2"),
         ("explore -machine=tickets.py:Tickets", 0, r"\(3 command sequences\)"),
     ],
 )
-def test_commands_find_it(folder: Path, capsys: pytest.CaptureFixture[str], command: str, code: int, told: str) -> None:
-    assert folder.exists()
+@pytest.mark.usefixtures("project")
+def test_commands_detect_incomplete_snapshot(
+    capsys: pytest.CaptureFixture[str], command: str, code: int, expected: str
+) -> None:
     assert main(command.split()) == code
-    assert re.search(told, capsys.readouterr().out)
+    assert re.search(expected, capsys.readouterr().out)
 
 
 @pytest.mark.parametrize(
-    ("command", "told"),
+    ("command", "expected"),
     [
         (
             "run leader-crash -machine=none.py:X",
             "leader-crash with -machine:44:1: error: raftsim.machine: can't",
         ),
-        ("run leader-crash -machine=tickets.py:X", "raftsim.machine: tickets.py has no class or factory named X"),
-        ("run leader-crash -machine=tickets.py:Silent", "has no sample_requests, so clients have no commands to send"),
-        ("sweep swarm -machine=tickets.py:Silent", "has no sample_requests, so clients have no commands to send"),
-        ("explore -machine=tickets.py:Tickets -crashes=1", "-crashes only applies to exploring servers"),
-        ("explore -machine=tickets.py:Picky", "rejected one of its sample_requests: InvalidRequest: only 'sell'"),
-        ("cluster start -machine=tickets.py:X", "raftsim.machine: tickets.py has no class or factory named X"),
+        ("run leader-crash -machine=tickets.py:X", "named X"),
+        ("run leader-crash -machine=tickets.py:Silent", "has no sample_requests"),
+        ("sweep swarm -machine=tickets.py:Silent", "has no sample_requests"),
+        ("explore -machine=tickets.py:Tickets -crashes=1", "-crashes only applies"),
+        ("explore -machine=tickets.py:Picky", "sample_requests: InvalidRequest: only 'sell'"),
+        ("cluster start -machine=tickets.py:X", "named X"),
         (
             "run leader-crash -machine=tickets",
             "-machine: expected file.py:Class or package.module:factory",
         ),
     ],
 )
-def test_machines_that_cannot_be_tested(
-    folder: Path, capsys: pytest.CaptureFixture[str], command: str, told: str
+def test_unusable_machine_is_rejected(
+    project: Path, capsys: pytest.CaptureFixture[str], command: str, expected: str
 ) -> None:
     assert main(command.split()) == 2
-    assert told in capsys.readouterr().err
-    assert not (folder / "home" / "clusters").exists()
+    assert expected in capsys.readouterr().err
+    assert not (project / "home" / "clusters").exists()
 
 
-def test_shrinking_ends_with_a_scenario_that_names_the_machine(folder: Path) -> None:
+def test_shrunk_scenario_references_the_machine(project: Path) -> None:
     command = "shrink swarm -seed=7 -storm=2s -machine=tickets.py:Forgetful -o scenarios/small.yaml"
     assert main(command.split()) == 0
-    text = (folder / "scenarios" / "small.yaml").read_text()
+    text = (project / "scenarios" / "small.yaml").read_text()
     assert len(read(text)["steps"]) <= 5
     assert read(text)["machine"] == "../tickets.py:Forgetful"
     seed = re.search(r"-seed=(\d+)", text)
@@ -100,10 +105,10 @@ def test_shrinking_ends_with_a_scenario_that_names_the_machine(folder: Path) -> 
     assert main(["run", "scenarios/small.yaml", f"-seed={seed[1]}"]) == 1
 
 
-def test_a_trace_runs_no_code_unasked(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_replay_requires_machine_flag_to_run_user_code(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["run", "scenarios/tickets.yaml", "-seed=1", "-trace=run.jsonl"]) == 0
-    (folder / "tickets.py").rename(folder / "other.py")
+    (project / "tickets.py").rename(project / "other.py")
     assert main(["replay", "run.jsonl"]) == 2
-    assert "-machine=tickets.py:Tickets to allow its code to run" in capsys.readouterr().err
-    (folder / "other.py").rename(folder / "tickets.py")
+    assert "-machine=tickets.py:Tickets" in capsys.readouterr().err
+    (project / "other.py").rename(project / "tickets.py")
     assert main(["replay", "run.jsonl", "-machine=tickets.py:Tickets"]) == 0

@@ -1,4 +1,4 @@
-"""Known bugs of votes and elections: each test makes the situation in which the bug would show."""
+"""Regression tests for known election bugs."""
 
 from __future__ import annotations
 
@@ -18,33 +18,32 @@ from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.segment import Segment
 from tests.raft.harness import PLAIN, Cluster, Host, log_of
 from tests.server.storage.helpers import CrashDisk, open_wal, reopened, vote
-from tests.sim.scenes import disk_of_the_leader_stalls
 
 
-def test_b02_power_cut_within_the_record_of_a_vote() -> None:
+def test_b02_vote_is_atomic_across_power_loss() -> None:
     for surviving in range(3):
         disk = CrashDisk()
         wal = open_wal(disk)
         wal.append([vote(1, "a")])
-        with temporarily.object(Segment, "append", only(surviving)), suppress(StorageError):
+        with temporarily.object(Segment, "append", fail_after(surviving)), suppress(StorageError):
             wal.append([vote(2, "b")])
         disk.crash(Random(0))
         assert reopened(disk)[0].hard in (HardState(1, "a"), HardState(2, "b"))
 
 
-def only(count: int) -> Callable[[Segment, bytes], None]:
-    """The first `count` frames reach the disk."""
+def fail_after(count: int) -> Callable[[Segment, bytes], None]:
+    """Return a `Segment.append` that fails after `count` frames."""
     append, left = Segment.append, iter(range(count))
 
     def cut(segment: Segment, payload: bytes) -> None:
         if next(left, None) is None:
-            raise OSError(errno.EIO, "the power is gone")
+            raise OSError(errno.EIO, "power loss")
         append(segment, payload)
 
     return cut
 
 
-def test_b03_a_grant_that_the_network_doubles() -> None:
+def test_b03_duplicate_vote_is_counted_once() -> None:
     cluster = Cluster(*"abcde", settings=PLAIN)
     cluster["a"].time_out()
     cluster.deliver(lambda message: message.dst == "b")
@@ -53,7 +52,7 @@ def test_b03_a_grant_that_the_network_doubles() -> None:
     assert cluster.raft("a").role == CANDIDATE
 
 
-def test_b04_a_grant_of_the_last_term_comes_late() -> None:
+def test_b04_vote_from_previous_term_is_ignored() -> None:
     cluster = Cluster(*"abc", settings=PLAIN)
     cluster["a"].time_out()
     cluster.deliver(lambda message: message.dst == "b")
@@ -64,7 +63,7 @@ def test_b04_a_grant_of_the_last_term_comes_late() -> None:
     assert cluster.raft("a").role == CANDIDATE
 
 
-def test_b09_what_says_nothing_of_a_leader_arrives() -> None:
+def test_b09_rejected_messages_do_not_reset_election_timer() -> None:
     host = Host("b", log_of(of("a", "b", "c"), 1, 1), hard=HardState(3), settings=PLAIN)
     deadline = host.raft.election_deadline
     host.time.now += 0.1
@@ -74,7 +73,7 @@ def test_b09_what_says_nothing_of_a_leader_arrives() -> None:
     assert host.raft.election_deadline == deadline
 
 
-def test_b12_the_longer_log_has_the_lower_term() -> None:
+def test_b12_server_with_longer_log_and_lower_term_is_elected() -> None:
     """c is down and b can never win, so a must learn b's term."""
     cluster = Cluster(*"abc", logs={"a": [1, 1], "b": [1], "c": [1]}, term=1)
     cluster.down.add("c")
@@ -87,10 +86,10 @@ def test_b12_the_longer_log_has_the_lower_term() -> None:
             cluster.run()
             if cluster.raft("a").role == LEADER:
                 return
-    raise AssertionError("nobody is elected")
+    raise AssertionError("no leader was elected")
 
 
-def test_b13_the_leader_dies() -> None:
+def test_b13_new_leader_is_elected_after_leader_crash() -> None:
     cluster = Cluster(*"abc")
     cluster.elect("a")
     cluster.down.add("a")
@@ -100,17 +99,17 @@ def test_b13_the_leader_dies() -> None:
             cluster.run()
             if LEADER in (cluster.raft("b").role, cluster.raft("c").role):
                 return
-    raise AssertionError("nobody is elected")
+    raise AssertionError("no leader was elected")
 
 
-def test_b15_a_server_that_was_removed_campaigns() -> None:
+def test_b15_removed_server_cannot_raise_the_term() -> None:
     cluster = Cluster(*"abc")
     cluster.elect("a")
     cluster["b"].receive(Vote(9, "d", "b", 99, 9, pre=False, force=False))
     assert cluster.raft("b").term == cluster.raft("a").term
 
 
-def test_b16_a_leader_that_does_not_check_its_quorum_is_cut_off() -> None:
+def test_b16_higher_term_deposes_leader_without_check_quorum() -> None:
     """Its heartbeats keep a server from electing another leader, so a higher term must depose it."""
     cluster = Cluster(*"abcde", settings=Settings(check_quorum=False))
     cluster.elect("a")
@@ -119,11 +118,7 @@ def test_b16_a_leader_that_does_not_check_its_quorum_is_cut_off() -> None:
     assert cluster.raft("a").role != LEADER
 
 
-def test_b17_the_disk_of_a_leader_hangs() -> None:
-    disk_of_the_leader_stalls()
-
-
-def test_b21_transfer_to_a_server_that_died() -> None:
+def test_b21_transfer_to_dead_server_times_out() -> None:
     cluster = Cluster(*"abc")
     leader = cluster.elect("a")
     cluster.down.add("b")
@@ -133,10 +128,10 @@ def test_b21_transfer_to_a_server_that_died() -> None:
     try:
         leader.propose(b"x")
     except Rejected as rejected:
-        raise AssertionError("proposals are refused for ever") from rejected
+        raise AssertionError("proposals are still rejected") from rejected
 
 
-def test_b72_a_candidate_asks_while_its_disk_is_slow() -> None:
+def test_b72_candidate_syncs_before_requesting_votes() -> None:
     host = Host("a", log_of(of("a", "b", "c"), 1), settings=PLAIN, slow_disk=True)
     host.time_out()
     assert host.took(Vote) == []

@@ -1,9 +1,9 @@
-"""The table of the judges. For each command that judges and each of its rules, a broken run fails, and a right run
-passes in which the rule had something to check. The rows follow from the lists of rules: a new rule fails here until it
-has a broken and a right run.
+"""Every command that checks a run detects each violation, and exercises each invariant in a correct run.
 
-A broken run is an ordinary one with a planted part: its first events are a trace of tests/check, or its clients have a
-wrong history. `raftsim explore` has rules of its own, for states: there a broken state is the first one that is judged.
+The rows are generated from the lists of invariants, so a new invariant fails here until it has both kinds of run.
+
+A broken run is an ordinary run with an injected violation. Either it starts with a trace from tests/check, or its
+clients have an invalid history. `raftsim explore` checks states instead of events, so it gets an invalid state.
 """
 
 from __future__ import annotations
@@ -46,8 +46,11 @@ from tests.check.test_logs import commit_index_falls, term_falls
 from tests.check.test_queues import leader_takes_more_when_some_is_committed
 from tests.grader.planted_bugs import MY_RAFT
 
-ROOM, REQUESTS = 10, 2  # the limits in the traces of tests/check
-USER_RAFT = str(MY_RAFT)  # shows all that a rule may need
+pytestmark = pytest.mark.integration
+
+
+UNCOMMITTED_BYTES, REQUESTS = 10, 2  # the limits in the traces of tests/check
+USER_RAFT = str(MY_RAFT)  # exposes all the state that the checkers need
 QUIET = "name: quiet\nsteps:\n  - until: {leader: one}\n    within: 5s\n  - put: 1\n"
 CLIENTS = QUIET + "  - run: 200ms\nclients: [{name: app, count: 1}]\nexpect: [{exactly_once: true}, {acked: present}]\n"
 READS = QUIET + "  - put: x=old\n  - get: x=old\n  - put: x=new\n  - get: x=new\n"
@@ -75,11 +78,11 @@ def applies_2_first(story: Story) -> None:
 
 assert MODULES  # their import registers the traces
 TRACES = {"apply order": applies_2_first, "terms rise": term_falls}
-TRACES |= {invariant: tale for tale, invariant in reversed(BREAKING.items())}
-TRACES["ordering"] = commit_index_falls  # the first one breaks "terms rise", too
-OF_SERVERS = [rule.name for rule in INVARIANTS]
-OF_USERS = [rule.invariant.name for rule in RULES]
-# For each rule of `explore`: the history, the logs of two servers, the commit index of the first, and its step.
+TRACES |= {invariant: build_trace for build_trace, invariant in reversed(BREAKING.items())}
+TRACES["ordering"] = commit_index_falls  # the first one also violates "terms rise"
+SERVER_INVARIANTS = [rule.name for rule in INVARIANTS]
+GRADER_INVARIANTS = [rule.invariant.name for rule in RULES]
+# For each `explore` invariant: the history, the logs of two servers, the commit index of the first, and its step.
 STATES = {
     "no exception": (History(), (1,), (1,), 1, {"error": "KeyError"}),
     "ordering": (History(), (1,), (1,), 0, {}),
@@ -91,7 +94,7 @@ STATES = {
     "log matching": (History(), (1, 2), (2, 2), 1, {}),
 }
 # Whether a step could have broken the rule: by the history before it, the new states, the step, and the old state.
-AT_STAKE = {
+COULD_VIOLATE = {
     "no exception": lambda *_: True,
     "ordering": lambda _, __, ___, old: old.commit > 1,
     "election safety": lambda history, _, step, __: step.became_leader and history.leaders,
@@ -104,7 +107,7 @@ AT_STAKE = {
 
 
 def history(*operations):
-    """Operations on one key, each (client, function, value, index), one after the other unless it has its times."""
+    """Build operations on one key from (client, function, value, index). They're sequential unless times follow."""
     return [
         Operation(client, function, "planted", *((None, value) if function == "get" else (value, None)), *times, index)
         for place, (client, function, value, index, *given) in enumerate(operations)
@@ -114,7 +117,7 @@ def history(*operations):
 
 OLD, NEW, GONE = ("a", "put", "old", 901), ("a", "put", "new", 902), ("a", "delete", None, 909, 98, 99)
 SLOW_NEW = (*NEW, 2, 90)  # lasts as long as all reads
-# For each rule of histories: a history that breaks it, and the same with right answers.
+# For each client guarantee: a history that breaks it, and the same with correct responses.
 HISTORIES = {
     "linearizability": [  # the other rules know only values that are written once
         history(*[(*put[:3], 0) for put in (OLD, OLD, NEW)], ("b", "get", value, 0), GONE) for value in ("old", "new")
@@ -135,44 +138,41 @@ ANSWERS["durability"] = lambda *_: None
 ANSWERS["exactly once"] = lambda old, new: new | {"Items": old["Items"]}
 IN_SCENARIOS = {"durability": "acknowledged", "exactly once": "exactly once"}  # the others break "linearizability"
 
-# For each command: its rules of servers, its arguments, and its exit codes for a broken and a right run. `shrink`
+# For each command: its server invariants, its arguments, and its exit codes for a broken and a correct run. `shrink`
 # succeeds if it has a failure to shrink.
 COMMANDS = {
-    "run": (OF_SERVERS, ["run", "run.yaml", "-seed=1", "-json"], 1, 0),
-    "sweep": (OF_SERVERS, ["sweep", "run.yaml", "-seeds=1..1", "-j=1"], 1, 0),
+    "run": (SERVER_INVARIANTS, ["run", "run.yaml", "-seed=1", "-json"], 1, 0),
+    "sweep": (SERVER_INVARIANTS, ["sweep", "run.yaml", "-seeds=1..1", "-j=1"], 1, 0),
     "swarm": ([], ["sweep", "swarm", "-seeds=1..1", "-storm=1s", "-j=1"], 1, 0),  # has its own check of histories
-    "judge": (OF_SERVERS, ["judge", "trace.jsonl"], 1, 0),
-    "judge-test": (OF_USERS, ["judge", "trace.jsonl"], 1, 0),  # a trace of `raftsim test`
-    "shrink": (OF_SERVERS, ["shrink", "run.yaml", "-seed=1"], 0, 3),
-    "test": (OF_USERS, ["test", USER_RAFT, "-seeds=1", "-only=snapshots", "-servers=5", "-j=1"], 1, 0),
+    "judge": (SERVER_INVARIANTS, ["judge", "trace.jsonl"], 1, 0),
+    "judge-test": (GRADER_INVARIANTS, ["judge", "trace.jsonl"], 1, 0),  # a trace of `raftsim test`
+    "shrink": (SERVER_INVARIANTS, ["shrink", "run.yaml", "-seed=1"], 0, 3),
+    "test": (GRADER_INVARIANTS, ["test", USER_RAFT, "-seeds=1", "-only=snapshots", "-servers=5", "-j=1"], 1, 0),
     "explore": (STATES, ["explore", "-nodes=2", "-terms=2"], 1, 0),
 }
-SLOW = {"shrink", "swarm", "test"}  # half a second each
 
 
 def rows(pairs):
-    return [
-        pytest.param(*pair, id="-".join(pair), marks=[pytest.mark.integration] * (pair[0] in SLOW)) for pair in pairs
-    ]
+    return [pytest.param(*pair, id="-".join(pair)) for pair in pairs]
 
 
-TABLE = rows((name, rule) for name, (rules, *_) in COMMANDS.items() for rule in rules)
-OF_CLIENTS = rows(
+INVARIANT_ROWS = rows((name, rule) for name, (rules, *_) in COMMANDS.items() for rule in rules)
+HISTORY_ROWS = rows(
     (name, rule) for name in COMMANDS for rule in HISTORY_RULES if name not in ("explore", "judge", "judge-test")
 )
 
 
 @pytest.fixture(autouse=True)
-def _folder(tmp_path, monkeypatch):
+def _working_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     (tmp_path / "quiet.yaml").write_text(QUIET)
     (tmp_path / "run.yaml").write_text(QUIET)
-    UserRaft(USER_RAFT, Options()).load()  # by runs that are not judged
+    UserRaft(USER_RAFT, Options()).load()  # run the trial simulations before any violation is injected
 
 
-def begin_with(events, patch):
-    """Let every simulation begin with these events."""
+def inject_events(events, patch):
+    """Make every simulation start with these events."""
     start, begun = Simulation.start, WeakSet()
 
     def begin(simulation, name):
@@ -184,11 +184,11 @@ def begin_with(events, patch):
         start(simulation, name)
 
     patch.setattr(Simulation, "start", begin)
-    patch.setattr("raftsim.sim.world.Limits", lambda *_: Limits(ROOM, pending_requests=REQUESTS))
+    patch.setattr("raftsim.sim.world.Limits", lambda *_: Limits(UNCOMMITTED_BYTES, pending_requests=REQUESTS))
 
 
-def judge_first(state, patch):
-    """Let every exploration judge this state."""
+def inject_state(state, patch):
+    """Make every exploration check this state."""
     history, log, other, commit, step = state
     views = [ServerSummary(2, "leader", log, commit), ServerSummary(2, "follower", other, 0)]
     verdict = invariants.check_invariants(history, views, 0, Step(0, (), **step), ServerSummary(2, "leader", log, 1))
@@ -197,82 +197,82 @@ def judge_first(state, patch):
 
 def write_trace(events, *, of_user):
     ids = {name: name for name in ("n1", "n2", "n3")}
-    kind = {"rules": OF_USERS} if of_user else {"uncommitted_bytes": ROOM}
+    kind = {"rules": GRADER_INVARIANTS} if of_user else {"uncommitted_bytes": UNCOMMITTED_BYTES}
     with TraceWriter("trace.jsonl", Header("quiet.yaml", "", 1, ids, __version__, **kind)) as trace:
         for event in events:
             trace(event)
         trace.end("pass", "")
 
 
-def judges(name, capsys, options="", *, broken, rule=""):
-    """Run the command, which must give its verdict, and name the rule."""
+def assert_verdict(name, capsys, options="", *, broken, rule=""):
+    """Run the command, and check its exit code and the invariant that it reports."""
     _, arguments, *codes = COMMANDS[name]
     code = main([*arguments, *options.split()])
-    told = "".join(capsys.readouterr())
-    assert (code, rule in told) == (codes[not broken], True), told
+    output = "".join(capsys.readouterr())
+    assert (code, rule in output) == (codes[not broken], True), output
 
 
-@pytest.mark.parametrize(("name", "rule"), TABLE)
-def test_a_broken_run_fails(name, rule, monkeypatch, capsys):
+@pytest.mark.parametrize(("name", "rule"), INVARIANT_ROWS)
+def test_invariant_violation_is_detected(name, rule, monkeypatch, capsys):
     if name == "explore":
-        judge_first(STATES[rule], monkeypatch)
+        inject_state(STATES[rule], monkeypatch)
     else:
         story = Story()
         TRACES[rule](story)
         events = [replace(event, time=0.0) for event in story.events]
         write_trace(events, of_user=name == "judge-test")
-        begin_with(events, monkeypatch)
-    judges(name, capsys, broken=True, rule=rule)
+        inject_events(events, monkeypatch)
+    assert_verdict(name, capsys, broken=True, rule=rule)
 
 
-def test_a_command_in_a_trace_counts_with_its_bytes_and_not_its_digits(capsys):
+def test_command_size_is_measured_in_bytes_not_hex_digits(capsys):
     story = Story()
     leader_takes_more_when_some_is_committed(story)
     write_trace(story.events, of_user=False)
-    judges("judge", capsys, broken=False)
+    assert_verdict("judge", capsys, broken=False)
 
 
 @pytest.mark.parametrize("name", [name for name, (rules, *_) in COMMANDS.items() if rules])
-def test_a_right_run_passes_and_each_rule_had_something_to_check(name, monkeypatch, capsys):
+def test_correct_run_passes_and_exercises_every_invariant(name, monkeypatch, capsys):
     Path("run.yaml").write_text(BUSY)
     if name.startswith("judge"):
         writer = ["run", "run.yaml"] if name == "judge" else ["test", USER_RAFT, "-only=snapshots"]
         assert main([*writer, "-seed=1", "-trace=trace.jsonl"]) == 0
-    checked, observe, judge = set(), Checkers.observe, invariants.check_invariants
+    checked, observe, check = set(), Checkers.observe, invariants.check_invariants
 
     def observe_and_note(self, event):
         observe(self, event)
         checked.update(self.first_checked)
 
-    def judge_and_note(history, views, place, step, old):
-        checked.update(rule for rule in STATES if AT_STAKE[rule](history, views, step, old))
-        return judge(history, views, place, step, old)
+    def check_and_note(history, views, place, step, old):
+        checked.update(rule for rule in STATES if COULD_VIOLATE[rule](history, views, step, old))
+        return check(history, views, place, step, old)
 
     monkeypatch.setattr(Checkers, "observe", observe_and_note)
-    monkeypatch.setattr(cluster_states, "check_invariants", judge_and_note)
-    judges(name, capsys, broken=False)
+    monkeypatch.setattr(cluster_states, "check_invariants", check_and_note)
+    assert_verdict(name, capsys, broken=False)
     assert {*COMMANDS[name][0]} - checked == set()
 
 
-@pytest.mark.parametrize("broken", [True, False], ids=["broken", "right"])
-@pytest.mark.parametrize(("name", "rule"), OF_CLIENTS)
-def test_a_history_is_judged(name, rule, broken, monkeypatch, capsys):
+@pytest.mark.parametrize("broken", [True, False], ids=["broken", "correct"])
+@pytest.mark.parametrize(("name", "rule"), HISTORY_ROWS)
+def test_client_history_is_checked(name, rule, broken, monkeypatch, capsys):
     Path("run.yaml").write_text(CLIENTS)
     real = Clients.history
-    planted = HISTORIES[rule][not broken]
-    monkeypatch.setattr(Clients, "history", lambda clients: planted * is_first(clients) + real(clients))
+    injected = HISTORIES[rule][not broken]
+    monkeypatch.setattr(Clients, "history", lambda clients: injected * is_first(clients) + real(clients))
     named = rule if name in ("swarm", "test") else IN_SCENARIOS.get(rule, "linearizability")
-    judges(name, capsys, broken=broken, rule=named * broken)
+    assert_verdict(name, capsys, broken=broken, rule=named * broken)
 
 
 def is_first(clients):
-    """Whether these clients began the run. A scenario starts others after a check that stops them."""
+    """Return whether these clients started the run. A scenario starts others after a check that stops them."""
     return vars(clients.world).setdefault("first_clients", clients) is clients
 
 
-@pytest.mark.parametrize("broken", [True, False], ids=["broken", "right"])
+@pytest.mark.parametrize("broken", [True, False], ids=["broken", "correct"])
 @pytest.mark.parametrize("rule", HISTORY_RULES)
-def test_the_history_in_a_trace_is_judged(rule, broken, capsys):
+def test_history_in_trace_is_checked(rule, broken, capsys):
     Path("run.yaml").write_text(READS)
     assert main(["run", "run.yaml", "-seed=1", "-trace=trace.jsonl"]) == 0
     lines = [json.loads(line) for line in Path("trace.jsonl").read_text().splitlines()]
@@ -282,17 +282,17 @@ def test_the_history_in_a_trace_is_judged(rule, broken, capsys):
     if broken:
         new["variable"] = ANSWERS[rule](old["variable"], new["variable"])
     Path("trace.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
-    judges("judge", capsys, broken=broken, rule="Not linearizable" if broken else "Linearizable")
+    assert_verdict("judge", capsys, broken=broken, rule="Not linearizable" if broken else "Linearizable")
 
 
-def test_the_history_in_a_trace_of_a_users_raft_is_judged(capsys):
-    of_a_user()
-    judges("judge-test", capsys, broken=False, rule="Linearizable")
+def test_history_in_grader_trace_is_checked(capsys):
+    record_grader_run()
+    assert_verdict("judge-test", capsys, broken=False, rule="Linearizable")
     text = Path("trace.jsonl").read_text()
     Path("trace.jsonl").write_text(
         re.sub(r'"ModifyIndex":\d+,"Items":\{"value":"', r'"ModifyIndex":99,"Items":{"value":"no', text)
     )
-    judges("judge-test", capsys, broken=True, rule="Not linearizable")
+    assert_verdict("judge-test", capsys, broken=True, rule="Not linearizable")
 
 
 @pytest.mark.parametrize(
@@ -305,8 +305,8 @@ def test_the_history_in_a_trace_of_a_users_raft_is_judged(capsys):
         ("test", "grader.run"),
     ],
 )
-def test_an_undecided_history_is_not_called_linearizable(name, module, monkeypatch, capsys):
-    """`test` writes each value once, so its check needs no search that could give up. It only counts the rule."""
+def test_undecided_history_is_not_reported_as_linearizable(name, module, monkeypatch, capsys):
+    """`test` writes each value once, so its check never has to give up. It only omits the invariant from its list."""
     Path("run.yaml").write_text(CLIENTS)
     assert name != "judge" or main(["run", "run.yaml", "-seed=1", "-trace=trace.jsonl"]) == 0
     monkeypatch.setattr(f"raftsim.{module}.linearizable", lambda history, _: Judgement(UNKNOWN, len(history)))
@@ -317,19 +317,19 @@ def test_an_undecided_history_is_not_called_linearizable(name, module, monkeypat
         assert code == 3
 
 
-@pytest.mark.parametrize("broken", [True, False], ids=["broken", "right"])
+@pytest.mark.parametrize("broken", [True, False], ids=["broken", "correct"])
 @pytest.mark.parametrize("name", ["run", "sweep", "shrink"])
-def test_a_scenario_fails_if_its_wait_runs_out(name, broken, monkeypatch, capsys):
+def test_scenario_fails_when_wait_times_out(name, broken, monkeypatch, capsys):
     """Liveness. In the broken run the servers get no messages, although no step has cut a link."""
     if broken:
         monkeypatch.setattr("raftsim.sim.network.Network.send", lambda *_: None)
-    judges(name, capsys, broken=broken, rule="leader" * broken)
+    assert_verdict(name, capsys, broken=broken, rule="leader" * broken)
 
 
-@pytest.mark.parametrize("broken", [True, False], ids=["broken", "right"])
+@pytest.mark.parametrize("broken", [True, False], ids=["broken", "correct"])
 @pytest.mark.parametrize("goal", GOALS, ids=lambda goal: goal.name)
-def test_a_dead_end_fails(goal, broken, monkeypatch, capsys):
-    """In the broken run no state reaches the goal. The right one asks for it in states that have not reached it."""
+def test_dead_end_fails(goal, broken, monkeypatch, capsys):
+    """In the broken run no state reaches the goal. The correct run also visits states that haven't reached it."""
     answers = set()
 
     def holds(views):
@@ -338,11 +338,13 @@ def test_a_dead_end_fails(goal, broken, monkeypatch, capsys):
 
     goals = [replace(one, holds=holds) if one is goal else one for one in GOALS]
     monkeypatch.setattr("raftsim.bughunt.explore.dead_ends.GOALS", goals)
-    judges("explore", capsys, "-terms=1 -entries=0 -reachable", broken=broken, rule=GOAL_LABELS[goal.name] * broken)
+    assert_verdict(
+        "explore", capsys, "-terms=1 -entries=0 -reachable", broken=broken, rule=GOAL_LABELS[goal.name] * broken
+    )
     assert answers == {True, False}
 
 
-def test_a_raft_that_takes_no_request_gives_no_service(capsys):
+def test_rejecting_every_request_violates_service(capsys):
     Path("idle.py").write_text(f"{MY_RAFT.read_text()}\n\nRaft.request = lambda *_: False\n")
     assert main(["test", "idle.py", "-seeds=1"]) == 1
     assert f"({SERVICE})" in capsys.readouterr().out
@@ -355,8 +357,8 @@ def crash_all(world, *_):
         world.crash(name)
 
 
-# For each rule of the swarm's end: a function that it calls, and a replacement that breaks the rule.
-ENDS = {
+# For each of the swarm's final checks: a function that it calls, and a replacement that makes it fail.
+FINAL_CHECKS = {
     "convergence": ("raftsim.bughunt.swarm.final_repair.clear_faults", crash_all),
     "service": ("raftsim.sim.world.World.ask", lambda *_: Outcome(REFUSED)),
     "durability": ("raftsim.check.commitment.Durability.lost", lambda *_: [b"a write"]),
@@ -364,33 +366,33 @@ ENDS = {
 
 
 @pytest.mark.parametrize("rule", re.findall(r'^\w+: Final = "(.+)"', getsource(final_repair), re.MULTILINE))
-def test_a_swarm_that_does_not_recover_fails(rule, monkeypatch, capsys):
-    """Every right run of the swarm has this end."""
-    monkeypatch.setattr(*ENDS[rule])
-    judges("swarm", capsys, broken=True, rule=rule)
+def test_swarm_that_does_not_recover_fails(rule, monkeypatch, capsys):
+    """Every swarm run ends with these checks."""
+    monkeypatch.setattr(*FINAL_CHECKS[rule])
+    assert_verdict("swarm", capsys, broken=True, rule=rule)
 
 
-def test_every_rule_of_clients_is_listed():
+def test_every_client_guarantee_is_listed():
     names = re.findall(r'^\w+: Final = "(.+)"', getsource(client_guarantees), re.MULTILINE)
     assert {*names} == HISTORY_RULES.keys()
     optional = {"configuration safety", CHANGES_COMPLETE, TRANSFERS_COMPLETE}  # tests/grader/test_features.py has these
     optional |= {"applied configuration safety"}  # tests/grader/test_applied_membership.py
     optional |= {"commit index rises", "match index rises"}  # tests/grader/test_monotonic_indexes.py
-    assert SAYS.keys() == {*OF_USERS, *HISTORY_RULES, SERVICE, CATCH_UP, LAB_CHECKS, *optional}
+    assert SAYS.keys() == {*GRADER_INVARIANTS, *HISTORY_RULES, SERVICE, CATCH_UP, LAB_CHECKS, *optional}
 
 
-def test_every_rule_of_explore_has_a_row():
+def test_every_explore_invariant_has_a_row():
     assert {*re.findall(r'Violation\(\s*"(.+?)"', getsource(invariants))} == STATES.keys()
 
 
-# Traces of every kind are judged to their end.
+# Traces of every kind are checked to the end.
 
 
-def of_a_recovery():
+def record_recovery():
     main(["run", "outage-recovery", "-seed=1", "-trace=trace.jsonl"])
 
 
-def of_a_program():
+def record_program():
     async def restarts_the_leader(cluster):
         killed = cluster.kill("leader")
         await cluster.wait_for_leader(other_than=killed)
@@ -400,16 +402,16 @@ def of_a_program():
     simulate(restarts_the_leader, seed=1, trace="trace.jsonl")
 
 
-def of_the_swarm():
+def record_swarm():
     play_traced(1, 2.0, "trace.jsonl")
 
 
-def of_a_user():
+def record_grader_run():
     main(["test", USER_RAFT, "-seed=1", "-trace=trace.jsonl"])
 
 
-@pytest.mark.parametrize("write", [of_a_recovery, of_a_program, of_the_swarm, of_a_user])
-def test_a_trace_is_judged_to_its_end(write, tmp_path, capsys):
+@pytest.mark.parametrize("write", [record_recovery, record_program, record_swarm, record_grader_run])
+def test_trace_is_checked_to_the_end(write, tmp_path, capsys):
     write()
     trace = tmp_path / "trace.jsonl"
     *lines, ending = trace.read_text().splitlines()
@@ -417,7 +419,7 @@ def test_a_trace_is_judged_to_its_end(write, tmp_path, capsys):
     main(["judge", "trace.jsonl", "-json"])
     rules = json.loads(capsys.readouterr().out)["rules"]
     assert (rules["broken"], rules["unchecked"]) == (None, "")
-    judged = json.loads(ending)["judged"].keys() & {*OF_SERVERS}
+    judged = json.loads(ending)["judged"].keys() & {*SERVER_INVARIANTS}
     assert judged <= {*rules["held"]}
     last = json.loads(lines[-1])
     for name in ("n1", "n2"):
@@ -430,20 +432,20 @@ def test_a_trace_is_judged_to_its_end(write, tmp_path, capsys):
 
 
 @pytest.mark.parametrize("hidden", ["self.log", "commitIndex", "self.role", "currentTerm"])
-def test_the_rules_that_a_raft_shows_no_facts_for_are_not_checked(hidden, tmp_path, capsys):
+def test_invariants_on_hidden_state_are_unchecked(hidden, tmp_path, capsys):
     (tmp_path / "shy.py").write_text(MY_RAFT.read_text().replace(hidden, f"{hidden}_unknown"))
     assert main(["test", "shy.py", "-seed=1", "-trace=trace.jsonl"]) == 0
     assert "not checked" in capsys.readouterr().out.lower()
     assert main(["judge", "trace.jsonl"]) == 3
-    told = capsys.readouterr().out
-    names = told.splitlines()[-1]
+    output = capsys.readouterr().out
+    names = output.splitlines()[-1]
     assert ("log matching" in names, "state machine safety" in names) == (True, False)
     remove_from_header("rules")
-    assert (main(["judge", "trace.jsonl"]), capsys.readouterr().out) == (3, told)
+    assert (main(["judge", "trace.jsonl"]), capsys.readouterr().out) == (3, output)
 
 
 def remove_from_header(key):
-    """Make the trace one of an earlier release."""
+    """Make the trace look like an earlier release's."""
     first, rest = Path("trace.jsonl").read_text().split("\n", 1)
     header = json.loads(first)
     del header[key]
@@ -451,9 +453,10 @@ def remove_from_header(key):
 
 
 @pytest.mark.parametrize(
-    ("write", "key", "unchecked"), [(of_a_user, "rules", []), (of_the_swarm, "uncommitted_bytes", ["bounded queues"])]
+    ("write", "key", "unchecked"),
+    [(record_grader_run, "rules", []), (record_swarm, "uncommitted_bytes", ["bounded queues"])],
 )
-def test_an_older_trace_is_judged_as_far_as_it_has_the_facts(write, key, unchecked, capsys):
+def test_older_trace_is_checked_where_possible(write, key, unchecked, capsys):
     write()
     remove_from_header(key)
     capsys.readouterr()
@@ -471,13 +474,13 @@ def rewritten(path, keeps, **header):
     return str(path)
 
 
-def test_a_trace_without_messages_breaks_no_rule(tmp_path, capsys):
+def test_trace_without_messages_passes(tmp_path, capsys):
     another = {"file": "", "scenario": "", "version": ""}
     trace = rewritten(tmp_path / "t.jsonl", lambda event: event["kind"] not in ("send", "deliver"), **another)
     assert main(["judge", trace]) == 0, capsys.readouterr().out
 
 
-def test_rules_that_were_not_checked_are_named(tmp_path, capsys):
+def test_unchecked_invariants_are_listed(tmp_path, capsys):
     """Real servers have no scenario, and busy ones skip messages: here all that n1 receives."""
     skipped = {("deliver", "n1")}
     trace = rewritten(tmp_path / "t.jsonl", lambda one: (one["kind"], one["node"]) not in skipped, file="", scenario="")

@@ -1,4 +1,4 @@
-"""Known bugs of leases: each test makes the situation in which the bug would show."""
+"""Regression tests for known lease bugs."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from tests.raft.harness import Cluster
 from tests.sim.leases import DRIFT, LEASES, cut_off
 
 
-def test_b22_a_leader_reads_after_it_has_handed_over() -> None:
+def test_b22_no_lease_read_after_leadership_transfer() -> None:
     """All messages to it are lost, so it does not know that it is deposed."""
     cluster = Cluster(*"abc", settings=LEASES)
     old = cluster.elect("a")
@@ -25,7 +25,7 @@ def test_b22_a_leader_reads_after_it_has_handed_over() -> None:
     assert old.reads == []
 
 
-def test_b68_the_clock_of_a_leader_is_as_slow_as_it_may_be() -> None:
+def test_b68_lease_is_safe_at_maximum_clock_drift() -> None:
     world, answered = cut_off(apart=1 + DRIFT)
     assert world.violations == []
     assert answered

@@ -1,4 +1,4 @@
-"""Known bugs of replication, membership and clients: each test makes the situation in which the bug would show."""
+"""Regression tests for known replication, membership, and client bugs."""
 
 from __future__ import annotations
 
@@ -19,20 +19,20 @@ from tests.server.harness import leader_of_three
 ABC = of("a", "b", "c")
 
 
-def test_b25_an_append_comes_again_after_a_longer_one() -> None:
+def test_b25_stale_append_does_not_truncate_log() -> None:
     host = Host("b", log_of(ABC), hard=HardState(1))
     host.receive(Append(1, "a", "b", 1, 0, [command(1, 2), command(1, 3)], 0, 0))
     host.receive(Append(1, "a", "b", 1, 0, [command(1, 2)], 0, 0))
     assert terms_of(host.raft) == [0, 1, 1]
 
 
-def test_b28_a_heartbeat_with_a_commit_index_beyond_what_is_known_to_agree() -> None:
+def test_b28_heartbeat_does_not_commit_unverified_entries() -> None:
     host = Host("b", log_of(ABC, 1, 1), hard=HardState(1))  # the leader has other entries at 2 and 3
     host.receive(Append(2, "a", "b", 1, 0, [], 3, 0))
     assert host.raft.commit == 1
 
 
-def test_b29_an_old_acknowledgement_comes_late() -> None:
+def test_b29_stale_reply_does_not_lower_match_index() -> None:
     cluster = Cluster(*"abc")
     leader = cluster.elect("a")
     leader.propose(b"x", b"y")
@@ -43,7 +43,7 @@ def test_b29_an_old_acknowledgement_comes_late() -> None:
     assert leader.raft.progress["b"].match == match
 
 
-def test_b39_a_single_voter_with_a_slow_disk() -> None:
+def test_b39_single_voter_commits_only_after_sync() -> None:
     host = Host("a", log_of(of("a")), settings=PLAIN, slow_disk=True)
     host.time_out()
     host.sync()
@@ -54,7 +54,7 @@ def test_b39_a_single_voter_with_a_slow_disk() -> None:
     assert b"x" in host.state
 
 
-def test_b35_a_write_finishes_after_its_entry_was_replaced() -> None:
+def test_b35_stale_write_completion_does_not_advance_durable_index() -> None:
     """An entry is replaced while it is being written. The end of that write must not make the new entry durable."""
     host = Host("b", log_of(ABC), settings=PLAIN, slow_disk=True)
     host.receive(Append(1, "a", "b", 1, 0, [command(1, 2)], 0, 0))
@@ -65,7 +65,7 @@ def test_b35_a_write_finishes_after_its_entry_was_replaced() -> None:
     assert host.raft.durable.index == 2
 
 
-def test_b50_an_append_from_below_the_base_of_the_log() -> None:
+def test_b50_append_below_snapshot_keeps_log() -> None:
     host = Host("b", log_of(ABC, 1, 1, 1), hard=HardState(1))
     host.receive(Append(1, "a", "b", 4, 1, [], 3, 0))
     host.snapshot()
@@ -74,15 +74,15 @@ def test_b50_an_append_from_below_the_base_of_the_log() -> None:
     assert host.raft.log.last_index == 4
 
 
-def test_b55_a_change_while_another_is_in_flight() -> None:
+def test_b55_concurrent_membership_change_is_rejected() -> None:
     cluster = Cluster(*"abc")
     leader = cluster.elect("a")
     leader.raft.change([Change(REMOVE, "c")], leader.time.now, ANY_ROUND)
-    assert refusal_of(leader, Change(LEARNER, "d", "d")) == CHANGE_IN_FLIGHT
+    assert rejection_reason(leader, Change(LEARNER, "d", "d")) == CHANGE_IN_FLIGHT
 
 
-def refusal_of(leader: Host, change: Change) -> str:
-    """The reason for which the change is refused; empty if it is accepted."""
+def rejection_reason(leader: Host, change: Change) -> str:
+    """Return why the change is rejected, or an empty string if it's accepted."""
     try:
         leader.raft.change([change], leader.time.now, ANY_ROUND)
     except Rejected as rejected:
@@ -90,7 +90,7 @@ def refusal_of(leader: Host, change: Change) -> str:
     return ""
 
 
-def test_b58_a_leader_removes_itself() -> None:
+def test_b58_leader_does_not_count_itself_for_its_removal() -> None:
     cluster = Cluster(*"ab")
     leader = cluster.elect("a")
     cluster.down.add("b")
@@ -100,7 +100,7 @@ def test_b58_a_leader_removes_itself() -> None:
 
 
 def elected_with_the_commit_index_behind() -> Host:
-    """Leader `a`, whose commit index is lower than that of the others."""
+    """Return leader `a`, whose commit index lags behind its followers'."""
     cluster = Cluster(*"abc", logs={id: [1, 1] for id in "abc"}, term=1, settings=PLAIN)
     leader = cluster["a"]
     leader.time_out()
@@ -109,7 +109,7 @@ def elected_with_the_commit_index_behind() -> Host:
     return leader
 
 
-def test_b66_a_read_before_the_first_commit_of_the_term() -> None:
+def test_b66_read_index_includes_first_entry_of_term() -> None:
     leader = elected_with_the_commit_index_behind()
     leader.read(7)
     leader.time_out()
@@ -117,12 +117,12 @@ def test_b66_a_read_before_the_first_commit_of_the_term() -> None:
     assert leader.reads == [(7, leader.raft.term_start_index)]
 
 
-def test_b67_an_answer_to_an_earlier_heartbeat_comes_late() -> None:
+def test_b67_stale_heartbeat_reply_does_not_confirm_read() -> None:
     cluster = Cluster(*"abc")
     leader = cluster.elect("a")
     cluster.beat("a")
     earlier = leader.raft.round
-    cluster.down |= {"b", "c"}  # they may have elected another one by now
+    cluster.down |= {"b", "c"}  # they may have elected a new leader by now
     leader.read(7)
     leader.time_out()
     assert leader.raft.round > earlier
@@ -131,14 +131,14 @@ def test_b67_an_answer_to_an_earlier_heartbeat_comes_late() -> None:
     assert leader.reads == []
 
 
-def test_b69_a_command_that_comes_again() -> None:
+def test_b69_retried_command_is_applied_once() -> None:
     machine = Sessions(Variables())
     session = machine.apply(1, register_command(0))["value"]
     put = session_command(session, 1, put_command("default", "a", {"k": "v"}, 0, 0))
     assert machine.apply(2, put) == machine.apply(3, put)
 
 
-def test_b70_the_entry_of_a_client_is_overwritten() -> None:
+def test_b70_overwritten_entry_has_unknown_outcome() -> None:
     station = leader_of_three()
     outcomes = station.ask(Command(b"x"))
     station.sync()

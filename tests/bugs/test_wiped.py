@@ -8,10 +8,10 @@ from raftsim.server.requests import OK
 from raftsim.sim.world import World
 
 
-def one_that_lags_and_one_that_was_wiped() -> tuple[World, str]:
-    """Three servers. One is cut off, the other two commit an entry; then the follower of these loses its disk.
+def cluster_with_lagging_and_wiped_followers() -> tuple[World, str]:
+    """Isolate one of three servers, commit an entry, and then wipe the other follower.
 
-    Returns the world and the leader. The wiped server is up again, the third is still cut off.
+    Returns the world and the leader. The wiped server is up again, and the lagging server is still isolated.
     """
     world = World(3, seed=44, judges=False)
     leader = elected(world)
@@ -24,16 +24,16 @@ def one_that_lags_and_one_that_was_wiped() -> tuple[World, str]:
     return world, leader
 
 
-def test_b44_it_is_asked_for_a_vote_by_the_one_that_lags() -> None:
-    world, leader = one_that_lags_and_one_that_was_wiped()
+def test_b44_wiped_server_cannot_elect_lagging_server() -> None:
+    world, leader = cluster_with_lagging_and_wiped_followers()
     world.crash(leader)
     world.heal()
     world.run(10)
     assert world.leader() is None, "elected without the entry that was acknowledged"
 
 
-def test_b44_it_acknowledges_a_write() -> None:
-    world, leader = one_that_lags_and_one_that_was_wiped()
+def test_b44_wiped_server_does_not_count_toward_commit() -> None:
+    world, leader = cluster_with_lagging_and_wiped_followers()
     pending = world.submit(leader, put("key", "again"))
     world.run(10)
     assert pending.outcome is None or pending.outcome.kind != OK, "acknowledged with one copy that counts"

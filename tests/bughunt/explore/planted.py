@@ -1,4 +1,4 @@
-"""Bugs to plant in Raft, each with the bounds that suffice to find it and the invariant that it breaks first."""
+"""Bugs to inject into Raft, each with the bounds that suffice to find it and the invariant that it violates first."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def any_log_will_do(patch: pytest.MonkeyPatch) -> None:
 
 
 def votes_counted_not_voters(patch: pytest.MonkeyPatch) -> None:
-    """B03: two replies of one voter count as two votes."""
+    """B03: a voter's duplicate reply is counted again."""
 
     def counting(raft: Raft, message: VoteReply, now: float) -> None:
         if raft.is_current(message) and raft.role == CANDIDATE and message.granted:

@@ -32,7 +32,10 @@ from tests.bughunt.explore.planted import (
     votes_counted_not_voters,
 )
 
-JUDGES: dict[str, type[Any]] = {  # model checker invariant -> the equivalent trace checker
+pytestmark = pytest.mark.integration
+
+
+CHECKERS: dict[str, type[Any]] = {  # model checker invariant -> the equivalent trace checker
     "commit of the own term": CommitQuorum,
     "election safety": ElectionSafety,
     "leader completeness": LeaderCompleteness,
@@ -58,7 +61,7 @@ def play(text: str, seed: int = 7) -> Report:
 
 
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
-def test_the_scenario_reproduces_the_violation_and_passes_without_the_bug(
+def test_counterexample_fails_only_with_the_bug(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
@@ -66,9 +69,9 @@ def test_the_scenario_reproduces_the_violation_and_passes_without_the_bug(
         text = counterexample_for(bounds)
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {FIRST[plant]}")
-        patch.setattr("raftsim.sim.world.Checkers", partial(Checkers, invariants=(JUDGES[invariant], Durability)))
+        patch.setattr("raftsim.sim.world.Checkers", partial(Checkers, invariants=(CHECKERS[invariant], Durability)))
         found = play(text)
-        assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {JUDGES[invariant].name}")
+        assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {CHECKERS[invariant].name}")
     for seed in range(3):
         assert play(text, seed).verdict == PASS
 
@@ -80,22 +83,22 @@ def test_the_scenario_reproduces_the_violation_and_passes_without_the_bug(
         (refusals_ignored, {"terms": 2, "entries": 0, "crashes": 1, "nodes": 2}, "{converged: true}"),
     ],
 )
-def test_a_dead_end_reproduces_in_the_simulator(
+def test_dead_end_reproduces_in_the_simulator(
     plant: Plant, bounds: dict[str, Any], condition: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
         plant(patch)
-        mapper = DeadEndExplorer(Bounds(**bounds))
-        result = mapper.run()
+        explorer = DeadEndExplorer(Bounds(**bounds))
+        result = explorer.run()
         assert result.violation is not None
-        assert mapper.goal is not None
-        text = as_scenario(mapper.worlds, result.story, result.violation, mapper.goal.condition)
+        assert explorer.goal is not None
+        text = as_scenario(explorer.worlds, result.story, result.violation, explorer.goal.condition)
         found = play(text)
         assert (found.verdict, found.reason.split(" timed out")[0]) == (VIOLATED, f"until {condition}")
     assert play(text).verdict == PASS
 
 
-def hand_made(*actions: Callable[[Worlds, World], Action], **bounds: Any) -> str:
+def scenario_for_path(*actions: Callable[[Worlds, World], Action], **bounds: Any) -> str:
     """Return the scenario for a handpicked path."""
     worlds = Worlds(Bounds(**bounds))
     story, world = [], worlds.initial()
@@ -125,14 +128,16 @@ def receives(kind: type[Any], term: int) -> Callable[[Worlds, World], Action]:
     return choose
 
 
-def test_a_link_with_two_messages_can_deliver_either_one() -> None:
-    newest = hand_made(times_out(0), times_out(0), receives(Vote, 2), receives(Vote, 1), nodes=2, terms=2, inflight=2)
+def test_link_with_two_messages_can_deliver_either_one() -> None:
+    newest = scenario_for_path(
+        times_out(0), times_out(0), receives(Vote, 2), receives(Vote, 1), nodes=2, terms=2, inflight=2
+    )
     assert newest.count("which: newest") == 1
     assert play(newest).verdict == PASS
 
 
 def test_delivering_the_middle_of_three_messages_cannot_be_expressed(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Worlds, "_is_idle", lambda *_: False)
-    way = [times_out(0)] * 3 + [receives(Vote, 2), receives(Vote, 1), receives(Vote, 3)]
-    with pytest.raises(InexpressiblePath, match="from n1 to n2 is neither the oldest nor the newest on that link"):
-        hand_made(*way, nodes=2, terms=3, inflight=3)
+    path = [times_out(0)] * 3 + [receives(Vote, 2), receives(Vote, 1), receives(Vote, 3)]
+    with pytest.raises(InexpressiblePath, match="from n1 to n2"):
+        scenario_for_path(*path, nodes=2, terms=3, inflight=3)

@@ -82,26 +82,35 @@ def healthy() -> tuple[int, int]:
     return result.states, result.steps
 
 
-@pytest.mark.parametrize(
-    "id", [pytest.param(id, marks=[pytest.mark.integration] * (id != "any-append-cuts")) for id in FOUND]
-)
-def test_an_injected_bug_is_found(id: str) -> None:
+@pytest.mark.integration
+@pytest.mark.parametrize("id", FOUND)
+def test_injected_bug_is_found(id: str) -> None:
     bounds, rule = FOUND[id]
     with closing(MutatedPackage(id)) as package:
         assert explore(package, bounds).violation.invariant == rule
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("id", "bounds"), DEAD_ENDS.items())
-def test_a_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
+def test_dead_end_is_found(id: str, bounds: dict[str, Any]) -> None:
     assert DeadEndExplorer(Bounds(**bounds)).run().violation is None
     with closing(MutatedPackage(id)) as package:
         assert explore(package, bounds, DeadEndExplorer.__name__).violation.invariant == GOALS[1].name
 
 
-@pytest.mark.parametrize("id", [id for id in CATALOGUE if id not in FOUND.keys() | DEAD_ENDS])
-def test_the_remaining_mutants_are_out_of_reach(id: str) -> None:
-    file = CATALOGUE[id].inject.__module__.rpartition(".")[2]
-    assert TOO_LARGE.get(id) or OTHERS.get(id) or NOT_EXPLORED[file]
+REMAINING = [id for id in CATALOGUE if id not in FOUND.keys() | DEAD_ENDS]
+SAMPLE = {"vote-forgotten", "no-opening-entry", "early-change"}  # one for each table of reasons
+
+
+def test_every_remaining_mutant_has_a_reason() -> None:
+    for id in REMAINING:
+        module = CATALOGUE[id].inject.__module__.rpartition(".")[2]
+        assert id in TOO_LARGE or id in OTHERS or module in NOT_EXPLORED, id
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("id", [id if id in SAMPLE else pytest.param(id, marks=pytest.mark.soak) for id in REMAINING])
+def test_remaining_mutants_are_undetectable_within_small_bounds(id: str) -> None:
     with closing(MutatedPackage(id)) as package:
         result = explore(package, SMALL)
     assert result.violation is None

@@ -4,11 +4,15 @@ from typing import Any
 
 import pytest
 
+from raftsim.bughunt.explore.action_text import describe_action
 from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import World
 from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.bughunt.explore.state_search import Explorer, Result
 from tests.bughunt.explore.planted import PLANTED, Plant
+
+pytestmark = pytest.mark.integration
+
 
 Cluster = tuple[ServerSummary, ...]
 
@@ -61,8 +65,10 @@ def test_reductions_find_the_same_violation_at_the_same_depth(
     plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     plant(monkeypatch)
-    less, more = (Explorer(Bounds(**bounds), reduced=reduced).run() for reduced in (True, False))
+    explorer = Explorer(Bounds(**bounds))
+    less, more = explorer.run(), Explorer(Bounds(**bounds), reduced=False).run()
     assert less.violation is not None
     assert more.violation is not None
     assert less.violation.invariant == more.violation.invariant == invariant
-    assert len(less.story) == len(more.story)
+    assert len(less.story) == len(more.story) == less.depth
+    assert all(describe_action(explorer.worlds, before, action) for before, action in less.story)

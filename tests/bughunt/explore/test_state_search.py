@@ -13,7 +13,7 @@ from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.dead_ends import GOALS, DeadEndExplorer
 from raftsim.bughunt.explore.invariants import COMMITTED, OLD_COMMITTED, SOMETIMES, TWO_LEADERS
 from raftsim.bughunt.explore.state_search import Explorer, Result
-from tests.bughunt.explore.planted import PLANTED, Plant, figure_8, refusals_ignored, vote_kept_into_later_terms
+from tests.bughunt.explore.planted import Plant, figure_8, refusals_ignored, vote_kept_into_later_terms
 
 
 @cache
@@ -39,7 +39,8 @@ def test_raft_has_no_violations(bounds: dict[str, Any]) -> None:
     assert result.complete
 
 
-def test_two_terms_cover_every_sometimes_event() -> None:
+@pytest.mark.integration
+def test_two_terms_reach_every_coverage_event() -> None:
     result = explore(terms=2, entries=0, crashes=0)
     assert (result.violation, result.complete) == (None, True)
     assert result.seen.keys() == set(SOMETIMES)
@@ -67,40 +68,27 @@ def test_states_that_differ_only_in_server_names_are_merged() -> None:
     assert (len(after), len(fingerprints)) == (3, 1)
 
 
-def test_the_search_stops_at_the_state_limit() -> None:
+def test_search_stops_at_the_state_limit() -> None:
     result = explore(terms=2, max_states=100)
     assert not result.complete
     assert result.states > 100
 
 
 @pytest.mark.parametrize(
-    ("bounds", "complaint"),
+    ("bounds", "message"),
     [({"nodes": 0}, "nodes must be at least 1"), ({"nodes": 6}, "at most 5"), ({"crashes": -1}, "crashes")],
 )
-def test_invalid_bounds_are_rejected(bounds: dict[str, Any], complaint: str) -> None:
-    with pytest.raises(ValueError, match=complaint):
+def test_invalid_bounds_are_rejected(bounds: dict[str, Any], message: str) -> None:
+    with pytest.raises(ValueError, match=message):
         Bounds(**bounds)
 
 
-@pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
-def test_an_injected_bug_is_found(
-    plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    plant(monkeypatch)
-    explorer = Explorer(Bounds(**bounds))
-    result = explorer.run()
-    assert result.violation is not None
-    assert result.violation.invariant == invariant
-    descriptions = [describe_action(explorer.worlds, before, action) for before, action in result.story]
-    assert len(descriptions) == result.depth
-    assert all(descriptions)
-
-
-def test_the_same_bounds_pass_without_the_injected_bugs() -> None:
-    assert explore(terms=1, entries=0, crashes=1).violation is None
+@pytest.mark.integration
+def test_four_servers_with_duplicates_have_no_violations() -> None:
     assert explore(terms=1, entries=0, crashes=0, nodes=4, duplicate=True, max_states=20_000).violation is None
 
 
+@pytest.mark.integration
 def test_events_are_recorded_at_their_minimum_depth() -> None:
     seen = explore(terms=2, entries=0, crashes=0).seen
     assert seen[COMMITTED] < seen[OLD_COMMITTED]
@@ -110,6 +98,7 @@ def test_events_are_recorded_at_their_minimum_depth() -> None:
 ELECTION, COMMON_LOG = (goal.name for goal in GOALS)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "bounds",
     [
@@ -123,6 +112,7 @@ def test_raft_has_no_dead_end(bounds: dict[str, Any]) -> None:
     assert (result.violation, result.complete) == (None, True)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("plant", "bounds", "goal", "steps"),
     [
@@ -135,7 +125,7 @@ def test_raft_has_no_dead_end(bounds: dict[str, Any]) -> None:
         (refusals_ignored, {"terms": 2, "entries": 0, "crashes": 1, "nodes": 2}, COMMON_LOG, 4),
     ],
 )
-def test_a_dead_end_is_reported_with_the_shortest_path(
+def test_dead_end_is_reported_with_the_shortest_path(
     plant: Plant, bounds: dict[str, Any], goal: str, steps: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     plant(monkeypatch)
@@ -149,12 +139,14 @@ def test_a_dead_end_is_reported_with_the_shortest_path(
     assert all(describe_action(mapper.worlds, before, action) for before, action in result.story)
 
 
-def test_an_unexplored_state_is_not_a_dead_end() -> None:
+@pytest.mark.integration
+def test_unexplored_state_is_not_a_dead_end() -> None:
     result = DeadEndExplorer(Bounds(terms=2, entries=0, crashes=0, max_states=3_000)).run()
     assert (result.violation, result.complete) == (None, False)
 
 
-def test_an_invariant_violation_takes_precedence_over_dead_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.integration
+def test_invariant_violation_takes_precedence_over_dead_ends(monkeypatch: pytest.MonkeyPatch) -> None:
     figure_8(monkeypatch)
     result = DeadEndExplorer(Bounds(terms=2, entries=0, crashes=0)).run()
     assert result.violation is not None

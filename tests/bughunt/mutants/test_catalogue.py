@@ -61,12 +61,10 @@ def test_every_patch_applies_and_uses_only_defined_names(monkeypatch: pytest.Mon
     assert undefined == []
 
 
+@pytest.mark.parametrize(
+    "seeds",
+    [pytest.param(range(1), id="first seed"), pytest.param(range(1, 20), id="more seeds", marks=pytest.mark.soak)],
+)
 @pytest.mark.parametrize("id", CATALOGUE)
-def test_reproducer_fails_only_with_its_mutant(id: str) -> None:
-    assert check_trap(id, range(1)) == ""
-
-
-@pytest.mark.soak
-@pytest.mark.parametrize("id", CATALOGUE)
-def test_reproducer_works_with_other_seeds(id: str) -> None:
-    assert check_trap(id, range(1, 20)) == ""
+def test_reproducer_fails_only_with_its_mutant(id: str, seeds: range) -> None:
+    assert check_trap(id, seeds) == ""

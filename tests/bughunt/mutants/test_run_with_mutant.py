@@ -15,6 +15,8 @@ from raftsim.bughunt.swarm.swarm_run import play
 from raftsim.raft import commitment, quorum
 from raftsim.raft.raft import Raft
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.fixture
 def copy() -> Copy:

@@ -9,6 +9,9 @@ import pytest
 
 from raftsim.bughunt.sweep.mutant_hunt import hunt
 
+pytestmark = pytest.mark.integration
+
+
 SEEDS = 40
 STORM_S = 10.0
 FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't find the mutant
@@ -32,11 +35,11 @@ FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't
 ]
 
 
-@pytest.mark.parametrize(("id", "judges", "seed"), FOUND, ids=[id for id, *_ in FOUND])
-def test_swarm_finds_the_mutant(id: str, judges: set[str], seed: int) -> None:
+@pytest.mark.parametrize(("id", "checkers", "seed"), FOUND, ids=[id for id, *_ in FOUND])
+def test_swarm_finds_the_mutant(id: str, checkers: set[str], seed: int) -> None:
     found = hunt(id, range(seed, seed + SEEDS), 1, STORM_S)
     assert found.finds, f"not found in {found.seeds} seeds"
-    assert set(found.judges) <= judges
+    assert set(found.judges) <= checkers
 
 
 @pytest.mark.parametrize(

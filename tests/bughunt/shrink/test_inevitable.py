@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from hypothesis import given
+import pytest
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
@@ -14,7 +15,9 @@ EVENTS = 1000
 
 
 @given(st.integers(0, EVENTS))
-def test_the_search_finds_the_last_passing_point_and_the_next_one(lost: int) -> None:
+@example(0)
+@example(EVENTS)
+def test_search_brackets_the_point_of_no_return(lost: int) -> None:
     """Events come in threes. Before event `lost`, new random numbers can save the run, but skipping steps can't."""
 
     def play(_: str, __: int, branch: Branch | None) -> RunOutcome:
@@ -33,11 +36,12 @@ def test_the_search_finds_the_last_passing_point_and_the_next_one(lost: int) -> 
 
 
 def play_with(mutant: str) -> PlayBranch:
-    otherwise: PlayBranch = package(mutant).module("bughunt.shrink.other_future").play
-    return otherwise
+    play_branch: PlayBranch = package(mutant).module("bughunt.shrink.other_future").play
+    return play_branch
 
 
-def test_a_bug_that_needs_a_restart_and_one_that_needs_no_fault() -> None:
+@pytest.mark.integration
+def test_point_of_no_return_exists_only_if_bug_needs_a_fault() -> None:
     restart = "entries-before-term"
     search = Search(trap_file(CATALOGUE[restart]).read_text(), 1, play_with(restart), lambda _: None)
     found = search.run()

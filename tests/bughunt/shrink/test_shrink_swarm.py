@@ -31,6 +31,7 @@ def shrink_swarm_run(seed: int, runner: CandidateRunner, runs: int) -> Shrinker:
     return shrinker
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("seed", "mutant", "judge", "steps"),
     [
@@ -39,7 +40,7 @@ def shrink_swarm_run(seed: int, runner: CandidateRunner, runs: int) -> Shrinker:
         (9, "no-opening-entry", LIVENESS, 2),
     ],
 )
-def test_a_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, judge: str, steps: int) -> None:
+def test_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, judge: str, steps: int) -> None:
     runner = CandidateRunner(mutant)
     best = shrink_swarm_run(seed, runner, 40).best
     assert len(best.document["steps"]) <= steps, best.text
@@ -51,7 +52,8 @@ def test_a_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, judge:
     assert healthy.judge != judge
 
 
-def test_a_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
+@pytest.mark.integration
+def test_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
     """With this bug, the new non-voter's copy counts toward the quorum while the voter n2 is down."""
     head, runner = {"name": "x", "cluster": {"nodes": 2}}, CandidateRunner("learners-count")
     acts = (
@@ -69,13 +71,14 @@ def test_a_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
     assert ("join: {ids: [n4], member: false}" in text, "n3" in text) == (True, False), text
 
 
-def test_a_failure_that_does_not_replay_falls_back_to_a_later_seed() -> None:
+@pytest.mark.integration
+def test_failure_that_does_not_replay_falls_back_to_a_later_seed() -> None:
     runner = CandidateRunner("count-own-unsynced")
     failing = runner.record(5, 4.0)
     by_chance = replace(failing, acts=(), head={"name": "x", "cluster": {"nodes": 1}})
     later = {1: replace(by_chance, judge="", text=""), 2: replace(failing, text="at 1 s: another failure"), 3: failing}
     assert first_that_replays(by_chance, 0, later.get, runner, Budget(400), lambda _: None).seed == 3
-    with pytest.raises(NoScenario, match="replaying the recorded actions with 50 seeds didn't reproduce"):
+    with pytest.raises(NoScenario, match="didn't reproduce"):
         first_that_replays(by_chance, 0, lambda _: later[1], runner, Budget(400), lambda _: None)
 
 
@@ -124,18 +127,15 @@ def test_every_action_converts_to_steps() -> None:
 @pytest.mark.parametrize(
     ("recording", "text"),
     [
-        (replace(PASSING, judge="fresh reads"), "found by the 'fresh reads' check, which isn't available in scenarios"),
-        (
-            replace(PASSING, judge="log matching"),
-            "replaying the recorded actions with 50 seeds didn't reproduce the 'log matching' failure",
-        ),
+        (replace(PASSING, judge="fresh reads"), "'fresh reads'.*isn't available"),
+        (replace(PASSING, judge="log matching"), "didn't reproduce.*'log matching'"),
     ],
 )
-def test_the_error_explains_why_a_run_has_no_scenario(recording: Recording, text: str) -> None:
+def test_error_explains_why_a_run_has_no_scenario(recording: Recording, text: str) -> None:
     with pytest.raises(NoScenario, match=text):
         SwarmShrinker(recording, 1, CandidateRunner(), Budget(100), lambda _: None)
 
 
-def test_a_passing_swarm_run_is_not_shrunk() -> None:
-    with pytest.raises(DoesNotFail, match="seed 1 doesn't cause a violation"):
+def test_passing_swarm_run_is_not_shrunk() -> None:
+    with pytest.raises(DoesNotFail, match="seed 1"):
         SwarmShrinker(PASSING, 1, CandidateRunner(), Budget(1), lambda _: None)

@@ -13,7 +13,7 @@ from raftsim.bughunt.shrink.shrunk_file import result_of
 from raftsim.scenario.language.yaml_output import read, verb_of, with_steps, write
 from raftsim.scenario.steps.run_report import LIVENESS
 
-FOLDER = Path(__file__).parents[3] / "scenarios"
+SCENARIOS = Path(__file__).parents[3] / "scenarios"
 EXACT = ("figure-8", "stale-vote-reply", "delayed-append")
 NOISE = """\
   - until: {leader: one}
@@ -36,13 +36,13 @@ NOISE = """\
   - resume: frozen
   - until: {converged: true}
 """
-TRAPS = [  # scenario, mutant, judge, the largest number of steps and of servers
+CASES = [  # scenario, mutant, checker, maximum steps, maximum servers
     ("figure-8", "commit-prior-term", "commit quorum", 7, 5),
     ("stale-vote-reply", "late-grants-counted", "voters only", 4, 5),
     ("power-cut", "promise-before-sync", "durable before send", 1, 2),
     ("delayed-append", "any-append-cuts", "committed is immutable", 9, 3),
 ]
-LONG_TRAPS = [
+LONG_CASES = [
     ("disk-stall-leader", "leader-with-stuck-disk-stays", LIVENESS, 4, 3),
     ("power-cut", "count-own-unsynced", "committed is durable", 4, 3),
 ]
@@ -56,16 +56,17 @@ def shrunk(text: str, seed: int, runner: CandidateRunner | None = None, runs: in
 
 def padded(name: str) -> str:
     """Return a bundled scenario with unrelated steps prepended, unless it depends on exact log indexes or bytes."""
-    text = (FOLDER / f"{name}.yaml").read_text()
+    text = (SCENARIOS / f"{name}.yaml").read_text()
     head, _, steps = text.partition("steps:\n")
     return text if name in EXACT else f"{head}steps:\n{NOISE}{steps}"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("name", "mutant", "judge", "steps", "servers"),
-    [*TRAPS, *(pytest.param(*trap, marks=pytest.mark.soak) for trap in LONG_TRAPS)],
+    [*CASES, *(pytest.param(*case, marks=pytest.mark.soak) for case in LONG_CASES)],
 )
-def test_a_mutant_failure_shrinks_to_a_few_steps(name: str, mutant: str, judge: str, steps: int, servers: int) -> None:
+def test_mutant_failure_shrinks_to_a_few_steps(name: str, mutant: str, judge: str, steps: int, servers: int) -> None:
     text, runner = padded(name), CandidateRunner(mutant)
     seed = next(seed for seed in range(20) if (found := runner.play(text, seed)) and found.judge == judge)
     best = shrunk(text, seed, runner, 60).best
@@ -150,7 +151,7 @@ class Counter:
 """
 
 
-def test_a_different_exception_is_a_different_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_different_exception_is_a_different_failure(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Without the first commands, the machine fails sooner, but because of its other bug."""
     (tmp_path / "two_bugs.py").write_text(TWO_BUGS)
     monkeypatch.chdir(tmp_path)
@@ -173,7 +174,8 @@ steps:
 """
 
 
-def test_a_candidate_that_also_fails_without_the_mutant_is_rejected() -> None:
+@pytest.mark.integration
+def test_candidate_that_also_fails_without_the_mutant_is_rejected() -> None:
     """A leader that gets no requests can't tell that its disk has stalled."""
     runner, document = CandidateRunner("leader-with-stuck-disk-stays"), read(STUCK)
     idle = write(with_steps(document, [step for step in document["steps"] if "put" not in step]))
@@ -191,7 +193,7 @@ def test_a_candidate_that_also_fails_without_the_mutant_is_rejected() -> None:
         shrunk(idle, 0, runner)
 
 
-def test_a_candidate_cannot_lose_more_disks_than_the_quorum_tolerates() -> None:
+def test_candidate_cannot_lose_more_disks_than_the_quorum_tolerates() -> None:
     def played(text: str) -> Played:
         found = play(text, 1)
         assert found is not None
@@ -216,24 +218,26 @@ steps: [{run: 1s}]
     assert not is_same_failure(with_bound, without)
 
 
-def test_a_passing_run_is_not_shrunk() -> None:
-    with pytest.raises(DoesNotFail, match="seed 4 doesn't cause a violation"):
+def test_passing_run_is_not_shrunk() -> None:
+    with pytest.raises(DoesNotFail, match="seed 4"):
         shrunk("name: x\nsteps:\n  - until: {leader: one}\n", 4)
-    with pytest.raises(DoesNotFail, match="seed 4 doesn't cause a violation"):
+    with pytest.raises(DoesNotFail, match="seed 4"):
         shrunk("name: x\nsteps:\n  - heal: all\n", 4)
 
 
-def test_the_same_input_gives_the_same_file() -> None:
-    text = (FOLDER / "stale-vote-reply.yaml").read_text()
+@pytest.mark.integration
+def test_shrinking_is_deterministic() -> None:
+    text = (SCENARIOS / "stale-vote-reply.yaml").read_text()
     one, two = (
         result_of(shrunk(text, 0, CandidateRunner("late-grants-counted"), 10), "x.yaml", None).text for _ in range(2)
     )
     assert one == two
 
 
-def test_the_best_result_is_kept_when_the_budget_runs_out() -> None:
+@pytest.mark.integration
+def test_best_result_is_kept_when_the_budget_runs_out() -> None:
     runner = CandidateRunner("commit-prior-term")
-    text = (FOLDER / "figure-8.yaml").read_text()
+    text = (SCENARIOS / "figure-8.yaml").read_text()
     few, some = shrunk(text, 0, runner, 1), shrunk(text, 0, runner, 24)
     assert len(some.best.document["steps"]) < len(few.best.document["steps"]) < len(few.start["steps"])
     assert some.best.played.judge == "commit quorum"

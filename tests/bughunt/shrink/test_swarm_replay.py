@@ -1,5 +1,7 @@
 """Recording and replaying swarm runs."""
 
+import pytest
+
 from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.swarm_recording import Act, record
@@ -11,7 +13,8 @@ from raftsim.scenario.steps.run_report import LIVENESS
 from tests.bughunt.shrink.test_shrink_swarm import HEAD
 
 
-def test_a_recording_is_complete_and_does_not_change_the_run() -> None:
+@pytest.mark.integration
+def test_recording_is_complete_and_does_not_change_the_run() -> None:
     recordings = [record(seed, 4.0) for seed in range(9)]
     verbs = {act.verb for recording in recordings for act in recording.acts}
     assert verbs >= {"crash", "restart", "heal", "cut", "disk", "mend", "pause", "resume", "put", "get", "change"}
@@ -27,7 +30,8 @@ def test_a_recording_is_complete_and_does_not_change_the_run() -> None:
         assert parse(write(scenario_of(recording.head, done, "")), "x")
 
 
-def test_a_replay_follows_the_servers_that_win_its_elections() -> None:
+@pytest.mark.integration
+def test_replay_retargets_faults_at_elected_leaders() -> None:
     """This run's faults must hit two leaders, each just as it's elected."""
     runner = CandidateRunner("joint-left-after-failed-transfer")
     recording = runner.record(633, 3.0)

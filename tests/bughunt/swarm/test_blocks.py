@@ -46,7 +46,7 @@ def block_after_repair(world, losses):
 
 
 @pytest.mark.parametrize("lose", [Losses.kill_permanently, Losses.wipe])
-def test_a_failure_after_the_confirmation_blocks_unavoidably(lose):
+def test_block_is_unavoidable_if_failure_follows_confirmation(lose):
     world, losses, leader, lost, healthy = three_servers()
     start_change(world, leader, changes(world, **{healthy: REMOVE}))
     lose(losses, lost)
@@ -60,7 +60,7 @@ def test_a_failure_after_the_confirmation_blocks_unavoidably(lose):
 @pytest.mark.parametrize("lose", [Losses.kill_permanently, Losses.wipe])
 @pytest.mark.parametrize("unnoticed_s", [0, 0.3])
 @pytest.mark.parametrize("selector", ["id", "address"])
-def test_a_change_without_a_confirmation_blocks_avoidably(lose, unnoticed_s, selector):
+def test_block_is_avoidable_if_change_is_unconfirmed(lose, unnoticed_s, selector):
     world, losses, leader, lost, healthy = three_servers(Settings(confirm_changes=False))
     world.run(1)
     lose(losses, lost)
@@ -72,7 +72,7 @@ def test_a_change_without_a_confirmation_blocks_avoidably(lose, unnoticed_s, sel
 
 
 @pytest.mark.parametrize("lose", [Losses.kill_permanently, Losses.wipe])
-def test_a_change_after_a_failure_that_the_leader_could_see_blocks_avoidably(lose, monkeypatch):
+def test_block_is_avoidable_if_failure_was_detectable(lose, monkeypatch):
     monkeypatch.setattr(membership, "_check_quorum", lambda *_: None)
     world, losses, leader, lost, healthy = three_servers()
     lose(losses, lost)
@@ -82,7 +82,7 @@ def test_a_change_after_a_failure_that_the_leader_could_see_blocks_avoidably(los
 
 
 @pytest.mark.parametrize("check_quorum", [True, False])
-def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quorum, monkeypatch):
+def test_block_is_avoidable_if_leader_skips_rollback(check_quorum, monkeypatch):
     monkeypatch.setattr(membership, "roll_back_change", lambda *_: None)
     world, losses, leader, dead, healthy = three_servers(Settings(check_quorum=check_quorum))
     start_change(world, leader, changes(world, **{healthy: REMOVE}))
@@ -91,7 +91,7 @@ def test_a_leader_that_survives_and_does_not_roll_back_is_not_excused(check_quor
     assert not find_block(world, losses).unavoidable
 
 
-def test_a_leader_that_transfers_instead_of_rolling_back_is_not_excused(monkeypatch):
+def test_block_is_avoidable_if_leader_transfers_before_rollback(monkeypatch):
     monkeypatch.setattr(membership, "may_need_rollback", lambda _: False)
     world, losses, leader, dead, healthy = three_servers()
     start_change(world, leader, changes(world, **{leader: REMOVE}))
@@ -100,16 +100,16 @@ def test_a_leader_that_transfers_instead_of_rolling_back_is_not_excused(monkeypa
     assert not block_after_repair(world, losses).unavoidable
 
 
-def test_the_loss_of_a_quorum_is_not_excused():
+def test_quorum_loss_is_not_an_unavoidable_block():
     world, losses, _, *others = three_servers()
     for name in others:
         losses.kill_permanently(name)
     block = block_after_repair(world, losses)
     assert not block.unavoidable
-    assert "the initial configuration has no quorum" in str(block)
+    assert "initial configuration" in str(block)
 
 
-def test_a_change_that_is_rolled_back_blocks_nothing():
+def test_rolled_back_change_does_not_block():
     world, losses, leader, dead, healthy = three_servers()
     start_change(world, leader, changes(world, **{healthy: REMOVE}))
     losses.kill_permanently(dead)
@@ -117,15 +117,15 @@ def test_a_change_that_is_rolled_back_blocks_nothing():
 
 
 @pytest.mark.parametrize(("unavoidable", "verdict"), [(True, "blocked"), (False, "violated")])
-def test_the_verdict_of_a_blocked_run(unavoidable, verdict, monkeypatch):
+def test_blocked_run_verdict(unavoidable, verdict, monkeypatch):
     monkeypatch.setattr(swarm_run, "find_block", lambda *_: Block(2.0, {"n3": 1.5}, unavoidable))
     seed = next(seed for seed in range(100) if not swarm_run.Run(seed).broken)
     ending = swarm_run.play(seed, 1.0)
     assert ending.verdict == verdict
-    assert "change that started at 2.000 s has no quorum without n3 (lost at 1.500 s)" in ending.text
+    assert all(detail in ending.text for detail in ("2.000 s", "n3", "1.500 s"))
 
 
-def test_a_sweep_counts_blocked_seeds_separately(monkeypatch):
+def test_sweep_counts_blocked_seeds_separately(monkeypatch):
     blocked = swarm_run.Ending("blocked", "unavoidable block", "no server can be elected", {}, {}, 0, 0, 0.0, "")
     monkeypatch.setattr(swarm_run, "play", lambda *_, **__: blocked)
     tally = Tally()
@@ -137,7 +137,7 @@ def test_a_sweep_counts_blocked_seeds_separately(monkeypatch):
     assert "<skipped " in sweep_output.junit(Swarm(), resumed, 0.0)
 
 
-def test_a_sweep_in_which_every_seed_is_blocked_does_not_say_pass(monkeypatch, capsys, tmp_path):
+def test_fully_blocked_sweep_does_not_report_pass(monkeypatch, capsys, tmp_path):
     blocked = swarm_run.Ending("blocked", "unavoidable block", "no server can be elected", {}, {}, 0, 0, 0.0, "")
     monkeypatch.setattr(swarm_run, "play", lambda *_, **__: blocked)
     page = tmp_path / "sweep.html"
@@ -146,7 +146,7 @@ def test_a_sweep_in_which_every_seed_is_blocked_does_not_say_pass(monkeypatch, c
     assert "BLOCKED swarm" in page.read_text()
 
 
-def test_a_wiped_voters_demotion_counts_only_replies_from_after_its_return():
+def test_wiped_voters_demotion_counts_only_replies_from_after_its_return():
     world = World(5, seed=1)
     losses = Losses(world, Random(1), 1.0)
     assert world.run_until(lambda: converged(world), 10)

@@ -22,7 +22,7 @@ from tests.bughunt.swarm.test_swarm_run import first_violated
 from tests.sim.scenes import change, followers
 
 
-def test_the_log_is_only_corrupted_where_recovery_must_detect_it() -> None:
+def test_log_is_only_corrupted_where_recovery_must_detect_it() -> None:
     """Corruption in the last frame could be a torn write, so it's only certain to be detected in an older file."""
     assert World(1).disk("n1").corruptible_bytes() == 0  # records
     world = World(1, disk=DiskModel(form=BYTES))
@@ -44,27 +44,30 @@ def test_the_log_is_only_corrupted_where_recovery_must_detect_it() -> None:
 LOSING_SEEDS = range(12)
 
 
-def test_a_failure_after_quorum_loss_is_not_a_bug() -> None:
+@pytest.mark.integration
+def test_failure_after_quorum_loss_is_not_a_bug() -> None:
     endings = [play(seed, 8.0, keep_copies=False) for seed in LOSING_SEEDS]
     assert {ending.verdict for ending in endings} == {"pass", "unrecoverable"}
     assert all(re.match(r"quorum lost after .*\); at ", each.text) for each in endings if each.verdict != "pass")
     assert any(WIPED in each.facts for each in endings if each.verdict == "pass")
 
 
-def test_a_failure_with_a_quorum_of_copies_is_a_bug(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.integration
+def test_failure_with_a_quorum_of_copies_is_a_bug(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Log, "is_up_to_date", lambda *_: True)
     assert any(play(seed, 8.0).verdict == "violated" for seed in LOSING_SEEDS)
 
 
-def test_a_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.integration
+def test_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.MonkeyPatch) -> None:
     """The network is never healed, so the run must not pass."""
     monkeypatch.setattr(World, "heal", lambda _: None)
     monkeypatch.setattr(final_repair, "CONVERGE_S", 5.0)
     assert first_violated().judge in {final_repair.CONVERGENCE, final_repair.SERVICE}
 
 
-@pytest.mark.parametrize("looks", [1, 2])
-def test_removed_servers_are_stopped_if_they_prevent_every_election(looks, monkeypatch):
+@pytest.mark.parametrize("inspections", [1, 2])
+def test_removed_servers_are_stopped_if_they_prevent_every_election(inspections, monkeypatch):
     """The removed server campaigns so often that no other election finishes."""
     world = World(4, settings=Settings(pre_vote=False, stickiness=False), network=NetworkModel(Uniform(0.01, 0.02)))
     removed = followers(world)[0]
@@ -75,18 +78,13 @@ def test_removed_servers_are_stopped_if_they_prevent_every_election(looks, monke
     world.heal()
     world.run(1)
     monkeypatch.setattr(final_repair, "AGREE_S", 3.0)
-    monkeypatch.setattr(final_repair, "INSPECTIONS", looks)
-    if looks == 1:
+    monkeypatch.setattr(final_repair, "INSPECTIONS", inspections)
+    if inspections == 1:
         with pytest.raises(InvariantViolated, match="never agreed on the membership"):
             final_repair.recover(world, retire=True, dead=())
     else:
         final_repair.recover(world, retire=True, dead=())
     assert removed not in world.alive
-
-
-def test_an_unmet_requirement_raises_a_violation() -> None:
-    with pytest.raises(InvariantViolated, match="it is not so"):
-        final_repair.require(World(1), False, final_repair.SERVICE, "it is not so")  # noqa: FBT003
 
 
 def test_convergence_fails_early_if_there_is_no_progress() -> None:

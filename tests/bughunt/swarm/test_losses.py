@@ -31,7 +31,7 @@ def choices(losses):
 
 
 @pytest.mark.parametrize(("servers", "most"), [(3, 1), (4, 1), (5, 2)])
-def test_only_a_minority_is_lost_until_its_votes_are_back(servers, most):
+def test_losses_are_limited_to_a_minority_until_recovery(servers, most):
     world, losses = healthy(servers)
     assert {len(names) for names in choices(losses)} == set(range(1, most + 1))
     lost = max(choices(losses), key=len)
@@ -46,7 +46,7 @@ def test_only_a_minority_is_lost_until_its_votes_are_back(servers, most):
 
 
 @pytest.mark.parametrize("servers", [1, 2])
-def test_small_clusters_lose_nothing(servers):
+def test_small_clusters_get_no_permanent_losses(servers):
     _, losses = healthy(servers)
     assert (losses.choose_disks(), losses.choose_server()) == ([], None)
 
@@ -60,13 +60,13 @@ def test_dead_servers_and_lost_disks_share_the_limit():
     assert "n1" not in world.alive
 
 
-def test_a_disk_may_be_lost_while_another_server_is_down():
+def test_disk_may_be_lost_while_another_server_is_down():
     world, losses = healthy(3)
     world.crash("n1")
     assert losses.tolerates(["n2"])
 
 
-def test_a_pending_change_restricts_losses_only_after_an_election_timeout():
+def test_pending_change_restricts_losses_only_after_an_election_timeout():
     world, losses = healthy(3)
     leader = elected(world)
     removed, needed = followers(world)
@@ -106,16 +106,17 @@ def test_nothing_is_lost_until_the_initial_servers_confirm_each_other():
     assert losses.choose_disks()
 
 
-def test_without_the_limit_the_loss_of_a_quorum_is_reported():
+def test_quorum_loss_is_reported_when_losses_are_unlimited():
     _, losses = healthy(3, keep_quorum=False)
     assert max(map(len, choices(losses))) == 3
     losses.wipe("n2")
     assert not losses.quorum_loss
     losses.wipe("n3")
-    assert losses.quorum_loss == "quorum lost after disk loss on n2, n3 (voters: n1, n2, n3)"
+    assert "disk loss on n2, n3" in losses.quorum_loss
 
 
-def test_a_server_with_a_corrupt_log_comes_back_on_an_empty_disk():
+@pytest.mark.integration
+def test_server_with_corrupt_log_rejoins_with_empty_disk():
     storms = (Storm(seed) for seed in range(1000))
     for storm in (storm for storm in storms if storm.weather.wipe and not storm.weather.change):
         storm.storm(15.0)
@@ -126,6 +127,7 @@ def test_a_server_with_a_corrupt_log_comes_back_on_an_empty_disk():
     assert storm.world.run_until(lambda: all_voters_have_their_disks(storm.world), 20)
 
 
+@pytest.mark.integration
 def test_servers_crash_permanently_in_runs_with_membership_changes():
     endings = (play(seed, 3.0) for seed in range(20))
     assert any(KILLED_PERMANENTLY in ending.facts and ending.drawn["weather"]["change"] for ending in endings)

@@ -25,15 +25,20 @@ def endings() -> list[Ending]:
     return [play(seed, SHORT_S) for seed in SEEDS]
 
 
-@pytest.mark.parametrize("seed", [1002423, 1003013, 81016846])
-def test_recovery_regression_seeds(seed: int) -> None:
-    """A broken server kept deposing the leader through one peer, or a restarted server was never contacted."""
-    assert play(seed, 5.0).verdict == "pass"
-
-
-@pytest.mark.parametrize(("seed", "storm_s"), [(1001329, 10.0), (2001874, 5.0)])
-def test_the_cluster_has_time_to_recover_from_a_disk_loss_after_the_storm(seed, storm_s) -> None:
-    """In these seeds, an earlier election deposes the leader, or a voter takes 10 seconds to receive a snapshot."""
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("seed", "storm_s"),
+    [
+        # A broken server kept deposing the leader through one peer, or a restarted server was never contacted.
+        (1002423, 5.0),
+        (1003013, 5.0),
+        (81016846, 5.0),
+        # After a disk loss, an earlier election deposes the leader, or a voter takes 10 seconds to receive a snapshot.
+        (1001329, 10.0),
+        (2001874, 5.0),
+    ],
+)
+def test_recovery_regression_seeds(seed: int, storm_s: float) -> None:
     assert play(seed, storm_s).verdict == "pass"
 
 
@@ -45,7 +50,8 @@ def test_no_false_alarm(endings: list[Ending]) -> None:
     ] == []
 
 
-def test_a_server_may_reject_a_read_while_it_receives_a_snapshot_in_tiny_chunks() -> None:
+@pytest.mark.integration
+def test_server_may_reject_a_read_while_it_receives_a_snapshot_in_tiny_chunks() -> None:
     assert play(51000141).verdict == "pass"
 
 
@@ -60,7 +66,7 @@ def test_no_false_alarm_in_many_seeds() -> None:
     assert set(FACTS) <= set(seen)
 
 
-def test_the_swarm_is_not_vacuous(endings: list[Ending]) -> None:
+def test_swarm_is_not_vacuous(endings: list[Ending]) -> None:
     """An event only has to occur in some seeds, and a few rare events may not occur in this sample at all."""
     seen = {fact for ending in endings for fact in ending.facts}
     assert seen <= set(FACTS)
@@ -79,7 +85,8 @@ def outcome(seed: int) -> str:
     return repr([getattr(ending, field.name) for field in fields(ending)])
 
 
-def test_a_seed_repeats_in_two_processes_with_different_hash_seeds() -> None:
+@pytest.mark.integration
+def test_run_is_independent_of_hash_seed() -> None:
     program = "from tests.bughunt.swarm.test_swarm_run import outcome; print(outcome(3)); print(outcome(8))"
     found = hashseeds.outputs(program)
     assert found[0] == found[1] == [outcome(3), outcome(8)]
@@ -90,7 +97,8 @@ def first_violated(seeds: Iterable[int] = range(40)) -> Ending:
     return next(ending for ending in (play(seed, SHORT_S) for seed in seeds) if ending.verdict == "violated")
 
 
-def test_the_client_history_reveals_duplicate_commands(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.integration
+def test_client_history_reveals_duplicate_commands(monkeypatch: pytest.MonkeyPatch) -> None:
     def forgetful(machine: Sessions, index: int, id: int, sequence: int, command: bytes) -> dict[str, object]:
         del id, sequence
         return {"outcome": "ok", "value": machine._machine.apply(index, command)}
@@ -105,6 +113,7 @@ def test_the_client_history_reveals_duplicate_commands(monkeypatch: pytest.Monke
     }
 
 
+@pytest.mark.integration
 def test_stale_reads_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     right = Script.next
 
@@ -118,7 +127,7 @@ def test_stale_reads_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     assert first_violated().judge in {"fresh reads", "monotonic reads", "read your writes", "linearizability"}
 
 
-def test_an_undecided_history_is_not_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_undecided_history_is_not_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     from raftsim.check import UNKNOWN, Judgement
 
     monkeypatch.setattr(swarm, "linearizable", lambda *_: Judgement(UNKNOWN, 7, undecided=(("a",),)))
@@ -126,7 +135,7 @@ def test_an_undecided_history_is_not_a_pass(monkeypatch: pytest.MonkeyPatch) -> 
     assert (ending.verdict, ending.judge) == ("undecided", swarm.LINEARIZABILITY)
 
 
-def test_a_runaway_message_loop_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_runaway_message_loop_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(swarm, "EVENT_LIMIT", 2 * swarm.LINES)
     monkeypatch.setattr(swarm, "EVENT_LIMIT_PER_S", 0)
     ending = play(0, SHORT_S)

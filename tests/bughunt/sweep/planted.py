@@ -27,7 +27,7 @@ def clumsy() -> Executor:
 
 
 def dying() -> Executor:
-    """The worker processes end with their first task."""
+    """The worker processes exit during their first task."""
     return ProcessPoolExecutor(WORKERS, initializer=_plant, initargs=(runner.__name__, "run", _die))
 
 
@@ -57,7 +57,7 @@ def nothing() -> object:
 
 
 def _plant(owner: str, name: str, what: object) -> None:
-    where = resolve_name(owner)  # a worker that is no fork cannot be given a module
+    where = resolve_name(owner)  # a worker that isn't forked can't receive a module
     assert hasattr(where, name), name
     setattr(where, name, what)
 

@@ -1,4 +1,4 @@
-"""The detection time of a planted bug: its confidence interval must be right."""
+"""A mutant's detection time and its confidence interval."""
 
 from itertools import accumulate, count
 from math import comb, inf
@@ -13,7 +13,7 @@ ID = "any-log-gets-the-vote"
 
 
 def found(chance: float, wanted: int, most: int, rng: Random) -> Hunt:
-    """A hunt in which every seed finds the bug with this probability."""
+    """Simulate a search in which every seed finds the bug with this probability."""
     finds = seeds = 0
     while finds < wanted and seeds < most:
         seeds += 1
@@ -23,7 +23,7 @@ def found(chance: float, wanted: int, most: int, rng: Random) -> Hunt:
 
 @pytest.mark.parametrize("chance", [0.003, 0.1, 0.7, 1.0])
 @pytest.mark.parametrize("most", [50, 100_000])
-def test_the_interval_contains_the_true_mean_in_95_percent(chance: float, most: int) -> None:
+def test_confidence_interval_has_95_percent_coverage(chance: float, most: int) -> None:
     rng = Random(7)
     inside = 0
     for _ in range(400):
@@ -32,21 +32,22 @@ def test_the_interval_contains_the_true_mean_in_95_percent(chance: float, most: 
     assert inside >= 370
 
 
-def test_probabilities_are_those_of_the_binomial_distribution() -> None:
+def test_at_most_matches_binomial_cdf() -> None:
     for seeds, chance in ((1, 0.5), (7, 0.2), (40, 0.9)):
         exact = accumulate(comb(seeds, k) * chance**k * (1 - chance) ** (seeds - k) for k in range(seeds + 1))
         for finds, probability in zip(count(), exact, strict=False):
             assert at_most(finds, seeds, chance) == pytest.approx(probability)
 
 
-def test_without_a_find_the_mean_has_no_upper_bound() -> None:
+def test_mean_is_unbounded_without_detections() -> None:
     nothing = Hunt("m", 100, 0, 30, None)
     low, high = nothing.interval
     assert (nothing.mean_seeds, nothing.mean_cpu_s, high) == (inf, inf, inf)
     assert at_most(0, 100, 1 / low) == pytest.approx(0.025)
 
 
-def test_a_hunt_ends_with_its_last_find() -> None:
+@pytest.mark.integration
+def test_hunt_stops_after_requested_detections() -> None:
     one = hunt(ID, range(100), 2, 5.0)
     assert (one.finds, one.wanted) == (2, 2)
     assert one.first is not None
@@ -54,7 +55,8 @@ def test_a_hunt_ends_with_its_last_find() -> None:
     assert one.seeds > one.first + 1
 
 
-def test_a_seed_that_also_fails_without_the_mutant_is_not_a_find(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.integration
+def test_failure_without_mutant_is_not_a_detection(monkeypatch: pytest.MonkeyPatch) -> None:
     seed = hunt(ID, range(100), 1, 5.0).first
     assert seed is not None
     failure = swarm_run.Ending("violated", "convergence", "a false alarm", {}, {}, 0, 0, 0.0, "")
@@ -63,6 +65,7 @@ def test_a_seed_that_also_fails_without_the_mutant_is_not_a_find(monkeypatch: py
     assert hunt("", [seed], 1, 5.0).finds == 1
 
 
-def test_the_package_without_a_mutant_has_no_findings() -> None:
+@pytest.mark.integration
+def test_package_without_a_mutant_has_no_findings() -> None:
     none = hunt("", range(4), 1, 5.0)
     assert (none.seeds, none.finds, none.judges) == (4, 0, {})

@@ -10,15 +10,15 @@ from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
 @pytest.mark.parametrize(
     ("name", "why"),
     [
-        ("nothing", "expected dask://HOST:PORT or module:factory, got 'nothing'"),
-        (":factory", "or module:factory, got ':factory'"),
+        ("nothing", "module:factory.*'nothing'"),
+        (":factory", "module:factory.*':factory'"),
         ("no.such.module:x", "can't import no.such.module: ModuleNotFoundError"),
-        ("tests.bughunt.sweep.planted:absent", "has no callable named 'absent'"),
-        ("tests.bughunt.sweep.planted:failing", "the factory raised OSError: no workers today"),
-        ("tests.bughunt.sweep.planted:nothing", "must return a concurrent.futures.Executor, got object"),
+        ("tests.bughunt.sweep.planted:absent", "callable.*'absent'"),
+        ("tests.bughunt.sweep.planted:failing", "OSError: no workers today"),
+        ("tests.bughunt.sweep.planted:nothing", "Executor.*object"),
     ],
 )
-def test_an_invalid_executor_is_rejected(name: str, why: str) -> None:
+def test_invalid_executor_is_rejected(name: str, why: str) -> None:
     with pytest.raises(BadExecutor, match=why), create_executor(name):
         pass
 

@@ -36,7 +36,7 @@ def tally_of(subject: Subject, seeds: range, executor: Executor, workers: int = 
 
 
 @pytest.mark.parametrize("subject", [SHORT, CRASH], ids=["swarm", "scenario"])
-def test_a_process_pool_matches_a_single_process(subject: Subject) -> None:
+def test_process_pool_matches_a_single_process(subject: Subject) -> None:
     seeds = range(5, 9)
     alone, together = tally_of(subject, seeds, Inline()), tally_of(subject, seeds, processes(2))
     assert together.done == alone.done == set(seeds)
@@ -44,7 +44,8 @@ def test_a_process_pool_matches_a_single_process(subject: Subject) -> None:
     assert alone.passed == len(seeds)
 
 
-def test_a_dask_cluster_matches_a_single_process() -> None:
+@pytest.mark.integration
+def test_dask_cluster_matches_a_single_process() -> None:
     distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed")
     with (
         distributed.LocalCluster(
@@ -55,7 +56,8 @@ def test_a_dask_cluster_matches_a_single_process() -> None:
         assert _plain(tally_of(CRASH, range(6), executor)) == _plain(tally_of(CRASH, range(6), Inline()))
 
 
-def test_an_injected_bug_is_reported_once() -> None:
+@pytest.mark.integration
+def test_injected_bug_is_reported_once() -> None:
     tally = tally_of(Swarm(10.0), range(12), planted.hasty())
     assert tally.count(FAILED) > 4
     judges = {group.judge for _, group in tally.ordered()}
@@ -66,14 +68,14 @@ def test_an_injected_bug_is_reported_once() -> None:
     assert not any(char.isdigit() for char in name)
 
 
-def test_a_run_that_raises_is_a_finding() -> None:
+def test_run_that_raises_is_a_finding() -> None:
     tally = tally_of(CRASH, range(5), planted.clumsy())
     ((name, group),) = tally.ordered()
     assert name == "exception: RuntimeError: run # of # fell over (_raise, line #)"
     assert sorted(group.seeds) == list(range(5))
 
 
-def test_an_interruption_cancels_waiting_jobs() -> None:
+def test_interruption_cancels_waiting_jobs() -> None:
     tally = Tally()
     with pytest.raises(KeyboardInterrupt):
         spread(CRASH, range(1_000_000), planted.interrupted(), 2, tally.add)
@@ -89,6 +91,7 @@ def _plain(tally: Tally) -> object:
     return plain
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("method", ["fork", "forkserver", "spawn"])
 def test_workers_exit_when_the_sweep_is_killed(method: str) -> None:
     """With `forkserver`, Python's default since 3.14, the workers aren't children of the sweep."""

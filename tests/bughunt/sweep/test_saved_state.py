@@ -14,11 +14,11 @@ from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
 
 
 @pytest.mark.parametrize("text", ["", "[]", "{}", '{"schema": 1, "sweep": {}, "tally": {"done": 3}}', "\x00"])
-def test_a_corrupt_state_file_is_rejected(tmp_path: Path, text: str) -> None:
-    folder = SweepDirectory(tmp_path, SHORT, range(3))
+def test_corrupt_state_file_is_rejected(tmp_path: Path, text: str) -> None:
+    directory = SweepDirectory(tmp_path, SHORT, range(3))
     (tmp_path / "state.json").write_text(text)
     with pytest.raises(BadState, match="isn't a valid sweep state file"):
-        folder.load()
+        directory.load()
 
 
 def test_state_from_a_different_sweep_is_rejected(tmp_path: Path) -> None:

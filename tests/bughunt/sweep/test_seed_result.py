@@ -15,8 +15,8 @@ from raftsim.bughunt.sweep.seed_result import FAILED, Result, signature
     ],
 )
 def test_signatures_ignore_random_details(first: str, second: str) -> None:
-    assert signature("a judge", first) == signature("a judge", second)
-    assert signature("a judge", first) != signature("another", second)
+    assert signature("a checker", first) == signature("a checker", second)
+    assert signature("a checker", first) != signature("another", second)
 
 
 def test_failures_that_differ_between_two_contractions_have_different_signatures() -> None:
@@ -41,6 +41,8 @@ def test_apostrophes_are_not_treated_as_quotes(text: str, expected: str) -> None
 
 
 def test_signatures_ignore_the_cluster_state() -> None:
-    first, second = (Result(0, FAILED, "a judge", f"it waits: {state}", problem="it waits") for state in ("up", "down"))
-    assert first.signature == second.signature == "a judge: it waits"
+    first, second = (
+        Result(0, FAILED, "a checker", f"it waits: {state}", problem="it waits") for state in ("up", "down")
+    )
+    assert first.signature == second.signature == "a checker: it waits"
     assert "problem" not in first.plain()

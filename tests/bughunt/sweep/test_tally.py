@@ -7,7 +7,7 @@ from raftsim.bughunt.sweep.tally import MAX_GROUPS, OTHERS, Tally, ranges
 from tests.bughunt.sweep.test_process_pool import _plain
 
 
-def test_a_tally_does_not_depend_on_the_order() -> None:
+def test_tally_is_order_independent() -> None:
     results = [
         Result(seed, FAILED, "judge", f"at {seed}: {'ab'[seed % 2]}", {"fact": seed % 3}, {}, seed, 1.0)
         for seed in range(50)
@@ -17,13 +17,13 @@ def test_a_tally_does_not_depend_on_the_order() -> None:
     for one, other in zip(results, [*shuffled], strict=True):
         first.add(one)
         second.add(other)
-        second.add(other)  # twice is once
+        second.add(other)  # duplicates are ignored
     assert _plain(first) == _plain(second)
     assert [group.text for _, group in first.ordered()] == ["at 0: a", "at 1: b"]
     assert _plain(Tally.from_plain(first.plain())) == _plain(first)
 
 
-def test_different_failures_are_told_apart_up_to_a_limit() -> None:
+def test_failure_groups_are_capped() -> None:
     tally = Tally()
     for seed in range(MAX_GROUPS + 5):
         tally.add(Result(seed, FAILED, "judge", "x" * (seed % 100) + "y" * (seed // 100)))
@@ -31,6 +31,6 @@ def test_different_failures_are_told_apart_up_to_a_limit() -> None:
     assert len(tally.groups[OTHERS].seeds) == 5
 
 
-def test_ranges() -> None:
+def test_ranges_merges_consecutive_seeds() -> None:
     assert ranges([5, 1, 2, 9, 3]) == [(1, 3), (5, 5), (9, 9)]
     assert ranges([]) == []
