@@ -1,10 +1,10 @@
-"""A wrong implementation that knows nothing of raftsim. Tests also judge changed copies of this file."""
+"""An incorrect implementation that doesn't import raftsim. Tests also check modified copies of this file."""
 
 from random import Random
 
 
 class Boss:
-    """n1 leads for ever, and applies commands that nobody else has."""
+    """n1 is always the leader, and applies commands without replicating them."""
 
     def __init__(self, node, _saved):
         self.node = node

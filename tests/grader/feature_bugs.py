@@ -20,7 +20,7 @@ BUGS = {
         """if self.config_at(self.last_index)[0] >= getattr(self, "config_index", 0):
             self.config_index, self.config = self.config_at(self.last_index)""",
     ),
-    "two changes run at once": ("configuration safety", "self.config_index > self.commit or ", ""),
+    "two changes run concurrently": ("configuration safety", "self.config_index > self.commit or ", ""),
     "a change precedes the first commit of the term": (
         "configuration safety",
         " or not self.has_committed_in_term():",

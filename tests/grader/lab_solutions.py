@@ -1,4 +1,4 @@
-"""Solutions of the MIT lab, each as edits of lab_solution/raft.go: a text in it and its replacement, in turn."""
+"""MIT lab solutions. Each is a sequence that alternates strings in lab_solution/raft.go with their replacements."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ FROM_0 = (
 
 SENDS_BEFORE_SAVING = ("command})\n\trf.persist()", "command})")
 
-# Right solutions, as other people write them
+# Correct solutions, as other people write them
 FORMS = {
     "the leader in votedFor, and an old vote": (
         "Term, PrevLogIndex,",
@@ -128,7 +128,7 @@ FORMS = {
     ),
 }
 
-# Right solutions that depart from Figure 2 without breaking a promise
+# Correct solutions that depart from Figure 2 without breaking a promise
 DEPARTURES = {
     "a leader commits unsaved entries, and saves them before it applies or announces them": (
         *SENDS_BEFORE_SAVING,
@@ -168,7 +168,7 @@ DEPARTURES = {
     ),
 }
 
-# A right solution that truncates by lowering a field, and leaves the old entries in the slice
+# A correct solution that truncates by lowering a field, and leaves the old entries in the slice
 DEAD_TAIL = (
     *(
         "\tsnapshot              []byte",
@@ -195,7 +195,7 @@ DEAD_TAIL = (
 # The same, with a field whose name doesn't tell raftsim where the log ends
 HIDDEN_DEAD_TAIL = (*DEAD_TAIL, "lastLogIndex", "top")
 
-# A wrong solution whose elections use a copy of the log's end, which Start doesn't update
+# An incorrect solution whose elections use a copy of the log's end, which Start doesn't update
 STALE_LOG_END = (
     *("\tsnapshot              []byte", "snapshot []byte\ntop, topTerm int"),
     *("&rf.base}", "&rf.base, &rf.top, &rf.topTerm}"),
@@ -207,7 +207,7 @@ STALE_LOG_END = (
     *("// Elections", "func (rf *Raft) copyEnd() { rf.top, rf.topTerm = rf.lastIndex(), rf.termAt(rf.lastIndex()) }"),
 )
 
-# Right solutions of an early part
+# Correct solutions of an early part
 UNSAVED = {
     "-1 for an empty log": (
         *("3A", "rf.log = append(rf.log, Entry{rf.currentTerm, command})", ""),
@@ -266,7 +266,7 @@ MISTAKES = {
     ),
     "an old snapshot is installed": (" && args.LastIncludedIndex > rf.commitIndex", ""),
     "persist forgets the snapshot after a restart": ("rf.snapshot = persister.ReadSnapshot()", ""),
-    "lastApplied begins at 0 after a snapshot": (
+    "lastApplied starts at 0 after a snapshot": (
         "rf.commitIndex, rf.lastApplied = rf.base, rf.base",
         "",
         "if rf.lastApplied >= rf.base {",
@@ -276,13 +276,13 @@ MISTAKES = {
 
 
 def solution(root: Path, *edits: str, year: int = 2023) -> Path:
-    """Write the solution in the layout of that year's lab. Returns its folder."""
+    """Write the solution in the layout of that year's lab, and return its directory."""
     source = RIGHT.read_text()
     for old, new in zip(edits[::2], edits[1::2], strict=True):
         assert old in source, old
         source = source.replace(old, new)
-    folder = root / "src" / ("raft1" if year >= 2025 else "raft")
-    folder.mkdir(parents=True)
+    directory = root / "src" / ("raft1" if year >= 2025 else "raft")
+    directory.mkdir(parents=True)
     if year == 2020:
         source = source.replace('"lab/', '"../')
     else:
@@ -290,6 +290,6 @@ def solution(root: Path, *edits: str, year: int = 2023) -> Path:
     if year >= 2025:
         source = source.replace("*Persister", "*tester.Persister").replace('labrpc"', 'labrpc"\n"lab/tester1"')
     for name in ("server.go", "test.go", "proxy.go") if year >= 2025 else ("config.go", "persister.go"):
-        (folder / name).write_text('package raft\nimport _ "example.com/checker"\n')  # must be left out
-    (folder / "raft.go").write_text(source)
-    return folder
+        (directory / name).write_text('package raft\nimport _ "example.com/checker"\n')  # must be ignored
+    (directory / "raft.go").write_text(source)
+    return directory

@@ -1,4 +1,4 @@
-"""A right Raft for `raftsim test`: Figure 2 of the paper, and its snapshots (Figure 13) in one message."""
+"""A correct Raft for `raftsim test`: Figure 2 of the paper, and its snapshots (Figure 13) in one message."""
 
 HEARTBEAT = 0.05  # seconds
 

@@ -1,4 +1,4 @@
-"""Classic bugs and optimisations, each as one change of my_raft.py: a text in it and its replacement."""
+"""Classic bugs and optimizations. Each is a string in my_raft.py and its replacement."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ CLASSIC_BUGS = {
         'message["lastLogIndex"] >= self.last_index',
     ),
     "forgotten votes": ("self.votedFor = sender\n            self.save()", "self.votedFor = sender"),
-    "a vote anew after each heartbeat": (
+    "each heartbeat clears the vote": (
         'self.role = "follower"\n        self.wait_for_leader()\n        index, entries',
         'self.role, self.votedFor = "follower", None\n        self.wait_for_leader()\n        index, entries',
     ),
@@ -26,7 +26,7 @@ CLASSIC_BUGS = {
         "if index <= self.last_index:",
     ),
     "the term before the entries is not compared": (' or self.term_at(index) != message["prevLogTerm"]', ""),
-    "replies count for later entries, too": (
+    "replies also count for later entries": (
         'max(self.matchIndex[sender], message["matchIndex"])',
         "self.last_index",
     ),
@@ -35,7 +35,7 @@ CLASSIC_BUGS = {
         "if entries:\n            pass",
     ),
     "a refused follower gets no earlier entries": ("self.reject(sender, index)", "pass"),
-    "a leader of an older term goes on": (
+    "a stale leader doesn't step down": (
         'self.currentTerm, self.votedFor, self.role = message["term"], None, "follower"',
         'self.currentTerm, self.votedFor = message["term"], None',
     ),
@@ -132,8 +132,8 @@ _REQUEST_VOTES = """\
             self.send(peer, "RequestVote", candidateId=self.node.id, **last)
 """
 
-# changes that keep all rules
-OPTIMISATIONS = {
+# Changes that preserve every invariant
+OPTIMIZATIONS = {
     "a leader sends entries while it saves them": (
         "self.save()\n        self.replicate()",
         "self.replicate()\n        self.save()",
@@ -154,8 +154,8 @@ OPTIMISATIONS = {
 
 
 def planted(name: str) -> str:
-    """The source of my_raft.py with this change."""
-    old, new = (BUGS | OPTIMISATIONS)[name]
+    """Return the source of my_raft.py with this change."""
+    old, new = (BUGS | OPTIMIZATIONS)[name]
     source = MY_RAFT.read_text()
     assert source.count(old) == 1, name
     return source.replace(old, new)

@@ -66,7 +66,7 @@ class SlowRemoval(full_raft.Raft):
             super().finish_change()
 
 
-def test_server_that_is_being_removed_for_good_is_not_added_again() -> None:
+def test_server_is_not_readded_during_permanent_removal() -> None:
     settings = {"batch": [64], "heartbeat": [0.08], "always_joint": [True]}
     seen: list = []
     ending = run(SlowRemoval, {"membership": True, "permanent_removal": True, "settings": settings}, [seen.append])

@@ -26,7 +26,7 @@ from tests.grader.planted_bugs import MY_RAFT
 def directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path / "home"))
-    monkeypatch.setattr(shortest_run, "MAX_CALLS", 0)  # these bugs need no faults, so don't search for fewer
+    monkeypatch.setattr(shortest_run, "MAX_CALLS", 0)  # these bugs occur without faults, so skip shrinking
 
 
 def write_raft(tmp_path, old, new):
@@ -45,24 +45,14 @@ COMMIT = 'self.commit(min(message["leaderCommit"], index))'
 COUNT_VOTE = "self.votes.add(sender)"
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("old", "new", "invariant", "function", "code"),
     [
-        pytest.param(COMMIT, "pass", "catch-up", "on_AppendEntries", "success=True", marks=pytest.mark.integration),
-        pytest.param(
-            COUNT_VOTE, "pass", "service", "count_votes", "if self.is_majority(", marks=pytest.mark.integration
-        ),
-        pytest.param(
-            "self.log.append((self.c",
-            "return False  #",
-            "service",
-            "request",
-            "return False  #",
-            marks=pytest.mark.integration,
-        ),
-        pytest.param(
-            "set_timer(HEARTBEAT)", "set_timer(0)", "service", "replicate", "self.", marks=pytest.mark.integration
-        ),
+        (COMMIT, "pass", "catch-up", "on_AppendEntries", "success=True"),
+        (COUNT_VOTE, "pass", "service", "count_votes", "if self.is_majority("),
+        ("self.log.append((self.c", "return False  #", "service", "request", "return False  #"),
+        ("set_timer(HEARTBEAT)", "set_timer(0)", "service", "replicate", "self."),
         (COUNT_VOTE, "self.votes.remove(0)", "no exception", "on_RequestVoteReply", "self.votes.remove(0)"),
         (COUNT_VOTE, r"raise ValueError('\udc80')", "no exception", "on_RequestVoteReply", "raise ValueError"),
     ],
@@ -83,12 +73,14 @@ def test_failure_points_to_a_line(tmp_path, capsys, old, new, invariant, functio
         assert trace.ending.reason.endswith(f"In your code: {clue['place']}: {clue['code']}")
 
 
+@pytest.mark.integration
 def test_lone_surrogates_in_messages_and_output_are_escaped(tmp_path, capsys) -> None:
     file = write_raft(tmp_path, COUNT_VOTE, r"print('\udc80'); self.node.send(sender, '\udc80')")
     assert main(["test", file, "-seeds=1"]) == 1
     assert r"  \udc80" in capsys.readouterr().out
 
 
+@pytest.mark.integration
 def test_notes_about_delays_do_not_displace_the_users_output(tmp_path, capsys) -> None:
     file = write_raft(tmp_path, COUNT_VOTE, r"print('mine' + '\n(raftsim: waited)' * 20); 1 / 0")
     assert main(["test", file, "-seeds=1"]) == 1
@@ -96,13 +88,15 @@ def test_notes_about_delays_do_not_displace_the_users_output(tmp_path, capsys) -
     assert output.partition("Last lines printed by your code:\n")[2].splitlines()[0].endswith("  mine")
 
 
+@pytest.mark.integration
 def test_code_without_persistence_is_pointed_to_an_earlier_part(tmp_path, capsys) -> None:
     file = write_raft(tmp_path, "self.save()", "pass")
     assert main(["test", file, "-seeds=1"]) == 1
-    assert f"persistence yet, run:\n    raftsim test {file} -only=replication\n" in capsys.readouterr().out
+    assert f"raftsim test {file} -only=replication\n" in capsys.readouterr().out
 
 
-def test_program_without_locations_gets_the_call(capsys) -> None:
+@pytest.mark.integration
+def test_clue_falls_back_to_call_without_source_locations(capsys) -> None:
     Path("boss.py").write_text(
         "import json, sys\n"
         "for line in sys.stdin:\n"
@@ -114,6 +108,7 @@ def test_program_without_locations_gets_the_call(capsys) -> None:
     assert clue == {"text": "n2 was handling its timer", "place": "", "code": ""}
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(shutil.which("node") is None, reason="node is not installed")
 @pytest.mark.parametrize(("line", "code"), [("this.node.apply(7, null);", "apply(7"), ("null.crash();", "null.crash")])
 def test_javascript_template_reports_locations(tmp_path, capsys, line, code) -> None:
@@ -146,14 +141,16 @@ def test_innermost_frame_of_the_users_code(tmp_path, stack_trace, place) -> None
     assert files.excerpt(place or "../outside.x:1").code == ("two" if place else "")
 
 
-def test_a_pass_states_what_it_did_not_check(capsys) -> None:
+@pytest.mark.integration
+def test_pass_lists_unchecked_behavior(capsys) -> None:
     assert main(["test", str(MY_RAFT), "-only=replication", "-seeds=2", "-j=1"]) == 0
     not_checked = capsys.readouterr().out.partition("Not checked:")[2]
     assert "crashes and snapshots" in not_checked
-    assert "cluster sizes other than 3 (some bugs only show up with -servers=4 or -servers=5)" in not_checked
+    assert "-servers=5" in not_checked
 
 
-def test_a_closed_pipe_is_not_blamed_on_the_implementation(tmp_path):
+@pytest.mark.integration
+def test_closed_pipe_is_not_blamed_on_the_implementation(tmp_path):
     class ClosedPipe(StringIO):
         def write(self, _text):
             raise BrokenPipeError

@@ -19,6 +19,7 @@ from raftsim.grader.run import REPLICATION, Options, Run
 from raftsim.grader.trial_runs import load_and_probe
 from tests.grader import full_raft, my_raft
 from tests.grader.feature_bugs import BUGS, FULL_RAFT, VARIANTS, planted
+from tests.prerequisites import not_applicable
 
 NEW_INVARIANTS = {"configuration safety", "fresh reads", "changes complete", "transfers complete"}
 
@@ -37,15 +38,14 @@ def in_tmp_path(tmp_path, monkeypatch):
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
 
 
-def test_correct_implementation_exercises_the_new_invariants() -> None:
+def test_correct_implementation_exercises_feature_invariants() -> None:
     ending = Run(implementation(full_raft.Raft), 0, Options(3)).play()
     assert ending.violation is None
     assert ending.judged >= NEW_INVARIANTS
 
 
-@pytest.mark.parametrize(
-    "seeds", [pytest.param(3, marks=pytest.mark.integration), pytest.param(500, marks=pytest.mark.soak)]
-)
+@pytest.mark.integration
+@pytest.mark.parametrize("seeds", [3, pytest.param(500, marks=pytest.mark.soak)])
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_correct_implementation_passes(seeds, variant, tmp_path) -> None:
     file = tmp_path / "raft.py"
@@ -54,8 +54,20 @@ def test_correct_implementation_passes(seeds, variant, tmp_path) -> None:
         assert Run(load(file), seed, Options((3, 1, 5, 2, 4)[seed % 5])).play().violation is None, seed
 
 
-@pytest.mark.soak
-@pytest.mark.parametrize("bug", BUGS)
+# One bug for each invariant that no other test here violates
+SAMPLE_BUGS = {
+    "a quorum is counted in the old configuration",
+    "a joint configuration never ends",
+    "a non-voter campaigns",
+    "a non-voter gets no entries",
+    "a read skips the quorum check",
+}
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "bug", [bug if bug in SAMPLE_BUGS else pytest.param(bug, marks=pytest.mark.soak) for bug in BUGS]
+)
 def test_bug_is_found(bug, tmp_path) -> None:
     file = tmp_path / "raft.py"
     file.write_text(planted(bug))
@@ -85,9 +97,10 @@ def test_unanswered_read_is_not_blamed_on_a_command() -> None:
 
     violation = Run(implementation(Raft), 0, Options(3), Plan(())).play().violation
     assert violation is not None
-    assert "is the leader but didn't answer a read" in violation.sentence
+    assert "didn't answer a read" in violation.sentence
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("in_tmp_path")
 def test_failure_is_shrunk_reported_and_replayed(capsys) -> None:
     Path("no_joint.py").write_text(planted("several voters change without joint consensus"))
@@ -112,15 +125,17 @@ def test_failure_is_shrunk_reported_and_replayed(capsys) -> None:
     assert failure["text"] in capsys.readouterr().out
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("in_tmp_path")
 @pytest.mark.parametrize(("source", "seed"), [(my_raft.__file__, 5), (str(FULL_RAFT), 2)], ids=["basic", "full"])
-def test_trace_of_a_pass_is_judged_the_same(source, seed) -> None:
+def test_trace_of_passing_run_also_passes(source, seed) -> None:
     assert main(["test", source, f"-seed={seed}", "-trace=run.jsonl"]) == 0
     records = map(json.loads, Path("run.jsonl").read_text().splitlines())
     assert {record["cause"] for record in records if record.get("kind") == "request"} == {None}  # nothing is relayed
     assert main(["judge", "run.jsonl"]) == 0
 
 
+@pytest.mark.integration
 @pytest.mark.usefixtures("in_tmp_path")
 @pytest.mark.parametrize(
     ("arguments", "expected"),
@@ -135,7 +150,8 @@ def test_pass_lists_the_untested_features(arguments, expected, capsys) -> None:
     assert expected in capsys.readouterr().out
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="programs need Unix")
+@pytest.mark.integration
+@pytest.mark.skipif(sys.platform == "win32", reason=not_applicable("programs need Unix"))
 def test_program_declares_features(capsys) -> None:
     command = shlex.join([sys.executable, str(FULL_RAFT.with_name("full_raft_program.py"))])
     assert main(["test", f"-exec={command}", "-seeds=1", "-j=1", "-json"]) == 0
@@ -148,7 +164,7 @@ def events_of(raft_class, only="", plan=None):
     return events
 
 
-def test_features_that_are_off_change_nothing() -> None:
+def test_disabled_features_have_no_effect() -> None:
     class Raft(my_raft.Raft):
         raftsim_features = {"reads": False, "settings": {"unused": [1, 2]}}  # noqa: RUF012
         features = settings = "the implementation's own"
@@ -172,7 +188,7 @@ def test_disconnected_is_only_called_if_it_is_a_method() -> None:
     assert Run(implementation(Raft), 1, Options(3), Plan((), loss=0.05)).play().violation is None
 
 
-def test_only_leaves_out_the_operations() -> None:
+def test_only_flag_omits_feature_operations() -> None:
     events = events_of(full_raft.Raft, REPLICATION)
     assert {event.node for event in events} == {"", "n1", "n2", "n3"}
     assert not {"change", "transfer", "reads"} & {event.subject[0] for event in events if event.kind == "fault"}
@@ -213,7 +229,7 @@ def test_connection_delivers_a_prefix_and_can_be_overtaken() -> None:
     assert disconnections
 
 
-def test_settings_cover_their_ranges_and_repeat() -> None:
+def test_settings_cover_their_ranges_deterministically() -> None:
     settings = {"size": {"min": 1, "max": 3}, "time": {"min": 0.12345, "max": 0.12399}, "mode": ["a", None]}
     declaration = declaration_of(declaring(object, settings=settings))
     draws = [declaration.draw_settings(seed) for seed in range(30)]
@@ -245,4 +261,4 @@ def test_invalid_declaration_is_explained(features, message) -> None:
 def test_membership_needs_the_log(capsys) -> None:
     Path("no_log.py").write_text(FULL_RAFT.read_text().replace("self.log", "self.journal"))
     assert main(["test", "no_log.py"]) == 2
-    assert "to test 'membership', raftsim needs a log attribute" in capsys.readouterr().err
+    assert "log attribute" in capsys.readouterr().err

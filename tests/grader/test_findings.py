@@ -56,20 +56,21 @@ class Raft:
 """
 
 
-def test_a_go_panic_and_a_stuck_goroutine_are_located_in_the_library() -> None:
+def test_go_panic_and_a_stuck_goroutine_are_located_in_the_library() -> None:
     assert read_crash(f"a log line\npanic: no log\n\n{GOROUTINE}") == Crash("panic: no log", "raft.(*Raft).transfer")
     assert [
         stack.is_stuck for stack in read_stacks({"n1": GOROUTINE, "n2": GOROUTINE.replace("chan send", "select")})
     ] == [True, False]
 
 
-def test_a_goroutine_can_be_listed_on_one_line() -> None:
+def test_goroutine_can_be_listed_on_one_line() -> None:
     (stack,) = read_stacks({"n1": "goroutine [chan send]: raft.go:1003 in transfer, called from raft.go:7 in run"})
     assert stack.is_stuck
     assert [frame.function for frame in stack.frames] == ["transfer", "run"]
 
 
-def test_each_bug_is_a_finding_however_the_seeds_are_spread(tmp_path, capsys) -> None:
+@pytest.mark.integration
+def test_findings_are_independent_of_executor(tmp_path, capsys) -> None:
     file = tmp_path / "buggy.py"
     file.write_text(FULL_RAFT.read_text() + TWO_BUGS)
     documents = []
@@ -87,6 +88,7 @@ def test_each_bug_is_a_finding_however_the_seeds_are_spread(tmp_path, capsys) ->
         assert "````text" in markdown  # the log line can't close its code block
 
 
+@pytest.mark.integration
 def test_each_symptom_is_announced_once_on_stderr(tmp_path, capsys) -> None:
     file = tmp_path / "buggy.py"
     file.write_text(FULL_RAFT.read_text() + TWO_BUGS)
@@ -98,7 +100,8 @@ def test_each_symptom_is_announced_once_on_stderr(tmp_path, capsys) -> None:
         assert line.startswith(f"Seed {finding['seeds'][0]} failed: {finding['symptom']['message']}")
 
 
-def test_a_seed_that_is_rerun_without_its_log_is_reported_as_that_rerun(tmp_path, monkeypatch, capsys) -> None:
+@pytest.mark.integration
+def test_seed_that_is_rerun_without_its_log_is_reported_as_that_rerun(tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.setattr("raftsim.grader.sweep_subject.is_log_misread", lambda user, *_: LOG in user.facts)
     file = tmp_path / "buggy.py"
     file.write_text(MISREAD_AND_BUGGY)
@@ -109,7 +112,7 @@ def test_a_seed_that_is_rerun_without_its_log_is_reported_as_that_rerun(tmp_path
     assert "KeyError" in finding["failure"]["text"]
 
 
-def test_ctrl_c_leaves_no_canceled_job_for_the_pool_to_trip_over(monkeypatch) -> None:
+def test_ctrl_c_does_not_cancel_process_pool_futures(monkeypatch) -> None:
     futures: list[Future[None]] = []
 
     def submit(*_: object) -> Future[None]:
@@ -127,7 +130,8 @@ def test_ctrl_c_leaves_no_canceled_job_for_the_pool_to_trip_over(monkeypatch) ->
     assert [future.cancelled() for future in futures] == [False]
 
 
-def test_a_dask_cluster_reports_the_same_findings(tmp_path, capsys) -> None:
+@pytest.mark.integration
+def test_dask_cluster_reports_the_same_findings(tmp_path, capsys) -> None:
     distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed")
     file = tmp_path / "buggy.py"
     file.write_text(FULL_RAFT.read_text() + TWO_BUGS)

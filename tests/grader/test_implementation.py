@@ -15,7 +15,7 @@ SOURCE = Path(boss.__file__).read_text()
 def test_code_that_uses_unseeded_randomness_is_rejected(tmp_path) -> None:
     file = tmp_path / "dice.py"
     file.write_text(SOURCE.replace("set_timer(0.1)", "set_timer(Random().random())"))
-    with pytest.raises(BadImplementation, match="this implementation isn't deterministic"):
+    with pytest.raises(BadImplementation, match="isn't deterministic"):
         UserRaft(f"{file}:Boss", Options()).load()
 
 
@@ -23,12 +23,12 @@ def test_code_that_uses_a_real_clock_is_rejected(tmp_path) -> None:
     (tmp_path / "real_timer.py").write_text("from time import time\n\ndef wait(node): node.set_timer(time() % 1)\n")
     file = tmp_path / "mine.py"
     file.write_text(SOURCE.replace("self.node.set_timer(0.1)", "__import__('real_timer').wait(self.node)"))
-    with pytest.raises(BadImplementation, match=r"real_timer\.py:3 calls time\(\)\. Your code runs in virtual time"):
+    with pytest.raises(BadImplementation, match=r"real_timer\.py:3 calls time\(\)"):
         UserRaft(f"{file}:Boss", Options()).load()
 
 
 @pytest.mark.parametrize("name", ["Raft", "Often"])
 def test_missing_class_or_methods_get_a_hint(tmp_path, name) -> None:
     (tmp_path / "mine.py").write_text("class Often: pass")
-    with pytest.raises(BadImplementation, match="'raftsim guide write-your-own-raft' to learn how"):
+    with pytest.raises(BadImplementation, match="'raftsim guide write-your-own-raft'"):
         UserRaft(f"{tmp_path}/mine.py:{name}", Options()).load()

@@ -37,18 +37,18 @@ ALL_FACTS = {"term", "role", "vote", "commit", "log", "messages", "snapshot"}
 
 
 def needs_go(test):
-    """Run the Go tests in one process, so that they don't all compile Go's standard library at the same time."""
+    """Give a test the `go` marker, and skip it if Go isn't installed."""
     installed = pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
     return pytest.mark.go(installed(test))
 
 
-def subject_in(folder):
-    (into := folder.parents[1] / "built").mkdir()
-    return UserRaft(str(folder), Options(MIXED), is_program=True, lab=build(str(folder), into))
+def subject_in(directory):
+    (into := directory.parents[1] / "built").mkdir()
+    return UserRaft(str(directory), Options(MIXED), is_program=True, lab=build(str(directory), into))
 
 
-def loaded(folder):
-    return subject_in(folder).load()
+def loaded(directory):
+    return subject_in(directory).load()
 
 
 def first_violation(user, seeds):
@@ -56,8 +56,8 @@ def first_violation(user, seeds):
     return next((ending for ending in endings if ending.violation), None)
 
 
-def run_grader(folder, *options, **settings):
-    command = [*COMMAND, f"-lab={folder}", "-j=1", *options]
+def run_grader(directory, *options, **settings):
+    command = [*COMMAND, f"-lab={directory}", "-j=1", *options]
     return subprocess.run(command, capture_output=True, text=True, check=False, **settings)
 
 
@@ -68,9 +68,9 @@ def contents(root):
 @needs_go
 @pytest.mark.parametrize("year", [2020, 2023, 2025])
 def test_correct_solution_passes_and_its_directory_is_unchanged(tmp_path, year) -> None:
-    folder = solution(tmp_path, year=year)
+    directory = solution(tmp_path, year=year)
     before = contents(tmp_path / "src")
-    result = run_grader(folder, "-seeds=3", "-json")
+    result = run_grader(directory, "-seeds=3", "-json")
     assert result.returncode == 0, result.stdout + result.stderr
     assert not [group for group in json.loads(result.stdout)["not_checked"] if group["needs"]]
     assert contents(tmp_path / "src") == before
@@ -85,29 +85,22 @@ def test_correct_solution_passes_in_every_style(tmp_path, form) -> None:
 
 
 @needs_go
-@pytest.mark.parametrize("departure", DEPARTURES)
-def test_harmless_departure_from_figure_2_passes(tmp_path, departure) -> None:
-    user = loaded(solution(tmp_path, *DEPARTURES[departure]))
+@pytest.mark.parametrize("edits", [*DEPARTURES.values(), DEAD_TAIL], ids=[*DEPARTURES, "truncation lowers an index"])
+def test_harmless_departure_from_figure_2_passes(tmp_path, edits) -> None:
+    user = loaded(solution(tmp_path, *edits))
     assert user.facts == ALL_FACTS
     ending = first_violation(user, 8)
     assert ending is None, ending.violation.sentence
 
 
 @needs_go
-def test_entries_past_a_lowered_last_index_are_not_in_the_log(tmp_path) -> None:
-    user = loaded(solution(tmp_path, *DEAD_TAIL))
-    assert user.facts == ALL_FACTS
-    assert first_violation(user, 8) is None
-
-
-@needs_go
 def test_seed_is_rerun_without_a_log_that_the_solution_contradicts(tmp_path) -> None:
-    folder = solution(tmp_path, *HIDDEN_DEAD_TAIL)
-    subject = subject_in(folder)
+    directory = solution(tmp_path, *HIDDEN_DEAD_TAIL)
+    subject = subject_in(directory)
     results = [subject.run(seed) for seed in range(12) if not subject.lab_checks(seed)]
     assert [result.text for result in results if result.judge] == []
     seed = next(result.seed for result in results if MISREAD_LOG in result.facts)
-    replay = run_grader(folder, f"-seed={seed}")
+    replay = run_grader(directory, f"-seed={seed}")
     assert replay.returncode == 0, replay.stdout + replay.stderr
     assert f"the log in seed {seed} (your RPCs contradicted" in replay.stdout.partition("Not checked:")[2]
 
@@ -135,7 +128,7 @@ def test_real_bug_is_not_mistaken_for_a_misread_log(tmp_path, edits) -> None:
 
 
 @needs_go
-def test_request_from_before_a_server_led_does_not_excuse_its_stale_log_end(tmp_path) -> None:
+def test_stale_log_end_is_not_mistaken_for_misread_log(tmp_path) -> None:
     subject = subject_in(solution(tmp_path, *STALE_LOG_END))
     results = [subject.run(seed) for seed in range(8) if not subject.lab_checks(seed)]
     assert any(result.judge for result in results)
@@ -149,8 +142,8 @@ def test_atomic_write_through_a_local_pointer_is_recorded_as_its_field() -> None
 
 @needs_go
 def test_lab_without_part_d_does_not_ask_for_snapshots(tmp_path) -> None:
-    folder = solution(tmp_path, ") Snapshot(", ") unused(", "SnapshotValid", "IsSnapshot", year=2020)
-    result = run_grader(folder, "-seed=1")
+    directory = solution(tmp_path, ") Snapshot(", ") unused(", "SnapshotValid", "IsSnapshot", year=2020)
+    result = run_grader(directory, "-seed=1")
     assert result.returncode == 0, result.stdout + result.stderr
     assert "snapshot" not in result.stdout.partition("Not checked:")[2].lower()
 
@@ -174,21 +167,21 @@ func init() { os.Create("raft.log"); syscall.Getrlimit(syscall.RLIMIT_CPU, &limi
 @needs_go
 def test_realistic_solution_directory(tmp_path) -> None:
     """Cover a path with a space, a symlink, an editor lock file, and a logging package that reads the environment."""
-    folder = solution(tmp_path / "my labs", '"log"', '"lab/logger"', "log.Printf(", "logger.Out.Printf(")
-    (folder / ".#raft.go").symlink_to("nowhere")
-    folder.with_name("logger").mkdir()
-    (folder.with_name("logger") / "logger.go").write_text(LOGGER)
-    (link := tmp_path / "link").symlink_to(folder.parent)
-    before = contents(folder.parent)
+    directory = solution(tmp_path / "my labs", '"log"', '"lab/logger"', "log.Printf(", "logger.Out.Printf(")
+    (directory / ".#raft.go").symlink_to("nowhere")
+    directory.with_name("logger").mkdir()
+    (directory.with_name("logger") / "logger.go").write_text(LOGGER)
+    (link := tmp_path / "link").symlink_to(directory.parent)
+    before = contents(directory.parent)
     result = run_grader("raft", "-only=3A", "-seed=0", cwd=link, env=os.environ | {"PWD": str(link), "TOPIC": "vote: "})
     assert result.returncode == 0, result.stdout + result.stderr
     assert "vote: leads in term" in result.stdout
     assert "limit 120" in result.stdout  # the CPU limit stops an infinite loop even if raftsim is killed
-    assert contents(folder.parent) == before
+    assert contents(directory.parent) == before
 
 
 @needs_go
-def test_an_empty_snapshot_does_not_pass_3d(tmp_path) -> None:
+def test_empty_snapshot_does_not_pass_3d(tmp_path) -> None:
     result = run_grader(
         solution(tmp_path, "rf.keepSnapshot(index, rf.termAt(index), snapshot)", ""), "-only=3D", "-seeds=1"
     )
@@ -206,10 +199,10 @@ def test_log_indexes_must_start_at_1(tmp_path) -> None:
 @needs_go
 def test_entry_from_a_deposed_leader_is_blamed_on_start(tmp_path) -> None:
     append = "rf.log = append(rf.log, Entry{rf.currentTerm, command})"
-    folder = solution(tmp_path, append, f"rf.mu.Unlock()\ntime.Sleep(time.Second)\nrf.mu.Lock()\n{append}")
-    ending = first_violation(loaded(folder), 8)
+    directory = solution(tmp_path, append, f"rf.mu.Unlock()\ntime.Sleep(time.Second)\nrf.mu.Lock()\n{append}")
+    ending = first_violation(loaded(directory), 8)
     assert "isn't the leader in that term" in ending.violation.sentence
-    line = [text.strip() for text in (folder / "raft.go").read_text().splitlines()].index(append) + 1
+    line = [text.strip() for text in (directory / "raft.go").read_text().splitlines()].index(append) + 1
     assert f"\nat raft.go:{line} in Start" in ending.tracebacks[-1]
 
 
@@ -219,8 +212,8 @@ def test_entry_from_a_deposed_leader_is_blamed_on_start(tmp_path) -> None:
 )
 def test_term_that_decreases_is_blamed_on_the_assignment(tmp_path, condition) -> None:
     assignment = "rf.currentTerm, rf.votedFor = term, -1"
-    folder = solution(tmp_path, "if term > rf.currentTerm {", f"if {condition} {{")
-    result = run_grader(folder, "-only=3A", "-seed=1")
+    directory = solution(tmp_path, "if term > rf.currentTerm {", f"if {condition} {{")
+    result = run_grader(directory, "-only=3A", "-seed=1")
     assert "went back from term" in result.stdout
     assert f"\n    {assignment}\n" in result.stdout
 
@@ -235,10 +228,10 @@ def test_one_missing_persist_is_not_mistaken_for_no_persistence(tmp_path) -> Non
 
 @needs_go
 @pytest.mark.parametrize("form", UNSAVED)
-def test_a_part_passes_before_anything_is_persisted(tmp_path, form) -> None:
+def test_part_passes_before_anything_is_persisted(tmp_path, form) -> None:
     part, *edits = UNSAVED[form]
-    folder = solution(tmp_path, *edits, "rf.persister.Save(state.Bytes(), rf.snapshot)", "")
-    result = run_grader(folder, f"-only={part}", "-seeds=2")
+    directory = solution(tmp_path, *edits, "rf.persister.Save(state.Bytes(), rf.snapshot)", "")
+    result = run_grader(directory, f"-only={part}", "-seeds=2")
     assert result.returncode == 0, result.stdout + result.stderr
 
 
@@ -257,8 +250,8 @@ def test_same_seed_reproduces_the_run(tmp_path) -> None:
 
 @needs_go
 def test_failure_shows_the_invariant_line_and_output(tmp_path) -> None:
-    folder = solution(tmp_path, *MISTAKES["every AppendEntries truncates"], year=2025)
-    result = run_grader(folder, "-only=3B", "-seeds=300")
+    directory = solution(tmp_path, *MISTAKES["every AppendEntries truncates"], year=2025)
+    result = run_grader(directory, "-only=3B", "-seeds=300")
     assert result.returncode == 1, result.stderr
     (example,) = (
         block.body for block in blocks(DOCS / "how-to" / "test-an-mit-lab-solution.md") if block.language == "text"
@@ -266,7 +259,7 @@ def test_failure_shows_the_invariant_line_and_output(tmp_path) -> None:
     assert f"{example[1]}\n" in result.stdout  # the invariant
     assert f"{example[3]}\n    rf.log = append(rf.log[:" in result.stdout
     assert "Last lines printed by your code:" in result.stdout
-    assert f"Replay: raftsim test -lab={folder} -only=replication -seed=" in result.stdout
+    assert f"Replay: raftsim test -lab={directory} -only=replication -seed=" in result.stdout
 
 
 @needs_go
@@ -301,8 +294,8 @@ def _restore_sigint() -> None:
     ids=["panic", "deadlock", "busy wait with the lock held", "endless loop"],
 )
 def test_crash_report_shows_the_solutions_stack_frames(tmp_path, statement, message, stack) -> None:
-    folder = solution(tmp_path, "rf.role = leader\n", f"{statement}\nrf.role = leader\n")
-    programs = Programs(build(str(folder), tmp_path), LabServer)
+    directory = solution(tmp_path, "rf.role = leader\n", f"{statement}\nrf.role = leader\n")
+    programs = Programs(build(str(directory), tmp_path), LabServer)
     ending = Run(implementation(programs.start, limit_s=0), 0).play()
     assert message in ending.violation.sentence
     assert stack in ending.tracebacks[-1]
@@ -313,10 +306,10 @@ def test_crash_report_shows_the_solutions_stack_frames(tmp_path, statement, mess
 def test_deadlock_with_many_waiters_points_to_the_caller_of_a_lock_wrapper(tmp_path) -> None:
     leak = "go func() {\nrf.lock() // never unlocked\nfor range 500 {\ngo rf.GetState()\n}\n}()\nrf.role = leader\n"
     wrapper = "func (rf *Raft) lock() {\nrf.mu.Lock()\n}"
-    folder = solution(tmp_path, "rf.role = leader\n", leak, "// Elections", wrapper)
-    ending = Run(implementation(Programs(build(str(folder), tmp_path), LabServer).start, limit_s=0), 0).play()
+    directory = solution(tmp_path, "rf.role = leader\n", leak, "// Elections", wrapper)
+    ending = Run(implementation(Programs(build(str(directory), tmp_path), LabServer).start, limit_s=0), 0).play()
     assert "deadlock" in ending.violation.sentence
-    line = (folder / "raft.go").read_text().splitlines().index("rf.lock() // never unlocked") + 1
+    line = (directory / "raft.go").read_text().splitlines().index("rf.lock() // never unlocked") + 1
     assert f"\nat raft.go:{line} in lead" in ending.tracebacks[-1]
     assert "raftsim_main" not in ending.tracebacks[-1]
 

@@ -26,23 +26,23 @@ func (ps *Persister) MyOwnSave(state, snapshot []byte) {
 """
 
 
-def passes(folder, name) -> bool:
+def passes(directory, name) -> bool:
     (check,) = (check for check in CHECKS if check.name == name)
-    return run_check(build(str(folder), folder.parents[1]), check, seed=0).outcome == "pass"
+    return run_check(build(str(directory), directory.parents[1]), check, seed=0).outcome == "pass"
 
 
 @needs_go
 def test_gopath_import_private_persister_and_names_from_the_tester(tmp_path) -> None:
-    folder = solution(
+    directory = solution(
         tmp_path,
         *('"lab/labrpc"', '"course/src/labrpc"', "persister.Save(", "persister.MyOwnSave("),
         *("persister.ReadRaftState()", "persister.raftstate", "100 * time.Millisecond", "fromTests / fromConfig"),
     )
-    (folder.parent / "go.mod").unlink()
-    (folder / "persister.go").write_text(PERSISTER)
-    (folder / "config.go").write_text("package raft\nconst fromConfig = 10\n")
-    (folder / "test_test.go").write_text('package raft\nimport "time"\nconst fromTests = time.Second\n')
-    assert passes(folder, "Persist1")
+    (directory.parent / "go.mod").unlink()
+    (directory / "persister.go").write_text(PERSISTER)
+    (directory / "config.go").write_text("package raft\nconst fromConfig = 10\n")
+    (directory / "test_test.go").write_text('package raft\nimport "time"\nconst fromTests = time.Second\n')
+    assert passes(directory, "Persist1")
 
 
 @needs_go
@@ -53,14 +53,14 @@ def test_busy_wait_and_crypto_rand_are_allowed(tmp_path) -> None:
 
 @needs_go
 @pytest.mark.parametrize("wait", ["time.Sleep(time.Second)", "<-time.After(time.Second)"])
-def test_a_wait_ends_after_its_deadline(tmp_path, wait) -> None:
+def test_wait_ends_after_its_deadline(tmp_path, wait) -> None:
     check = "if !time.Now().After(end) {\npanic(end)\n}"
     waiter = f"go func() {{\nend := time.Now().Add(time.Second)\n{wait}\n{check}\n}}()"
     assert passes(solution(tmp_path, "go rf.ticker()", f"{waiter}\ngo rf.ticker()"), "InitialElection")
 
 
 @needs_go
-def test_panic_at_startup_names_the_solution(tmp_path) -> None:
+def test_startup_panic_is_attributed_to_solution(tmp_path) -> None:
     result = run_grader(solution(tmp_path, "go rf.ticker()", "_ = rf.log[9]"), "-seeds=1")
     assert result.returncode == 2
     assert "the solution crashed as soon as it started" in result.stderr
@@ -85,9 +85,9 @@ def test_panic_at_startup_names_the_solution(tmp_path) -> None:
         ),
     ],
 )
-def test_missing_rpc_field_is_named(tmp_path, edits, requirement) -> None:
-    folder = solution(tmp_path, *edits)
-    subject = UserRaft(str(folder), Options(MIXED), is_program=True, lab=build(str(folder), tmp_path))
+def test_missing_rpc_field_is_reported(tmp_path, edits, requirement) -> None:
+    directory = solution(tmp_path, *edits)
+    subject = UserRaft(str(directory), Options(MIXED), is_program=True, lab=build(str(directory), tmp_path))
     assert subject.enabled_by["messages"] == requirement
     assert ("vote" in subject.load().facts) == ("Reply" in requirement)  # votes are inferred from requests
 
@@ -103,17 +103,17 @@ def test_missing_rpc_field_is_named(tmp_path, edits, requirement) -> None:
     ],
 )
 def test_year_comes_from_the_tester(tmp_path, tester, year) -> None:
-    folder = solution(tmp_path)
-    (folder / "config.go").write_text(tester)
-    assert find_layout(str(folder)).year == year
+    directory = solution(tmp_path)
+    (directory / "config.go").write_text(tester)
+    assert find_layout(str(directory)).year == year
 
 
 @pytest.mark.parametrize(("labrpc", "year"), [("svcMeth argsType", 2025), ("svcMeth", 2026)])
 def test_2026_is_recognized_by_its_labrpc(tmp_path, labrpc, year) -> None:
-    folder = solution(tmp_path, year=2025)
-    folder.with_name("labrpc").mkdir()
-    (folder.with_name("labrpc") / "labrpc.go").write_text(labrpc)
-    assert find_layout(str(folder)).year == year
+    directory = solution(tmp_path, year=2025)
+    directory.with_name("labrpc").mkdir()
+    (directory.with_name("labrpc") / "labrpc.go").write_text(labrpc)
+    assert find_layout(str(directory)).year == year
 
 
 def test_commented_imports_are_ignored(tmp_path) -> None:
@@ -144,16 +144,16 @@ def test_hooks_only_precede_statements(statement, hook) -> None:
 
 
 @needs_go
-def test_renamed_fields_of_apply_messages_are_recognized(tmp_path) -> None:
-    folder = solution(tmp_path, "CommandIndex", "CommandId", "SnapshotIndex", "SnapshotId", "CommandValid", "Valid")
-    assert passes(folder, "BasicAgree")
-    assert passes(folder, "SnapshotInstall")
+def test_renamed_apply_msg_fields_are_recognized(tmp_path) -> None:
+    directory = solution(tmp_path, "CommandIndex", "CommandId", "SnapshotIndex", "SnapshotId", "CommandValid", "Valid")
+    assert passes(directory, "BasicAgree")
+    assert passes(directory, "SnapshotInstall")
 
 
 @needs_go
-def test_a_missing_field_of_apply_messages_is_named(tmp_path) -> None:
-    folder = solution(tmp_path, "CommandIndex", "Position")
+def test_missing_apply_msg_field_is_reported(tmp_path) -> None:
+    directory = solution(tmp_path, "CommandIndex", "Position")
     (check,) = (check for check in CHECKS if check.name == "BasicAgree")
-    result = run_check(build(str(folder), folder.parents[1]), check, seed=0)
+    result = run_check(build(str(directory), directory.parents[1]), check, seed=0)
     assert result.outcome != "pass"
     assert "ApplyMsg has no CommandIndex field" in str(result)

@@ -58,9 +58,9 @@ FAILURES = {
 @pytest.mark.parametrize("mistake", FAILURES)
 def test_check_fails_at_the_responsible_line(tmp_path, mistake) -> None:
     name, message, code, *edits = FAILURES[mistake]
-    folder = solution(tmp_path, *edits)
-    run = run_check(build(str(folder), tmp_path), BY_NAME[name], seed=0)
-    files = SourceFiles([folder])
+    directory = solution(tmp_path, *edits)
+    run = run_check(build(str(directory), tmp_path), BY_NAME[name], seed=0)
+    files = SourceFiles([directory])
     assert message in run.problem
     assert code in files.excerpt(run.place or files.innermost_frame(run.stacks)).code
 
@@ -91,7 +91,7 @@ def test_every_check_is_implemented() -> None:
 
 
 @pytest.mark.parametrize(("year", "count"), [(2018, 17), (2020, 18), (2021, 24), (2022, 25), (2023, 28), (2026, 28)])
-def test_each_year_only_gets_the_checks_that_its_lab_has(year, count) -> None:
+def test_checks_are_selected_by_lab_year(year, count) -> None:
     assert len(selected_checks(year, "", has_snapshots=True)) == count
 
 
@@ -104,7 +104,7 @@ def test_each_year_only_gets_the_checks_that_its_lab_has(year, count) -> None:
         (["miss", *["pass"] * 5], False, True),
     ],
 )
-def test_a_miss_only_counts_if_it_recurs(monkeypatch, outcomes, fails, warns) -> None:
+def test_miss_only_counts_if_it_recurs(monkeypatch, outcomes, fails, warns) -> None:
     runs = (CheckRun(CHECKS[0], outcome, "too slow", "", "", [], "") for outcome in outcomes)
     monkeypatch.setattr(checks, "run_check", lambda *_: next(runs))
     failure, warnings = checks.run_round.__wrapped__((), CHECKS[:1], 0)

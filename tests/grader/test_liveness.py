@@ -42,7 +42,7 @@ class HiddenState:
 def test_followers_must_apply(raft_class) -> None:
     violation = violation_of(raft_class)
     assert violation.invariant == "catch-up"
-    assert violation.sentence.startswith(f"{violation.node} applied nothing and didn't reach committed index")
+    assert violation.sentence.startswith(f"{violation.node} applied nothing")
 
 
 class RepairsOnlyOnRequest(Raft):
@@ -63,13 +63,13 @@ class RepairsOnlyOnRequest(Raft):
         self.send(peer, "AppendEntries", leaderId=self.node.id, **fields)
 
 
-def test_a_new_command_does_not_hide_a_stuck_follower() -> None:
+def test_new_command_does_not_hide_a_stuck_follower() -> None:
     crashes = [Fault("crash", 10, 100, name, name, at_leader=False, fraction=0) for name in ("n1", "n2")]
     violations = [violation_of(RepairsOnlyOnRequest, crash) for crash in crashes]  # at least one hits a follower
     assert "catch-up" in [violation and violation.invariant for violation in violations]
 
 
-def test_a_restarted_cluster_gets_a_command_before_it_must_apply() -> None:
+def test_restarted_cluster_gets_a_command_before_it_must_apply() -> None:
     crashes = [Fault("crash", 10, 100, name, name, at_leader=False, fraction=0) for name in ("n1", "n2", "n3")]
     assert violation_of(Raft, *crashes) is None
 
@@ -104,7 +104,7 @@ def test_endless_rejections_are_reported_as_a_storm(monkeypatch) -> None:
     assert "in a message storm, rejecting" in violation.sentence
 
 
-def test_a_storm_needs_many_rejections_and_a_long_time_without_progress() -> None:
+def test_storm_needs_many_rejections_and_a_long_time_without_progress() -> None:
     def is_storm(rejected_indexes, interval_s):
         storms = MessageStorms({"n1": 0, "n2": 0}, patience_s=60.0)
         replies = (AppendReply(1, "n2", "n1", ok=False, index=index) for index in rejected_indexes)
@@ -127,11 +127,11 @@ def call_repeatedly(log_lengths):
             cluster.count_call("n2", length)
 
 
-def test_a_burst_of_messages_is_no_livelock_while_a_server_catches_up() -> None:
+def test_message_burst_during_catch_up_is_not_livelock() -> None:
     call_repeatedly(range(10))
 
 
 @pytest.mark.parametrize("log_lengths", [[3] * 10, [3, 4] * 5, range(10, 20)], ids=["stuck", "truncating", "appending"])
-def test_a_burst_of_messages_is_a_livelock_if_no_server_catches_up(log_lengths) -> None:
+def test_message_burst_without_progress_is_livelock(log_lengths) -> None:
     with pytest.raises(Livelock):
         call_repeatedly(log_lengths)

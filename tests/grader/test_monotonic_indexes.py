@@ -33,7 +33,7 @@ class ForgetsMatches(my_raft.Raft):
         return super().request(command)
 
 
-def test_indexes_may_start_over_after_a_crash() -> None:
+def test_indexes_may_reset_after_crash() -> None:
     crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
     ending = Run(declaring(my_raft.Raft, monotonic=True), 0, plan=Plan((crash,))).play()
     assert ending.violation is None
@@ -41,7 +41,7 @@ def test_indexes_may_start_over_after_a_crash() -> None:
 
 
 @pytest.mark.parametrize(("raft", "invariant"), [(ForgetsCommit, COMMIT_RISES), (ForgetsMatches, MATCH_RISES)])
-def test_falling_index_is_only_reported_on_request(raft, invariant) -> None:
+def test_decreasing_index_is_reported_only_with_monotonic_feature(raft, invariant) -> None:
     crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
     violation = Run(declaring(raft, monotonic=True), 0, plan=Plan((crash,))).play().violation
     assert violation is not None
@@ -64,14 +64,14 @@ class CommitsAlone(my_raft.Raft):
 
 
 @pytest.mark.parametrize("raft", [ForgetsCommit, CommitsAlone])
-def test_no_line_of_a_library_is_blamed_for_state_that_its_adapter_copied(raft, tmp_path) -> None:
+def test_library_is_not_blamed_for_state_copied_by_adapter(raft, tmp_path) -> None:
     crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
     user = replace(declaring(raft, monotonic=True), library_source=str(Path(my_raft.__file__).parent))
     (clue,) = record(user, 0, Options(), Plan((crash,)), str(tmp_path / "trace.jsonl")).clues
     assert clue.place == ""
 
 
-def test_indexes_may_start_over_after_a_stop() -> None:
+def test_indexes_may_reset_after_stop() -> None:
     run = Run(declaring(my_raft.Raft, monotonic=True), 0, plan=Plan(()))
     assert run.play().violation is None
     run.world.stop("n1")

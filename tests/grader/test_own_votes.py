@@ -21,14 +21,14 @@ def violations(steps: str) -> list[str]:
         elif step == "restart":
             checkers.observe(Event(0, "n1", START, Restored(saved, [], 0, 0, None)))
         else:
-            saved = HardState(1, None if step == "nobody" else step)
+            saved = HardState(1, None if step == "none" else step)
             checkers.observe(Event(0, "n1", WRITE, Write(seq, saved)))
             checkers.observe(Event(0, "n1", SYNCED, seq))
     return [violation.sentence for violation in checkers.violations]
 
 
 @pytest.mark.parametrize(
-    "steps", ["candidate n1 nobody n2", "candidate n1 restart n2 restart", "candidate restart candidate n1 leader"]
+    "steps", ["candidate n1 none n2", "candidate n1 restart n2 restart", "candidate restart candidate n1 leader"]
 )
 def test_own_vote_is_provisional_until_the_candidate_wins(steps) -> None:
     assert not violations(steps)
@@ -38,9 +38,9 @@ def test_own_vote_is_provisional_until_the_candidate_wins(steps) -> None:
     ("steps", "message"),
     [
         ("candidate leader", "never saved or was cleared"),
-        ("candidate n1 nobody leader", "never saved or was cleared"),
+        ("candidate n1 none leader", "never saved or was cleared"),
         ("candidate n1 n2 leader", "after voting for n2"),
-        ("candidate n1 leader follower nobody", "for n1 and then for no one"),
+        ("candidate n1 leader follower none", "for n1 and then for no one"),
         ("candidate n1 leader restart n2", "for n1 and then for n2"),
         ("candidate n1 n2 n3", "for n2 and then for n3"),
         ("n1 n2", "for n1 and then for n2"),  # the role isn't exposed

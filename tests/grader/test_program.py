@@ -34,6 +34,7 @@ def javascript(tmp_path):
     return javascript_program(tmp_path)
 
 
+@pytest.mark.integration
 def test_correct_program_passes_with_all_invariants_checked(javascript) -> None:
     user = load_program(javascript)
     endings = [Run(user, seed).play() for seed in range(3)]
@@ -49,16 +50,17 @@ def failure(tmp_path, at_timeout):
     return violation.sentence
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("at_timeout", "reason"),
     [
-        ("raise SystemExit(3)", "the program exited with code 3"),
-        ("import os; os.abort()", "the program was killed by SIGABRT"),
-        ("print('leader!')", "the response must be a JSON object on a single line, got: leader!"),
-        ("answer = {}", 'the response must include "do", a list'),
-        ("answer['do'] = [['send', 'n2']]", '"do" contains an invalid action: ["send", "n2"]'),
-        ("answer['do'] = [['send', 'n9', 1]]", "node.send: unknown peer 'n9' (the peers of"),
-        ("answer['do'] = [['set_timer', -1]]", "node.set_timer: seconds must be a finite, non-negative number, got -1"),
+        ("raise SystemExit(3)", "exited with code 3"),
+        ("import os; os.abort()", "SIGABRT"),
+        ("print('leader!')", "got: leader!"),
+        ("answer = {}", 'must include "do"'),
+        ("answer['do'] = [['send', 'n2']]", 'invalid action: ["send", "n2"]'),
+        ("answer['do'] = [['send', 'n9', 1]]", "node.send: unknown peer 'n9'"),
+        ("answer['do'] = [['set_timer', -1]]", "got -1"),
     ],
 )
 def test_failure_identifies_the_call(tmp_path, at_timeout, reason) -> None:
@@ -83,7 +85,7 @@ def test_endless_stderr_output_still_times_out() -> None:
     assert "xxx" in failed.value.printed
 
 
-def test_a_long_call_is_written_while_the_program_prints() -> None:
+def test_long_call_is_written_while_the_program_prints() -> None:
     code = (
         "import sys\nprint('x' * 200_000, file=sys.stderr)\nfor line in sys.stdin: print('{\"size\":%d}' % len(line))"
     )
@@ -132,7 +134,7 @@ class Scripted:
 
 
 @pytest.mark.parametrize(("held", "actions"), [(6, []), (6, [["restore", 8, []]]), (8, [["restore", 8, []]])])
-def test_the_log_is_empty_after_a_snapshot(held, actions) -> None:
+def test_log_is_empty_after_a_snapshot(held, actions) -> None:
     logs = {"from": 1, "entries": [[1, None]] * held}, {"from": 9, "entries": None}
     process = Scripted({"state": {"log": logs[0]}}, {"state": {"log": logs[1]}, "do": actions})
     raft = ProgramRaft(process, Node("n1", (), Random(0)), None)

@@ -12,6 +12,7 @@ from raftsim.grader.run import Options, Run
 from raftsim.grader.state_facts import FactReader
 from tests.grader.boss import Boss
 from tests.grader.my_raft import Raft as MyRaft
+from tests.prerequisites import not_applicable
 
 
 class Partial(Boss):
@@ -37,12 +38,12 @@ class ForThreeServers(MyRaft):
         return servers >= 2
 
 
-def test_the_default_cluster_has_three_servers() -> None:
+def test_default_cluster_has_three_servers() -> None:
     assert {Options().names(seed) for seed in range(12)} == {("n1", "n2", "n3")}
     assert violations(ForThreeServers, range(2)) == {None}
 
 
-def test_a_server_applies_more_entries_while_its_snapshot_is_written() -> None:
+def test_server_applies_more_entries_while_its_snapshot_is_written() -> None:
     lags = []
 
     class Observed(MyRaft):
@@ -61,6 +62,7 @@ class Endless(Boss):
             pass
 
 
+@pytest.mark.integration
 def test_infinite_loop_is_interrupted_and_reported() -> None:
     ending = Run(implementation(Endless), 0).play()
     assert ending.violation is not None
@@ -68,7 +70,8 @@ def test_infinite_loop_is_interrupted_and_reported() -> None:
     assert ending.plan.faults == ()  # no faults had started
 
 
-@pytest.mark.skipif(not hasattr(sys, "monitoring"), reason="needs Python 3.12")
+@pytest.mark.integration
+@pytest.mark.skipif(not hasattr(sys, "monitoring"), reason=not_applicable("needs Python 3.12"))
 def test_infinite_loop_is_interrupted_without_setitimer(monkeypatch) -> None:
     monkeypatch.delattr("signal.setitimer")  # as in a browser
     test_infinite_loop_is_interrupted_and_reported()
@@ -91,18 +94,19 @@ class Circular(Boss):
         self.node.send(self.node.peers[0], message)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
-    ("kind", "rule", "sentence"),
+    ("kind", "invariant", "message"),
     [
-        (Busy, "service", "n1 is being called nonstop"),
-        (Quitting, "no exception", "n1 failed: SystemExit: bye"),
-        (Circular, "no exception", "n1 failed: ValueError: Circular reference"),
+        (Busy, "service", "nonstop"),
+        (Quitting, "no exception", "SystemExit: bye"),
+        (Circular, "no exception", "ValueError: Circular reference"),
     ],
 )
-def test_code_that_cannot_make_progress_fails(kind, rule, sentence) -> None:
+def test_code_that_cannot_make_progress_fails(kind, invariant, message) -> None:
     violation = Run(implementation(kind), 0).play().violation
-    assert violation.invariant == rule
-    assert sentence.partition(" ")[2] in violation.sentence
+    assert violation.invariant == invariant
+    assert message in violation.sentence
 
 
 class PollingNode:
@@ -130,7 +134,8 @@ class Polling(MyRaft):
             super().timeout()
 
 
-def test_a_timer_can_be_much_shorter_than_the_election_timeout() -> None:
+@pytest.mark.integration
+def test_timer_can_be_much_shorter_than_the_election_timeout() -> None:
     assert violations(Polling, range(3)) == {None}
 
 

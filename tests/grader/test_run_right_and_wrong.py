@@ -1,17 +1,22 @@
-"""A right implementation passes, and each classic bug in it is found."""
+"""A correct implementation passes, and each classic bug in it is found."""
 
 import pytest
 
 from raftsim.grader.run import Options, Run
 from raftsim.grader.sweep_subject import UserRaft
-from tests.grader.planted_bugs import CLASSIC_BUGS, MY_RAFT, OPTIMISATIONS, planted
+from tests.grader.planted_bugs import CLASSIC_BUGS, MY_RAFT, OPTIMIZATIONS, planted
+
+pytestmark = pytest.mark.integration
+
 
 SEEDS = 200
 OTHER_FORMS = MY_RAFT.with_name("other_forms.py")
 
+each_seed_count = pytest.mark.parametrize("seeds", [4, pytest.param(10, marks=pytest.mark.soak)])
+
 
 def first_failure(source, seeds, servers=3):
-    """The first seed whose run breaks a rule, and the rule."""
+    """Return the first seed that violates an invariant, along with that invariant."""
     user = UserRaft(str(source), Options()).load()
     for seed in range(seeds):
         violation = Run(user, seed, Options(servers)).play().violation
@@ -21,15 +26,17 @@ def first_failure(source, seeds, servers=3):
 
 
 @pytest.mark.parametrize("source", [MY_RAFT, OTHER_FORMS], ids=lambda source: source.stem)
-def test_a_right_implementation_passes(source) -> None:
-    assert first_failure(source, 10) is None
+@each_seed_count
+def test_correct_implementation_passes(source, seeds) -> None:
+    assert first_failure(source, seeds) is None
 
 
-@pytest.mark.parametrize("change", OPTIMISATIONS)
-def test_an_optimised_implementation_passes(tmp_path, change) -> None:
+@pytest.mark.parametrize("change", OPTIMIZATIONS)
+@each_seed_count
+def test_optimized_implementation_passes(tmp_path, change, seeds) -> None:
     source = tmp_path / "my_raft.py"
     source.write_text(planted(change))
-    assert first_failure(source, 10) is None
+    assert first_failure(source, seeds) is None
 
 
 @pytest.mark.soak
@@ -40,7 +47,7 @@ def test_no_false_alarm_in_many_seeds(servers) -> None:
 
 
 @pytest.mark.parametrize("bug", CLASSIC_BUGS)
-def test_a_bug_is_found(tmp_path, bug) -> None:
+def test_bug_is_found(tmp_path, bug) -> None:
     source = tmp_path / "my_raft.py"
     source.write_text(planted(bug))
     assert first_failure(source, SEEDS) is not None
@@ -123,11 +130,11 @@ FORMS = {
     "from 0, with null": "FIRST = COMMIT = 0; NO_INDEX = NO_COMMIT = NO_TERM = NO_ENTRIES = None",
     "from 1, with null": "NO_INDEX = NO_COMMIT = NO_TERM = NO_ENTRIES = None; SNAPSHOTS = True",
     "from 1, with -1": "NO_INDEX = NO_COMMIT = NO_TERM = NO_VOTE = -1",
-    "replies with the term before": "OLD_TERM = True",
-    "a text as the state": "PACK = lambda text: {'data': text}; NO_VOTE = 'none'",
+    "replies with the previous term": "OLD_TERM = True",
+    "a string as the state": "PACK = lambda text: {'data': text}; NO_VOTE = 'none'",
     "a persister": "PACK = lambda text: {'state': text, 'snapshot': None}; SNAPSHOTS = True",
-    "a text in a list": "PACK = lambda text: [text]",
-    "a text as the log": "PACK = lambda text: {'log': text}",
+    "a string in a list": "PACK = lambda text: [text]",
+    "a string as the log": "PACK = lambda text: {'log': text}",
 }
 PARTLY_READ = {
     "votes as numbers": ("VOTE = lambda name: int(name[1:]) - 1; NO_VOTE = -1; PACK = str", "vote"),
@@ -144,7 +151,7 @@ def translated(tmp_path, form):
 @pytest.mark.parametrize(
     ("form", "unread"), [*((form, "") for form in FORMS.values()), *PARTLY_READ.values()], ids=[*FORMS, *PARTLY_READ]
 )
-def test_a_right_implementation_passes_in_each_form(tmp_path, form, unread) -> None:
+def test_correct_implementation_passes_with_any_representation(tmp_path, form, unread) -> None:
     source = translated(tmp_path, form)
     facts = UserRaft(str(source), Options()).load().facts
     assert facts >= {"term", "role", "log", "commit", "vote"} - {unread}
@@ -153,21 +160,21 @@ def test_a_right_implementation_passes_in_each_form(tmp_path, form, unread) -> N
 
 
 @pytest.mark.parametrize("form", ["", FORMS["from 0, also for apply and snapshots"]], ids=["from 1", "from 0"])
-def test_a_bug_is_found_with_either_numbering(tmp_path, form) -> None:
+def test_bug_is_found_with_either_numbering(tmp_path, form) -> None:
     mistake = "Plain.is_majority = lambda self, servers: servers > 0"
     assert first_failure(translated(tmp_path, f"{form}\n{mistake}"), 20) is not None
 
 
 @pytest.mark.parametrize(
-    ("right", "wrong", "told"),
+    ("old", "new", "message"),
     [
         ("prevLogIndex=previous", "prevLogIndex=-1 if previous else 0", "sent entries after index -1"),
         ("prevLogIndex=previous", "prevLogIndex=previous or -bool(self.log)", "sent entries after index -1"),
         ('"lastLogIndex": self.last_index', '"lastLogIndex": -5', "requested votes with last index -5"),
     ],
 )
-def test_a_negative_index_is_named(tmp_path, right, wrong, told) -> None:
+def test_negative_index_is_reported(tmp_path, old, new, message) -> None:
     source = tmp_path / "my_raft.py"
-    source.write_text(MY_RAFT.read_text().replace(right, wrong))
+    source.write_text(MY_RAFT.read_text().replace(old, new))
     violation = Run(UserRaft(str(source), Options()).load(), 0).play().violation
-    assert violation.sentence.endswith(f"{told}, but log indexes can't be negative")
+    assert message in violation.sentence

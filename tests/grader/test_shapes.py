@@ -8,6 +8,9 @@ from tests.grader.held_out import HELD_OUT, held_out
 from tests.grader.planted_bugs import BUGS
 from tests.grader.shapes import COMMITS_WHOLE_LOG, SEEDS, SHAPES, first_failing_seed, harmless_because, shaped
 
+pytestmark = pytest.mark.integration
+
+
 HARMFUL = [(shape, bug) for shape in SHAPES for bug in BUGS if not harmless_because(shape, bug)]
 HELD_OUT_BUGS = [(file, bug) for file, bugs in HELD_OUT.items() for bug in bugs]
 # The bugs that need more than the default of three servers.
@@ -38,7 +41,7 @@ def test_unsaved_vote_is_found_without_reading_the_messages(tmp_path) -> None:
     assert first_failing_seed(held_out(tmp_path, "terse_raft.py", "doesn't save its vote")) is not None
 
 
-def test_a_bug_that_needs_reordering_during_catch_up_is_found(tmp_path) -> None:
+def test_bug_that_needs_reordering_during_catch_up_is_found(tmp_path) -> None:
     assert first_failing_seed(held_out(tmp_path, "ticking_raft.py", "heartbeats skip the log check")) is not None
 
 

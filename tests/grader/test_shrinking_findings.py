@@ -52,7 +52,7 @@ def shrink(monkeypatch, fails, runs=10):
     return drawn.faults, plan.faults, shrinker.is_exhausted
 
 
-def test_a_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
+def test_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
     drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
     needed = {*sorted(drawn.faults, key=lambda fault: fault.at)[:3]}
     before, after, is_exhausted = shrink(monkeypatch, lambda run: needed <= {*run.plan.faults})
@@ -60,7 +60,7 @@ def test_a_few_runs_are_enough_to_drop_the_late_faults(monkeypatch) -> None:
     assert is_exhausted
 
 
-def test_a_race_is_minimized_with_about_one_run_per_fault(monkeypatch) -> None:
+def test_race_is_minimized_with_about_one_run_per_fault(monkeypatch) -> None:
     drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
     needed = {*sorted(drawn.faults, key=lambda fault: fault.at)[::-5]}
 
@@ -71,7 +71,7 @@ def test_a_race_is_minimized_with_about_one_run_per_fault(monkeypatch) -> None:
     assert {*after} == needed != {*before}
 
 
-def test_a_run_that_only_misses_the_early_deadline_is_not_reported(monkeypatch) -> None:
+def test_run_that_only_misses_the_early_deadline_is_not_reported(monkeypatch) -> None:
     drawn = Run(UserRaft(str(FULL_RAFT), Options()).load(), 0).plan
     before, after, _ = shrink(monkeypatch, lambda run: run.cluster.is_impatient or run.plan == drawn)
     assert after == before
@@ -88,7 +88,8 @@ def test_simultaneous_link_changes_are_one_step() -> None:
     ]
 
 
-def test_a_stuck_run_is_recorded_briefly_but_reported_with_the_real_deadline(tmp_path, capsys) -> None:
+@pytest.mark.integration
+def test_stuck_run_is_recorded_briefly_but_reported_with_the_real_deadline(tmp_path, capsys) -> None:
     file = tmp_path / "stuck.py"
     file.write_text(NEVER_APPLIES)
     assert main(["test", str(file), "-servers=1", "-keep-going", "-seed=0", "-json", f"-dir={tmp_path}"]) == 1
@@ -98,7 +99,8 @@ def test_a_stuck_run_is_recorded_briefly_but_reported_with_the_real_deadline(tmp
     assert early_deadline not in finding["text"]
 
 
-def test_more_effort_finishes_a_search_that_was_cut_short(tmp_path, monkeypatch, capsys) -> None:
+@pytest.mark.integration
+def test_higher_shrink_effort_completes_search(tmp_path, monkeypatch, capsys) -> None:
     monkeypatch.setattr(shrinking, "MAX_SHRINK_CALLS", 10)
     file = tmp_path / "stuck.py"
     file.write_text(NEVER_APPLIES)

@@ -123,7 +123,7 @@ class Script:
         return self._responses.pop(0), ""
 
 
-def test_program_learns_of_the_faults_with_each_call() -> None:
+def test_program_receives_faults_with_each_call() -> None:
     node, script = Node("n1", ("n2",), Random(0)), Script({"do": []})
     raft = ProgramRaft(script, node, None)
     node.stall_s, node.write_s = 2.0, 0.5

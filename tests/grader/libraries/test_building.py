@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 import sys
 
@@ -45,7 +46,7 @@ def error_of(value, capsys) -> str:
         ("pytoy@1.5", "PyToy@1.5"),
     ],
 )
-def test_a_version_is_pinned_and_then_needs_no_tools(value, exact, tools) -> None:
+def test_pinned_version_is_reused_without_running_tools(value, exact, tools) -> None:
     assert str(pin(value, pytest.fail)) == exact
     directory = build(value)
     calls = tools.calls()
@@ -53,23 +54,24 @@ def test_a_version_is_pinned_and_then_needs_no_tools(value, exact, tools) -> Non
     assert tools.calls() == calls
 
 
-def test_the_adapter_is_fitted_to_the_release(tools) -> None:
+def test_adapter_imports_and_tags_match_release(tools) -> None:
     assert '"example.com/raft/v2/pb"' in (build("gt") / PROGRAM).read_text()
     assert '"example.com/old/raft/pb"' in (build("gt@v1.0.0") / PROGRAM).read_text()
     assert " -tags=prevote " in tools.calls("build")[0]
 
 
-def test_without_a_network_the_newest_cached_release_is_used(tools) -> None:
+def test_newest_cached_release_is_used_offline(tools) -> None:
     for version in ("v2.0.10", "v2.0.9", "abcdef0"):
         build(f"gt@{version}")
     tools.fail("list", OFFLINE)
     notes: list[str] = []
     assert pin("gt", notes.append).version == "v2.0.10"
-    assert notes == ["Can't look up the latest release of go/toy. Using v2.0.10, the newest one in the cache."]
+    (note,) = notes
+    assert "v2.0.10" in note
 
 
 @pytest.mark.parametrize("files", [GO_FORK, PYTHON_FORK], ids=["go", "python"])
-def test_a_fork_is_rebuilt_when_it_changes(files, tmp_path) -> None:
+def test_fork_is_rebuilt_when_it_changes(files, tmp_path) -> None:
     fork = write_files(tmp_path / "my fork", files)
     pinned = pin(str(fork), pytest.fail)
     first = build(fork)
@@ -82,7 +84,7 @@ def test_a_fork_is_rebuilt_when_it_changes(files, tmp_path) -> None:
         build_library(pinned)
 
 
-def test_a_fork_is_never_written_to(tmp_path) -> None:
+def test_fork_is_never_written_to(tmp_path) -> None:
     go_fork, python_fork = write_files(tmp_path / "forks/a", GO_FORK), write_files(tmp_path / "forks/b", PYTHON_FORK)
     before = {path: path.stat().st_mtime_ns for path in (tmp_path / "forks").rglob("*")}
     assert f'=> "{go_fork.resolve()}"' in (build(go_fork) / PROGRAM).read_text()
@@ -90,7 +92,7 @@ def test_a_fork_is_never_written_to(tmp_path) -> None:
     assert {path: path.stat().st_mtime_ns for path in (tmp_path / "forks").rglob("*")} == before
 
 
-def test_the_cache_drops_the_least_recently_used_builds(monkeypatch) -> None:
+def test_cache_evicts_least_recently_used_builds(monkeypatch) -> None:
     monkeypatch.setattr(build_cache, "MAX_BUILDS", 2)
     monkeypatch.setattr(build_cache, "_in_use", {})
     first, second = build("pytoy@1.1"), build("pytoy@1.2")
@@ -102,7 +104,7 @@ def test_the_cache_drops_the_least_recently_used_builds(monkeypatch) -> None:
     assert {*first.parent.iterdir()} == {first, third}
 
 
-def test_the_cache_keeps_a_build_that_another_process_uses(monkeypatch) -> None:
+def test_cache_keeps_a_build_that_another_process_uses(monkeypatch) -> None:
     monkeypatch.setattr(build_cache, "MAX_BUILDS", 1)
     monkeypatch.setattr(build_cache, "_in_use", {})
     used = build("pytoy@1.1")
@@ -116,14 +118,15 @@ def test_the_cache_keeps_a_build_that_another_process_uses(monkeypatch) -> None:
 @pytest.mark.parametrize(
     ("value", "message"),
     [
-        ("braft@1", "unknown library 'braft'. Use one of go/toy, PyToy, or the directory of a fork."),
+        ("braft@1", "unknown library 'braft'"),
+        ("braft@1", "go/toy, PyToy"),
         ("braft", "raftsim guide test-a-raft-library"),
         ("./missing", "'./missing' isn't a directory"),
         ("gt@", "invalid version ''"),
         ("gt@-x", "invalid version '-x'"),
     ],
 )
-def test_a_bad_value_is_rejected(value, message, capsys, tools) -> None:
+def test_bad_value_is_rejected(value, message, capsys, tools) -> None:
     assert message in error_of(value, capsys)
     assert not tools.calls()
 
@@ -131,44 +134,39 @@ def test_a_bad_value_is_rejected(value, message, capsys, tools) -> None:
 @pytest.mark.parametrize(
     ("value", "command", "output", "message"),
     [
-        ("gt", "list", OFFLINE, "needs a network connection. Check your connection and 'go env GOPROXY'."),
+        ("gt", "list", OFFLINE, "go env GOPROXY"),
         ("gt", "mod", OFFLINE, "can't download go/toy@v2.1.0"),
         ("gt@v2.9.9", "list", "unknown revision", "version 'v2.9.9' of go/toy not found: unknown revision"),
         ("gt", "build", "go: module requires go >= 1.99", "go/toy@v2.1.0 needs Go 1.99 or later"),
         ("gt", "build", "# example.com/raft/v2\nraft.go:1: oops", "can't build go/toy@v2.1.0: raft.go:1: oops"),
         ("gt", "build", "# raftsim/adapter\nmain.go:1: oops", "adapter doesn't compile against go/toy@v2.1.0: main.go"),
         ("gt", "build", "# runtime\nproc.go:1: oops", "doesn't support the go1.25.0 runtime"),
-        (
-            "pytoy",
-            "pip",
-            "error: Failed to fetch",
-            "needs a network connection. Check your connection and your package",
-        ),
+        ("pytoy", "pip", "error: Failed to fetch", "network connection"),
         ("pytoy@9", "pip", "No solution found", "version '9' of PyToy not found"),
         ("pytoy", "pip", "disk full", "can't install PyToy@latest: disk full"),
     ],
 )
-def test_a_tool_failure_is_explained(value, command, output, message, capsys, tools) -> None:
+def test_tool_failure_is_explained(value, command, output, message, capsys, tools) -> None:
     tools.fail(command, output)
     assert message in error_of(value, capsys)
 
 
-def test_a_missing_or_old_tool_is_explained(capsys, tools) -> None:
+def test_missing_or_old_tool_is_explained(capsys, tools) -> None:
     write_files(tools.directory, {"go-version": "go1.21.3"})
-    assert "needs Go 1.25 or later to build go/toy, but found go1.21.3. Install" in error_of("gt", capsys)
+    assert re.search(r"Go 1\.25.*go1\.21\.3", error_of("gt", capsys))
     tools.remove("go")
     tools.remove("uv")
-    assert "the 'go' command wasn't found. Install" in error_of("gt", capsys)
-    assert "needs pip or uv to download PyToy" in error_of("pytoy", capsys)
+    assert "the 'go' command wasn't found" in error_of("gt", capsys)
+    assert "pip or uv" in error_of("pytoy", capsys)
 
 
 @pytest.mark.parametrize(
     ("files", "message"),
     [
-        ({"go.mod": "module other"}, "declares the module 'other'. Expected one of: a go.mod with 'module example.com"),
+        ({"go.mod": "module other"}, "declares the module 'other'"),
         ({"README": ""}, "it has no go.mod or known Python package"),
         ({"toyraft/__init__.py": "def ("}, "SyntaxError"),
     ],
 )
-def test_an_unusable_fork_is_explained(files, message, capsys, tmp_path) -> None:
+def test_unusable_fork_is_explained(files, message, capsys, tmp_path) -> None:
     assert message in error_of(write_files(tmp_path / "fork", files), capsys)

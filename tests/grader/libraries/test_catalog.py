@@ -15,7 +15,7 @@ each_library = pytest.mark.parametrize("library", libraries(), ids=lambda librar
 
 
 @each_library
-def test_every_name_finds_its_library(library) -> None:
+def test_library_lookup_by_name_and_alias(library) -> None:
     assert {find_library(name.upper()).name for name in (library.name, *library.aliases)} == {library.name}
     assert (library.directory / ("main.go" if isinstance(library.adapter, GoAdapter) else "adapter.py")).is_file()
 
@@ -43,11 +43,11 @@ def test_known_issues_are_well_formed(library) -> None:
         ("", True),
     ],
 )
-def test_a_range_only_excludes_releases_outside_it(version, is_included) -> None:
+def test_range_only_excludes_releases_outside_it(version, is_included) -> None:
     assert Versions("v1.3.2", "v1.3.10").may_include(version) == is_included
 
 
-def test_a_symptom_needs_its_invariant_and_every_pattern() -> None:
+def test_symptom_needs_its_invariant_and_every_pattern() -> None:
     symptom = Symptom(("service",), ("^a$", "b"), unless=("c",))
     assert symptom.matches("service", "b\na")
     assert not symptom.matches("catch-up", "b\na")

@@ -18,6 +18,7 @@ from raftsim.sim.world import World
 
 pytestmark = [
     pytest.mark.timeout(900),  # may include compiling Go's standard library
+    pytest.mark.go,
     pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed"),
 ]
 SEEDS = range(60)
@@ -64,7 +65,7 @@ def medians(samples):
 
 
 @pytest.mark.parametrize("version", ["1.7.3", "1.22.0"], ids=["without pre-vote", "with pre-vote"])
-def test_the_model_of_hashicorp_raft_matches_the_library(library, version):
+def test_model_of_hashicorp_raft_matches_the_library(library, version):
     text = f"name: x\ncluster: {{product: consul, version: {version}, election: [1s, 2s]}}\nsteps: [{{run: 1s}}]"
     settings = parse(text, "x").cluster.settings
     real = medians(with_library(library, seed, settings.pre_vote) for seed in SEEDS)

@@ -48,6 +48,7 @@ def simulate(user, library, seed):
 
 
 @pytest.mark.timeout(900)  # may include compiling Go's standard library
+@pytest.mark.go
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
 def test_removed_leaders_stale_read_is_found_and_replays_exactly(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
@@ -67,7 +68,7 @@ def test_removed_leaders_stale_read_is_found_and_replays_exactly(tmp_path, monke
     pytest.fail("no seed found the bug")
 
 
-def test_the_advice_without_go_fits_the_latest_release(tmp_path, monkeypatch) -> None:
+def test_missing_go_error_recommends_version_for_latest_release(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     monkeypatch.setenv("PATH", str(tmp_path))
     with pytest.raises(ToolUnavailable, match=r"needs Go 1\.26 .* go=1\.26"):

@@ -56,6 +56,7 @@ def simulate(user, seed):
 
 
 @pytest.mark.timeout(900)  # may include compiling Go's standard library
+@pytest.mark.go
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
 def test_failed_transfer_is_found_and_replays_exactly(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
@@ -75,8 +76,9 @@ def test_failed_transfer_is_found_and_replays_exactly(tmp_path, monkeypatch) -> 
 
 
 @pytest.mark.timeout(900)
+@pytest.mark.go
 @pytest.mark.skipif(shutil.which("go") is None, reason="Go is not installed")
-def test_a_fork_that_applies_entries_twice_fails(tmp_path, monkeypatch) -> None:
+def test_fork_that_applies_entries_twice_fails(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     download = run_go(["mod", "download", "-json", "github.com/hashicorp/raft@v1.8.0"], tmp_path, {})
     if download.returncode:

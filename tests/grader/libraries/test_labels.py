@@ -12,7 +12,7 @@ from raftsim.cli.main import main
 from raftsim.grader.findings.issue_text import NO_MATCH
 from tests.grader.libraries.stand_ins import ISSUE
 
-pytestmark = pytest.mark.usefixtures("tools")
+pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("tools")]
 
 SWEEP = ["-servers=1", "-seeds=6", "-j=1"]
 
@@ -22,7 +22,7 @@ def findings_of(arguments, capsys):
     return json.loads(capsys.readouterr().out)["findings"]
 
 
-def test_a_known_issue_does_not_hide_a_similar_new_one(capsys) -> None:
+def test_known_issue_does_not_hide_a_similar_new_one(capsys) -> None:
     findings = findings_of(["test", "-library=pytoy", *SWEEP], capsys)
     new, known = sorted(findings, key=lambda finding: len(finding["matches"]))
     assert new["symptom"] == known["symptom"]

@@ -30,7 +30,7 @@ UNSAVED_VOTE = "n2 sent its vote to n1 in term 1 before the vote was durable"
         (202, "durable before send", UNSAVED_VOTE, "0.3.15", "0.3.16"),
     ],
 )
-def test_label_ends_with_the_fix(number, invariant, evidence, last_affected, first_fixed) -> None:
+def test_label_does_not_apply_to_fixed_release(number, invariant, evidence, last_affected, first_fixed) -> None:
     def labels(version):
         return [issue.reference for issue in matching_issues(LIBRARY.known_issues, version, invariant, evidence)]
 
@@ -51,6 +51,7 @@ def trace_of(finding):
     return gzip.decompress(Path(finding["trace"]).read_bytes())
 
 
+@pytest.mark.downloads
 def test_unsaved_vote_is_found_and_replays_exactly(tmp_path, monkeypatch) -> None:
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     try:
