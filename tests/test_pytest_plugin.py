@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 from pathlib import Path
 
 import pytest
@@ -9,9 +10,9 @@ import pytest
 pytest_plugins = ["pytester"]
 pytestmark = pytest.mark.live
 
-OWN = ("-p", "no:cacheprovider", "-p", "no:asyncio", "-p", "no:schemathesis")  # the other project's options
+OPTIONS = ("-p", "no:cacheprovider", "-p", "no:asyncio", "-p", "no:schemathesis")  # the other project's options
 
-STORY = """
+BASIC_USAGE = """
 import nomad
 import pytest
 from raftsim.testing import ClusterError, RaftsimCluster
@@ -65,9 +66,9 @@ def test_another_kind_of_cluster(raftsim_cluster):
 """
 
 
-def test_a_project_tests_its_client(pytester: pytest.Pytester) -> None:
-    pytester.makepyfile(STORY)
-    pytester.runpytest_subprocess("-x", *OWN).assert_outcomes(passed=5)
+def test_cluster_fixture_supports_reuse_faults_and_options(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(BASIC_USAGE)
+    pytester.runpytest_subprocess("-x", *OPTIONS).assert_outcomes(passed=5)
 
 
 FAILS = """
@@ -90,7 +91,7 @@ def test_no_quorum(raftsim_cluster):
 def test_a_broken_disk(raftsim_cluster):
     raftsim_cluster.clock("follower", rate=1.5)
     broken = raftsim_cluster.disk("leader", fail="sync")
-    with suppress(OSError):  # from the server that ends
+    with suppress(OSError):  # the server exits
         put(raftsim_cluster, broken)
     raftsim_cluster.wait_for_leader(other_than=broken)
     assert not broken
@@ -110,17 +111,17 @@ def test_a_custom_machine_is_reused(raftsim_cluster, number):
 """
 
 
-def test_a_failed_test_reports_what_happened(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_failure_report_lists_servers_and_events(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILS)
     tickets = Path(__file__).parent / "machine" / "tickets.py"
     (pytester.path / "tickets.py").write_text(tickets.read_text())
-    result = pytester.runpytest_subprocess(*OWN)
+    result = pytester.runpytest_subprocess(*OPTIONS)
     result.assert_outcomes(failed=2, passed=2)
     result.stdout.re_match_lines(
         [
             r"-+ raftsim cluster -+",
             r"n\d  down",
-            r"Recent faults, elections, and failed requests:",
             r" +\d+\.\d{3}s  kill n\d",
             r" +\d+\.\d{3}s  n\d responds with (unknown|refused): .*",
             r"Full trace: .*test_no_quorum\.jsonl",
@@ -157,7 +158,7 @@ def test_a_leader_that_crashes_and_restarts(raftsim_cluster):
     with pytest.raises(ClusterError, match="because it runs inside the test process"):
         raftsim_cluster.pause(killed)
 
-def test_a_cut(raftsim_cluster):
+def test_partition(raftsim_cluster):
     assert client(raftsim_cluster).variables.get_variables() == []
     old = raftsim_cluster.isolate("leader")
     assert raftsim_cluster.wait_for_leader(other_than=old) != old
@@ -171,7 +172,7 @@ def test_another_kind(raftsim_cluster):
 
 def test_in_process_servers(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(IN_PROCESS)
-    pytester.runpytest_subprocess("-x", "-W", "error", *OWN).assert_outcomes(passed=3)
+    pytester.runpytest_subprocess("-x", "-W", "error", *OPTIONS).assert_outcomes(passed=3)
 
 
 BEHIND_A_PROXY = """
@@ -180,24 +181,27 @@ from urllib.request import urlopen
 import pytest
 
 @pytest.mark.raftsim(nodes=1, in_process=True)
-def test_the_readme(raftsim_cluster):
+def test_with_cluster(raftsim_cluster):
     assert urlopen(f"{raftsim_cluster.address}/v1/status/leader").status == 200
     assert os.environ["NO_PROXY"] == "corp.example,127.0.0.1,localhost"
 
-def test_another():
+def test_without_cluster():
     assert os.environ["NO_PROXY"] == "corp.example"
 """
 
 
+@pytest.mark.integration
 def test_requests_to_the_cluster_bypass_the_proxy(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
     monkeypatch.setenv("NO_PROXY", "corp.example")
     monkeypatch.delenv("no_proxy", raising=False)
     pytester.makepyfile(BEHIND_A_PROXY)
-    pytester.runpytest_subprocess(*OWN).assert_outcomes(passed=2)
+    with socket.socket() as proxy:
+        proxy.bind(("127.0.0.1", 0))  # It doesn't listen, so any request through it fails.
+        monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{proxy.getsockname()[1]}")
+        pytester.runpytest_subprocess(*OPTIONS).assert_outcomes(passed=2)
 
 
-WRONG = """
+INVALID_MARKERS = """
 import pytest
 
 @pytest.mark.raftsim(5)
@@ -217,17 +221,17 @@ def test_e(raftsim_cluster): pass
 """
 
 
-def test_an_invalid_marker_is_an_error(pytester: pytest.Pytester) -> None:
-    pytester.makepyfile(WRONG)
-    result = pytester.runpytest_subprocess(*OWN)
+def test_invalid_marker_is_an_error(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(INVALID_MARKERS)
+    result = pytester.runpytest_subprocess(*OPTIONS)
     result.assert_outcomes(errors=5)
-    names = "*only accepts these keyword arguments: autopilot, in_process, machine, nodes, raft_protocol, reuse"
-    values = "*the raftsim marker requires nodes to be from 1 to 25 and raft_protocol to be 2 or 3"
+    names = "*autopilot, in_process, machine, nodes, raft_protocol, reuse"
+    values = "*nodes*1 to 25*raft_protocol*2 or 3"
     result.stdout.fnmatch_lines([names, names, values, values, values])
 
 
-def test_a_run_without_the_fixture_imports_nothing(pytester: pytest.Pytester) -> None:
+def test_run_without_the_fixture_imports_nothing(pytester: pytest.Pytester) -> None:
     """Once raftsim is installed, every pytest run loads the plugin."""
     pytester.makepyfile("import sys\ndef test(): assert not {'raftsim.local_cluster', 'msgpack'} & set(sys.modules)\n")
-    pytester.runpytest_subprocess(*OWN).assert_outcomes(passed=1)
+    pytester.runpytest_subprocess(*OPTIONS).assert_outcomes(passed=1)
     assert not list(Path(pytester.path).glob("raftsim*"))

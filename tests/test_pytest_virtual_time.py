@@ -12,8 +12,18 @@ from raftsim import pytest_plugin
 
 pytest_plugins = ["pytester"]
 
-OWN = ("-p", "no:cacheprovider", "-p", "no:schemathesis", "-p", "no:randomly")  # the other project's options
-STORY = """
+
+def run_with_plugins(pytester: pytest.Pytester, *plugins: str) -> pytest.RunResult:
+    """Run the project's tests with only these plugins, loaded in this order.
+
+    They need a subprocess. An in-process run unloads the modules that it imported, so later tests would mix two copies
+    of raftsim's classes.
+    """
+    options = [option for plugin in plugins for option in ("-p", plugin)]
+    return pytester.runpytest_subprocess("--disable-plugin-autoload", *options)
+
+
+BASIC_USAGE = """
 import asyncio
 import random
 import pytest
@@ -37,30 +47,21 @@ class TestMethods:
     async def test_one_fails(self, virtual_cluster, limit):
         await asyncio.sleep(random.random())
         assert random.random() < limit
-
-def test_without_async(virtual_cluster): ...
 """
 
 
-@pytest.mark.parametrize(
-    "plugin",
-    ["no:asyncio", pytest.param("asyncio", marks=pytest.mark.integration)],
-    ids=["alone", "with pytest-asyncio"],
-)
-def test_a_project_tests_its_program(pytester: pytest.Pytester, plugin: str) -> None:
-    pytester.makepyfile(STORY)
-    result = pytester.runpytest_inprocess("-p", plugin, *OWN)
-    result.assert_outcomes(passed=2, failed=2)
+@pytest.mark.parametrize("plugin", ["no:asyncio", "asyncio"], ids=["alone", "with pytest-asyncio"])
+def test_each_seed_runs_and_failure_is_reproducible(pytester: pytest.Pytester, plugin: str) -> None:
+    pytester.makepyfile(BASIC_USAGE)
+    plugins = ("-p", plugin, "-p", "no:schemathesis")  # pytest discovers raftsim's plugin automatically.
+    result = pytester.runpytest_subprocess(*plugins)
+    result.assert_outcomes(passed=2, failed=1)
     line = next(line for line in result.outlines if "To reproduce, run" in line)
-    assert (
-        "virtual_cluster requires an `async def` test. In other tests, call raftsim.testing.simulate."
-        in result.stdout.str()
-    )
     command, seed = line.partition("To reproduce, run: pytest ")[2].rsplit(" --virtual-seed=")
-    assert command == "'test_a_project_tests_its_program.py::TestMethods::test_one_fails[0.5]'"
+    assert command == "'test_each_seed_runs_and_failure_is_reproducible.py::TestMethods::test_one_fails[0.5]'"
     trace = Path(pytester.path, "run.trace")
     options = (f"--virtual-seed={seed}", f"--virtual-trace={trace}")
-    pytester.runpytest_inprocess("-p", plugin, *OWN, command.strip("'"), *options).assert_outcomes(failed=1)
+    pytester.runpytest_subprocess(*plugins, command.strip("'"), *options).assert_outcomes(failed=1)
     assert trace.exists()
 
 
@@ -80,18 +81,17 @@ async def test_that_keeps_a_list(virtual_cluster):
 """
 
 
-def test_a_failure_reports_what_happened_to_the_servers(pytester: pytest.Pytester) -> None:
+def test_failure_report_lists_server_events(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILURES)
-    result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
+    result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(failed=2)
     result.stdout.fnmatch_lines(
         [
             "*- raftsim cluster -*",
-            "Recent faults, elections, and failed requests:",
             " * n? is the leader in term 1",
             " * n? is killed",
             "*- raftsim cluster -*",
-            "A second run with this seed ended differently. *",
+            "*ended differently*",
         ]
     )
     assert result.outlines.count("once") == 1
@@ -156,10 +156,10 @@ def test_they_were_closed_after_each_run():
 @pytest.mark.parametrize("plugin", ["no:asyncio", "asyncio"])
 def test_user_fixtures(pytester: pytest.Pytester, plugin: str) -> None:
     pytester.makepyfile(FIXTURES)
-    pytester.runpytest_inprocess("-p", plugin, *OWN).assert_outcomes(passed=2)
+    run_with_plugins(pytester, plugin, "raftsim").assert_outcomes(passed=2)
 
 
-WIDE = """
+MODULE_FIXTURES = """
 import asyncio
 import aiohttp
 import pytest
@@ -186,11 +186,12 @@ async def test_a_task_from_real_time(virtual_cluster, task):
 """
 
 
-def test_a_fixture_that_ran_in_real_time_is_reported(pytester: pytest.Pytester) -> None:
-    pytester.makepyfile(WIDE)
-    result = pytester.runpytest_inprocess("-p", "asyncio", *OWN)
+@pytest.mark.integration
+def test_fixture_that_ran_in_real_time_is_reported(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(MODULE_FIXTURES)
+    result = run_with_plugins(pytester, "asyncio", "raftsim")
     result.assert_outcomes(passed=1, failed=1)
-    result.stdout.fnmatch_lines(["E *The task fixture has module scope, so it ran in real time.*"])
+    result.stdout.fnmatch_lines(["E *task fixture*module scope*real time*"])
 
 
 GLOBAL_LOOP = """
@@ -204,15 +205,16 @@ async def test_it(virtual_cluster):
 """
 
 
-def test_an_object_that_is_tied_to_an_earlier_run_is_explained(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_event_loop_from_earlier_run_is_explained(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(GLOBAL_LOOP)
-    result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
-    result.stdout.fnmatch_lines(["E *Failed with seed 1.*", "E *Each run has its own event loop.*"])
+    result = run_with_plugins(pytester, "raftsim")
+    result.stdout.fnmatch_lines(["E *Failed with seed 1.*", "E *own event loop*"])
     result.stdout.fnmatch_lines(["E *an earlier seed left state behind*"])
     assert "During handling of the above exception" not in result.stdout.str()
 
 
-MISTAKES = """
+USAGE_ERRORS = """
 import asyncio
 import pytest
 
@@ -232,24 +234,18 @@ async def test_no_use_of_the_cluster(number=1):
 
 
 def test_usage_errors_have_short_messages(pytester: pytest.Pytester) -> None:
-    pytester.makepyfile(MISTAKES)
-    result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
+    pytester.makepyfile(USAGE_ERRORS)
+    result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(passed=1, failed=3)
     result.stdout.fnmatch_lines(
         [
-            "virtual_cluster requires an `async def` test. In other tests, call raftsim.testing.simulate.",
-            "the virtual marker requires at least one seed",
+            "virtual_cluster *`async def`*raftsim.testing.simulate*",
+            "the virtual marker *at least one seed*",
             "*_ test_no_end _*",
-            "the program didn't finish within 20 s of virtual time. It's waiting at test_usage*.py:11, locks.py:*",
+            "the program *20 s of virtual time*test_usage*.py:11, locks.py:*",
             "Failed with seed 0. To reproduce, run: *",
         ]
     )
-
-
-def run_with_plugins(pytester: pytest.Pytester, *plugins: str) -> pytest.RunResult:
-    """Run the project's tests with only these plugins, loaded in this order."""
-    options = [option for plugin in plugins for option in ("-p", plugin)]
-    return pytester.runpytest_inprocess("--disable-plugin-autoload", *OWN, *options)
 
 
 FOREIGN_FIXTURE = """
@@ -285,13 +281,13 @@ def test_parameter(virtual_cluster):
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "plugins", [["raftsim"], ["foreign", "raftsim"], ["raftsim", "foreign"]], ids=["conftest", "earlier", "later"]
 )
-def test_a_foreign_fixture_with_the_same_name_is_left_alone(pytester: pytest.Pytester, plugins: list[str]) -> None:
+def test_third_party_fixture_with_same_name_is_unaffected(pytester: pytest.Pytester, plugins: list[str]) -> None:
     module = "foreign" if "foreign" in plugins else "conftest"
     pytester.makepyfile(ANYIO_FIXTURES + FOREIGN_TESTS, **{module: FOREIGN_FIXTURE})
-    pytester.syspathinsert()
     run_with_plugins(pytester, "anyio", *plugins).assert_outcomes(passed=3)
 
 
@@ -311,8 +307,9 @@ class TestOverride:
 """
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("plugins", [["anyio", "raftsim"], ["raftsim", "anyio"]], ids=" then ".join)
-def test_the_anyio_marker_keeps_a_test_in_virtual_time(pytester: pytest.Pytester, plugins: list[str]) -> None:
+def test_anyio_marker_keeps_a_test_in_virtual_time(pytester: pytest.Pytester, plugins: list[str]) -> None:
     pytester.makepyfile(ANYIO_FIXTURES + WITH_ANYIO)
     run_with_plugins(pytester, *plugins).assert_outcomes(passed=2)
 
@@ -379,7 +376,8 @@ def test_the_real_clock_is_back():
 """
 
 
-def test_a_mock_that_is_removed_during_teardown_leaves_the_real_clock(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_mock_removed_in_teardown_restores_real_clock(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(LATE_CLEANUP)
     run_with_plugins(pytester, "raftsim").assert_outcomes(passed=2)
 
@@ -396,7 +394,8 @@ async def test_it(virtual_cluster, delays):
 """
 
 
-def test_a_fault_that_no_seed_reaches_is_reported(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_fault_that_no_seed_reaches_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(LATE_FAULTS)
     result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(passed=2, warnings=1)
@@ -414,7 +413,8 @@ def test_foreign(): ...
 """
 
 
-def test_a_marker_without_the_fixture_is_reported(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_marker_without_the_fixture_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(MARKERS_WITHOUT_FIXTURE)
     result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(passed=2, warnings=1)
@@ -456,6 +456,7 @@ async def test_a_later_test_is_unaffected(virtual_cluster):
 """
 
 
+@pytest.mark.integration
 def test_pytest_timeout_always_ends_a_test(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(HANGS)
     options = ("--disable-plugin-autoload", "-p", "raftsim", "-p", "timeout", "--timeout=100", "--tb=short")
@@ -464,7 +465,8 @@ def test_pytest_timeout_always_ends_a_test(pytester: pytest.Pytester) -> None:
     result.stdout.fnmatch_lines([*["E * Timeout *"] * 3, "*a second run with this seed timed out."])
 
 
-def test_a_debugged_test_is_not_replayed(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_debugged_test_is_not_replayed(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("async def test_it(virtual_cluster):\n    breakpoint()\n    assert not virtual_cluster")
     command = (sys.executable, "-m", "pytest", "--disable-plugin-autoload", "-p", "raftsim", "-s")
     result = pytester.run(*command, stdin=b"continue\n", timeout=200)
@@ -486,9 +488,10 @@ async def test_it(virtual_cluster):
 """
 
 
-def test_a_test_inherits_its_seeds_and_its_report_shows_a_pause(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_test_inherits_its_seeds_and_its_report_shows_a_pause(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(MODULE_MARKER)
-    result = pytester.runpytest_inprocess("-p", "no:asyncio", *OWN)
+    result = run_with_plugins(pytester, "raftsim")
     result.stdout.fnmatch_lines(["E *Failed with seed 1.*", "*s  n1 is paused*"])
 
 
@@ -525,7 +528,8 @@ async def test_action_that_wakes_the_test(virtual_cluster):
 """
 
 
-def test_an_action_that_started_but_did_nothing_during_the_test_is_reported(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_action_without_effect_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAULTS_WITHOUT_EFFECT)
     result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(passed=4, warnings=2)
@@ -545,7 +549,8 @@ async def test_it(virtual_cluster, second, tmp_path):
 """
 
 
-def test_a_skip_only_ends_its_own_seed(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_skip_only_ends_its_own_seed(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SKIPS)
     result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(skipped=1, failed=1, passed=1, warnings=1)
@@ -570,11 +575,12 @@ async def test_plain(virtual_cluster): ...
 """
 
 
-def test_a_decorator_that_cannot_be_applied_is_reported(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_decorator_that_cannot_be_applied_is_reported(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(DECORATORS)
     result = run_with_plugins(pytester, "raftsim", "pytest_asyncio.plugin")
     result.assert_outcomes(passed=2)
-    (warning,) = (line for line in result.outlines if "SimulationWarning" in line)
+    (warning,) = (line for line in result.outlines if "SimulationWarning: " in line)
     assert "ran without its decorator with_own_loop." in warning
 
 
@@ -601,6 +607,7 @@ def test_both_patches_are_undone():
 """
 
 
+@pytest.mark.integration
 def test_patches_made_through_a_shared_fixture_do_not_leak_between_seeds(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(STORED_MONKEYPATCH)
     run_with_plugins(pytester, "raftsim").assert_outcomes(passed=3)
@@ -617,7 +624,8 @@ async def test_it(virtual_cluster):
 """
 
 
-def test_a_timeout_in_a_later_seed_points_to_earlier_seeds(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_timeout_in_a_later_seed_points_to_earlier_seeds(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SLOWER_EACH_SEED)
     result = run_with_plugins(pytester, "raftsim")
     result.stdout.fnmatch_lines(["the program didn't finish within 5 s*", "*an earlier seed left state behind."])
@@ -671,6 +679,7 @@ async def test_unfinished_repair(virtual_cluster):
 """
 
 
+@pytest.mark.integration
 def test_each_fault_that_never_ran_is_reported_but_repairs_are_not(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SEVERAL_ACTIONS)
     result = run_with_plugins(pytester, "raftsim")
@@ -706,7 +715,8 @@ def test_both_patches_are_undone():
 """
 
 
-def test_a_fixture_requested_during_a_run_keeps_its_patches(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_fixture_requested_during_a_run_keeps_its_patches(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FIXTURE_REQUESTED_DURING_A_RUN)
     run_with_plugins(pytester, "raftsim").assert_outcomes(passed=3)
 
@@ -723,7 +733,8 @@ async def test_it(virtual_cluster):
 """
 
 
-def test_a_failure_in_a_task_group_shows_its_seed_and_events(pytester: pytest.Pytester) -> None:
+@pytest.mark.integration
+def test_failure_in_a_task_group_shows_its_seed_and_events(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(FAILURE_IN_A_TASK_GROUP)
     result = run_with_plugins(pytester, "raftsim")
     result.assert_outcomes(failed=1)

@@ -10,7 +10,7 @@ from raftsim.testing import simulate
 from raftsim.testing.failure_report import EVENTS_SHOWN, last_events
 
 
-def test_failed_requests_do_not_push_out_the_fault(tmp_path):
+def test_failed_requests_do_not_evict_the_fault(tmp_path):
     async def main(cluster):
         url = cluster.http_address(cluster.isolate("follower")) + "/v1/var/x"
         for _ in range(EVENTS_SHOWN + 3):

@@ -1,24 +1,21 @@
-"""The strategies for property tests find bugs, and end with few steps."""
+"""The Hypothesis strategies find bugs and shrink to a few steps."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from typing import Any
 
 import pytest
-from hypothesis import find, given, settings
+from hypothesis import Phase, find, given, settings
 
 from raftsim.machine import Machine
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.testing import TestedCluster, clusters, faults
 from tests.machine.tickets import Forgetful, Silent, Tickets
 
-FEW = settings(deadline=None, max_examples=30, database=None, derandomize=True)
-
 
 def sell(cluster: TestedCluster, steps: list[dict[str, Any]]) -> list[int]:
-    """The numbers of tickets that a client gets between faults."""
+    """Buy a ticket after each step, and return the numbers of the acknowledged sales."""
     outcomes = []
     for step in steps:
         cluster.fault(step)
@@ -26,47 +23,47 @@ def sell(cluster: TestedCluster, steps: list[dict[str, Any]]) -> list[int]:
     return [outcome.value for outcome in outcomes if outcome.kind == "ok"]
 
 
-def test_lists_of_faults_shrink() -> None:
-    assert find(faults(), lambda steps: {"crash": "leader"} in steps, settings=FEW) == [{"crash": "leader"}]
-    assert len(find(faults(), lambda steps: len(steps) >= 12, settings=FEW)) == 12
+def test_fault_lists_shrink() -> None:
+    assert find(faults(), lambda steps: {"crash": "leader"} in steps, settings=settings()) == [{"crash": "leader"}]
+    assert len(find(faults(), lambda steps: len(steps) >= 12, settings=settings())) == 12
 
 
-def test_a_right_machine_gives_no_number_twice() -> None:
-    @FEW
+def test_correct_machine_never_sells_duplicate_tickets() -> None:
+    sales: list[int] = []
+
     @given(clusters(machine=Tickets), faults())
-    def rule(cluster: TestedCluster, steps: list[dict[str, Any]]) -> None:
+    def check(cluster: TestedCluster, steps: list[dict[str, Any]]) -> None:
         numbers = sell(cluster, steps)
         assert len(numbers) == len(set(numbers))
+        sales.append(len(numbers))
 
-    rule()
+    check()
+    assert sum(count > 1 for count in sales) > len(sales) / 4, "too few examples could have had a duplicate"
 
 
 @pytest.mark.parametrize("machine", [Forgetful, "tests.machine.tickets:Forgetful"])
-def test_a_counter_that_is_missing_from_the_snapshot_is_found(machine: str | Callable[[], Machine]) -> None:
-    @settings(FEW, phases=[phase for phase in FEW.phases if phase.name != "shrink"])
+def test_incomplete_snapshot_is_detected(machine: str | Callable[[], Machine]) -> None:
+    @settings(phases=[Phase.generate], report_multiple_bugs=False)
     @given(clusters(machine=machine), faults())
-    def rule(cluster: TestedCluster, steps: list[dict[str, Any]]) -> None:
+    def check(cluster: TestedCluster, steps: list[dict[str, Any]]) -> None:
         sell(cluster, steps)
 
-    with pytest.raises(InvariantBroken) as broken:
-        rule()
-    assert re.search(
-        r"returned \d+ instead of \d+ for 'sell' at index \d+: its snapshot is missing part", str(broken.value)
-    )
+    with pytest.raises(InvariantBroken, match=r"'sell'.*snapshot is missing"):
+        check()
 
 
-def test_a_machine_without_samples() -> None:
+def test_put_requires_sample_requests() -> None:
     cluster = TestedCluster.simulated(1, machine=Silent)
     assert cluster.command(b"sell").value == 1
     with pytest.raises(RuntimeError, match="has no sample_requests"):
         cluster.put(1)
 
 
-def test_a_cluster_of_variables() -> None:
+def test_variables_survive_full_outage() -> None:
     cluster = TestedCluster.simulated(1)
     assert cluster.write("a", "b").kind == "ok"
     assert [cluster.value("a"), cluster.value("b")] == ["b", None]
-    for _ in range(2):  # impossible the second time, which does nothing
+    for _ in range(2):  # The second step is impossible, so it does nothing.
         cluster.fault({"crash": "all"})
     assert cluster.write("a", "c").kind == "refused"
     cluster.repair()

@@ -1,4 +1,4 @@
-"""A program that knows nothing of the simulation: it adds to a counter in a variable, and tries again after errors."""
+"""An ordinary client program that increments a counter in a variable and retries after errors."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ ERRORS = (aiohttp.ClientError, TimeoutError)
 
 
 class Counter:
-    """`careful`: each addition leaves its id, so that a retry recognizes it."""
+    """A counter client. If `careful` is set, a retry recognizes an applied increment by its ID."""
 
     def __init__(self, session: aiohttp.ClientSession, urls: list[str], *, careful: bool) -> None:
         self.session = session
@@ -60,7 +60,7 @@ class Counter:
 
 
 async def count(urls: list[str], times: int, *, careful: bool) -> int:
-    """Add 1 so many times, and return the counter."""
+    """Increment the counter `times` times, and return its value."""
     async with aiohttp.ClientSession() as session:
         counter = Counter(session, urls, careful=careful)
         for _ in range(times):

@@ -1,4 +1,4 @@
-"""Programs from the documentation of asyncio and threading end in virtual time as they do in real time.
+"""Programs from the documentation of asyncio and threading give the same results in virtual and real time.
 
 Each program returns orders and results, never durations.
 """

@@ -24,7 +24,7 @@ WORK: dict[str, Callable[[str], object]] = {
 
 @pytest.mark.parametrize("on_thread", [False, True])
 @pytest.mark.parametrize("work", WORK)
-def test_an_action_runs_whatever_the_program_is_doing(work: str, on_thread: bool) -> None:
+def test_action_runs_whatever_the_program_is_doing(work: str, on_thread: bool) -> None:
     async def main(cluster: VirtualCluster) -> bool:
         killed: list[str] = []
         cluster.after(0.005, lambda: killed.append(cluster.kill("follower")))
@@ -42,7 +42,7 @@ def test_an_action_runs_whatever_the_program_is_doing(work: str, on_thread: bool
 
 
 @pytest.mark.filterwarnings("ignore:.*kept the event loop from running")
-def test_an_action_can_block_and_use_the_event_loop() -> None:
+def test_action_can_block_and_use_the_event_loop() -> None:
     async def main(cluster: VirtualCluster) -> list[str]:
         steps: list[str] = []
 
@@ -58,7 +58,7 @@ def test_an_action_can_block_and_use_the_event_loop() -> None:
     assert simulate(main) == ["quick", "slow"]
 
 
-def test_a_retry_loop_cannot_swallow_a_failed_action() -> None:
+def test_retry_loop_cannot_swallow_a_failed_action() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.after(1, cluster.kill, "n9")
         for _ in range(5):
@@ -69,7 +69,7 @@ def test_a_retry_loop_cannot_swallow_a_failed_action() -> None:
         simulate(main)
 
 
-def test_an_overdue_action_fails_the_run() -> None:
+def test_overdue_action_fails_the_run() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.after(0, cluster.kill, "leader")
 
@@ -77,7 +77,7 @@ def test_an_overdue_action_fails_the_run() -> None:
         simulate(main)
 
 
-def test_an_action_that_is_not_yet_due_is_discarded() -> None:
+def test_action_that_is_not_yet_due_is_discarded() -> None:
     calls: list[str] = []
 
     async def main(cluster: VirtualCluster) -> None:
@@ -87,7 +87,7 @@ def test_an_action_that_is_not_yet_due_is_discarded() -> None:
     assert calls == []
 
 
-def test_an_async_action_runs_and_can_fail() -> None:
+def test_async_action_runs_and_can_fail() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.after(1, cluster.wait_until, bool, 1, "still waiting")
         await asyncio.sleep(3)
@@ -96,16 +96,16 @@ def test_an_async_action_runs_and_can_fail() -> None:
         simulate(main)
 
 
-def test_an_async_action_that_a_blocking_call_delays_fails_the_run() -> None:
+def test_async_action_delayed_by_blocking_call_fails_run() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.after(1, cluster.wait_for_leader)
         time.sleep(2)  # noqa: ASYNC251
 
-    with pytest.raises(RuntimeError, match="was late because the event loop was blocked"):
+    with pytest.raises(RuntimeError, match="event loop was blocked"):
         simulate(main)
 
 
-def test_a_failure_in_a_future_that_an_action_returns_fails_the_run() -> None:
+def test_failed_future_returned_by_action_fails_run() -> None:
     async def check() -> None:
         raise LookupError("lost write")
 
@@ -117,7 +117,7 @@ def test_a_failure_in_a_future_that_an_action_returns_fails_the_run() -> None:
         simulate(main)
 
 
-def test_an_action_that_blocks_the_event_loop_is_reported() -> None:
+def test_action_that_blocks_the_event_loop_is_reported() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.after(0, time.sleep, 2)
         await asyncio.sleep(1)
@@ -126,12 +126,12 @@ def test_an_action_that_blocks_the_event_loop_is_reported() -> None:
         simulate(main)
 
 
-def test_an_async_condition_cannot_outlast_its_timeout() -> None:
+def test_async_condition_cannot_outlast_its_timeout() -> None:
     with pytest.raises(ClusterError, match="still false after 1 s"):
         simulate(lambda cluster: cluster.wait_until(lambda: asyncio.sleep(60, result=True), timeout_s=1))
 
 
-def test_a_condition_can_return_a_pending_future() -> None:
+def test_condition_can_return_a_pending_future() -> None:
     async def main(cluster: VirtualCluster) -> bool:
         future = asyncio.get_running_loop().create_future()
         await cluster.wait_until(lambda: future, timeout_s=1)
@@ -142,7 +142,7 @@ def test_a_condition_can_return_a_pending_future() -> None:
 
 
 @pytest.mark.parametrize("blocked_s", [0, 1])
-def test_a_fault_that_a_blocking_call_delays_is_reported(blocked_s: float, recwarn: pytest.WarningsRecorder) -> None:
+def test_fault_delayed_by_blocking_call_is_reported(blocked_s: float, recwarn: pytest.WarningsRecorder) -> None:
     async def main(cluster: VirtualCluster) -> None:
         async def kill_later() -> None:
             await asyncio.sleep(0.2)

@@ -19,6 +19,9 @@ import pytest
 
 from raftsim.testing import SimulationWarning, VirtualCluster, simulate
 
+pytestmark = pytest.mark.integration
+
+
 VIRTUAL_YEAR = 2023
 Clock = Callable[[], Any]
 
@@ -75,7 +78,7 @@ def is_virtual(reading: Any) -> bool:
 
 @pytest.mark.filterwarnings("ignore:.*a timestamp from an earlier run")  # The defaultdict keeps its readings.
 @pytest.mark.parametrize(("owner", "name"), [(time, "time"), (dt.datetime, "now"), (dt.date, "today")])
-def test_a_stored_clock_is_virtual_during_each_run(owner: object, name: str) -> None:
+def test_stored_clock_is_virtual_during_each_run(owner: object, name: str) -> None:
     readers = store_everywhere(getattr(owner, name))
 
     def virtual_places() -> list[str]:
@@ -87,7 +90,7 @@ def test_a_stored_clock_is_virtual_during_each_run(owner: object, name: str) -> 
         assert readers["dictionary"] == getattr(owner, name)
 
 
-def test_a_clock_that_moves_between_runs_is_found_again() -> None:
+def test_clock_that_moves_between_runs_is_found_again() -> None:
     first, second = [time.time], list[Clock]()
     assert is_virtual(simulate(lambda _: asyncio.to_thread(first[0])))
     second.append(first.pop())
@@ -103,7 +106,7 @@ def test_consecutive_runs_do_not_search_the_heap(monkeypatch: pytest.MonkeyPatch
 
 
 @pytest.mark.parametrize("age", [list, gc.freeze, partial(gc.collect, 1)], ids=["young", "frozen", "old"])
-def test_a_clock_method_that_is_stored_between_runs_is_found(age: Callable[[], object]) -> None:
+def test_clock_method_that_is_stored_between_runs_is_found(age: Callable[[], object]) -> None:
     for _ in range(2):
         simulate(lambda _: asyncio.sleep(0))
     holder = Plain(dt.datetime.now)
@@ -111,19 +114,19 @@ def test_a_clock_method_that_is_stored_between_runs_is_found(age: Callable[[], o
     assert is_virtual(simulate(lambda _: asyncio.to_thread(holder.clock)))
 
 
-def test_a_frozen_object_is_found() -> None:
+def test_frozen_object_is_found() -> None:
     holder = Plain(time.time)
     gc.freeze()
     assert is_virtual(simulate(lambda _: asyncio.to_thread(holder.clock)))
 
 
-def test_a_field_that_the_program_changes_keeps_its_new_value() -> None:
+def test_field_that_the_program_changes_keeps_its_new_value() -> None:
     holder = SimpleNamespace(clock=time.time)
     simulate(lambda _: asyncio.to_thread(setattr, holder, "clock", float))
     assert holder.clock is float
 
 
-def test_a_scheduler_from_before_the_run_sleeps_in_virtual_time() -> None:
+def test_preexisting_scheduler_sleeps_in_virtual_time() -> None:
     scheduler, steps = sched.scheduler(), list[str]()
 
     async def main(cluster: VirtualCluster) -> None:
@@ -135,7 +138,7 @@ def test_a_scheduler_from_before_the_run_sleeps_in_virtual_time() -> None:
     assert steps == ["action", "job"]
 
 
-def test_a_clock_that_cannot_be_replaced_is_reported() -> None:
+def test_clock_that_cannot_be_replaced_is_reported() -> None:
     readings = iter(time.time, None)
     with pytest.warns(SimulationWarning, match=r"a callable_iterator object stored time\.time before the run"):
         simulate(lambda _: asyncio.sleep(0))

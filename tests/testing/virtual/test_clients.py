@@ -1,4 +1,4 @@
-"""Client libraries run in virtual time as they are."""
+"""Client libraries run unmodified in virtual time."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import time
 from pathlib import Path
 
 import aiohttp
+import httpx
 import nomad
 import pytest
 import requests
@@ -22,7 +23,7 @@ from tests.network.tls.pki import Pki
 ITEMS = {"user": "alice"}
 
 
-def test_the_client_of_raftsim() -> None:
+def test_raftsim_client_survives_failover() -> None:
     async def main(cluster: VirtualCluster) -> None:
         async with Client([cluster.rpc_address(name) for name in cluster.names]) as client:
             await client.put("app/db", ITEMS)
@@ -35,9 +36,7 @@ def test_the_client_of_raftsim() -> None:
     simulate(main)
 
 
-def test_httpx_keeps_its_connection() -> None:
-    httpx = pytest.importorskip("httpx")
-
+def test_httpx_reuses_connection() -> None:
     async def main(cluster: VirtualCluster) -> None:
         async with httpx.AsyncClient() as client:
             url = f"{cluster.address}/v1/var/app/db"
@@ -65,12 +64,12 @@ def test_blocking_clients_in_threads() -> None:
 
         began = time.monotonic()
         ends = await asyncio.gather(*(asyncio.to_thread(write, f"app/{number}") for number in range(3)))
-        assert all(2 < end - began < 2.2 for end in ends)  # side by side
+        assert all(2 < end - began < 2.2 for end in ends)  # the threads slept concurrently
 
     simulate(main)
 
 
-def test_a_thread_gets_a_timeout_and_a_refusal() -> None:
+def test_blocking_client_sees_timeout_and_connection_refused() -> None:
     async def main(cluster: VirtualCluster) -> None:
         def ask() -> None:
             with pytest.raises(requests.ReadTimeout):
@@ -86,8 +85,8 @@ def test_a_thread_gets_a_timeout_and_a_refusal() -> None:
     simulate(main)
 
 
-def test_a_service_of_the_program_itself() -> None:
-    """An aiohttp server that keeps its data in the cluster, and a client of it."""
+def test_program_can_run_aiohttp_server() -> None:
+    """An aiohttp server that keeps its data in the cluster, and its client."""
 
     async def main(cluster: VirtualCluster) -> None:
         async with aiohttp.ClientSession() as session:
@@ -107,7 +106,7 @@ def test_a_service_of_the_program_itself() -> None:
     simulate(main)
 
 
-def test_a_large_answer_arrives_whole() -> None:
+def test_large_response_arrives_intact() -> None:
     async def main(cluster: VirtualCluster) -> None:
         items = {f"key{number}": "x" * 5000 for number in range(12)}
         async with aiohttp.ClientSession() as session:
@@ -120,7 +119,7 @@ def test_a_large_answer_arrives_whole() -> None:
     simulate(main)
 
 
-def test_tls_between_parts_of_the_program(tmp_path: Path) -> None:
+def test_tls_echo(tmp_path: Path) -> None:
     pki = Pki(tmp_path)
 
     async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -142,14 +141,14 @@ def test_tls_between_parts_of_the_program(tmp_path: Path) -> None:
     assert simulate(main) == b"x" * 100_000
 
 
-def test_servers_go_on_while_the_event_loop_is_blocked() -> None:
+def test_servers_run_while_event_loop_is_blocked() -> None:
     async def main(cluster: VirtualCluster) -> str:
         host, port = cluster.address.removeprefix("http://").split(":")
         _, writer = await asyncio.open_connection(host, int(port))
         body = json.dumps({"Items": ITEMS}).encode()
         writer.write(b"PUT /v1/var/app/db HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%b" % (len(body), body))
         time.sleep(3)  # noqa: ASYNC251
-        cluster.kill("leader")  # it has written the variable long ago
+        cluster.kill("leader")  # the write has already been committed
         writer.close()
         await cluster.wait_for_leader()
         response = await asyncio.to_thread(requests.get, f"{cluster.address}/v1/var/app/db", timeout=3)
@@ -158,8 +157,8 @@ def test_servers_go_on_while_the_event_loop_is_blocked() -> None:
     assert simulate(main) == "alice"
 
 
-def test_a_read_gets_any_part_of_the_data() -> None:
-    """Several writes at once, one of them, or a piece, so that a program with wrong framing fails with some seeds."""
+def test_reads_split_and_coalesce_writes() -> None:
+    """A read can return several writes or part of one, so some seeds expose framing bugs."""
 
     async def main(_: VirtualCluster) -> tuple[bytes, ...]:
         async def send(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

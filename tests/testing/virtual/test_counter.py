@@ -1,4 +1,4 @@
-"""Finds the double write of a careless program, and repeats it."""
+"""Virtual time finds and reproduces a duplicate write caused by unsafe retries."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ import os
 import subprocess
 import sys
 from pathlib import Path
+
+import pytest
 
 from tests.testing.virtual.counter import count_while_the_leader_dies
 
@@ -25,20 +27,23 @@ def digest(trace: Path) -> str:
     return str(json.loads(trace.read_text().splitlines()[-1])["digest"])
 
 
-def test_a_careless_program_is_caught_and_a_careful_one_passes_the_same_seed() -> None:
+def test_duplicate_write_occurs_only_with_unsafe_retries() -> None:
     seed = first_failure(careful=False, seeds=200)
     assert seed is not None
     assert count_while_the_leader_dies(seed, careful=True) == TIMES
 
 
-def test_a_careful_program_passes_every_seed() -> None:
-    assert first_failure(careful=True, seeds=500) is None
+@pytest.mark.parametrize("seeds", [10, pytest.param(500, marks=pytest.mark.soak)])
+def test_idempotent_retries_pass_every_seed(seeds: int) -> None:
+    assert first_failure(careful=True, seeds=seeds) is None
 
 
-def test_a_failure_is_the_same_in_every_process(tmp_path: Path) -> None:
+@pytest.mark.integration
+@pytest.mark.parametrize("processes", [3, pytest.param(10, marks=pytest.mark.soak)])
+def test_failure_is_reproducible_across_processes(processes: int, tmp_path: Path) -> None:
     seed = first_failure(careful=False, seeds=200)
     results = set()
-    for number in range(10):
+    for number in range(processes):
         trace = tmp_path / f"{number}.trace"
         program = REPEAT.format(seed=seed, trace=str(trace))
         environment = {**os.environ, "PYTHONHASHSEED": str(number)}

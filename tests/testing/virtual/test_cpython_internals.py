@@ -24,23 +24,21 @@ from tests.interpreters import ROOT, SUPPORTED
         (asyncio.mixins._LoopBoundMixin, "_get_loop", "reuse asyncio locks"),
     ],
 )
-def test_a_missing_internal_is_explained(
-    owner: object, name: str, ability: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_missing_internal_is_explained(owner: object, name: str, ability: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr(owner, name)
     cpython_internals.check_interpreter.cache_clear()
     with pytest.raises(RuntimeError, match=rf"doesn't support CPython 3\..* can't {ability} .* CPython 3\.11 to 3\."):
         simulate(lambda _: asyncio.sleep(0))
 
 
-def test_a_free_threaded_build_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_free_threaded_build_is_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sysconfig.get_config_vars(), "Py_GIL_DISABLED", 1)
     cpython_internals.check_interpreter.cache_clear()
     with pytest.raises(RuntimeError, match="can't rely on the global interpreter lock"):
         simulate(lambda _: asyncio.sleep(0))
 
 
-def test_a_class_is_left_intact_if_it_cannot_be_patched(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_class_is_left_intact_if_it_cannot_be_patched(monkeypatch: pytest.MonkeyPatch) -> None:
     today = vars(dt.date)["today"]
     monkeypatch.setattr(ctypes, "pythonapi", object())
     cpython_internals.check_interpreter.cache_clear()
@@ -50,8 +48,9 @@ def test_a_class_is_left_intact_if_it_cannot_be_patched(monkeypatch: pytest.Monk
 
 
 def test_ci_runs_every_checked_version() -> None:
-    (versions,) = re.findall(r"(?m)^versions=\((.*)\)$", (ROOT / ".ci" / "virtual-time").read_text())
-    assert tuple(versions.split()) == cpython_internals.CHECKED_VERSIONS == SUPPORTED
+    """noxfile.py runs the versions that the project's classifiers list."""
+    versions = re.findall(r'"Programming Language :: Python :: (3\.\d+)"', (ROOT / "pyproject.toml").read_text())
+    assert tuple(versions) == cpython_internals.CHECKED_VERSIONS == SUPPORTED
 
 
 def test_no_other_module_uses_private_names_of_imported_modules() -> None:

@@ -1,4 +1,4 @@
-"""Programs with timers, tasks and locks end in virtual time as they do in real time."""
+"""Programs with timers, tasks and locks give the same results in virtual and real time."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.testing.virtual.programs import PROGRAMS, Program, compare_with_real_
 
 
 @pytest.mark.parametrize("program", PROGRAMS[__name__])
-def test_virtual_time_is_like_real_time(program: Program) -> None:
+def test_virtual_time_matches_real_time(program: Program) -> None:
     compare_with_real_time(program)
 
 
@@ -36,7 +36,7 @@ async def equal_timers() -> object:
 async def callbacks() -> object:
     loop, notes = asyncio.get_running_loop(), list[str]()
     loop.call_later(0.05, notes.append, "later")
-    loop.call_later(0, notes.append, "at once")
+    loop.call_later(0, notes.append, "immediately")
     loop.call_at(loop.time() + 0.03, notes.append, "at")
     loop.call_soon(notes.append, "soon")
     loop.call_later(0.04, notes.append, "never").cancel()
@@ -46,7 +46,7 @@ async def callbacks() -> object:
 
 
 @program
-async def turns_of_tasks() -> object:
+async def task_interleaving() -> object:
     notes = []
 
     async def count(name: str) -> None:
@@ -59,8 +59,8 @@ async def turns_of_tasks() -> object:
 
 
 @program
-async def waiting_without_sleep() -> object:
-    """The loop turns, or the program reads its clock, until a moment has come."""
+async def busy_waiting() -> object:
+    """Busy-wait by yielding to the loop, and then by reading the clock."""
     notes: list[str] = []
     asyncio.get_running_loop().call_later(0.02, notes.append, "timer")
     while not notes:  # noqa: ASYNC110
@@ -110,14 +110,14 @@ async def gathered_errors() -> object:
         raise ValueError(after_s)
 
     results = await asyncio.gather(fail(0.03), asyncio.sleep(0.01, "fine"), fail(0.01), return_exceptions=True)
-    others = asyncio.create_task(asyncio.sleep(0.03, "goes on"))
+    others = asyncio.create_task(asyncio.sleep(0.03, "continues"))
     with pytest.raises(ValueError, match=r"0\.01"):
         await asyncio.gather(fail(0.01), others)
     return list(map(str, results)), await others
 
 
 @program
-async def group_of_tasks() -> object:
+async def task_group() -> object:
     notes = []
 
     async def work(name: str) -> None:
@@ -152,7 +152,7 @@ async def cancellation() -> object:
             task = asyncio.current_task()
             assert task is not None
             notes.extend([error.args, task.cancelling(), task.uncancel()])
-        return "went on"
+        return "continued"
 
     task = asyncio.create_task(work())
     await asyncio.sleep(0)
@@ -179,7 +179,7 @@ async def completion() -> object:
 
 
 @program
-async def only_its_own_tasks() -> object:
+async def task_listing() -> object:
     await asyncio.to_thread(time.sleep, 0.01)
     return len(asyncio.all_tasks()), asyncio.current_task() in asyncio.all_tasks()
 
@@ -203,7 +203,7 @@ async def generators_are_closed() -> object:
 
 
 @program
-async def errors_of_callbacks() -> object:
+async def callback_errors() -> object:
     notes: list[str] = []
     loop = asyncio.get_running_loop()
     loop.set_exception_handler(lambda _, context: notes.append(repr(context["exception"])))

@@ -38,7 +38,7 @@ def retry_with_suppress(attempts: list[None]) -> None:
 
 
 @pytest.mark.parametrize("retry", [retry_with_except, retry_with_suppress])
-def test_a_retry_loop_cannot_swallow_the_time_limit(retry: Callable[[list[None]], None]) -> None:
+def test_retry_loop_cannot_swallow_the_time_limit(retry: Callable[[list[None]], None]) -> None:
     async def main(_: VirtualCluster) -> None:
         retry(attempts)
 
@@ -50,7 +50,7 @@ def test_a_retry_loop_cannot_swallow_the_time_limit(retry: Callable[[list[None]]
     assert sys.gettrace() is trace_function
 
 
-def test_the_interrupted_loop_leaves_no_exception_context_behind() -> None:
+def test_interrupted_loop_leaves_no_exception_context_behind() -> None:
     def poll() -> None:
         for _ in range(ATTEMPTS):
             with suppress(BaseException):

@@ -16,7 +16,7 @@ from raftsim.testing.virtual.call_stacks import thread_frames
 
 
 @pytest.mark.parametrize("create", [threading.Lock, threading.RLock, threading.Condition, threading.Semaphore])
-def test_threads_take_turns_with_a_global_lock(create: Callable[[], Any]) -> None:
+def test_global_lock_provides_mutual_exclusion(create: Callable[[], Any]) -> None:
     lock = create()
 
     async def main(_: VirtualCluster) -> list[str]:
@@ -37,7 +37,7 @@ def test_threads_take_turns_with_a_global_lock(create: Callable[[], Any]) -> Non
     assert [simulate(main, seed) for seed in range(2)] == [["enter", "exit"] * 3] * 2
 
 
-def test_a_condition_waits_for_the_notifier_to_release_the_lock() -> None:
+def test_condition_waits_for_the_notifier_to_release_the_lock() -> None:
     async def main(_: VirtualCluster) -> bool:
         condition = threading.Condition()
 
@@ -54,7 +54,7 @@ def test_a_condition_waits_for_the_notifier_to_release_the_lock() -> None:
 
 
 @pytest.mark.parametrize("create_lock", [threading.Lock, threading.RLock])
-def test_a_global_condition_waits_for_its_lock(create_lock: Callable[[], Any]) -> None:
+def test_global_condition_waits_for_its_lock(create_lock: Callable[[], Any]) -> None:
     condition = threading.Condition(create_lock())
 
     def notify() -> None:
@@ -74,7 +74,7 @@ def test_a_global_condition_waits_for_its_lock(create_lock: Callable[[], Any]) -
     assert simulate(main)
 
 
-def test_a_global_simple_queue() -> None:
+def test_global_simple_queue_waits_in_virtual_time() -> None:
     items: queue.SimpleQueue[str] = queue.SimpleQueue()
 
     async def main(cluster: VirtualCluster) -> str:
@@ -87,9 +87,7 @@ def test_a_global_simple_queue() -> None:
 
 
 @pytest.mark.parametrize("on_thread", [False, True])
-def test_a_lock_that_is_never_released_fails_with_its_location(
-    on_thread: bool, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_lock_that_is_never_released_fails_with_its_location(on_thread: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     lock = threading.Lock()
     lock.acquire()
 
@@ -104,7 +102,7 @@ def test_a_lock_that_is_never_released_fails_with_its_location(
         simulate(main, limit_s=5)
 
 
-def test_virtual_time_stands_still_while_an_outside_thread_holds_a_lock(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_virtual_time_pauses_while_outside_thread_holds_lock(monkeypatch: pytest.MonkeyPatch) -> None:
     lock, is_over, test_thread = threading.Lock(), threading.Event(), threading.get_ident()
 
     def release_when_needed() -> None:

@@ -22,6 +22,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+import aiocache
 import aiohttp
 import httpx
 import pytest
@@ -31,6 +32,9 @@ from aiohttp.test_utils import TestServer
 
 from raftsim.testing import OutsideSimulation, StandsStill, VirtualCluster, simulate
 
+pytestmark = pytest.mark.integration
+
+
 SEEDS = range(3)
 
 
@@ -39,7 +43,7 @@ def leader_url(cluster: VirtualCluster) -> str:
 
 
 @pytest.mark.parametrize("create", [requests.Session, httpx.Client])
-def test_a_connection_pool_reconnects(create: Any, tmp_path: Path) -> None:
+def test_connection_pool_reconnects(create: Any, tmp_path: Path) -> None:
     async def main(cluster: VirtualCluster) -> int:
         return client.get(leader_url(cluster), timeout=5).status_code
 
@@ -49,14 +53,14 @@ def test_a_connection_pool_reconnects(create: Any, tmp_path: Path) -> None:
     assert traces[0].read_text() == traces[1].read_text()
 
 
-def test_an_async_connection_pool_reconnects() -> None:
+def test_async_connection_pool_reconnects() -> None:
     client = httpx.AsyncClient(trust_env=False)
     responses = [simulate(lambda cluster: client.get(leader_url(cluster)), seed) for seed in SEEDS]
     assert {response.status_code for response in responses} == {200}
     asyncio.run(client.aclose())
 
 
-def test_an_aiohttp_session_from_an_earlier_run_reconnects(tmp_path: Path) -> None:
+def test_aiohttp_session_from_an_earlier_run_reconnects(tmp_path: Path) -> None:
     get_session = cache(lambda: aiohttp.ClientSession(connector=aiohttp.TCPConnector(limit=1)))
 
     async def main(cluster: VirtualCluster) -> list[object]:
@@ -74,7 +78,7 @@ def test_an_aiohttp_session_from_an_earlier_run_reconnects(tmp_path: Path) -> No
     assert get_session().closed
 
 
-def test_an_aiohttp_session_from_real_time_works_in_both_worlds() -> None:
+def test_aiohttp_session_works_in_real_and_virtual_time() -> None:
     async def create_session() -> aiohttp.ClientSession:
         return aiohttp.ClientSession()
 
@@ -90,7 +94,7 @@ def test_an_aiohttp_session_from_real_time_works_in_both_worlds() -> None:
         real_time.run(session.close())
 
 
-def test_an_aiohttp_session_fails_once_the_program_closes_its_loop() -> None:
+def test_aiohttp_session_fails_once_the_program_closes_its_loop() -> None:
     get_session = cache(lambda: aiohttp.ClientSession(connector=aiohttp.TCPConnector(force_close=True)))
 
     async def get_leader(cluster: VirtualCluster) -> None:
@@ -107,7 +111,6 @@ def test_an_aiohttp_session_fails_once_the_program_closes_its_loop() -> None:
 
 
 def test_aiocache_entries_expire_when_a_run_ends_but_timeouts_do_not() -> None:
-    aiocache = pytest.importorskip("aiocache")
     get_cache = cache(aiocache.SimpleMemoryCache)
     timed_out = threading.Event()
 
@@ -121,8 +124,8 @@ def test_aiocache_entries_expire_when_a_run_ends_but_timeouts_do_not() -> None:
     assert not timed_out.is_set()
 
 
-def test_an_aiocache_entry_that_an_action_sets_also_expires() -> None:
-    get_cache = cache(pytest.importorskip("aiocache").SimpleMemoryCache)
+def test_aiocache_entry_that_an_action_sets_also_expires() -> None:
+    get_cache = cache(aiocache.SimpleMemoryCache)
 
     async def main(cluster: VirtualCluster) -> bool:
         was_cached = await get_cache().exists("leader")
@@ -149,7 +152,7 @@ def test_sockets_from_an_earlier_run_fail_immediately() -> None:
 
 
 @pytest.mark.parametrize("has_real_worker", [False, True])
-def test_a_thread_pool_works_in_virtual_and_real_time(has_real_worker: bool) -> None:
+def test_thread_pool_works_in_virtual_and_real_time(has_real_worker: bool) -> None:
     get_pool = cache(lambda: ThreadPoolExecutor(1))
 
     def year_on_worker() -> int:
@@ -163,7 +166,7 @@ def test_a_thread_pool_works_in_virtual_and_real_time(has_real_worker: bool) -> 
 
 
 @pytest.mark.parametrize("create", [asyncio.Lock, asyncio.Semaphore])
-def test_a_global_asyncio_lock(create: Any) -> None:
+def test_global_asyncio_lock_is_reusable_across_runs(create: Any) -> None:
     lock = create()
 
     async def hold(name: str) -> str:
@@ -225,7 +228,7 @@ def library_name(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[st
     sys.modules.pop("late_library", None)
 
 
-def test_a_module_that_is_first_imported_during_a_run(library_name: str) -> None:
+def test_module_imported_during_run_is_patched_and_restored(library_name: str) -> None:
     async def main(cluster: VirtualCluster) -> bytes:
         library = importlib.import_module(library_name)
         assert library.monotonic() == library.Lease().clock() == cluster.now
@@ -243,7 +246,7 @@ def test_a_module_that_is_first_imported_during_a_run(library_name: str) -> None
     assert copy.deepcopy(library.Lease.clock) is pickle.loads(pickle.dumps(library.Lease.clock)) is time.monotonic
 
 
-def test_a_mock_that_is_removed_after_the_run() -> None:
+def test_mock_removed_after_run_does_not_affect_next_run() -> None:
     real = time.monotonic
 
     async def uses_this_runs_clock(cluster: VirtualCluster) -> bool:
@@ -266,11 +269,11 @@ simulate(main)
 """
 
 
-def test_a_clock_that_is_mocked_while_raftsim_is_imported() -> None:
+def test_clock_mocked_during_import_is_still_patched() -> None:
     assert subprocess.check_output([sys.executable, "-c", MOCKED_DURING_IMPORT], text=True) == "2023\n"
 
 
-def test_a_failed_run_logs_nothing_during_later_tests(caplog: pytest.LogCaptureFixture) -> None:
+def test_failed_run_logs_nothing_during_later_tests(caplog: pytest.LogCaptureFixture) -> None:
     async def main(_: VirtualCluster) -> None:
         task = asyncio.create_task(asyncio.to_thread(int, "forgotten"))
         await asyncio.wait([task])
@@ -282,7 +285,7 @@ def test_a_failed_run_logs_nothing_during_later_tests(caplog: pytest.LogCaptureF
     assert "forgotten" not in caplog.text
 
 
-def test_a_run_leaves_no_garbage_for_later_tests() -> None:
+def test_run_leaves_no_garbage_for_later_tests() -> None:
     class Cycle:
         def __init__(self) -> None:
             self.itself = self

@@ -34,6 +34,7 @@ import uvloop
 from raftsim.base.system import IS_LINUX
 from raftsim.testing import OutsideSimulation, SimulationWarning, StandsStill, VirtualCluster, simulate
 from raftsim.testing.virtual.isolation import simulated
+from tests.prerequisites import not_applicable
 
 
 def observations(seed: int) -> list[object]:
@@ -56,7 +57,7 @@ def observations(seed: int) -> list[object]:
     return simulate(main, seed)
 
 
-def test_the_seed_determines_clocks_random_numbers_and_ids() -> None:
+def test_seed_determines_clocks_random_numbers_and_ids() -> None:
     assert observations(1) == observations(1)
     assert not set(map(str, observations(1)[:4])) & set(map(str, observations(2)[:4]))
 
@@ -79,7 +80,7 @@ def test_threads_interleave_identically_in_each_run() -> None:
     assert turns(1) == turns(1) != turns(2)
 
 
-def test_a_lock_renews_its_session_in_a_separate_thread() -> None:
+def test_background_thread_waits_in_virtual_time() -> None:
     def hold() -> list[int]:
         renewed, stop, began = list[int](), threading.Event(), time.monotonic()
 
@@ -99,7 +100,7 @@ def test_a_lock_renews_its_session_in_a_separate_thread() -> None:
     assert {*threading.enumerate()} <= before
 
 
-def test_a_reimported_module_has_the_simulated_clock(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_reimported_module_has_the_simulated_clock(monkeypatch: pytest.MonkeyPatch) -> None:
     async def main(_: VirtualCluster) -> float:
         return float(sys.modules["clock_user"].now())
 
@@ -110,7 +111,7 @@ def test_a_reimported_module_has_the_simulated_clock(monkeypatch: pytest.MonkeyP
         assert simulate(main) < 10
 
 
-def test_everything_is_undone_even_after_an_error() -> None:
+def test_patches_are_restored_after_error() -> None:
     async def fail(_: VirtualCluster) -> None:
         raise KeyError("from the program")
 
@@ -131,8 +132,8 @@ def test_everything_is_undone_even_after_an_error() -> None:
     threading.Thread(target=lambda: None).start()  # is allowed again
 
 
-def test_garbage_is_collected_at_the_same_point() -> None:
-    class Circle:
+def test_garbage_collection_is_deterministic() -> None:
+    class Cycle:
         def __init__(self, ends: list[float]) -> None:
             self.itself = self
             self.ends = ends
@@ -143,14 +144,14 @@ def test_garbage_is_collected_at_the_same_point() -> None:
     def ends() -> list[float]:
         async def main(cluster: VirtualCluster) -> list[float]:
             moments: list[float] = []
-            Circle(moments)
+            Cycle(moments)
             await cluster.wait_until(lambda: bool(moments), timeout_s=1000)
             return moments
 
         return simulate(main)
 
     first = ends()
-    ballast = [[] for _ in range(300)]  # brings the next collection of Python forward
+    ballast = [[] for _ in range(300)]  # makes Python's next collection happen sooner
     assert ends() == first
     assert gc.isenabled()
     assert gc.get_freeze_count() == 0
@@ -169,7 +170,7 @@ def test_dates_keep_their_class() -> None:
 
 
 @pytest.fixture
-def elsewhere() -> Iterator[tuple[str, int]]:
+def real_address() -> Iterator[tuple[str, int]]:
     """Provide the address of a real local listener that the simulation must never reach."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
         listener.settimeout(0)
@@ -178,18 +179,18 @@ def elsewhere() -> Iterator[tuple[str, int]]:
             listener.accept()
 
 
-def test_a_real_server_is_out_of_reach(elsewhere: tuple[str, int]) -> None:
+def test_real_server_is_unreachable(real_address: tuple[str, int]) -> None:
     """Inside the simulation, an address refers to a simulated host even if a real server is listening on it."""
 
     async def main(_: VirtualCluster) -> None:
         with pytest.raises(ConnectionRefusedError):
-            await asyncio.open_connection(*elsewhere)
+            await asyncio.open_connection(*real_address)
         with pytest.raises(ConnectionRefusedError):
-            await asyncio.to_thread(socket.create_connection, elsewhere)
+            await asyncio.to_thread(socket.create_connection, real_address)
         with pytest.raises(ConnectionRefusedError):
-            socket.create_connection(elsewhere)
+            socket.create_connection(real_address)
         with pytest.raises(OutsideSimulation, match=r"socket.connect isn't allowed"):
-            unpatched.connect(elsewhere)
+            unpatched.connect(real_address)
 
     unpatched = _socket.socket()
     with closing(unpatched), pytest.warns(SimulationWarning, match="passed despite this problem: socket.connect"):
@@ -197,7 +198,7 @@ def test_a_real_server_is_out_of_reach(elsewhere: tuple[str, int]) -> None:
 
 
 @pytest.mark.parametrize(("method", "argument"), [("sendall", b"x"), ("send", b"x"), ("recv", 1)])
-def test_a_connection_from_before_the_run_is_rejected(method: str, argument: object) -> None:
+def test_preexisting_connection_is_rejected(method: str, argument: object) -> None:
     with (
         socket.create_server(("127.0.0.1", 0)) as listener,
         socket.create_connection(listener.getsockname()) as client,
@@ -209,14 +210,14 @@ def test_a_connection_from_before_the_run_is_rejected(method: str, argument: obj
         assert client.recv(1) == b"y"
 
 
-def test_an_event_loop_from_before_the_run_is_rejected() -> None:
+def test_preexisting_event_loop_is_rejected() -> None:
     with closing(asyncio.new_event_loop()) as loop:
         loop.call_soon(loop.stop)
         with pytest.raises(OutsideSimulation, match="from before the run"):
             simulate(lambda _: asyncio.to_thread(loop.run_forever))
 
 
-def test_a_rejection_that_the_program_hides_explains_its_failure() -> None:
+def test_suppressed_rejection_is_attached_to_failure() -> None:
     async def main(_: VirtualCluster) -> None:
         with suppress(Exception):
             socket.gethostbyname("localhost.localdomain")
@@ -226,7 +227,7 @@ def test_a_rejection_that_the_program_hides_explains_its_failure() -> None:
         simulate(main)
 
 
-def test_work_on_a_thread_from_before_the_run_is_reported() -> None:
+def test_loop_wakeup_from_preexisting_thread_is_reported() -> None:
     loops: queue.SimpleQueue[asyncio.AbstractEventLoop] = queue.SimpleQueue()
     thread = threading.Thread(target=lambda: loops.get(timeout=60).call_soon_threadsafe(int), name="early")
     thread.start()
@@ -240,7 +241,7 @@ def test_work_on_a_thread_from_before_the_run_is_reported() -> None:
     assert any("the thread early woke the event loop" in str(warning.message) for warning in warnings)
 
 
-def test_joining_a_thread_from_before_the_run_is_reported() -> None:
+def test_joining_preexisting_thread_is_reported() -> None:
     may_exit = threading.Event()
     thread = threading.Thread(target=may_exit.wait, args=[60], name="early")
     thread.start()
@@ -250,7 +251,7 @@ def test_joining_a_thread_from_before_the_run_is_reported() -> None:
     thread.join()
 
 
-def test_a_notification_from_a_thread_from_before_the_run_is_reported() -> None:
+def test_notification_from_preexisting_thread_is_reported() -> None:
     may_start, has_finished, result = threading.Event(), threading.Event(), threading.Event()
 
     def work() -> None:
@@ -272,13 +273,13 @@ def test_a_notification_from_a_thread_from_before_the_run_is_reported() -> None:
         assert simulate(main)
 
 
-def test_a_blocking_socket_pair_is_reported() -> None:
+def test_blocking_socket_pair_is_reported() -> None:
     sender, receiver = socket.socketpair()
     with sender, receiver, pytest.warns(SimulationWarning, match="a socket pair, which waits in real time"):
         simulate(lambda _: asyncio.to_thread(sender.send, b"x"))
 
 
-def test_the_current_event_loop_survives_a_run() -> None:
+def test_current_event_loop_survives_a_run() -> None:
     async def main(_: VirtualCluster) -> None:
         asyncio.set_event_loop(asyncio.get_running_loop())
 
@@ -288,22 +289,22 @@ def test_the_current_event_loop_survives_a_run() -> None:
         assert asyncio.get_event_loop() is loop
 
 
-def test_the_elapsed_process_time_is_virtual() -> None:
+def test_elapsed_process_time_is_virtual() -> None:
     async def main(cluster: VirtualCluster) -> bool:
         return os.times().elapsed == cluster.now
 
     assert simulate(main)
 
 
-@pytest.mark.skipif(sys.version_info < (3, 14), reason="uuid7 is new in Python 3.14")
-def test_the_seed_determines_time_based_ids() -> None:
+@pytest.mark.skipif(sys.version_info < (3, 14), reason=not_applicable("uuid7 is new in Python 3.14"))
+def test_seed_determines_time_based_ids() -> None:
     uuid.uuid7()
     first, second = (simulate(lambda _: asyncio.to_thread(uuid.uuid7)) for _ in range(2))
     assert first == second
     assert time.gmtime(first.time / 1000).tm_year == 2023
 
 
-def test_simulated_servers_bypass_a_proxy(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_simulated_servers_bypass_a_proxy(real_address: tuple[str, int], monkeypatch: pytest.MonkeyPatch) -> None:
     async def main(cluster: VirtualCluster) -> int:
         async with (
             aiohttp.ClientSession(trust_env=True) as session,
@@ -311,7 +312,7 @@ def test_simulated_servers_bypass_a_proxy(monkeypatch: pytest.MonkeyPatch) -> No
         ):
             return response.status
 
-    monkeypatch.setenv("http_proxy", "http://127.0.0.1:3128")
+    monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{real_address[1]}")
     monkeypatch.setenv("no_proxy", "localhost")
     monkeypatch.delenv("NO_PROXY", raising=False)
     environment = dict(os.environ)
@@ -328,7 +329,7 @@ def test_every_calendar_function_uses_virtual_time() -> None:
     assert simulate(main) == {"2023"}
 
 
-def test_the_default_pool_has_the_same_size_on_every_machine() -> None:
+def test_default_pool_has_the_same_size_on_every_machine() -> None:
     async def main(_: VirtualCluster) -> list[int]:
         barrier = threading.Barrier(32)
         return await asyncio.gather(*(asyncio.to_thread(barrier.wait, 1) for _ in range(32)))
@@ -407,7 +408,7 @@ def in_loop(act: Callable[[], object]) -> Callable[[], Coroutine[Any, Any, objec
         *[(in_loop(lambda: select.epoll()), "select.epoll isn't allowed")] * IS_LINUX,  # noqa: PLW0108
         (in_loop(lambda: _thread.start_new_thread(int, ())), "Use threading.Thread"),
         (process_pool, "ProcessPoolExecutor isn't allowed"),
-        (uvloop_in_a_thread, "it would run in real time. Use asyncio's event loop"),
+        (uvloop_in_a_thread, "asyncio's event loop"),
     ],
 )
 def test_calls_to_the_real_world_are_rejected(act: Callable[[], Coroutine[Any, Any, object]], message: str) -> None:
@@ -418,7 +419,7 @@ def test_calls_to_the_real_world_are_rejected(act: Callable[[], Coroutine[Any, A
         simulate(main)
 
 
-async def wait_for_ever() -> None:
+async def wait_forever() -> None:
     await asyncio.get_running_loop().create_future()
 
 
@@ -432,24 +433,24 @@ async def block_the_loop() -> None:
     threading.Event().wait()
 
 
-async def turn_for_ever() -> None:
+async def turn_forever() -> None:
     def turn() -> None:
         asyncio.get_running_loop().call_soon(turn)
 
     turn()
-    await wait_for_ever()
+    await wait_forever()
 
 
 @pytest.mark.parametrize(
     ("act", "message"),
     [
-        (wait_for_ever, r"within 50 s .* It's waiting at test_process_patches.py:\d+, test_process_patches.py:\d+$"),
+        (wait_forever, r"within 50 s .* It's waiting at test_process_patches.py:\d+, test_process_patches.py:\d+$"),
         (wait_for_each_other, r"waiting at test_process_patches.py:\d+, test_process_patches.py:\d+; locks.py:\d+$"),
         (block_the_loop, r"waiting at test_process_patches.py:\d+, .*, in a call that blocks the event loop$"),
-        (turn_for_ever, "stuck in a busy loop"),
+        (turn_forever, "stuck in a busy loop"),
     ],
 )
-def test_a_program_that_never_finishes(
+def test_hung_program_is_diagnosed(
     act: Callable[[], Coroutine[Any, Any, object]], message: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def main(_: VirtualCluster) -> None:

@@ -29,7 +29,7 @@ def test_disturbed_real_runs_are_retried() -> None:
     compare_with_real_time(program)
 
 
-def test_a_result_that_real_time_never_produces_fails() -> None:
+def test_result_that_real_time_never_produces_fails() -> None:
     async def program() -> str:
         return "virtual" if is_virtual() else "real"
 
@@ -37,7 +37,7 @@ def test_a_result_that_real_time_never_produces_fails() -> None:
         compare_with_real_time(program)
 
 
-def test_a_result_that_varies_between_seeds_fails() -> None:
+def test_result_that_varies_between_seeds_fails() -> None:
     runs = itertools.count(1)
 
     async def program() -> int:

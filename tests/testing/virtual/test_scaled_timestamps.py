@@ -27,14 +27,14 @@ class CallLog:
 
 
 @pytest.mark.parametrize("name", CLOCKS)
-def test_a_shared_timestamp_is_reported(name):
+def test_shared_timestamp_is_reported(name):
     log = CallLog(CLOCKS[name])
     simulate(log.record)
     with pytest.warns(SimulationWarning, match="CallLog.record .* self seems to hold a timestamp"):
         simulate(log.record)
 
 
-def test_a_setting_that_equals_a_reading_is_not_reported(recwarn):
+def test_setting_that_equals_a_reading_is_not_reported(recwarn):
     log = CallLog(time.monotonic)
     log.interval_ms = 1234
     simulate(log.record)
@@ -42,7 +42,7 @@ def test_a_setting_that_equals_a_reading_is_not_reported(recwarn):
     assert not recwarn
 
 
-def test_a_number_that_only_matches_a_reading_in_the_middle_of_a_run_is_not_reported(recwarn):
+def test_coincidental_match_with_clock_reading_is_not_reported(recwarn):
     class Connection:
         async def poll(self, _):
             for _ in range(400):
@@ -56,7 +56,7 @@ def test_a_number_that_only_matches_a_reading_in_the_middle_of_a_run_is_not_repo
     assert not recwarn
 
 
-def test_a_cache_hit_does_not_hide_the_timestamp():
+def test_cache_hit_does_not_hide_the_timestamp():
     class Cache:
         fetched_ms = None
 

@@ -28,7 +28,7 @@ def public(kind: type) -> set[str]:
     return {name for name in dir(kind) if not name.startswith("_")}
 
 
-def test_the_interface_matches_the_live_cluster() -> None:
+def test_interface_matches_the_live_cluster() -> None:
     assert public(VirtualCluster) - public(RaftsimCluster) == {"after", "link"}
     # `environment` is for other processes, which aren't allowed in virtual time.
     assert public(RaftsimCluster) - public(VirtualCluster) == {"environment"}
@@ -41,7 +41,7 @@ async def leader_of(cluster: VirtualCluster, name: str) -> str:
         return str(await response.json())
 
 
-def test_the_next_leader_responds() -> None:
+def test_failover_and_restart() -> None:
     async def main(cluster: VirtualCluster) -> None:
         killed = cluster.kill("leader")
         leader = await cluster.wait_for_leader(other_than=killed)
@@ -72,7 +72,7 @@ def test_wait_for_leader_ignores_a_leader_without_quorum(fault: str) -> None:
     simulate(main)
 
 
-def test_a_partition_with_and_without_the_program() -> None:
+def test_partition_can_include_client() -> None:
     async def main(cluster: VirtualCluster) -> None:
         old = cluster.isolate("leader")
         new = await cluster.wait_for_leader(other_than=old)
@@ -91,7 +91,7 @@ def test_a_partition_with_and_without_the_program() -> None:
     simulate(main)
 
 
-def test_a_paused_server_responds_after_it_resumes() -> None:
+def test_paused_server_responds_after_it_resumes() -> None:
     async def main(cluster: VirtualCluster) -> None:
         paused = cluster.pause("follower")
         with pytest.raises(TimeoutError):
@@ -104,7 +104,7 @@ def test_a_paused_server_responds_after_it_resumes() -> None:
     simulate(main)
 
 
-def test_a_slow_and_lossy_link() -> None:
+def test_slow_and_lossy_link() -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.link("client", "n1", delay_s=0.3)
         began = time.monotonic()
@@ -137,7 +137,7 @@ def test_disk_and_clock_faults() -> None:
     simulate(main)
 
 
-def test_a_wiped_server_comes_back_empty() -> None:
+def test_wiped_server_can_restart() -> None:
     async def main(cluster: VirtualCluster) -> None:
         wiped = cluster.wipe("follower")
         with pytest.raises(ClusterError, match=f"{wiped} is not running"):
@@ -163,7 +163,7 @@ def test_usage_errors_have_short_messages() -> None:
 
 
 @pytest.mark.parametrize("wait_s", [1, 100])
-def test_an_action_that_fails_ends_the_run(wait_s: float) -> None:
+def test_action_that_fails_ends_the_run(wait_s: float) -> None:
     async def main(cluster: VirtualCluster) -> None:
         cluster.after(1, cluster.kill, "n9")
         await asyncio.sleep(wait_s)
@@ -199,7 +199,7 @@ def records(trace: Path) -> list[Record]:
         return list(reader)
 
 
-def test_an_unanswered_request_is_a_highlight(trace: Path, records: list[Record]) -> None:
+def test_unanswered_request_is_a_highlight(trace: Path, records: list[Record]) -> None:
     names = Names({"n1": "127.0.1.1:24647", "n2": "127.0.1.2:24647", "n3": "127.0.1.3:24647"})
     story = [sentence(record, names) for record in highlights(records)]
     [lost] = [line for line in story if line.startswith("client")]
@@ -207,7 +207,7 @@ def test_an_unanswered_request_is_a_highlight(trace: Path, records: list[Record]
     assert lost in page_output("story", trace)
 
 
-def test_an_eof_that_overtakes_its_response_is_not_a_highlight(tmp_path: Path) -> None:
+def test_eof_that_overtakes_its_response_is_not_a_highlight(tmp_path: Path) -> None:
     async def main(cluster: VirtualCluster) -> None:
         async with aiohttp.ClientSession(headers={"Connection": "close"}) as session:
             for _ in range(10):
@@ -223,7 +223,7 @@ def test_an_eof_that_overtakes_its_response_is_not_a_highlight(tmp_path: Path) -
     assert "no response" not in page_output("story", trace)
 
 
-def test_a_response_is_traced_back_to_its_request(records: list[Record]) -> None:
+def test_response_is_traced_back_to_its_request(records: list[Record]) -> None:
     answer = next(r for r in records if r.kind == DELIVER and r.node == "client" and r.fields["kind"] == "data")
     causes = [answer]
     while causes[-1].cause:
@@ -233,19 +233,19 @@ def test_a_response_is_traced_back_to_its_request(records: list[Record]) -> None
     assert steps[-1] == ("n1", "request")
 
 
-def test_the_program_history_can_be_checked(records: list[Record]) -> None:
+def test_program_history_can_be_checked(records: list[Record]) -> None:
     """As with simulated clients, `raftsim export porcupine` and the other exports include the program's operations."""
     history = [(one.function, one.value, one.ended) for one in operations(records, decode_command)]
     assert history == [("write", {"n": "1"}, "ok"), ("write", {"n": "2"}, "unknown")]
 
 
-def test_the_trace_records_the_program_filename(trace: Path) -> None:
+def test_trace_records_the_program_filename(trace: Path) -> None:
     with TraceReader(str(trace)) as reader:
         assert reader.header.file == __file__
         assert "write_and_lose_an_answer" in reader.header.scenario
 
 
-def test_a_failure_is_the_verdict(tmp_path: Path) -> None:
+def test_trace_records_failure_as_verdict(tmp_path: Path) -> None:
     async def fail(_: VirtualCluster) -> None:
         await asyncio.sleep(1)
         raise AssertionError("2 is not 1\n  and more of pytest's explanation")

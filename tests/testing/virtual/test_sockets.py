@@ -1,4 +1,4 @@
-"""Programs with streams and sockets end in virtual time as they do in real time."""
+"""Programs with streams and sockets give the same results in virtual and real time."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from tests.testing.virtual.programs import PROGRAMS, Program, compare_with_real_
 
 
 @pytest.mark.parametrize("program", PROGRAMS[__name__])
-def test_virtual_time_is_like_real_time(program: Program) -> None:
+def test_virtual_time_matches_real_time(program: Program) -> None:
     compare_with_real_time(program)
 
 
@@ -52,7 +52,7 @@ async def echo(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> No
 
 
 @program
-async def reads_of_streams() -> object:
+async def stream_reads() -> object:
     async with connected(echo) as (_, reader, writer):
         for line in (b"one\n", b"two;", b"three", b"rest"):
             writer.write(line)
@@ -64,7 +64,7 @@ async def reads_of_streams() -> object:
 
 
 @program
-async def limit_of_a_stream() -> object:
+async def stream_limit() -> object:
     notes: list[object] = []
     async with connected(echo, limit=20) as (_, reader, writer):
         writer.write(b"x" * 50 + b"\nnext\n")
@@ -81,7 +81,7 @@ async def limit_of_a_stream() -> object:
 
 
 @program
-async def large_data_waits_for_its_reader() -> object:
+async def backpressure() -> object:
     size, may_read = 20_000_000, asyncio.Event()
 
     async def count(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -100,7 +100,7 @@ async def large_data_waits_for_its_reader() -> object:
 
 
 @program
-async def life_of_a_protocol() -> object:
+async def protocol_lifecycle() -> object:
     notes: list[str] = []
     lost = asyncio.Event()
 
@@ -129,11 +129,11 @@ async def life_of_a_protocol() -> object:
 
 @program
 async def addresses() -> object:
-    async def tell(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def send_addresses(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(repr([writer.get_extra_info("peername"), writer.get_extra_info("sockname")]).encode())
         writer.close()
 
-    async with connected(tell) as (_, reader, writer):
+    async with connected(send_addresses) as (_, reader, writer):
         expected = [writer.get_extra_info("sockname"), writer.get_extra_info("peername")]
         return (await reader.read()).decode() == repr(expected)
 
@@ -199,7 +199,7 @@ async def plain_sockets() -> object:
 
 @program
 async def blocking_client_and_server() -> object:
-    """The HTTP server of Python on a thread, and clients on others, while the event loop is blocked."""
+    """Run Python's HTTP server on a thread, and clients on others, while the event loop is blocked."""
 
     class Hello(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:
@@ -227,7 +227,7 @@ async def blocking_client_and_server() -> object:
 
 
 @program
-async def closed_sockets_end_their_threads() -> object:
+async def close_unblocks_threads() -> object:
     notes = []
 
     def accept() -> None:
@@ -252,14 +252,14 @@ async def closed_sockets_end_their_threads() -> object:
 
 
 @program
-async def connections_that_do_not_block() -> object:
-    """As in a library with a loop of its own: one connection is accepted, and one is refused."""
+async def nonblocking_connect() -> object:
+    """As in a library with a custom event loop: one connection is accepted, and one is refused."""
     if sys.platform != "linux":  # other systems report other events
         return True
     notes: list[object] = []
-    with socket.create_server(("127.0.0.1", 0)) as listener, socket.socket() as deaf:
-        deaf.bind(("127.0.0.1", 0))
-        for server in (listener, deaf):
+    with socket.create_server(("127.0.0.1", 0)) as listener, socket.socket() as not_listening:
+        not_listening.bind(("127.0.0.1", 0))
+        for server in (listener, not_listening):
             with socket.socket() as client:
                 client.settimeout(0)
                 notes.append(client.connect_ex(server.getsockname()))

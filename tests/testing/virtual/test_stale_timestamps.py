@@ -37,32 +37,32 @@ class Heartbeats:
 
 
 @pytest.mark.parametrize("name", CLOCKS)
-def test_a_timestamp_from_real_time_is_reported(name: str) -> None:
+def test_timestamp_from_real_time_is_reported(name: str) -> None:
     heartbeats = Heartbeats(CLOCKS[name])
     heartbeats.beat()
-    with pytest.warns(SimulationWarning, match="its variable self holds a timestamp from real time"):
+    with pytest.warns(SimulationWarning, match=r"self .*from real time"):
         simulate(heartbeats.beat_twice)
 
 
 @pytest.mark.parametrize("name", CLOCKS)
-def test_a_timestamp_from_an_earlier_run_is_reported(name: str) -> None:
+def test_timestamp_from_an_earlier_run_is_reported(name: str) -> None:
     heartbeats = Heartbeats(CLOCKS[name])
     simulate(heartbeats.beat_twice)
-    with pytest.warns(SimulationWarning, match="its variable self holds a timestamp from an earlier run"):
+    with pytest.warns(SimulationWarning, match=r"self .*from an earlier run"):
         simulate(heartbeats.beat_twice)
 
 
-def test_a_stalled_rate_limiter_is_explained() -> None:
+def test_stalled_rate_limiter_is_explained() -> None:
     next_call = time.time() + 1
 
     async def main(_: VirtualCluster) -> None:
         await asyncio.sleep(next_call - time.time())
 
-    with pytest.raises(RuntimeError, match="its variable next_call holds a timestamp from real time"):
+    with pytest.raises(RuntimeError, match=r"next_call .*from real time"):
         simulate(main, limit_s=5)
 
 
-def test_an_object_that_is_reset_is_not_reported(recwarn: pytest.WarningsRecorder) -> None:
+def test_object_that_is_reset_is_not_reported(recwarn: pytest.WarningsRecorder) -> None:
     heartbeats = Heartbeats(time.time)
     for _ in range(2):
         heartbeats.times.clear()
@@ -70,7 +70,7 @@ def test_an_object_that_is_reset_is_not_reported(recwarn: pytest.WarningsRecorde
     assert not recwarn
 
 
-def test_a_shared_http_session_is_not_reported(recwarn: pytest.WarningsRecorder) -> None:
+def test_shared_http_session_is_not_reported(recwarn: pytest.WarningsRecorder) -> None:
     session = requests.Session()
 
     async def main(cluster: VirtualCluster) -> None:

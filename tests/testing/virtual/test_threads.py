@@ -1,4 +1,4 @@
-"""Programs with threads end in virtual time as they do in real time."""
+"""Programs with threads give the same results in virtual and real time."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from tests.testing.virtual.programs import PROGRAMS, Program, compare_with_real_
 
 
 @pytest.mark.parametrize("program", PROGRAMS[__name__])
-def test_virtual_time_is_like_real_time(program: Program) -> None:
+def test_virtual_time_matches_real_time(program: Program) -> None:
     compare_with_real_time(program)
 
 
@@ -32,7 +32,7 @@ async def pool_with_one_thread() -> object:
     notes = []
 
     def work(name: str) -> None:
-        notes.append(f"{name} begins")
+        notes.append(f"{name} starts")
         time.sleep(0.01)
         notes.append(f"{name} ends")
 
@@ -84,8 +84,8 @@ async def primitives_between_threads() -> object:
 
 
 @program
-async def threads_of_its_own() -> object:
-    """Some end, one is left alone, one fails, and one is a timer."""
+async def plain_threads() -> object:
+    """Start a joined thread, a daemon thread, a failing thread, and a timer."""
     notes, stop = list[str](), threading.Event()
 
     def renew() -> None:

@@ -44,7 +44,7 @@ class RateLimiter:
 
 
 @pytest.mark.parametrize("name", CLOCKS)
-def test_a_rate_limiter_works_before_during_and_after_runs(name: str) -> None:
+def test_rate_limiter_works_before_during_and_after_runs(name: str) -> None:
     limiter = RateLimiter(*CLOCKS[name])
     first, second, third = (simulate(limiter.call_three_times, limit_s=31) for _ in range(3))
     assert first == pytest.approx(30)
@@ -52,7 +52,7 @@ def test_a_rate_limiter_works_before_during_and_after_runs(name: str) -> None:
     assert limiter.delay_s() == 0
 
 
-def test_a_sliding_window_on_the_loop_clock_forgets_earlier_runs() -> None:
+def test_sliding_window_on_the_loop_clock_forgets_earlier_runs() -> None:
     calls: list[float] = []
 
     async def count_recent_calls(_: VirtualCluster) -> int:
@@ -63,7 +63,7 @@ def test_a_sliding_window_on_the_loop_clock_forgets_earlier_runs() -> None:
     assert [simulate(count_recent_calls) for _ in range(2)] == [1, 1]
 
 
-def test_a_deadline_from_an_earlier_run_has_passed() -> None:
+def test_deadline_from_an_earlier_run_has_passed() -> None:
     deadlines: list[float] = []
 
     async def set_deadline(_: VirtualCluster) -> None:
@@ -81,7 +81,7 @@ def test_a_deadline_from_an_earlier_run_has_passed() -> None:
     assert simulate(wait_for_deadline) == 0
 
 
-def test_a_lease_from_real_time_expires_and_is_reported() -> None:
+def test_lease_from_real_time_expires_and_is_reported() -> None:
     expires_at = time.monotonic() + 40
 
     async def main(_: VirtualCluster) -> list[bool]:
@@ -140,7 +140,7 @@ def test_readings_are_plain_numbers_unless_the_program_holds_an_old_timestamp() 
     assert simulate(main) == simulate(main)
 
 
-def test_a_lease_that_an_earlier_run_took_has_expired() -> None:
+def test_lease_from_earlier_run_has_expired() -> None:
     class Lease:
         duration_s = 60.0
         expires_at = 0.0
@@ -155,7 +155,7 @@ def test_a_lease_that_an_earlier_run_took_has_expired() -> None:
     assert [simulate(lease.try_acquire) for _ in range(3)] == [True, True, True]
 
 
-def test_a_duration_that_an_earlier_run_computed_is_left_alone() -> None:
+def test_duration_from_earlier_run_is_unchanged() -> None:
     class FailureDetector:
         timeout_s = 5.0
 
@@ -171,7 +171,7 @@ def test_a_duration_that_an_earlier_run_computed_is_left_alone() -> None:
 
 
 @pytest.mark.parametrize("name", CLOCKS)
-def test_a_long_lease_is_not_mistaken_for_a_real_timestamp(name: str) -> None:
+def test_long_lease_is_not_mistaken_for_a_real_timestamp(name: str) -> None:
     clock, per_second = CLOCKS[name]
     uptime_s = round(time.monotonic())
 
@@ -196,7 +196,7 @@ def test_reading_a_clock_does_not_keep_local_variables_alive() -> None:
     assert simulate(main)
 
 
-def test_a_busy_wait_on_the_loop_clock_ends() -> None:
+def test_busy_wait_on_the_loop_clock_ends() -> None:
     async def main(_: VirtualCluster) -> bool:
         loop = asyncio.get_running_loop()
         deadline = loop.time() + 0.01
@@ -205,7 +205,7 @@ def test_a_busy_wait_on_the_loop_clock_ends() -> None:
     assert simulate(main)
 
 
-def test_an_integer_that_is_too_large_for_a_float_is_not_a_timestamp() -> None:
+def test_integer_that_is_too_large_for_a_float_is_not_a_timestamp() -> None:
     class Signer:
         async def rotate(self, _: VirtualCluster) -> bool:
             self.rotated_ns = time.monotonic_ns()

@@ -16,6 +16,9 @@ import pytest
 
 from raftsim.testing import StandsStill, VirtualCluster, simulate
 
+pytestmark = pytest.mark.integration
+
+
 STALL_S = 0.5
 
 
@@ -69,7 +72,7 @@ def spin() -> None:
 
 
 @everywhere
-def test_a_timeout_ends_the_run(place: str, time_out: Callable[[], None]) -> None:
+def test_timeout_ends_the_run(place: str, time_out: Callable[[], None]) -> None:
     has_stopped = threading.Event()
 
     def work() -> None:
@@ -86,7 +89,7 @@ def test_a_timeout_ends_the_run(place: str, time_out: Callable[[], None]) -> Non
 
 @pytest.mark.usefixtures("impatient")
 @pytest.mark.parametrize("afterward", [int, spin])
-def test_the_program_cannot_swallow_a_timeout(afterward: Callable[[], object], time_out: Callable[[], None]) -> None:
+def test_program_cannot_swallow_a_timeout(afterward: Callable[[], object], time_out: Callable[[], None]) -> None:
     def work() -> None:
         with suppress(BaseException):
             time_out()
@@ -97,7 +100,7 @@ def test_the_program_cannot_swallow_a_timeout(afterward: Callable[[], object], t
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
-def test_a_timeout_in_a_finalizer_after_the_program_is_not_lost(time_out: Callable[[], None]) -> None:
+def test_timeout_in_a_finalizer_after_the_program_is_not_lost(time_out: Callable[[], None]) -> None:
     class Cycle:
         def __init__(self) -> None:
             self.itself = self
@@ -111,7 +114,7 @@ def test_a_timeout_in_a_finalizer_after_the_program_is_not_lost(time_out: Callab
 
 @on_each_thread
 @pytest.mark.usefixtures("time_out")
-def test_a_timeout_does_not_leave_a_lock_held(place: str) -> None:
+def test_timeout_does_not_leave_a_lock_held(place: str) -> None:
     lock = threading.Lock()
 
     def work() -> None:
@@ -128,7 +131,7 @@ def test_a_timeout_does_not_leave_a_lock_held(place: str) -> None:
         assert not lock.locked()
 
 
-def test_a_pool_thread_stops_retrying_after_a_timeout(time_out: Callable[[], None]) -> None:
+def test_pool_thread_stops_retrying_after_a_timeout(time_out: Callable[[], None]) -> None:
     attempts: list[str] = []
 
     def retry() -> None:
@@ -151,7 +154,7 @@ def test_pytest_fail_ends_the_run(place: str) -> None:
         run_in(place, lambda: pytest.fail("from the program"))
 
 
-def test_a_retry_loop_cannot_swallow_the_virtual_limit() -> None:
+def test_retry_loop_cannot_swallow_the_virtual_limit() -> None:
     def retry() -> None:
         while True:
             with suppress(Exception):
@@ -163,7 +166,7 @@ def test_a_retry_loop_cannot_swallow_the_virtual_limit() -> None:
 
 @on_each_thread
 @pytest.mark.usefixtures("impatient")
-def test_a_call_that_blocks_in_real_time_fails_with_its_location(place: str) -> None:
+def test_call_that_blocks_in_real_time_fails_with_its_location(place: str) -> None:
     reader, writer = os.pipe()
 
     def read() -> None:
@@ -178,7 +181,7 @@ def test_a_call_that_blocks_in_real_time_fails_with_its_location(place: str) -> 
 
 
 @pytest.mark.usefixtures("impatient")
-def test_a_long_computation_in_the_test_is_not_a_stall() -> None:
+def test_long_computation_in_the_test_is_not_a_stall() -> None:
     async def main(_: VirtualCluster) -> str:
         end_s = time.thread_time() + 2 * STALL_S
         while time.thread_time() < end_s:
@@ -198,7 +201,7 @@ class SlowTypist(io.StringIO):
 
 @on_each_thread
 @pytest.mark.usefixtures("impatient")
-def test_a_debugger_can_sit_at_a_breakpoint(place: str) -> None:
+def test_breakpoint_is_not_a_stall(place: str) -> None:
     output = io.StringIO()
     commands = SlowTypist("p 'frozen' if time.time() == start else 'moving'\ncontinue\n")
     debugger = pdb.Pdb(stdin=commands, stdout=output, nosigint=True, readrc=False)
