@@ -42,7 +42,7 @@ def pairs(records: list[Record], kind: str) -> list[tuple[Record, Record]]:
     return [(record, records[record.cause - 1]) for record in records if record.kind == kind and record.cause]
 
 
-def test_a_delivery_is_caused_by_its_send(eventful: list[Record]) -> None:
+def test_delivery_is_caused_by_its_send(eventful: list[Record]) -> None:
     for kind in (DELIVER, DROP):
         found = pairs(eventful, kind)
         assert found
@@ -56,7 +56,7 @@ def test_a_delivery_is_caused_by_its_send(eventful: list[Record]) -> None:
     assert all(record.cause for record in raft)
 
 
-def test_a_duplicated_message_has_one_cause(eventful: list[Record]) -> None:
+def test_duplicated_message_has_one_cause(eventful: list[Record]) -> None:
     doubled = {cause.seq for _, cause in pairs(eventful, DUPLICATE)}
     arrived = Counter(cause.seq for _, cause in pairs(eventful, DELIVER) if cause.kind == SEND)
     assert doubled
@@ -64,14 +64,14 @@ def test_a_duplicated_message_has_one_cause(eventful: list[Record]) -> None:
     assert max(arrived.values()) == 2
 
 
-def test_a_sync_is_caused_by_its_write(eventful: list[Record]) -> None:
+def test_sync_is_caused_by_its_write(eventful: list[Record]) -> None:
     found = pairs(eventful, SYNCED)
     assert len(found) == sum(record.kind == SYNCED for record in eventful)
     for record, cause in found:
         assert (cause.kind, cause.node, cause.fields["seq"]) == (WRITE, record.node, record.fields)
 
 
-def test_an_apply_is_caused_by_its_commit(eventful: list[Record]) -> None:
+def test_apply_is_caused_by_its_commit(eventful: list[Record]) -> None:
     found = pairs(eventful, APPLY)
     assert len(found) == sum(record.kind == APPLY for record in eventful)
     for record, cause in found:
@@ -106,7 +106,7 @@ def test_every_acknowledged_write_traces_back_to_its_request(calm: list[Record])
     assert back >= 4
 
 
-def test_a_cause_is_earlier_and_local_unless_a_message_links_them(eventful: list[Record]) -> None:
+def test_cause_is_earlier_and_local_unless_a_message_links_them(eventful: list[Record]) -> None:
     for record in eventful:
         if record.cause is not None:
             cause = eventful[record.cause - 1]
@@ -115,7 +115,7 @@ def test_a_cause_is_earlier_and_local_unless_a_message_links_them(eventful: list
             assert cause.node == record.node or record.kind in (DELIVER, DROP) or cause.kind == FAULT
 
 
-def test_a_cause_chain_is_read_from_the_file(eventful_path: Path, eventful: list[Record]) -> None:
+def test_cause_chain_is_read_from_the_file(eventful_path: Path, eventful: list[Record]) -> None:
     chain = Chain()
     for record in eventful:
         chain.note(record)
@@ -136,7 +136,7 @@ def test_old_messages_are_evicted(monkeypatch: pytest.MonkeyPatch) -> None:
     assert [found(seq, Event(1.0, "b", DELIVER, message)) for seq, message in enumerate(messages, 4)] == [None, 2, 3]
 
 
-def test_a_relayed_request_is_caused_by_the_client_request(calm: list[Record]) -> None:
+def test_relayed_request_is_caused_by_the_client_request(calm: list[Record]) -> None:
     carried = [(record, cause) for record, cause in pairs(calm, DELIVER) if record.fields["type"] in RELAYED]
     assert {record.fields["type"] for record, _ in carried} == set(RELAYED)
     for record, cause in carried:
@@ -145,7 +145,7 @@ def test_a_relayed_request_is_caused_by_the_client_request(calm: list[Record]) -
         assert cause.fields[1] == record.fields[word]
 
 
-def test_a_queued_retry_is_not_a_relay() -> None:
+def test_queued_retry_is_not_a_relay() -> None:
     found = causes.Causes()
     query = Query(("get", "default", "x"))
     assert found(1, Event(0.0, "a", REQUEST, (1, query))) is None
@@ -174,7 +174,7 @@ def test_write_numbers_reset_on_restart() -> None:
     assert found(5, Event(0.3, "a", SYNCED, 1)) == 4
 
 
-def test_a_step_down_does_not_cause_the_leaders_last_messages() -> None:
+def test_step_down_does_not_cause_the_leaders_last_messages() -> None:
     found = causes.Causes()
     reply = AppendReply(1, "b", "a", ok=True, index=5)
     found(1, Event(0.0, "a", ROLE, RoleChanged("leader", 1, "a")))
@@ -184,7 +184,7 @@ def test_a_step_down_does_not_cause_the_leaders_last_messages() -> None:
     assert found(5, Event(1.0, "a", SEND, Vote(2, "a", "b", 0, 0))) == 3
 
 
-def test_a_held_message_and_its_copy_have_one_cause() -> None:
+def test_held_message_and_its_copy_have_one_cause() -> None:
     found = causes.Causes()
     vote = Vote(1, "a", "b", 0, 0)
     found(1, Event(0.0, "a", SEND, vote))

@@ -10,7 +10,7 @@ from math import inf, nan
 from typing import NamedTuple, get_args
 
 import pytest
-from hypothesis import example, given
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from raftsim.raft.config import of
@@ -23,8 +23,9 @@ from raftsim.server.requests import Request, StateSnapshot
 from raftsim.trace.digest import Digest
 from raftsim.trace.event_json import as_json, compact, plain, recorded_name
 from raftsim.trace.events import SEND, WRITE, Event
+from tests.hypothesis_profiles import scaled_examples
 
-# Names in files and digests: they stay as they are when a class gets another name.
+# These names appear in files and digests, so they must not change when a class is renamed.
 MESSAGES = "Append AppendReply Hail Install InstallReply News Ping Relay RelayReply TimeoutNow Vote VoteReply"
 REQUESTS = (
     "ChangeMembership Command Depart ForceLeave Join Meet Query ReadIndex ReadMembership ReadState ReadStatus "
@@ -33,7 +34,7 @@ REQUESTS = (
 EVENTS = "Committed ConfigChanged MemoryLost RoleChanged RolledBack"
 
 
-def test_a_line_includes_every_field() -> None:
+def test_line_includes_every_field() -> None:
     event = Event(0.25, "n1", SEND, Append(2, "n1", "n2", 3, 1, [Entry(2, COMMAND, b"\x00\xff")], commit=3, round=9))
     line = (
         '[0.25,"n1","send",{"type":"Append","term":2,"src":"n1","dst":"n2","prev_index":3,"prev_term":1,'
@@ -71,14 +72,15 @@ VALUES = st.recursive(
 )
 
 
+@settings(max_examples=scaled_examples(300))
 @given(VALUES)
 @example([nan, -inf, 1e300, True, {True: None, "True": 1}, Holder("%s\n"), Holder((1,)), Typed(2), Pair(b"a")])
 @example([Append(2, "n1", "n2", 3, 1, [], commit=3, round=9, lost_by=lost_by) for lost_by in (None, 7)])
-def test_the_fast_encoder_matches_the_plain_encoding(value: object) -> None:
+def test_fast_encoder_matches_the_plain_encoding(value: object) -> None:
     assert as_json(value) == compact(plain(value))
 
 
-def test_configurations_and_votes_are_plain() -> None:
+def test_plain_encodes_configurations_and_votes() -> None:
     found = plain(Write(1, HardState(3, None), 2, [Entry(3, CONFIG, of("n1"))]))
     assert found["hard"] == {"type": "HardState", "term": 3, "vote": None, "founder": False}
     server = {"type": "Server", "id": "n1", "address": "n1", "incarnation": 0}
@@ -90,7 +92,7 @@ def test_recorded_names_are_stable(union: object, names: str) -> None:
     assert sorted(map(recorded_name, get_args(union))) == names.split()
 
 
-def test_the_recorded_name_of_an_operator_snapshot_is_stable() -> None:
+def test_recorded_name_of_an_operator_snapshot_is_stable() -> None:
     assert recorded_name(StateSnapshot) == "TakenState"
 
 

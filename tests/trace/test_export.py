@@ -31,7 +31,7 @@ def names(eventful: list[Record]) -> Names:
     return found
 
 
-def test_the_clocks_of_shiviz_grow_and_travel(eventful: list[Record], names: Names) -> None:
+def test_shiviz_vector_clocks_respect_causality(eventful: list[Record], names: Names) -> None:
     parser, delimiter, *lines = shiviz_log.shiviz(eventful, names)
     assert delimiter == ""
     assert len(lines) == 2 * len(eventful)
@@ -49,7 +49,7 @@ def test_the_clocks_of_shiviz_grow_and_travel(eventful: list[Record], names: Nam
             assert all(clock[other] >= count for other, count in clocks[record.cause - 1].items())
 
 
-def test_the_tracks_of_perfetto_are_whole(eventful: list[Record], names: Names) -> None:
+def test_perfetto_spans_and_flows_are_balanced(eventful: list[Record], names: Names) -> None:
     events = json.loads("\n".join(perfetto_json.perfetto(eventful, names)))["traceEvents"]
     open_roles: Counter[int] = Counter()
     for event in events:
@@ -69,7 +69,7 @@ def test_the_tracks_of_perfetto_are_whole(eventful: list[Record], names: Names) 
     assert processes == {"world", "n1", "n2", "n3", "n4"}
 
 
-def test_porcupine_would_find_the_history_linearizable(calm: list[Record]) -> None:
+def test_porcupine_history_is_linearizable(calm: list[Record]) -> None:
     found = [json.loads(line) for line in porcupine_history.porcupine(calm, decode_command)]
     assert Counter(one["Input"]["Op"] for one in found)["read"] > 5
     assert any(one["Output"]["Unknown"] for one in found)
@@ -82,11 +82,11 @@ def test_porcupine_would_find_the_history_linearizable(calm: list[Record]) -> No
 
 def operation(found: dict[str, Any]) -> Operation:
     """The operation as Porcupine's model reads it."""
-    asked, unknown = found["Input"], found["Output"]["Unknown"]
-    process, key = str(found["ClientId"]), asked["Key"]
+    request, unknown = found["Input"], found["Output"]["Unknown"]
+    process, key = str(found["ClientId"]), request["Key"]
     times = (found["Call"], None if unknown else found["Return"])
-    if asked["Op"] == "write":
-        return Operation(process, "write", key, value(asked["Value"]), None, *times)
+    if request["Op"] == "write":
+        return Operation(process, "write", key, value(request["Value"]), None, *times)
     return Operation(process, "read", key, None, value(found["Output"]["Value"]), *times)
 
 
@@ -94,9 +94,9 @@ def value(items: dict[str, str] | None) -> str | None:
     return None if items is None else str(items)
 
 
-def test_a_process_of_jepsen_asks_one_thing_at_a_time(calm: list[Record]) -> None:
+def test_jepsen_process_has_at_most_one_pending_operation(calm: list[Record]) -> None:
     line = re.compile(r'{:index (\d+), :type :(\w+), :process (\d+), :f :(\w+), :value \["(.*?)" (.*)\], :time (\d+)}')
-    asking: dict[str, tuple[str, ...]] = {}
+    pending: dict[str, tuple[str, ...]] = {}
     retired: set[str] = set()
     types: Counter[str] = Counter()
     for number, text in enumerate(jepsen_history.edn(calm, decode_command)):
@@ -107,22 +107,22 @@ def test_a_process_of_jepsen_asks_one_thing_at_a_time(calm: list[Record]) -> Non
         assert process not in retired
         types[type] += 1
         if type == "invoke":
-            assert process not in asking
-            asking[process] = function, key
+            assert process not in pending
+            pending[process] = function, key
             assert value == "nil" if function == "read" else value.startswith('{"a" "') or key.endswith("key0")
         else:
-            assert asking.pop(process) == (function, key)
+            assert pending.pop(process) == (function, key)
             if type == "info":
                 retired.add(process)
     assert types["ok"] > 10
     assert types["info"] + types["fail"] > 0
-    assert types["invoke"] == types["ok"] + types["info"] + types["fail"] + len(asking)
+    assert types["invoke"] == types["ok"] + types["info"] + types["fail"] + len(pending)
 
 
-def test_a_command_that_a_session_sends_again_is_one_operation() -> None:
+def test_retried_session_command_is_one_operation() -> None:
     write = session_command(7, 1, put_command("a", "b", {"x": "1"}, None, 0)).hex()
     done = {"outcome": "ok", "value": {"result": "ok"}}
-    told: list[tuple[str, Any]] = [
+    events: list[tuple[str, Any]] = [
         (REQUEST, [1, {"type": "Command", "data": register_command(5).hex()}]),
         (REQUEST, [2, {"type": "Command", "data": write}]),
         (OUTCOME, [2, {"kind": "unknown", "value": None}]),
@@ -133,14 +133,14 @@ def test_a_command_that_a_session_sends_again_is_one_operation() -> None:
         (REQUEST, [5, {"type": "Command", "data": put_command("a", "b", {"x": "2"}, None, 0).hex()}]),
         (OUTCOME, [5, {"kind": "ok", "value": {"result": "locked"}}]),
     ]
-    records = [Record(float(seq), seq, "n1", kind, None, fields) for seq, (kind, fields) in enumerate(told, 1)]
+    records = [Record(float(seq), seq, "n1", kind, None, fields) for seq, (kind, fields) in enumerate(events, 1)]
     found = [(one.process, one.value, one.called.seq, one.ended) for one in operations(records, decode_command)]
     assert found == [(0, {"x": "1"}, 2, "ok"), (0, {"x": "2"}, 8, "refused")]
     ends = [operations(records[:count], decode_command)[0].ended for count in (3, 5, 7)]
     assert ends == ["unknown", "unknown", "ok"]
 
 
-def test_what_is_no_register_is_refused() -> None:
+def test_non_register_operations_are_rejected() -> None:
     for command, why in (
         (put_command("a", "b", {}, 3, 0), "check-and-set by index"),
         (b"x", "command that can't be exported"),
@@ -151,9 +151,9 @@ def test_what_is_no_register_is_refused() -> None:
 
 
 @pytest.mark.parametrize("loss", [0.0, 0.05])
-def test_etcds_specification_is_told_what_it_waits_for(loss: float, names: Names, tmp_path: Path) -> None:
+def test_etcd_export_has_expected_events(loss: float, names: Names, tmp_path: Path) -> None:
     runs.calm(tmp_path / "t", loss=loss)
-    events = told(runs.read(tmp_path / "t"), names)
+    events = etcd_events(runs.read(tmp_path / "t"), names)
     assert {event["name"] for event in events} == {
         "InitState",
         "BecomeFollower",
@@ -177,8 +177,8 @@ def test_etcds_specification_is_told_what_it_waits_for(loss: float, names: Names
         assert event["state"]["commit"] <= event["log"]
 
 
-def test_every_event_of_a_calm_run_is_an_action_of_etcds_specification(calm: list[Record], names: Names) -> None:
-    events = told(calm, names)
+def test_etcd_export_conforms_to_specification(calm: list[Record], names: Names) -> None:
+    events = etcd_events(calm, names)
     spec = follow(events)
     assert sum(event["name"] == "BecomeLeader" for event in events) > 1
     assert len({server.commit for server in spec.servers.values()}) == 1
@@ -197,8 +197,8 @@ def test_every_event_of_a_calm_run_is_an_action_of_etcds_specification(calm: lis
         "ReceiveAppendEntriesRequest",
     ],
 )
-def test_missing_events_are_found(name: str, calm: list[Record], names: Names) -> None:
-    events = [event for event in told(calm, names) if event["name"] != name]
+def test_specification_detects_missing_events(name: str, calm: list[Record], names: Names) -> None:
+    events = [event for event in etcd_events(calm, names) if event["name"] != name]
     with pytest.raises(AssertionError):
         follow(events)
 
@@ -206,7 +206,7 @@ def test_missing_events_are_found(name: str, calm: list[Record], names: Names) -
 MESSAGES = ("RequestVoteRequest", "RequestVoteResponse", "AppendEntriesRequest", "AppendEntriesResponse")
 
 
-def told(records: list[Record], names: Names) -> list[dict[str, Any]]:
+def etcd_events(records: list[Record], names: Names) -> list[dict[str, Any]]:
     lines = [json.loads(line) for line in etcd_tla.lines(records, names)]
     assert {line["tag"] for line in lines} == {"trace"}
     numbers = [line["seq"] for line in lines]
@@ -214,7 +214,7 @@ def told(records: list[Record], names: Names) -> list[dict[str, Any]]:
     return [line["event"] for line in lines]
 
 
-def test_a_snapshot_replaces_a_log_that_conflicts_with_it(names: Names) -> None:
+def test_snapshot_replaces_a_log_that_conflicts_with_it(names: Names) -> None:
     config = {"voters": ["a", "b", "c"], "outgoing": [], "learners": [], "servers": []}
     entries = [{"term": 0, "data": config}, *({"term": 1, "data": ""} for _ in range(8))]
     restored = {"hard": {"term": 1, "vote": None}, "entries": entries, "base_index": 0, "base_term": 0}
@@ -228,16 +228,16 @@ def test_a_snapshot_replaces_a_log_that_conflicts_with_it(names: Names) -> None:
             Record(1.0, 3, "n1", WRITE, 2, write),
             Record(2.0, 4, "n1", SYNCED, 3, 1),
         ]
-        last = told(happened, names)[-1]
+        last = etcd_events(happened, names)[-1]
         assert (last["log"], last["durable"]["log"], last["state"]["commit"]) == (length, length, 5)
 
 
-def test_a_leader_sends_its_last_messages_before_it_steps_down(names: Names) -> None:
+def test_leader_sends_its_last_messages_before_it_steps_down(names: Names) -> None:
     heartbeat = {"type": "Append", "src": "a", "dst": "b", "term": 1, "prev_index": 0, "prev_term": 0, "entries": []}
     leads, follows = ({"role": role, "term": 1} for role in ("leader", "follower"))
     happened = [(1.0, ROLE, leads), (2.0, ROLE, follows), (2.0, SEND, heartbeat | {"commit": 0})]
     records = [Record(time, seq, "n1", kind, None, fields) for seq, (time, kind, fields) in enumerate(happened, 1)]
-    events = [(event["name"], event["role"]) for event in told(records, names) if event["name"] != "Ready"]
+    events = [(event["name"], event["role"]) for event in etcd_events(records, names) if event["name"] != "Ready"]
     assert events == [
         ("BecomeLeader", "StateLeader"),
         ("SendAppendEntriesRequest", "StateLeader"),
@@ -245,8 +245,8 @@ def test_a_leader_sends_its_last_messages_before_it_steps_down(names: Names) -> 
     ]
 
 
-def test_changes_of_the_membership_are_told(eventful: list[Record], names: Names) -> None:
-    events = told(eventful, names)
+def test_etcd_export_includes_membership_changes(eventful: list[Record], names: Names) -> None:
+    events = etcd_events(eventful, names)
     changes = [change for event in events if event["name"] == "ChangeConf" for change in event["prop"]["cc"]["changes"]]
     assert {"nid": "4", "action": "AddNewServer"} in changes
     assert {"nid": "4", "action": "RemoveServer"} in changes

@@ -10,7 +10,7 @@ from raftsim.trace.merge import Merge
 from raftsim.trace.record import Record
 
 
-def test_what_servers_tell_apart_is_the_trace_of_all(calm: list[Record]) -> None:
+def test_merging_server_events_reconstructs_trace(calm: list[Record]) -> None:
     """A simulated run is split by server. Each part has its own numbers and no causes from other servers."""
     events = [record for record in calm if record.node]
     counts: Counter[str] = Counter()

@@ -29,7 +29,7 @@ from raftsim.trace.sentences import WORDS, sentence
 from raftsim.trace.server_names import Names
 from tests.trace import runs
 
-# The descriptions of commands. The page must give the same (tests/web).
+# Command descriptions. tests/web checks that the web UI produces the same ones.
 
 NOW: Final = 1_766_000_000 * 10**9
 PUT: Final = put_command("default", "app/db", {"10": "ä\n", "9": "b"}, None, NOW)
@@ -91,8 +91,8 @@ def test_every_vote_refusal_has_a_description() -> None:
 
 
 def test_shapes_require_only_existing_fields() -> None:
-    rooms = (config, log, messages, output, peer_messages, requests, message_forms)
-    found = [value for room in rooms for value in vars(room).values() if isinstance(value, type)]
+    modules = (config, log, messages, output, peer_messages, requests, message_forms)
+    found = [value for module in modules for value in vars(module).values() if isinstance(value, type)]
     classes = {recorded_name(cls): cls for cls in found if is_dataclass(cls)}
     for name, shape in OBJECTS.items():
         assert set(shape) <= {field.name for field in fields(classes[name])}, name
@@ -111,11 +111,11 @@ def test_shapes_require_only_existing_fields() -> None:
         ("Committed", {"type": "Committed", "index": 1, "role": "leader", "term": 1, "new": 1}, True),
     ],
 )
-def test_shapes(shape: object, value: object, holds: bool) -> None:
+def test_shape_validation(shape: object, value: object, holds: bool) -> None:
     assert fits(shape)(value) == holds
 
 
-def test_every_event_of_a_run_has_a_sentence(eventful: list[Record]) -> None:
+def test_every_event_has_a_description(eventful: list[Record]) -> None:
     names = Names(runs.header().servers)
     for record in eventful:
         names.learn(record)
@@ -133,16 +133,16 @@ def test_control_characters_are_replaced() -> None:
 
 
 def test_highlights_include_the_important_events_and_few_others(eventful: list[Record]) -> None:
-    told = list(highlights(eventful))
-    assert len(told) < len(eventful) / 8
+    selected = list(highlights(eventful))
+    assert len(selected) < len(eventful) / 8
     leaders = [record for record in eventful if record.kind == "role" and record.fields["role"] == "leader"]
-    assert [record for record in told if record in leaders] == leaders
+    assert [record for record in selected if record in leaders] == leaders
     for kind in ("fault", "crash", "start", "halt", "wipe", "memory", "restore"):
-        all_of_it = _without_cuts(eventful, kind)
-        assert all_of_it
-        assert _without_cuts(told, kind) == all_of_it
+        expected = _without_cuts(eventful, kind)
+        assert expected
+        assert _without_cuts(selected, kind) == expected
     commits = [record for record in eventful if record.kind == "commit" and record.fields["role"] == "leader"]
-    assert max(record.fields["index"] for record in told if record.kind == "commit") == max(
+    assert max(record.fields["index"] for record in selected if record.kind == "commit") == max(
         record.fields["index"] for record in commits
     )
 
@@ -155,10 +155,15 @@ def _without_cuts(records: list[Record], kind: str) -> list[Record]:
     ]
 
 
-def test_links_that_are_cut_at_the_same_time_are_one_highlight(tmp_path: Path) -> None:
+def test_simultaneous_link_cuts_are_one_highlight(tmp_path: Path) -> None:
     path = tmp_path / "calm.jsonl"
     runs.calm(path)
     records = runs.read(path)
-    told = [sentence(record, Names(runs.header().servers)) for record in highlights(records) if record.kind == "fault"]
+    selected = [
+        sentence(record, Names(runs.header().servers)) for record in highlights(records) if record.kind == "fault"
+    ]
     assert len([record for record in records if record.kind == "fault"]) == 5
-    assert [text.split(" ", 1)[1] for text in told] == ["is isolated from the other servers", "cut links are healed"]
+    assert [text.split(" ", 1)[1] for text in selected] == [
+        "is isolated from the other servers",
+        "cut links are healed",
+    ]
