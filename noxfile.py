@@ -86,8 +86,8 @@ def upgrade(session: nox.Session) -> None:
 @nox.session(python=False)
 def newest(session: nox.Session) -> None:
     """Test the protocol, live failover, and virtual time on the newest Python, without root."""
-    live_tests = ("tests/network", "tests/acceptance/test_failover.py")
-    run_unprivileged(session, PYTHONS[-1], "tests/raft", *live_tests, *VIRTUAL_TIME_TESTS)
+    live_tests = ("tests/network/test_live_server.py", "tests/acceptance/test_failover.py")
+    run_unprivileged(session, PYTHONS[-1], "-m", "not soak and not tlc", "tests/raft", *live_tests, *VIRTUAL_TIME_TESTS)
 
 
 # The full run

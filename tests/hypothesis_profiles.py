@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from hypothesis import HealthCheck, settings
 
 # A slow machine must not fail a test, so neither profile limits how long an example takes to generate or run. The
@@ -14,6 +15,12 @@ _SEEDED_EXAMPLES = 50
 settings.register_profile("thorough", _UNTIMED, max_examples=1000)
 settings.register_profile("seeded", _UNTIMED, max_examples=_SEEDED_EXAMPLES, derandomize=True, database=None)
 settings.load_profile("seeded")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    # Derandomized tests ignore --hypothesis-seed.
+    if config.getoption("hypothesis_seed") is not None:
+        settings.register_profile("seeded", settings.get_profile("seeded"), derandomize=False)
 
 
 def scaled_examples(count: int) -> int:

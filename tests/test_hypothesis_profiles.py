@@ -36,10 +36,11 @@ def generate_examples(pytester, monkeypatch):
     return generate
 
 
-def test_default_examples_repeat(generate_examples):
+def test_default_examples_repeat_unless_the_seed_changes(generate_examples):
     examples = generate_examples()
     assert len(examples) == 10
     assert generate_examples() == examples
+    assert generate_examples("--hypothesis-seed=1") != examples
 
 
 def test_thorough_tries_more_examples_and_varies_them(generate_examples):

@@ -10,8 +10,6 @@ import re
 import subprocess
 from pathlib import Path
 
-import pytest
-
 from raftsim.base.data_files import bundled_directory
 from raftsim.trace.export import etcd_tla
 from raftsim.trace.file import TraceReader
