@@ -89,10 +89,12 @@ def test_several_outputs_complete_each_other() -> None:
         (False, "20ms", True, True),  # its log is behind
         (False, "soon", True, True),
         (True, "43.2s", True, True),
+        ("fals", "43.2s", False, False),  # truncated YAML
+        (None, "43.2s", False, False),
     ],
 )
 def test_unhealthy_server_with_stale_contact_is_down(
-    healthy: bool, contact: str, up_in_nomad: bool, up_in_vault: bool
+    healthy: object, contact: str, up_in_nomad: bool, up_in_vault: bool
 ) -> None:
     record = {"ID": "a", "Name": "a", "Healthy": healthy, "LastContact": contact}
     nomad, vault = (read_document({"Servers": [{**record, key: "alive"}]}) for key in ("SerfStatus", "NodeStatus"))

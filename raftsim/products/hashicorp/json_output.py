@@ -119,7 +119,8 @@ def _is_up(record: Record, reader: OutputReader) -> bool | None:
     A dead server's status stays "alive" for a while: a minute in raftsim, and a day in Vault. A stale last contact
     reveals the failure sooner.
     """
-    if record.get("healthy") is False and _is_silent(record, reader):
+    may_be_unhealthy = record.get("healthy", True) is not True  # Truncated YAML can have any value here.
+    if may_be_unhealthy and _is_silent(record, reader):
         return False
     return _UP_BY_STATUS.get(str(record.get("serfstatus", record.get("nodestatus"))))
 
