@@ -53,7 +53,8 @@ Render = Callable[[Members], str]
 
 @st.composite
 def clusters(draw: st.DrawFn, product: str) -> list[Member]:
-    names = draw(st.lists(st.sampled_from(NAMES), min_size=1, max_size=7, unique=True))
+    size = draw(st.sampled_from([3, 5, 2, 4, 7, 6, 1]))  # The first example always has the first size.
+    names = draw(st.lists(st.sampled_from(NAMES), min_size=size, max_size=size, unique=True))
     rng = draw(st.randoms(use_true_random=True))
     host_pattern = draw(st.sampled_from(["10.0.0.{}", "[fd00::{}]", "s{}.internal"]))
     leader = draw(st.sampled_from(names))
@@ -253,7 +254,7 @@ def _fields(*pairs: tuple[str, object]) -> str:
 
 
 def etcd_members_fields(*, use_hex: bool) -> Render:
-    def render(members: Members) -> str:
+    def members_fields(members: Members) -> str:
         records = (
             _fields(("ID", m.id if use_hex else int(m.id, 16)), ("Name", f'"{m.name}"'))
             + _fields(("PeerURL", f'"https://{m.address}"'), ("ClientURL", f'"{m.client_url}"'))
@@ -262,7 +263,7 @@ def etcd_members_fields(*, use_hex: bool) -> Render:
         )
         return _fields(("ClusterID", 7), ("MemberID", 1), ("RaftTerm", 2)) + "\n".join(records)
 
-    return render
+    return members_fields
 
 
 def _status_failures(members: Members) -> str:

@@ -1,20 +1,28 @@
-"""A pasted output yields exactly the cluster that was rendered, or an error. It never yields another cluster."""
+"""A pasted output yields exactly the cluster that was rendered, or an error. It never yields another cluster.
+
+The exception is a truncated ID, name, or address in a format with one field per line, which still looks valid.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 
 import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.products.observed_cluster import Unreadable
 from raftsim.products.read_output import read_outputs
 from raftsim.scenario.model.scenario_model import ScenarioCluster
+from tests.hypothesis_profiles import scaled_examples
 from tests.products.rendering import MEMBER_LISTS, STATE_REPORTS, Members, Render, clusters
 from tests.products.saved import model_of
 
+PER_FORMAT = settings(max_examples=scaled_examples(10))
+ACROSS_FORMATS = settings(max_examples=scaled_examples(100))
+FIELD_PER_LINE_FORMATS = {"autopilot_state", "vault_peers_yaml", "vault_state_yaml", "members_fields"}
 PROMPTS = ["$ ", "ann@ops-1:~$ ", "[root@ops-1 ~]# ", "PS C:\\Users\\ann> ", "(prod) ann@mac ~ % ", "/ # "]
 INTERRUPTIONS = [
     "",
@@ -42,6 +50,10 @@ def formats(table: dict[str, list[Render]]) -> pytest.MarkDecorator:
     return pytest.mark.parametrize(("product", "render"), cases)
 
 
+def any_format(*tables: dict[str, list[Render]]) -> st.SearchStrategy[tuple[str, Render]]:
+    return st.sampled_from([(product, render) for table in tables for product in table for render in table[product]])
+
+
 def paste(data: st.DataObject, *outputs: str) -> str:
     """Return the outputs as a terminal session, with noise that doesn't change their meaning."""
     prompt = data.draw(st.sampled_from(PROMPTS))
@@ -53,17 +65,24 @@ def paste(data: st.DataObject, *outputs: str) -> str:
     return data.draw(st.sampled_from(["\n", "\r\n", "\r\r\n"])).join(map(decorate, lines))
 
 
-def damage(data: st.DataObject, text: str) -> str:
-    """Wrap or truncate the lines, or put a mark in front of one."""
+def mangled_copies(data: st.DataObject, text: str) -> list[str]:
+    """Return copies of `text` with wrapped or truncated lines, or with a prefix on one line."""
     lines = text.splitlines()
     chosen = data.draw(st.sampled_from([number for number, line in enumerate(lines) if len(line) > 1]))
     line = lines[chosen]
-    width = data.draw(st.integers(len(line) - len(line.lstrip()) + 1, len(line)))
+    # Favor cuts near the end of the line, because the remainder is the most likely to look valid.
+    width = len(line) - data.draw(st.integers(1, max(1, len(line.lstrip()) - 1)))
     replacements = [line[:width], f"{line[:width]}\n{line[width:]}", f"{line[:width]}...", f"# {line}", f"1. {line}"]
-    damaged = [[*lines[:chosen], replacement, *lines[chosen + 1 :]] for replacement in replacements]
-    damaged.append([line[:width] for line in lines])
-    damaged.append([line[start : start + width] for line in lines for start in range(0, len(line), width)])
-    return "\n".join(data.draw(st.sampled_from(damaged)))
+    copies = [[*lines[:chosen], replacement, *lines[chosen + 1 :]] for replacement in replacements]
+    copies.append([line[:width] for line in lines])
+    copies.append([line[start : start + width] for line in lines for start in range(0, len(line), width)])
+    return ["\n".join(copy) for copy in copies]
+
+
+def accepted_models(texts: Iterable[str]) -> Iterator[ScenarioCluster]:
+    for text in texts:
+        with suppress(Unreadable):
+            yield model_of(text)
 
 
 def assert_has_members(cluster: ScenarioCluster, members: Members) -> None:
@@ -75,12 +94,24 @@ def assert_has_members(cluster: ScenarioCluster, members: Members) -> None:
     assert [name not in cluster.non_voters for name in cluster.names] == [member.voter for member in members]
 
 
+def assert_has_truncated_members(cluster: ScenarioCluster, members: Members) -> None:
+    """Check the members, but accept any prefix of an ID, name, or address."""
+    for name, member in zip(cluster.names, members, strict=True):
+        assert (name not in cluster.non_voters) == member.voter
+        assert member.name.startswith(cluster.product_names.get(name, "").removesuffix("..."))
+        if name in cluster.identities:  # An invalid address is dropped.
+            assert member.address.startswith(cluster.identities[name].address.removesuffix("..."))
+        id = cluster.real_id(name).removesuffix("...")
+        assert member.id.startswith(id) or str(int(member.id, 16)).startswith(str(int(id, 16)))  # etcd's decimal IDs
+
+
 def assert_hides_no_failure(cluster: ScenarioCluster, members: Members) -> None:
     for name, member in zip(cluster.names, members, strict=True):
         assert member.up or name in cluster.down or name in cluster.assumed_up
 
 
 @formats(MEMBER_LISTS)
+@PER_FORMAT
 @given(data=st.data())
 def test_member_list_is_read_exactly(product: str, render: Render, data: st.DataObject) -> None:
     members = data.draw(clusters(product))
@@ -92,6 +123,7 @@ def test_member_list_is_read_exactly(product: str, render: Render, data: st.Data
 
 
 @formats(STATE_REPORTS)
+@PER_FORMAT
 @given(data=st.data())
 def test_state_report_completes_a_member_list(product: str, render: Render, data: st.DataObject) -> None:
     members = data.draw(clusters(product))
@@ -106,42 +138,43 @@ def test_state_report_completes_a_member_list(product: str, render: Render, data
 
 
 @formats(STATE_REPORTS)
+@PER_FORMAT
 @given(data=st.data())
 def test_state_report_alone_leaves_the_membership_unknown(product: str, render: Render, data: st.DataObject) -> None:
     cluster = model_of(paste(data, render(data.draw(clusters(product)))))
     assert (cluster.product.title, cluster.membership_known) == (product, False)
 
 
-@formats(MEMBER_LISTS)
+@ACROSS_FORMATS
 @given(data=st.data())
-def test_damaged_member_list_is_exact_or_rejected(product: str, render: Render, data: st.DataObject) -> None:
+def test_damaged_member_list_is_exact_or_rejected(data: st.DataObject) -> None:
+    product, render = data.draw(any_format(MEMBER_LISTS))
     members = data.draw(clusters(product))
-    try:
-        cluster = model_of(damage(data, render(members)))
-    except Unreadable:
-        return
-    if cluster.membership_known and not cluster.assumed_voters:
-        assert_has_members(cluster, members)
-        assert_hides_no_failure(cluster, members)
+    for cluster in accepted_models(mangled_copies(data, render(members))):
+        if cluster.membership_known and not cluster.assumed_voters:
+            if render.__name__ in FIELD_PER_LINE_FORMATS:
+                assert_has_truncated_members(cluster, members)
+            else:
+                assert_has_members(cluster, members)
+            assert_hides_no_failure(cluster, members)
 
 
-@formats(STATE_REPORTS)
+@ACROSS_FORMATS
 @given(data=st.data())
-def test_damaged_state_report_hides_no_failure(product: str, render: Render, data: st.DataObject) -> None:
+def test_damaged_state_report_hides_no_failure(data: st.DataObject) -> None:
+    product, render = data.draw(any_format(STATE_REPORTS))
     members = data.draw(clusters(product))
     member_list = MEMBER_LISTS[product][0](members)
-    try:
-        cluster = model_of(f"{member_list}$ next\n{damage(data, render(members))}")
-    except Unreadable:
-        return
-    if cluster.membership_known:
-        assert_has_members(cluster, members)
-        assert_hides_no_failure(cluster, members)
+    for cluster in accepted_models(f"{member_list}$ next\n{copy}" for copy in mangled_copies(data, render(members))):
+        if cluster.membership_known:
+            assert_has_members(cluster, members)
+            assert_hides_no_failure(cluster, members)
 
 
-@formats({product: MEMBER_LISTS[product] + STATE_REPORTS[product] for product in MEMBER_LISTS})
+@ACROSS_FORMATS
 @given(data=st.data())
-def test_any_edit_yields_a_valid_model_or_an_error(product: str, render: Render, data: st.DataObject) -> None:
+def test_any_edit_yields_a_valid_model_or_an_error(data: st.DataObject) -> None:
+    product, render = data.draw(any_format(MEMBER_LISTS, STATE_REPORTS))
     tokens = re.split(r"(\W)", render(data.draw(clusters(product))))
     replacements = st.one_of(st.text(max_size=5), st.sampled_from([*tokens, "9" * 5000, "\u00b2", "null", "[]"]))
     tokens[data.draw(st.integers(0, len(tokens) - 1))] = data.draw(replacements)
