@@ -23,13 +23,13 @@ TEXT = (
 )
 
 
-def answered(*times: float | None) -> list[Operation]:
+def completed_at(*times: float | None) -> list[Operation]:
     return [Operation("c", "put", "k", "v", None, 0.0, returned=time) for time in times]
 
 
 def test_an_outage_is_the_longest_time_without_an_answer() -> None:
-    assert longest_outage(answered(3.0, 1.0, None, 1.5)) == 1.5
-    assert longest_outage(answered(None)) == 0.0
+    assert longest_outage(completed_at(3.0, 1.0, None, 1.5)) == 1.5
+    assert longest_outage(completed_at(None)) == 0.0
 
 
 def test_a_pause_of_the_clients_is_no_outage() -> None:
@@ -69,7 +69,7 @@ def test_the_command_prints_medians_and_fails_if_they_differ_too_much(
     def live(scenario: Scenario, seed: int, slack: float) -> tuple[Report, int]:
         """Figures as in the simulator, but slower by a factor. Every second run fails."""
         report, messages = simulated(scenario, seed)
-        report.histories["fidelity"] = answered(1.0, 1.0 + slack)
+        report.histories["fidelity"] = completed_at(1.0, 1.0 + slack)
         report.verdict = VIOLATED if seed % 2 else report.verdict
         return report, messages
 

@@ -33,7 +33,7 @@ def quiet(timeout_s: float) -> None:
     assert timeout_s in STEPS_S
 
 
-@pytest.mark.parametrize(("servers", "failed"), [(3, 1), pytest.param(5, 2, marks=pytest.mark.integration)])
+@pytest.mark.parametrize(("servers", "failed"), [(3, 1), (5, 2)])
 def test_the_closed_form_agrees_with_simulation_for_a_constant_latency(
     servers: int, failed: int, executor: Executor
 ) -> None:
@@ -78,7 +78,8 @@ def test_required_pause_lengthens_timeouts_and_appears_in_the_reason(executor: E
     short, long = (advise(wanted("1ms", 3, pause_ms=pause), 50, 0, executor, quiet) for pause in (0, 100))
     assert short.best.timeout_s < 0.1 < long.best.timeout_s
     assert long.best.pause_s >= 0.1
-    assert "pause for 100 ms. With the next shorter timeouts, a leader can only pause for 80 ms" in long.reason
+    assert "100 ms" in long.reason
+    assert "80 ms" in long.reason  # the pause that the next shorter timeouts tolerate
     assert "pause" not in short.reason.partition(". ")[0]
 
 

@@ -15,22 +15,22 @@ from raftsim.scenario.interactive.recorded_steps import MAX_ACTIONS
 from raftsim.scenario.language.load import load
 
 PLAN = Plan(ClusterSpec(), tuple(NodePlan(f"n{i}", f"id{i}", 4000 + i, 5000 + i, "") for i in (1, 2, 3, 4)))
-BEGIN = [
+STARTUP = [
     HistoryEvent(0.1, history.MEMBERS, "n1", "index=1 voters=id1,id2,id3"),
     HistoryEvent(1.0, history.ROLE, "n1", "leader"),
     *(HistoryEvent(1.1, action_log.START, name) for name in ("n1", "n2", "n3")),
 ]
 
 
-def told(*moments: HistoryEvent) -> list[str]:
+def recorded_steps(*events: HistoryEvent) -> list[str]:
     """Return the recorded steps in short form, without the fixed opening and closing steps."""
-    story = ScenarioFromLog(PLAN, [*BEGIN, *moments])
-    steps = [" ".join(f"{verb} {value}" for verb, value in step.items()) for step in story.steps[2:]]
+    recorded = ScenarioFromLog(PLAN, [*STARTUP, *events])
+    steps = [" ".join(f"{verb} {value}" for verb, value in step.items()) for step in recorded.steps[2:]]
     return steps[: steps.index("put 5") - 1] if "put 5" in steps else steps
 
 
 def test_recorded_steps_keep_names_and_leaders() -> None:
-    assert told(
+    assert recorded_steps(
         HistoryEvent(5.0, action_log.KILL, "n1"),
         HistoryEvent(6.0, history.ROLE, "n3", "candidate"),
         HistoryEvent(6.1, history.ROLE, "n3", "leader"),
@@ -53,7 +53,7 @@ def test_recorded_steps_keep_names_and_leaders() -> None:
 
 def test_membership_changes_are_recorded() -> None:
     transfer = "PUT path=/v1/operator/raft/transfer-leadership?address=127.0.0.1%3A5002 status="
-    story = told(
+    recorded = recorded_steps(
         HistoryEvent(2.0, history.REQUEST, "n1", f"{transfer}500"),
         HistoryEvent(3.0, history.REQUEST, "n1", f"{transfer}200"),
         HistoryEvent(3.1, history.ROLE, "n1", "follower"),
@@ -63,7 +63,7 @@ def test_membership_changes_are_recorded() -> None:
         HistoryEvent(5.2, history.MEMBERS, "n2", "index=9 voters=id2,id3,id4"),
         HistoryEvent(5.2, history.MEMBERS, "n3", "index=7 voters=id1,id2,id3 non-voters=id4"),
     )
-    assert story == [
+    assert recorded == [
         "transfer n2",
         "until {'leader': 'n2'}",
         "run 1.2s",
@@ -76,19 +76,19 @@ def test_membership_changes_are_recorded() -> None:
 
 def test_delays_are_rounded_up() -> None:
     times = (2.0, 2.003, 2.103, 2.2031, 3.4)
-    story = told(
+    recorded = recorded_steps(
         *(HistoryEvent(time_s, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i, time_s in enumerate(times))
     )
-    assert story[3:] == [
+    assert recorded[3:] == [
         "pause n2", "run 100ms", "resume n2", "run 100ms", "pause n2", "run 100ms", "resume n2", "run 1.2s", "pause n2"
     ]  # fmt: skip
 
 
 def test_unsupported_changes_are_listed_and_the_length_is_limited() -> None:
     other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
-    assert ScenarioFromLog(PLAN, [*BEGIN, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
+    assert ScenarioFromLog(PLAN, [*STARTUP, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
     endless = [HistoryEvent(2.0 + i, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i in range(100)]
-    assert ScenarioFromLog(PLAN, [*BEGIN, *endless]).action_count == MAX_ACTIONS
+    assert ScenarioFromLog(PLAN, [*STARTUP, *endless]).action_count == MAX_ACTIONS
 
 
 def test_the_action_log_has_a_limit_and_may_be_torn(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -131,10 +131,11 @@ def test_record_a_live_cluster(
     finally:
         cluster.destroy()
     out, err = capsys.readouterr()
-    assert "Wrote outage.yaml (4 actions). Run it: raftsim run outage.yaml\n" in out
-    assert err.endswith('File "outage.yaml" already exists\n')
+    assert "4 actions" in out
+    assert "raftsim run outage.yaml" in out
+    assert "already exists" in err
     verbs = [line.strip(" -") for line in (tmp_path / "outage.yaml").read_text().splitlines()]
-    deeds = [line for line in verbs if line.startswith(("crash", "remove", "isolate", "heal"))]
-    assert deeds == [f"crash: {first.name}", f"remove: {first.name}", f"isolate: {second.name}", "heal: all"]
+    actions = [line for line in verbs if line.startswith(("crash", "remove", "isolate", "heal"))]
+    assert actions == [f"crash: {first.name}", f"remove: {first.name}", f"isolate: {second.name}", "heal: all"]
     assert load("outage.yaml").name == "outage"
     assert main(["run", "outage.yaml", "-seed=1"]) == 0

@@ -71,14 +71,10 @@ def test_every_cause_has_an_example() -> None:
             'E0305 10:00:00.000000 812 authn.go:73] "Unable to authenticate the request" err="x509: certificate'
             ' has expired or is not yet valid"'
         ),
+        "Mar 05 10:00:03 node-a containerd[900]: panic: freepages: failed to get all reachable pages",
     ],
 )
 def test_certificate_errors_of_other_components_are_not_attributed_to_etcd(line: str, tmp_path: Path) -> None:
-    assert not _labels(_write(tmp_path, line))
-
-
-def test_a_corrupt_database_in_another_program_is_not_attributed_to_etcd(tmp_path: Path) -> None:
-    line = "Mar 05 10:00:03 node-a containerd[900]: panic: freepages: failed to get all reachable pages"
     assert not _labels(_write(tmp_path, line))
 
 

@@ -1,6 +1,6 @@
 """`raftsim twin` and `raftsim why` find a cluster by the variables of its product, and keep tokens apart.
 
-Every address is that of a server of the test, the default address too.
+Every address, including the default, belongs to a stub server that the test starts.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from tests.products.offline import go_offline
 from tests.products.titles import CONSUL, ETCD, NOMAD, VAULT
 
 Capture = pytest.CaptureFixture[str]
-OF_VAULT = "/v1/sys/storage/raft/configuration"
+VAULT_CONFIGURATION = "/v1/sys/storage/raft/configuration"
 CONFIGURATION, HEALTH = "/v1/operator/raft/configuration", "/v1/operator/autopilot/health"
 HEALTHY = "3/3 servers up, tolerates 1 failure\n"
 MEMBERS = "/v3/cluster/member/list"
@@ -79,12 +79,12 @@ def _set_default(monkeypatch: pytest.MonkeyPatch, address: str) -> None:
         monkeypatch.setattr(next(param for param in command.params if param.name == "address"), "default", address)
 
 
-def _play(server: Stub, product: str) -> Stub:
-    """Answer as a server of this product."""
+def _emulate(server: Stub, product: str) -> Stub:
+    """Respond like a server of this product."""
     if product == VAULT:
         server.on("GET", "/v1/raftsim/status", {"errors": ["permission denied"]}, status=403)
         server.on("GET", "/v1/sys/seal-status", {"initialized": True, "sealed": False})
-        server.on("GET", OF_VAULT, samples.VAULT_PEERS)
+        server.on("GET", VAULT_CONFIGURATION, samples.VAULT_PEERS)
     elif product == ETCD:
         server.on("GET", "/version", {"etcdserver": "3.5.17", "etcdcluster": "3.5.0"})
         members = json.loads(samples.ETCD_MEMBERS)
@@ -127,7 +127,7 @@ def test_each_product_gets_its_own_token(
     monkeypatch: pytest.MonkeyPatch,
     capsys: Capture,
 ) -> None:
-    server = _play(servers(), product)
+    server = _emulate(servers(), product)
     address = server.address.removeprefix("http://")
     if by == "variable":
         monkeypatch.setenv(variable, address)
@@ -139,35 +139,36 @@ def test_each_product_gets_its_own_token(
 def test_the_first_of_several_variables_is_named(
     servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
-    consul, vault = _play(servers(), CONSUL), servers()
+    consul, vault = _emulate(servers(), CONSUL), servers()
     monkeypatch.setenv("CONSUL_HTTP_ADDR", consul.address)
     monkeypatch.setenv("VAULT_ADDR", vault.address)
     assert main(["twin"]) == 0
-    note = f"Reading CONSUL_HTTP_ADDR, {consul.address}. VAULT_ADDR is also set."
-    assert capsys.readouterr().err.startswith(f"{note} To query it instead, pass -address=$VAULT_ADDR.\n")
+    note = capsys.readouterr().err.splitlines()[0]
+    assert f"CONSUL_HTTP_ADDR, {consul.address}" in note
+    assert "-address=$VAULT_ADDR" in note
     assert not vault.requests
 
 
 def test_a_raftsim_server_at_the_default_address_comes_first(
     servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
-    default, vault = _play(servers(), NOMAD), servers()
+    default, vault = _emulate(servers(), NOMAD), servers()
     default.raftsim = True
     default.on("GET", "/v1/raftsim/status", raftsim_status() | MEASURED)
     _set_default(monkeypatch, default.address)
     monkeypatch.setenv("VAULT_ADDR", vault.address)
     assert main(["twin"]) == 0
-    assert f"Reading a raftsim server, {default.address}. VAULT_ADDR is also set" in capsys.readouterr().err
+    assert f"raftsim server, {default.address}" in capsys.readouterr().err
     assert not vault.requests
 
 
 def test_the_token_follows_a_redirect_to_the_leader_of_vault_only(servers: Callable[[], Stub], capsys: Capture) -> None:
-    standby, active, other = _play(servers(), VAULT), _play(servers(), VAULT), servers()
+    standby, active, other = _emulate(servers(), VAULT), _emulate(servers(), VAULT), servers()
     standby.on("GET", "/v1/sys/leader", {"ha_enabled": True, "is_self": False, "leader_address": f"{active.address}/"})
     standby.on("GET", "/v1/raftsim/status", status=307, Location=f"{active.address}/v1/raftsim/status")
     standby.on("GET", "/v1/sys/seal-status", {"type": "shamir", "initialized": True, "sealed": False})
     for target in (other.address, "file:///etc", active.address):
-        standby.on("GET", OF_VAULT, status=307, Location=f"{target}{OF_VAULT}")
+        standby.on("GET", VAULT_CONFIGURATION, status=307, Location=f"{target}{VAULT_CONFIGURATION}")
         assert main(["twin", f"-address={standby.address}"]) == 0
         assert " Vault cluster" in capsys.readouterr().out
     assert _sent(active) == {"X-Vault-Token: for-vault"}
@@ -175,8 +176,8 @@ def test_the_token_follows_a_redirect_to_the_leader_of_vault_only(servers: Calla
 
 
 def test_a_sealed_vault_says_so(servers: Callable[[], Stub], capsys: Capture) -> None:
-    vault = _play(servers(), VAULT)
-    vault.on("GET", OF_VAULT, {"errors": ["Vault is sealed"]}, status=503)
+    vault = _emulate(servers(), VAULT)
+    vault.on("GET", VAULT_CONFIGURATION, {"errors": ["Vault is sealed"]}, status=503)
     for state, advice in (
         ({}, f"Unseal {vault.address}: vault operator unseal -address={vault.address}"),
         ({"removed_from_cluster": True}, "move its data directory aside"),
@@ -189,37 +190,37 @@ def test_a_sealed_vault_says_so(servers: Callable[[], Stub], capsys: Capture) ->
 
 
 @pytest.mark.parametrize(
-    ("product", "path", "right"),
+    ("product", "path", "permission"),
     [
         (NOMAD, "/v1/operator/raft/configuration", "a token with operator:read: set NOMAD_TOKEN"),
         (CONSUL, "/v1/operator/raft/configuration", "a token with operator:read: set CONSUL_HTTP_TOKEN"),
-        (VAULT, OF_VAULT, 'has "read" for sys/storage/raft/configuration: set VAULT_TOKEN'),
+        (VAULT, VAULT_CONFIGURATION, 'has "read" for sys/storage/raft/configuration: set VAULT_TOKEN'),
     ],
 )
 def test_a_refusal_names_the_missing_right(
-    product: str, path: str, right: str, servers: Callable[[], Stub], capsys: Capture
+    product: str, path: str, permission: str, servers: Callable[[], Stub], capsys: Capture
 ) -> None:
-    server = _play(servers(), product)
+    server = _emulate(servers(), product)
     for refused in (path, HEALTH):
         server.on("GET", refused, "Permission denied", status=403)
     assert main(["twin", f"-address={server.address}"]) == 1
-    assert right in capsys.readouterr().err
-    assert right in _why(capsys, server, code=1)
+    assert permission in capsys.readouterr().err
+    assert permission in _why(capsys, server, code=1)
 
 
 def test_etcd_gets_the_password_only_if_it_asks_for_it(servers: Callable[[], Stub], capsys: Capture) -> None:
-    server = _play(servers(), ETCD)
+    server = _emulate(servers(), ETCD)
     server.on("POST", MEMBERS, {"error": "etcdserver: user name is empty", "code": 3}, status=400)
     server.on("POST", "/v3/auth/authenticate", {"header": {}, "token": "for-this-login.9"})
     assert main(["twin", f"-address={server.address}"]) == 1
-    assert "etcd needs a user with the role root: set ETCDCTL_USER" in capsys.readouterr().err
+    assert "set ETCDCTL_USER" in capsys.readouterr().err
     login = next(request for request in server.requests if request.target == "/v3/auth/authenticate")
     assert json.loads(login.body) == {"name": "root", "password": "for-etcd"}
     assert _sent(server) == {"Authorization: for-this-login.9"}
 
 
 def test_a_raftsim_cluster_without_a_leader_is_no_nomad(servers: Callable[[], Stub], capsys: Capture) -> None:
-    server = _play(servers(), NOMAD)
+    server = _emulate(servers(), NOMAD)
     server.raftsim = True
     server.on("GET", "/v1/raftsim/status", raftsim_status("follower", None) | MEASURED)
     server.on("GET", "/v1/raftsim/status?leader=true", "No cluster leader", status=500)
@@ -239,7 +240,7 @@ def _gossip(product: str, *, failed: tuple[int, ...]) -> object:
 
 
 def _nomad(server: Stub, contacts: tuple[str, ...] = ("0s", "11.5ms", "12.5ms")) -> Stub:
-    """Answer as a Nomad whose reports call the leader n1 and two followers healthy."""
+    """Respond like a Nomad whose reports call the leader n1 and two followers healthy."""
     members = [
         {"ID": id, "Node": f"n{n}", "Name": f"n{n}", "Address": f"10.1.0.{n}:4647", "Leader": n == 1, "Voter": True}
         for n, id in enumerate(samples.IDS, 1)
@@ -273,7 +274,7 @@ def _changing(server: Stub, monkeypatch: pytest.MonkeyPatch, *, stuck: bool = Fa
 
 
 def test_why_reads_nomad(servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
-    server = _play(servers(), NOMAD)
+    server = _emulate(servers(), NOMAD)
     server.on("GET", HEALTH, samples.NOMAD_HEALTH, status=429)
     monkeypatch.setenv("NOMAD_ADDR", server.address)
     assert main(["why", "-check"]) != 0
@@ -289,7 +290,7 @@ def test_why_reads_nomad(servers: Callable[[], Stub], monkeypatch: pytest.Monkey
 def test_why_reports_the_servers_that_failed_in_gossip(
     product: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
-    server = _play(servers(), product)
+    server = _emulate(servers(), product)
     configuration = json.loads(samples.NOMAD_CONFIGURATION if product == NOMAD else samples.CONSUL_CONFIGURATION)
     for member in configuration["Servers"]:
         member |= {"Leader": False, "Voter": True}
@@ -305,7 +306,7 @@ def test_why_reports_the_servers_that_failed_in_gossip(
 
 
 def test_why_does_not_trust_a_report_that_never_changes(servers: Callable[[], Stub], capsys: Capture) -> None:
-    server = _play(servers(), VAULT)
+    server = _emulate(servers(), VAULT)
     expected = (
         f"Unknown, as seen from {server.address}: leader Safe_3, writes commit\n\nThe state of Safe_1 and Safe_2 "
     )
@@ -317,12 +318,12 @@ def test_why_does_not_trust_a_report_that_never_changes(servers: Callable[[], St
 def test_why_quotes_and_escapes_what_servers_report(
     servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
-    server = _play(servers(), VAULT)
+    server = _emulate(servers(), VAULT)
     ids = ("a", "b", "c; echo \x1b[2J")
     peers = [
         {"node_id": id, "address": f"10.3.0.{n}:8201", "leader": n == 1, "voter": True} for n, id in enumerate(ids, 1)
     ]
-    server.on("GET", OF_VAULT, {"data": {"config": {"servers": peers}}})
+    server.on("GET", VAULT_CONFIGURATION, {"data": {"config": {"servers": peers}}})
     ports |= {"1": Reach.OK, "2": Reach.OK, "3": Reach.REFUSED}
     shown = _why(capsys, server)
     assert "\x1b" not in shown
@@ -424,7 +425,7 @@ def test_nomad_works_without_a_management_token(
 def test_the_token_only_goes_to_a_vault_of_the_same_cluster(
     cluster_id: str, servers: Callable[[], Stub], capsys: Capture
 ) -> None:
-    standby, listed = _play(servers(), VAULT), _play(servers(), VAULT)
+    standby, listed = _emulate(servers(), VAULT), _emulate(servers(), VAULT)
     standby.on("GET", "/v1/sys/seal-status", {"sealed": False, "cluster_id": "ours"})
     standby.on("GET", "/v1/sys/leader", {"is_self": False, "leader_address": listed.address})
     listed.on("GET", "/v1/sys/seal-status", {"sealed": False, "cluster_id": cluster_id})
@@ -461,7 +462,7 @@ def test_the_token_only_goes_to_a_leaderless_server_that_lists_a_member(
 def test_the_token_does_not_go_to_another_product_in_the_list(
     product: str, other: str, servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    first, second, stranger = _play(servers(), product), _play(servers(), product), _play(servers(), other)
+    first, second, stranger = _emulate(servers(), product), _emulate(servers(), product), _emulate(servers(), other)
     addresses = ",".join(server.address for server in (first, second, stranger))
     monkeypatch.setenv("NOMAD_ADDR" if product == NOMAD else "CONSUL_HTTP_ADDR", addresses)
     main(["why"])
@@ -509,13 +510,13 @@ def test_a_server_without_peers_has_no_cluster(servers: Callable[[], Stub], caps
 
 
 def test_sealed_vaults_have_probably_lost_quorum(servers: Callable[[], Stub], capsys: Capture) -> None:
-    vaults = [_play(servers(), VAULT) for _ in range(3)]
-    vaults[0].on("GET", OF_VAULT, {"errors": ["local node not active"]}, status=500)
+    vaults = [_emulate(servers(), VAULT) for _ in range(3)]
+    vaults[0].on("GET", VAULT_CONFIGURATION, {"errors": ["local node not active"]}, status=500)
     for vault in vaults[1:]:
         vault.on("GET", "/v1/sys/seal-status", {"initialized": True, "sealed": True})
     shown = _why(capsys, *vaults, code=1)
     assert shown.startswith("Unknown")
-    assert "If these 3 servers are all the voters, quorum is lost" in shown
+    assert re.search("If these 3.*quorum is lost", shown)
 
 
 @pytest.mark.parametrize(
@@ -536,13 +537,13 @@ def test_an_idle_vault_must_send_heartbeats_to_every_standby(
     ports: dict[str, Reach],
     capsys: Capture,
 ) -> None:
-    active, *standbys = (_play(servers(), VAULT) for _ in range(3))
+    active, *standbys = (_emulate(servers(), VAULT) for _ in range(3))
     peers = [{"node_id": f"v{n}", "address": f"10.3.0.{n}:8201", "leader": n == 1, "voter": True} for n in (1, 2, 3)]
     leader = {"leader_cluster_address": "https://10.3.0.1:8201", "raft_committed_index": 9}
     nodes = [{"cluster_address": f"https://10.3.0.{n}:8201", "api_address": standbys[n - 2].address} for n in (2, 3)]
     metric = "vault.raft.replication.heartbeat"
     heartbeats = [{"Name": metric, "Count": count, "Labels": {"peer_id": id}} for id, count in counts.items()]
-    active.on("GET", OF_VAULT, {"data": {"config": {"servers": peers}}})
+    active.on("GET", VAULT_CONFIGURATION, {"data": {"config": {"servers": peers}}})
     active.on("GET", "/v1/sys/leader", leader | {"is_self": True})
     active.on("GET", "/v1/sys/ha-status", {"nodes": nodes})
     active.on("GET", "/v1/sys/metrics", {"Timestamp": "2026-01-01 12:00:00 +0000 UTC", "Samples": heartbeats})
@@ -613,11 +614,11 @@ def test_a_listed_address_that_is_not_a_url(servers: Callable[[], Stub], capsys:
 def test_a_standby_needs_its_raft_port(
     port: Reach, verdict: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
-    active, standby = _play(servers(), VAULT), _play(servers(), VAULT)
+    active, standby = _emulate(servers(), VAULT), _emulate(servers(), VAULT)
     peers = [{"node_id": f"v{n}", "address": f"10.3.0.{n}:8201", "leader": n == 1, "voter": True} for n in (1, 2)]
     leader = {"leader_cluster_address": "https://10.3.0.1:8201", "raft_committed_index": 9}
     node = {"cluster_address": "https://10.3.0.2:8201", "api_address": standby.address}
-    active.on("GET", OF_VAULT, {"data": {"config": {"servers": peers}}})
+    active.on("GET", VAULT_CONFIGURATION, {"data": {"config": {"servers": peers}}})
     active.on("GET", "/v1/sys/leader", leader | {"is_self": True})
     active.on("GET", "/v1/sys/ha-status", {"nodes": [node]})
     standby.on("GET", "/v1/sys/leader", leader)

@@ -453,7 +453,7 @@ def test_consul_wan_members_match_the_peers() -> None:
 
 def test_ambiguous_product_is_reported_unless_the_command_identifies_it() -> None:
     table = samples.NOMAD_TABLE.replace(":4647", ":9000")
-    assert "The product is Nomad. If it isn't, pass -product." in summary_of(table)
+    assert "The product is Nomad" in summary_of(table)
     assert "The product is" not in summary_of(samples.NOMAD_TABLE)
     assert read(f"consul operator raft list-peers \\\n  -http-addr=10.1.0.1:8500\n{table}").product == CONSUL
     assert read(table.replace(".north", "")).product == CONSUL

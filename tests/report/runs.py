@@ -1,4 +1,4 @@
-"""Runs for the tests of reports. Each is played once."""
+"""Runs for the tests of reports. Each is simulated once."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SCENARIOS = Path(__file__).parents[2] / "scenarios"
 Plain = TypeVar("Plain")
 
 
-GOES_BACK = [
+STALE_READ = [
     Operation("app-1", "put", "x", "old", None, 1.0, 2.0),
     Operation("app-1", "put", "x", "new", None, 3.0, 4.0),
     Operation("app-2", "get", "x", None, "new", 4.1, 4.9),
@@ -30,22 +30,22 @@ GOES_BACK = [
 ]
 
 
-def gone_back() -> Clients:
+def stale_read_results() -> Clients:
     """A client reads an old value."""
-    found = clients({"app": GOES_BACK}, linearizable(GOES_BACK, Map()), 9.0)
+    found = clients({"app": STALE_READ}, linearizable(STALE_READ, Map()), 9.0)
     assert found is not None
     return found
 
 
 @cache
 def played(name: str, seed: int, mutant: str = "") -> Run:
-    """A scenario of the repository with a planted bug."""
+    """Run a bundled scenario, optionally with a mutant."""
     return run(load(str(SCENARIOS / f"{name}.yaml")), seed, mutant)
 
 
 def broken() -> Run:
     """A run with a violated invariant and an illegal client history, so that its report has every section."""
-    return replace(played("figure-8", 17, "commit-prior-term"), clients=gone_back(), recording=None)
+    return replace(played("figure-8", 17, "commit-prior-term"), clients=stale_read_results(), recording=None)
 
 
 def from_text(steps: str, seed: int = 7) -> Run:
@@ -65,7 +65,7 @@ def trace(run: Run) -> Trace:
 
 
 def saying(value: Plain, text: str) -> Plain:
-    """The same run with `text` in place of every text."""
+    """Return a copy with every string replaced by `text`."""
     return _saying(value, text)  # type: ignore[no-any-return]
 
 

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from raftsim.check import Judgement
 from raftsim.report.client_results import clients
-from tests.report.runs import GOES_BACK, gone_back
+from tests.report.runs import STALE_READ, stale_read_results
 
 
 def test_a_history_that_goes_back_in_time() -> None:
     """The smallest illegal history has only the operations that are needed. Its last one contradicts the others."""
-    found = gone_back()
+    found = stale_read_results()
     assert (found.verdict, found.reason) == ("violated", "3 operations")
     assert [(one.client, one.function, one.key, one.value) for one in found.illegal] == [
         ("app-1", "put", "x", "old"),
@@ -19,7 +19,7 @@ def test_a_history_that_goes_back_in_time() -> None:
 
 
 def test_each_client_by_its_name() -> None:
-    waits = {client.name: client for client in gone_back().clients}
+    waits = {client.name: client for client in stale_read_results().clients}
     assert set(waits) == {"app-1", "app-2", "app-3"}
     assert (waits["app-1"].ok, waits["app-1"].unknown) == (2, 1)
     assert (waits["app-1"].since_s, waits["app-1"].longest_s, waits["app-1"].served_again) == (5.5, 3.5, False)
@@ -31,6 +31,6 @@ def test_a_run_without_clients() -> None:
 
 
 def test_a_run_that_ended_before_its_clients_were_judged() -> None:
-    found = clients({"app": GOES_BACK}, None, 9.0)
+    found = clients({"app": STALE_READ}, None, 9.0)
     assert found is not None
     assert found.verdict == "violated"

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.report.report_model import Scene
 from raftsim.report.report_page import page
 from tests.report.runs import from_text, played, trace
 
@@ -101,10 +100,7 @@ def test_a_long_run_is_bounded() -> None:
     assert found.scenes_left_out > 0
     assert len(found.scenes) == 14
 
-    def begins(scene: Scene) -> float:
-        return scene.from_s
-
-    assert list(found.scenes) == sorted(found.scenes, key=begins)
+    assert list(found.scenes) == sorted(found.scenes, key=lambda scene: scene.from_s)
     assert found.scenes[-1].to_s > found.end_s - 5
 
 

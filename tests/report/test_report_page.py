@@ -51,7 +51,7 @@ def run() -> Run:
 
 @pytest.mark.parametrize("hostile", HOSTILE)
 def test_all_text_is_escaped(run: Run, hostile: str) -> None:
-    """The page has the same elements and attributes regardless of its text."""
+    """The report has the same elements and attributes regardless of its text."""
     found = Structure(page([saying(run, hostile)]))
     harmless = Structure(page([saying(run, "x" * len(hostile))]))
     assert found.elements == harmless.elements

@@ -15,7 +15,7 @@ from raftsim.trace.record import Record
 from tests.report.runs import played
 
 
-class Story:
+class RequestLog:
     """Requests to n1 and their outcomes, one second apart or at given times."""
 
     def __init__(self) -> None:
@@ -24,9 +24,9 @@ class Story:
         self._seq = 0
 
     def put(self, number: int, value: str, at: float | None = None) -> None:
-        self.ask(number, put_command("default", "x", {"value": value}, None, 0), at)
+        self.submit(number, put_command("default", "x", {"value": value}, None, 0), at)
 
-    def ask(self, number: int, command: bytes, at: float | None = None) -> None:
+    def submit(self, number: int, command: bytes, at: float | None = None) -> None:
         self._note(REQUEST, [number, {"type": "Command", "data": command.hex()}], at)
 
     def apply(self, index: int, command: bytes) -> None:
@@ -35,10 +35,10 @@ class Story:
     def get(self, number: int, at: float | None = None) -> None:
         self._note(REQUEST, [number, {"type": "Query", "query": ["get", "default", "x"], "stale": False}], at)
 
-    def answer(
-        self, number: int, kind: str = "ok", value: str | None = None, at: float | None = None, **told: Any
+    def respond(
+        self, number: int, kind: str = "ok", value: str | None = None, at: float | None = None, **extra: Any
     ) -> None:
-        items = {"Namespace": "default", "Path": "x", "Items": {"value": value}, **told}
+        items = {"Namespace": "default", "Path": "x", "Items": {"value": value}, **extra}
         self.end(number, kind, {"variable": None if value is None else items}, at)
 
     def end(self, number: int, kind: str, found: Any, at: float | None = None) -> None:
@@ -56,13 +56,13 @@ class Story:
 
 
 def test_a_read_that_goes_back_in_time() -> None:
-    story = Story()
+    log = RequestLog()
     for number, value in enumerate(("old", "new"), 1):
-        story.put(number, value)
-        story.answer(number)
-    story.get(3)
-    story.answer(3, value="old")
-    found = story.clients()
+        log.put(number, value)
+        log.respond(number)
+    log.get(3)
+    log.respond(3, value="old")
+    found = log.clients()
     assert found.verdict == "violated"
     assert [(one.function, one.key, one.value) for one in found.illegal] == [
         ("put", "default/x", "old"),
@@ -73,91 +73,91 @@ def test_a_read_that_goes_back_in_time() -> None:
 
 
 def test_unseen_requests_are_no_violation() -> None:
-    """The variable exists before the trace begins, and a client whose request is not in the trace deletes it."""
-    story = Story()
-    story.get(1)
-    story.answer(1, value="from before", ModifyIndex=7)
-    story.apply(9, delete_command("default", "x", None))
-    story.get(2)
-    story.answer(2)
-    assert story.clients().verdict == "ok"
+    """The variable exists before the trace starts, and a client whose request is not in the trace deletes it."""
+    log = RequestLog()
+    log.get(1)
+    log.respond(1, value="from before", ModifyIndex=7)
+    log.apply(9, delete_command("default", "x", None))
+    log.get(2)
+    log.respond(2)
+    assert log.clients().verdict == "ok"
 
 
 def test_a_complete_trace_has_the_entry_of_each_version() -> None:
-    story = Story()
-    story.apply(7, put_command("default", "y", {"value": "lost"}, None, 0))
-    story.get(1)
-    story.answer(1, value="new", ModifyIndex=7)
-    assert story.clients(complete=True).verdict == "violated"
-    story.apply(7, put_command("default", "x", {"value": "new"}, None, 0))  # after a recovery
-    assert story.clients(complete=True).verdict == "ok"
+    log = RequestLog()
+    log.apply(7, put_command("default", "y", {"value": "lost"}, None, 0))
+    log.get(1)
+    log.respond(1, value="new", ModifyIndex=7)
+    assert log.clients(complete=True).verdict == "violated"
+    log.apply(7, put_command("default", "x", {"value": "new"}, None, 0))  # after a recovery
+    assert log.clients(complete=True).verdict == "ok"
 
 
 def test_no_part_of_a_good_run_looks_wrong(tmp_path: Path) -> None:
-    """The trace begins at any event, and some requests are missing, as for a busy server."""
+    """The trace starts at any event, and some requests are missing, as for a busy server."""
     recording = played("leader-isolated", 7).recording
     assert recording is not None
     (tmp_path / "run.jsonl.gz").write_bytes(recording.packed)
     with TraceReader(str(tmp_path / "run.jsonl.gz")) as trace:
         records = list(trace)
     for begin in range(0, len(records), len(records) // 12):
-        for left_out in (None, REQUEST, OUTCOME):
+        for omitted in (None, REQUEST, OUTCOME):
             requests = Requests()
             for record in records[begin:]:
-                if record.kind != left_out or record.seq % 3:
+                if record.kind != omitted or record.seq % 3:
                     requests.note(record)
             found = requests.result(records[-1].time, decode_command)
-            assert found is None or found.verdict == "ok", (begin, left_out, found)
+            assert found is None or found.verdict == "ok", (begin, omitted, found)
 
 
 def test_a_failed_check_and_set_is_a_read() -> None:
     """The check-and-set failed, so no read may return its value."""
-    story = Story()
-    story.put(1, "first")
-    story.answer(1)
-    story.ask(2, put_command("default", "x", {"value": "late"}, 0, 0))
-    story.end(2, "ok", {"result": "conflict", "variable": {"Items": {"value": "first"}}})
-    assert story.clients().verdict == "ok"
-    story.get(3)
-    story.answer(3, value="late")
-    assert story.clients().verdict == "violated"
+    log = RequestLog()
+    log.put(1, "first")
+    log.respond(1)
+    log.submit(2, put_command("default", "x", {"value": "late"}, 0, 0))
+    log.end(2, "ok", {"result": "conflict", "variable": {"Items": {"value": "first"}}})
+    assert log.clients().verdict == "ok"
+    log.get(3)
+    log.respond(3, value="late")
+    assert log.clients().verdict == "violated"
 
 
 def test_a_repeated_session_command_is_applied_once() -> None:
-    """The second answer belongs to a moment before the other write."""
-    story = Story()
+    """The retried command took effect before the other write."""
+    log = RequestLog()
     command = session_command(5, 1, put_command("default", "x", {"value": "early"}, None, 0))
-    story.ask(1, command)
-    story.answer(1, "unknown")
-    story.put(2, "later")
-    story.answer(2)
-    story.ask(3, command)
-    story.end(3, "ok", {"outcome": "ok", "value": {"result": "ok"}})
-    story.get(4)
-    story.answer(4, value="later")
-    assert story.clients().verdict == "ok"
+    log.submit(1, command)
+    log.respond(1, "unknown")
+    log.put(2, "later")
+    log.respond(2)
+    log.submit(3, command)
+    log.end(3, "ok", {"outcome": "ok", "value": {"result": "ok"}})
+    log.get(4)
+    log.respond(4, value="later")
+    assert log.clients().verdict == "ok"
 
 
 def test_the_longest_wait_begins_with_the_first_failure() -> None:
-    story = Story()
-    story.put(1, "a", at=1)
-    story.answer(1, at=2)
-    story.put(2, "b", at=3)
-    story.answer(2, "refused", at=6)
-    story.put(3, "b", at=6.1)
-    story.answer(3, at=9)
-    (client,) = story.clients().clients
+    log = RequestLog()
+    log.put(1, "a", at=1)
+    log.respond(1, at=2)
+    log.put(2, "b", at=3)
+    log.respond(2, "refused", at=6)
+    log.put(3, "b", at=6.1)
+    log.respond(3, at=9)
+    (client,) = log.clients().clients
     assert (client.since_s, client.longest_s, client.served_again) == (3, 6, True)
     assert (client.ok, client.refused, client.unknown) == (2, 1, 0)
 
 
 def test_a_client_that_gave_up_does_not_wait() -> None:
-    story = Story()
-    story.put(1, "a", at=1)
-    story.answer(1, "refused", at=2)
-    story.get(2, at=50)
-    story.answer(2, at=51)
-    (client,) = story.clients().clients
+    log = RequestLog()
+    log.put(1, "a", at=1)
+    log.respond(1, "refused", at=2)
+    log.get(2, at=50)
+    log.respond(2, at=51)
+    (client,) = log.clients().clients
     assert (client.since_s, client.longest_s, client.served_again) == (1, 1, False)
 
 

@@ -27,7 +27,7 @@ QUIET = Trace(
 SECOND = Election(4.5, 2, "n2", 4.4, ("n2", "n3"), ())
 
 
-def told(trace: Trace) -> list[str]:
+def story_lines(trace: Trace) -> list[str]:
     return [line.text.replace("\N{NO-BREAK SPACE}", " ") for line in story(trace)[0]]
 
 
@@ -36,7 +36,7 @@ def test_a_killed_leader() -> None:
     killed = replace(
         QUIET, roles=roles, faults=(Span("n1", "down", "", 3.0, 6.0),), elections=(*QUIET.elections, SECOND)
     )
-    assert told(killed) == [
+    assert story_lines(killed) == [
         "n1 is elected as the first leader.",
         "n1, the leader, is down for 3.00 s.",
         "No leader for 1.50 s, until n2 is elected.",
@@ -50,12 +50,12 @@ def test_a_killed_leader() -> None:
 )
 def test_a_leader_without_a_majority_counts_as_no_leader(peers: tuple[str, ...], both_ways: bool, leads: bool) -> None:
     cut = replace(QUIET, faults=(Span("n1", "cut off", "", 2.0, 4.0, cut_from=peers, cut_both_ways=both_ways),))
-    assert (told(cut)[-1] == "No leader for 2.00 s, until n1 resumes as leader.") != leads
+    assert (story_lines(cut)[-1] == "No leader for 2.00 s, until n1 resumes as leader.") != leads
 
 
 def test_identical_faults_share_a_sentence() -> None:
     faults = tuple(Span(name, "down", "", 2.0, None) for name in ("n1", "n3"))
-    assert told(replace(QUIET, faults=faults))[1] == "n1 (the leader) and n3 are down until the end of the run."
+    assert story_lines(replace(QUIET, faults=faults))[1] == "n1 (the leader) and n3 are down until the end of the run."
 
 
 def test_a_long_summary_is_truncated() -> None:

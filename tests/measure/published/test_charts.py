@@ -7,15 +7,15 @@ from raftsim.measure.published import catch_up
 from raftsim.measure.published.charts import svg, text
 from raftsim.measure.published.experiment_result import Report, add_series
 from raftsim.measure.published.run_experiment import run
-from tests.measure.published.test_run_experiment import _nobody
+from tests.measure.published.test_run_experiment import check_progress
 
 
-def _drawn(executor: Executor) -> Report:
-    return run("figure16", 3, 0, executor, _nobody)
+def _small_report(executor: Executor) -> Report:
+    return run("figure16", 3, 0, executor, check_progress)
 
 
 def test_svg_is_well_formed_and_labels_every_series(executor: Executor) -> None:
-    report = _drawn(executor)
+    report = _small_report(executor)
     root = ET.fromstring(svg(report))
     words = "".join(root.itertext())
     assert all(series in words for series in report.simulated)
@@ -24,7 +24,7 @@ def test_svg_is_well_formed_and_labels_every_series(executor: Executor) -> None:
 
 
 def test_text_plot_rises_from_left_to_right(executor: Executor) -> None:
-    rows = [line.split("|")[1] for line in text(_drawn(executor), "150-300") if "|" in line]
+    rows = [line.split("|")[1] for line in text(_small_report(executor), "150-300") if "|" in line]
     places = [max(row.find("*"), row.find("@")) for row in rows]
     assert places == sorted(places, reverse=True)
     assert places[0] > places[-1]

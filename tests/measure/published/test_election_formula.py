@@ -16,7 +16,7 @@ def timing(servers: int, failed: int, share: float, *, pre_vote: bool = False) -
 
 
 @pytest.mark.parametrize(
-    ("servers", "failed", "latency", "told"),
+    ("servers", "failed", "latency", "expected"),
     [
         (5, 1, 0.01, 0.0006),
         (5, 1, 0.1, 0.052),
@@ -29,8 +29,8 @@ def timing(servers: int, failed: int, share: float, *, pre_vote: bool = False) -
         (9, 4, 0.1, 0.41),
     ],
 )
-def test_split_votes_of_the_dissertation(servers: int, failed: int, latency: float, told: float) -> None:
-    assert split_probability(servers, failed, latency) == pytest.approx(told, abs=0.001)
+def test_split_votes_of_the_dissertation(servers: int, failed: int, latency: float, expected: float) -> None:
+    assert split_probability(servers, failed, latency) == pytest.approx(expected, abs=0.001)
     assert timing(servers, failed, latency).split == split_probability(servers, failed, latency)
 
 

@@ -13,7 +13,7 @@ from raftsim.server.faults.delays import Uniform
 
 
 def test_timeouts_that_are_drawn_once_do_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
-    """B08: if timeouts are drawn only once from a narrow range, servers that tie keep tying."""
+    """If timeouts are drawn only once from a narrow range, servers that tie keep tying."""
 
     def reset_timer(raft: Raft, now: float) -> None:
         settings = raft.settings

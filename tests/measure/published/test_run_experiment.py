@@ -10,35 +10,35 @@ from raftsim.measure.published.experiment_result import SIGMAS, Report
 from raftsim.measure.published.run_experiment import EXPERIMENTS, run
 from raftsim.measure.published.split_votes import SPLIT_VOTES
 
-FEW = {"figure16": 150, "availsim": 150, "split-votes": 60}  # trials; the others are on their page in docs/, once
+TRIALS = {"figure16": 150, "availsim": 150, "split-votes": 60}  # The manual's examples run the other experiments.
 
 
-def _nobody(done: int, total: int) -> None:
+def check_progress(done: int, total: int) -> None:
     assert 0 < done <= total
 
 
 @cache
 def with_few_trials(name: str) -> Report:
     with ThreadPoolExecutor(1) as pool:
-        return run(name, FEW[name], 0, pool, _nobody)
+        return run(name, TRIALS[name], 0, pool, check_progress)
 
 
-@pytest.mark.parametrize("name", FEW)
+@pytest.mark.parametrize("name", TRIALS)
 def test_every_figure_is_within_its_bounds(name: str) -> None:
     """With fewer trials than published, except in the soak, the bounds are wider by three standard deviations."""
     report = with_few_trials(name)
     assert len({figure.series for figure in report.figures}) == len(EXPERIMENTS[name].series)
     for figure in report.figures:
         if figure.within is not None and figure.name != "p10":
-            room = 0.3 * figure.expected if name in ("figure16", "availsim") else figure.within
-            assert abs(figure.simulated - figure.expected) <= room, figure
+            tolerance = 0.3 * figure.expected if name in ("figure16", "availsim") else figure.within
+            assert abs(figure.simulated - figure.expected) <= tolerance, figure
 
 
 @pytest.mark.soak
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("name", EXPERIMENTS)
 def test_as_many_trials_as_published(name: str, executor: Executor) -> None:
-    report = run(name, None, 0, executor, _nobody)
+    report = run(name, None, 0, executor, check_progress)
     assert report.holds, [figure for figure in report.figures if not figure.holds]
 
 
@@ -54,6 +54,6 @@ def test_four_series_of_figure_16_are_within_a_tenth() -> None:
 
 
 def test_chance_outside_the_tolerance_is_rare() -> None:
-    """One run in a hundred and more may be outside by chance alone."""
+    """Sampling error alone puts a figure out of bounds in less than 1% of runs."""
     outside = 2 * (1 - NormalDist().cdf(SIGMAS)) * len(SPLIT_VOTES)
     assert outside < 0.01

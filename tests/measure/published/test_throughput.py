@@ -1,4 +1,4 @@
-"""The throughput of the simulated leader follows from its costs, and a leader that writes first is found out."""
+"""The throughput of the simulated leader follows from its costs, and a leader that writes first is detected."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def send_when_written(raft: Raft, follower: str, prev: int, entries: list[Entry]
 
 
 def test_a_leader_that_writes_before_it_sends_takes_one_write_longer(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The result equals that of the series `leader writes first`, which imitates such a leader with a longer way."""
+    """The result matches the `leader writes first` series, which emulates such a leader with extra latency."""
     (parallel,) = latency_ms(unchanged, 0).values
     monkeypatch.setattr(replication, "_send_append", send_when_written)
     (serial,) = latency_ms(unchanged, 0).values
@@ -48,5 +48,5 @@ def test_many_clients_are_limited_by_the_work_of_the_leader() -> None:
 
 
 def test_results_that_are_not_reproduced_have_no_bounds() -> None:
-    judged = {name: {figure.within is not None for figure in SERIES[name].figures[:-1]} for name in PUBLISHED}
-    assert judged == {"1 client": {True}, "10 clients": {False}, "100 clients": {True}}
+    has_bounds = {name: {figure.within is not None for figure in SERIES[name].figures[:-1]} for name in PUBLISHED}
+    assert has_bounds == {"1 client": {True}, "10 clients": {False}, "100 clients": {True}}

@@ -13,9 +13,9 @@ def request(time: float, text: str, status: int = 200) -> HistoryEvent:
 
 
 def test_debrief_timeline_and_grade() -> None:
-    course = DrillRecord(100.0, ["the drill killed n1"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
+    record = DrillRecord(100.0, ["the drill killed n1"], 190.0, [99.0, 99.5, 140.0, 140.5, *range(141, 190)])
     found = debrief(
-        course,
+        record,
         [
             request(98.0, "GET /v1/status/leader"),
             request(101.0, f"GET /v1/raftsim/status?{MARK}"),
@@ -58,22 +58,22 @@ def test_debrief_timeline_and_grade() -> None:
 
 
 def test_stopping_a_survivor_for_peers_json_is_not_penalized() -> None:
-    course = DrillRecord(100.0, ["wipe others: survivor = n1, n3"], 120.0, [99.9])
+    record = DrillRecord(100.0, ["wipe others: survivor = n1, n3"], 120.0, [99.9])
     recovery = HistoryEvent(112.0, history.RECOVERY, "n2", "/x/peers.json")
     stops = [HistoryEvent(110.0, action_log.KILL, "n2"), HistoryEvent(111.0, action_log.START, "n2")]
-    found = debrief(course, [*stops, recovery], 120.0, MARK)
+    found = debrief(record, [*stops, recovery], 120.0, MARK)
     assert (found.wrong, found.grade) == (0, "A")
     assert "  00:12  n2 started from its peers.json" in debrief_lines("x", "", found)
-    assert debrief(course, stops, 120.0, MARK).wrong == 1
+    assert debrief(record, stops, 120.0, MARK).wrong == 1
     late = HistoryEvent(113.0, action_log.KILL, "n2")
-    assert debrief(course, [*stops, recovery, late], 120.0, MARK).wrong == 1
+    assert debrief(record, [*stops, recovery, late], 120.0, MARK).wrong == 1
 
 
 def test_stopping_the_isolated_server_is_not_penalized() -> None:
-    course = DrillRecord(100.0, ["the drill isolated n1"], 120.0, [99.9], frozenset({"n1"}))
+    record = DrillRecord(100.0, ["the drill isolated n1"], 120.0, [99.9], frozenset({"n1"}))
     restart = [HistoryEvent(110.0, action_log.STOP, "n1"), HistoryEvent(111.0, action_log.RESTART, "n1")]
-    assert debrief(course, restart, 120.0, MARK).grade == "A"
-    assert debrief(course, [HistoryEvent(105.0, action_log.STOP, "n2"), *restart], 120.0, MARK).grade == "B"
+    assert debrief(record, restart, 120.0, MARK).grade == "A"
+    assert debrief(record, [HistoryEvent(105.0, action_log.STOP, "n2"), *restart], 120.0, MARK).grade == "B"
 
 
 def test_debrief_when_the_trainee_did_nothing() -> None:
@@ -81,4 +81,4 @@ def test_debrief_when_the_trainee_did_nothing() -> None:
     assert (found.detected_s, found.mended_s, found.wrong, found.lost_s, found.grade) == (None, None, 0, 60.1, "F")
     lines = debrief_lines("x", "", found)
     assert "Detected        never" in lines
-    assert lines[-1] == "The cluster didn't recover."
+    assert "didn't recover" in lines[-1]

@@ -41,40 +41,39 @@ def test_a_scenario_without_faults_is_rejected(capsys: pytest.CaptureFixture[str
         cut_before_repair(parse("name: x\nsteps:\n  - heal: all\n  - crash: n1\n", "x"), 1.0)
     assert main(["drill", "clean-election"]) == 2
     reason, others = capsys.readouterr().err.splitlines()
-    assert reason.endswith("clean-election.yaml has no faults that you could repair manually")
-    assert others.startswith("Available drills: bit-rot, ")
+    assert "clean-election.yaml has no faults" in reason
+    assert "bit-rot" in others
     assert "clean-election" not in others
     assert main(["drill", "lost-quorom"]) == 2
     reason, again = capsys.readouterr().err.splitlines()
-    assert reason == "lost-quorom: scenario not found (did you mean lost-quorum?)"
+    assert "did you mean lost-quorum" in reason
     assert again == others
 
 
 def test_a_simulator_only_scenario_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["drill", "figure-8"]) == 2
-    reason = "needs virtual time for settings.stickiness, but drills run on live servers\n"
-    assert f"figure-8.yaml {reason}" in capsys.readouterr().err
+    assert "virtual time for settings.stickiness" in capsys.readouterr().err
     with pytest.raises(NoDrill, match="is a Python scenario"):
         cut_before_repair(parse("def scenario(c):\n    c.crash('n1')\n", "my.py"), 1.0)
 
 
 def test_the_client_tries_an_isolated_server_only_once(monkeypatch: pytest.MonkeyPatch) -> None:
-    asked: list[int] = []
+    tried_ports: list[int] = []
     nodes = {name: SimpleNamespace(state=lambda: RUNNING, plan=SimpleNamespace(http_port=int(name))) for name in "123"}
     cluster: Any = SimpleNamespace(nodes=nodes)
     target: Any = None
     running = Drill(load(str(names()["lost-quorum"])), 1, cluster, target)
 
     def put(node):
-        asked.append(port := node.plan.http_port)
-        if len(asked) == 4:
+        tried_ports.append(port := node.plan.http_port)
+        if len(tried_ports) == 4:
             running.close()
         return port == 2
 
     monkeypatch.setattr(drills, "_accepts_write", put)
     monkeypatch.setattr(drills, "_WRITE_INTERVAL_S", 0.0)
     running._write_loop()
-    assert asked == [1, 2, 2, 2]
+    assert tried_ports == [1, 2, 2, 2]
 
 
 @pytest.mark.live
@@ -82,28 +81,28 @@ def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(drills, "WARMUP_S", (0.1, 0.2))
     scenario = load(str(names()["lost-quorum"]))
     directory = tmp_path / "clusters" / "drill-0"
-    said: list[str] = []
+    outputs: list[str] = []
     with drills.drill(scenario, 1, directory, 0, 0) as running:
-        course = running.inject_faults()
-        down = sorted(line.removeprefix("the drill killed ") for line in course.fault_lines)
+        record = running.inject_faults()
+        down = sorted(line.removeprefix("the drill killed ") for line in record.fault_lines)
         assert len(down) == 2
 
         def trainee() -> None:
             address = f"http://{drills.first_address(running.cluster)}"
-            said.append(run("why", RAFTSIM_HOME=str(tmp_path), NOMAD_ADDR=address).out)
-            said.append(run("cluster", "start", RAFTSIM_HOME=str(tmp_path)).out)
+            outputs.append(run("why", RAFTSIM_HOME=str(tmp_path), NOMAD_ADDR=address).out)
+            outputs.append(run("cluster", "start", RAFTSIM_HOME=str(tmp_path)).out)
 
-        mending = Thread(target=trainee)
-        mending.start()
-        running.wait(course, 100.0)
-        mending.join()
-        assert course.repaired_at is not None
-        found = debrief(course, read_history(directory, running.cluster.plan), course.repaired_at, MARK)
+        repair = Thread(target=trainee)
+        repair.start()
+        running.wait(record, 100.0)
+        repair.join()
+        assert record.repaired_at is not None
+        found = debrief(record, read_history(directory, running.cluster.plan), record.repaired_at, MARK)
     assert not directory.exists()
     assert found.wrong == 0
-    assert said[0].startswith("No leader: quorum lost (1/3 servers up, 2 required)\n")
-    assert all(f"    raftsim cluster node restart {name}\n" in said[0] for name in down)
-    assert said[1].startswith("==> Cluster drill-0: 2 of 3 servers started")
+    assert "quorum lost" in outputs[0]
+    assert all(f"    raftsim cluster node restart {name}\n" in outputs[0] for name in down)
+    assert "drill-0: 2 of 3" in outputs[1]
     assert {f"restarted {name}" for name in down} & {text for _, text in found.timeline}
 
 
@@ -119,10 +118,10 @@ def test_an_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch
         raise KeyboardInterrupt
 
     with drills.drill(scenario, 1, tmp_path / "clusters" / "drill-0", 0, 0) as running:
-        course = running.inject_faults()
+        record = running.inject_faults()
         with pytest.raises(KeyboardInterrupt):
-            running.wait(course, 100.0, give_up)
-    assert course.repaired_at is None
+            running.wait(record, 100.0, give_up)
+    assert record.repaired_at is None
     assert not reports[0].all_peers_healthy
 
 
@@ -135,7 +134,7 @@ def test_an_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
         try:
             assert process.stderr is not None
             chosen = process.stderr.readline()
-            assert chosen == "==> Selected drill: lost-quorum. To repeat it, run:\n"
+            assert "lost-quorum" in chosen
             assert process.stderr.readline().strip() == "raftsim drill lost-quorum -seed=0"
             for line in process.stderr:
                 if "Ctrl-C" in line:

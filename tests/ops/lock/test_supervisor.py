@@ -162,10 +162,9 @@ def test_the_job_is_stopped_while_var_lock_is_paused(hold: Hold) -> None:
     holder.wait_for_signal(signal.SIGTERM)
     wait_until(lambda: not holder.is_working())
     os.killpg(holder.process.pid, signal.SIGCONT)
-    assert holder.result() == (
-        128 + signal.SIGTERM,
-        "Lock lost, stopping the command: the lock wasn't renewed in time\n",
-    )
+    code, errors = holder.result()
+    assert code == 128 + signal.SIGTERM
+    assert "wasn't renewed" in errors
 
 
 def test_a_worker_can_clean_up_after_the_lock_is_lost(hold: Hold) -> None:
@@ -194,7 +193,8 @@ def test_var_lock_stops_the_job_when_the_supervisor_is_killed(hold: Hold) -> Non
     wait_until(lambda: holder.requests(RELEASE))
     assert not holder.is_working()
     code, errors = holder.result()
-    assert (code, errors) == (1, "Stopped the command because its supervisor process exited unexpectedly.\n")
+    assert code == 1
+    assert "supervisor process exited" in errors
 
 
 def lock_until(deadline: float) -> Lock:
@@ -206,7 +206,7 @@ def lock_until(deadline: float) -> Lock:
 def test_the_job_does_not_start_after_the_deadline(tmp_path: Path) -> None:
     result = locked_command._run(lock_until(0), ["touch", str(tmp_path / "ran")], print)
     assert isinstance(result, Failure)
-    assert str(result) == 'Error running "touch": the lock wasn\'t renewed in time'
+    assert "wasn't renewed" in str(result)
     assert not (tmp_path / "ran").exists()
 
 

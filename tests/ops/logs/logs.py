@@ -22,19 +22,19 @@ def recorded(name):
     return lines
 
 
-def written(folder, logs):
-    paths = [folder / f"{server}.log" for server in logs]
+def written(directory, logs):
+    paths = [directory / f"{server}.log" for server in logs]
     for path, lines in zip(paths, logs.values(), strict=True):
         path.write_text("".join(f"{line}\n" for line in lines))
     return [str(path) for path in paths]
 
 
-def explained(folder, logs):
-    return diagnose(read_logs(written(folder, logs)))
+def explained(directory, logs):
+    return diagnose(read_logs(written(directory, logs)))
 
 
-def causes(folder, logs):
-    return [conclusion.cause.id for conclusion in explained(folder, logs)]
+def causes(directory, logs):
+    return [conclusion.cause.id for conclusion in explained(directory, logs)]
 
 
 def advice(conclusion):
@@ -78,7 +78,7 @@ STEPS_DOWN = "failed to contact quorum of nodes, stepping down"
 NOT_WON = "Election timeout reached, restarting election"
 
 
-def incidents(folder, logs):
+def incidents(directory, logs):
     """Return the conclusions about incidents, including those that are listed under another cause."""
-    conclusions = [one for conclusion in explained(folder, logs) for one in (conclusion, *conclusion.related)]
+    conclusions = [one for conclusion in explained(directory, logs) for one in (conclusion, *conclusion.related)]
     return [conclusion for conclusion in conclusions if conclusion.incident]

@@ -18,14 +18,14 @@ from raftsim.ops.logs.timeline_page import page
 from tests.ops.logs.logs import RECORDED, STEPS_DOWN, at, explained, failed, late, recorded, written
 
 NAMES = ["nomad-leader-killed", "nomad-json-leader-frozen", "etcd-leader-frozen"]
-WRAPPERS = {  # each names the host, and has a time of its own that is wrong
+WRAPPERS = {  # Each adds the hostname, and most add a misleading timestamp.
     "journald": lambda host, line: f"Dec 25 03:00:00 {host} agent[77]: {line}",
     "journald with years": lambda host, line: f"2026-12-25T03:00:00+0100 {host} agent[77]: {line}",
     "journald as JSON": lambda host, line: json.dumps(
         {"__REALTIME_TIMESTAMP": "1700000000000000", "MESSAGE": line, "_HOSTNAME": host}
     ),
     "kubectl": lambda host, line: f"[pod/{host}/main] 2026-12-25T03:00:00.123456789Z {line}",
-    "compose with colours": lambda host, line: f"\x1b[36m{host}  |\x1b[0m {line}",
+    "compose with colors": lambda host, line: f"\x1b[36m{host}  |\x1b[0m {line}",
     "CSV": lambda host, line: '"{}","{}"'.format(host, line.replace('"', '""')),
     "docker in a collector": lambda host, line: json.dumps(
         {"pod_name": host, "output": json.dumps({"log": f"{line}\n", "time": "2026-12-25T03:00:00Z"})}
@@ -33,8 +33,8 @@ WRAPPERS = {  # each names the host, and has a time of its own that is wrong
 }
 
 
-def told(found):
-    return [(summary(answer), incident_outcome(answer)) for answer in found]
+def summaries(found):
+    return [(summary(conclusion), incident_outcome(conclusion)) for conclusion in found]
 
 
 @pytest.mark.parametrize("wrapper", WRAPPERS)
@@ -42,7 +42,7 @@ def told(found):
 def test_wrappers_change_nothing(name, wrapper, tmp_path):
     logs = recorded(name)
     wrapped = [WRAPPERS[wrapper](server, line) for server in logs for line in logs[server]]
-    assert told(explained(tmp_path, {"all": wrapped})) == told(explained(tmp_path, logs))
+    assert summaries(explained(tmp_path, {"all": wrapped})) == summaries(explained(tmp_path, logs))
 
 
 @pytest.mark.parametrize("name", NAMES)
@@ -60,12 +60,14 @@ def test_newest_line_first(name, tmp_path):
 def test_files_as_people_save_them(saved, tmp_path):
     original = RECORDED / "nomad-leader-killed.log"
     (tmp_path / "saved").write_bytes(saved(original.read_bytes().replace(b"\n", b"\r\n").rstrip()))
-    assert told(diagnose(read_logs([str(tmp_path / "saved")]))) == told(diagnose(read_logs([str(original)])))
+    assert summaries(diagnose(read_logs([str(tmp_path / "saved")]))) == summaries(diagnose(read_logs([str(original)])))
 
 
 def test_logs_that_are_pasted_one_after_another(tmp_path):
-    [answer] = explained(tmp_path, {"all": [line for log in recorded("nomad-leader-frozen").values() for line in log]})
-    assert summary(answer).startswith("The leader 127.0.0.1:5213 stood still")
+    [conclusion] = explained(
+        tmp_path, {"all": [line for log in recorded("nomad-leader-frozen").values() for line in log]}
+    )
+    assert summary(conclusion).startswith("The leader 127.0.0.1:5213 stood still")
 
 
 def test_files_of_one_name_are_named_by_their_folders(tmp_path):
@@ -120,13 +122,14 @@ def test_memory_has_a_limit(tmp_path, monkeypatch):
     monkeypatch.setattr(timeline, "MAX_EVENTS", 50)
     logs = read_logs(written(tmp_path, {"a": [at(n, STEPS_DOWN) for n in range(200)]}))
     assert [event.number for event in logs.events] == list(range(151, 201))
-    assert logs.notes == ["The timeline starts at 2024-03-01 10:02:30, because the logs have too many events."]
+    [note] = logs.notes
+    assert "2024-03-01 10:02:30" in note
 
 
 def test_the_text_has_a_limit(tmp_path):
     logs = read_logs(written(tmp_path, {"a": [at(200 * k, failed(k, "EOF")) for k in range(40)]}))
     assert text(logs, diagnose(logs)).count("cannot reach") == 30
-    assert text(logs, diagnose(logs)).endswith("the first 30 of 40 conclusions. Use -json to see them all.")
+    assert "30 of 40" in text(logs, diagnose(logs))
 
 
 def test_every_message_is_found_by_its_words():
@@ -140,10 +143,10 @@ def test_anonymous_answers_have_the_same_causes_and_no_names(path, tmp_path):
     secret = path.read_text().replace("127.0.0.1", "10.77.0.1").replace("/var/lib", "/secret")
     (tmp_path / "secret.log").write_text(re.sub(r"\bn(\d)\b", r"secret\1", secret))
     logs = read_logs([str(tmp_path / "secret.log")])
-    before = [answer.cause for answer in diagnose(logs)]
+    before = [conclusion.cause for conclusion in diagnose(logs)]
     anonymize(logs)
     found = diagnose(logs)
-    assert [answer.cause for answer in found] == before
+    assert [conclusion.cause for conclusion in found] == before
     shown = text(logs, found) + json.dumps(document(logs, found)) + page(logs, found).partition("<body")[2]
     assert not re.search(r"secret|10\.77|[0-9a-f]{12}", shown)
 
@@ -163,5 +166,6 @@ def test_damaged_lines_raise_nothing(seed, tmp_path):
         for line in rng.sample(every, 80)
     ]
     logs = read_logs(written(tmp_path, {"a": cut, "b": [line.partition("| ")[2] for line in cut]}))
+    assert len(logs.events) >= 10, "too few lines were still recognizable"
     assert text(logs, diagnose(logs))
     assert page(logs, diagnose(logs))

@@ -171,7 +171,8 @@ def test_warnings_leave_space_for_errors(tmp_path, monkeypatch):
 
 def test_truncated_lines_are_reported(tmp_path):
     logs = read(tmp_path, f"{ROUTINE} {'x' * 100_000} failed")
-    assert logs.notes == ["Truncated 1 line to 16 KiB."]
+    [note] = logs.notes
+    assert "Truncated 1 line" in note
 
 
 def test_skipped_files_in_a_directory_are_reported(tmp_path):

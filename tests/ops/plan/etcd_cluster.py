@@ -15,12 +15,12 @@ from typing import Any, Self
 
 HEARTBEAT_MS, ELECTION_MS = 50, 500
 SETTLED_S = 30.0  # etcd refuses changes until all members have been connected for 5 s
-STOPPED_S = 4.0  # writes that stand still for so many elections have stopped
-PASSING = ("unhealthy cluster", "in sync with leader", "no leader", "leader changed")  # refusals that time may mend
+STOPPED_S = 4.0  # Writes that stall for several election timeouts are treated as an outage.
+TRANSIENT_ERRORS = ("unhealthy cluster", "in sync with leader", "no leader", "leader changed")
 
 
 class Refused(Exception):
-    """The answer of etcd to a step."""
+    """etcd rejected a step."""
 
 
 def _free_port() -> int:
@@ -35,7 +35,7 @@ class EtcdCluster:
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
         self._clients: dict[str, str] = {}
         self._peers: dict[str, str] = {}
-        self._learners: set[str] = set()  # they answer only questions for their own status
+        self._learners: set[str] = set()  # Learners only serve status requests.
         self._first = [f"n{number}" for number in range(1, servers + 1)]
         for name in self._first:
             self._place(name)
@@ -89,7 +89,7 @@ class EtcdCluster:
             self._learners.remove(value)
         elif verb == "remove":
             self._remove(value)
-        elif verb == "leave":  # a removed server stops by itself
+        elif verb == "leave":  # a removed server exits automatically
             self._remove(value)
             self._processes[value].wait(SETTLED_S)
         elif verb == "transfer":
@@ -98,7 +98,7 @@ class EtcdCluster:
         elif verb == "readdress":
             self._readdress(names)
         else:
-            raise AssertionError(f"no words of etcd for {step}")
+            raise AssertionError(f"no etcd command for {step}")
 
     def _add(self, name: str, *, voter: bool) -> None:
         self._place(name)
@@ -113,10 +113,10 @@ class EtcdCluster:
 
     def _remove(self, name: str) -> None:
         self.member("remove", self._id(name))
-        del self._peers[name]  # a new member must know exactly the present ones
+        del self._peers[name]  # a new member needs the exact list of current members
 
     def _readdress(self, names: list[str]) -> None:
-        """Start servers at new addresses. Only the move of a single one is announced to the members before."""
+        """Start servers at new addresses. The member list is updated first only if a single server moves."""
         ids = {name: self._id(name) for name in names}
         for name in names:
             self._peers[name] = f"http://127.0.0.1:{_free_port()}"
@@ -148,7 +148,7 @@ class EtcdCluster:
         end = time.monotonic() + SETTLED_S
         while (done := self._ctl("member", *words, timeout_s=SETTLED_S)).returncode:
             answer = done.stderr.strip().splitlines()[-1]
-            if not any(text in answer for text in PASSING) or time.monotonic() > end:
+            if not any(text in answer for text in TRANSIENT_ERRORS) or time.monotonic() > end:
                 raise Refused(answer)
             time.sleep(0.5)
 

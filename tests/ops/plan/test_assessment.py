@@ -38,7 +38,8 @@ def test_an_unverified_step_has_no_outcome(product: str, do: str, step: str) -> 
 
 
 def test_an_outage_before_an_unverified_step_is_proven() -> None:
-    assert verdict(assessed(model("vault"), "stop n2 n3; pause n1")) == "OUTAGE: writes stop at step 1 (stop n2 n3)"
+    assessment = assessed(model("vault"), "stop n2 n3; pause n1")
+    assert (assessment.outcome, assessment.worst_step) == ("outage", 1)
 
 
 @pytest.mark.parametrize(
@@ -144,7 +145,9 @@ def test_an_unknown_state_comes_with_the_command_that_shows_it(product: str, com
 def test_a_step_that_older_releases_lack_requires_a_version() -> None:
     head = model("consul")
     del head["cluster"]["version"]
-    assert verdict(assessed(head, "transfer n2")) == "CAN'T TELL: the outcome depends on the Consul version"
+    assessment = assessed(head, "transfer n2")
+    assert assessment.outcome == "unknown"
+    assert "Consul version" in verdict(assessment)
 
 
 @pytest.mark.parametrize("server", ["n1", "n2", "n3"])

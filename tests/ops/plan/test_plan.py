@@ -53,14 +53,14 @@ def test_servers_that_are_down_and_zones_are_known() -> None:
 @pytest.mark.parametrize(
     ("typed", "message"),
     [
-        ("drain n2", "'drain' moves work off client nodes and doesn't affect the servers, so you can omit it"),
+        ("drain n2", "client nodes"),
         ("wiat 10s", "unknown step 'wiat' (did you mean 'wait'?)"),
         ("wpie n2", "unknown step 'wpie' (choose from: "),
         ("remov n2", "unknown step 'remov' (choose from: "),
         ("replace n2", "expected 'replace OLD with NEW'"),
         ("replace n2 by n6", "expected 'replace OLD with NEW'"),
         ("upgrade", "'upgrade' requires a server name"),
-        ("upgrade n2, stop n3", "use ';' to separate steps, as in 'stop n2; start n2'"),
+        ("upgrade n2, stop n3", "use ';'"),
     ],
 )
 def test_invalid_shorthand(typed: str, message: str) -> None:

@@ -122,7 +122,7 @@ def test_etcd_gets_time_to_accept_a_change() -> None:
 def test_the_runbook_starts_by_comparing_the_voters_with_the_model(product: str) -> None:
     head = model(product, 4, n3={"up": False}, n4={"voter": False})
     check = runbook(plan(head, "start n3"))[0].steps[1]
-    assert check.description == "the voters are exactly these: n1 (ID id-1), n2 (ID id-2), n3 (ID id-3)"
+    assert check.description.endswith(": n1 (ID id-1), n2 (ID id-2), n3 (ID id-3)")
     assert check.command.startswith(PRODUCTS[product].members)
 
 

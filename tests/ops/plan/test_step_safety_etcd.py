@@ -1,4 +1,4 @@
-"""The verdicts on maintenances of etcd are what etcd does: by a table, and with `-m soak` by real servers."""
+"""Verdicts on etcd plans match a table of etcd's behavior, and real servers confirm the table."""
 
 import shutil
 from collections.abc import Sequence
@@ -14,8 +14,8 @@ from raftsim.ops.plan.plan import Plan
 from tests.ops.plan.etcd_cluster import EtcdCluster, Refused
 from tests.ops.plan.plans import plan
 
-SURVIVES: Final = "one more death is survived at every moment"
-DEATH: Final = "one more death stops writes"
+SURVIVES: Final = "always tolerates a failure"
+AT_RISK: Final = "no fault tolerance"
 STOPS: Final = "writes stop"
 REFUSED: Final = "etcd refuses the step"
 ELECTION_S: Final = 1.0
@@ -60,21 +60,21 @@ class Maintenance:
 
 
 MAINTENANCES: Final = {
-    "restart three members one by one": Maintenance(3, "restart n1 n2 n3", (DEATH, 1), 1),
+    "restart three members one by one": Maintenance(3, "restart n1 n2 n3", (AT_RISK, 1), 1),
     "stop two of three": Maintenance(3, "stop n2 n3", (STOPS, 1)),
-    "stop two of five": Maintenance(5, "stop n4; stop n5", (DEATH, 2)),
+    "stop two of five": Maintenance(5, "stop n4; stop n5", (AT_RISK, 2)),
     "replace: a learner first": Maintenance(3, "add n4; promote n4; leave n3", (SURVIVES, 0), 1),
-    "replace: remove the old one first": Maintenance(3, "leave n3; add n4; promote n4", (DEATH, 1), 1),
+    "replace: remove the old one first": Maintenance(3, "leave n3; add n4; promote n4", (AT_RISK, 1), 1),
     "five to three: remove, then stop": Maintenance(5, "remove n5; stop n5; remove n4; stop n4", (SURVIVES, 0), 1),
-    "five to three: stop both, then remove": Maintenance(5, "stop n4; stop n5; remove n4; remove n5", (DEATH, 2), 1),
+    "five to three: stop both, then remove": Maintenance(5, "stop n4; stop n5; remove n4; remove n5", (AT_RISK, 2), 1),
     "three to five with learners": Maintenance(3, "add n4; promote n4; add n5; promote n5", (SURVIVES, 0), 2),
-    "stop the leader": Maintenance(3, "stop n1", (DEATH, 1)),
-    "addresses one by one": Maintenance(3, "readdress n1; readdress n2; readdress n3", (DEATH, 1), 1),
+    "stop the leader": Maintenance(3, "stop n1", (AT_RISK, 1)),
+    "addresses one by one": Maintenance(3, "readdress n1; readdress n2; readdress n3", (AT_RISK, 1), 1),
     "all addresses simultaneously": Maintenance(3, "readdress n1 n2 n3", (STOPS, 1)),
     "one stopped, then a zone of two is lost": Maintenance(5, "stop n5", (SURVIVES, 0), 1, lost_zone="eu"),
-    "add a voter and forget to start it": Maintenance(3, "add n4 voter", (DEATH, 1)),
+    "add a voter and forget to start it": Maintenance(3, "add n4 voter", (AT_RISK, 1)),
     "two learners simultaneously": Maintenance(3, "add n4; add n5", (REFUSED, 2), 1),
-    "restart a server while another is dead": Maintenance(5, "restart n2", (DEATH, 1), 1, down="n5"),
+    "restart a server while another is dead": Maintenance(5, "restart n2", (AT_RISK, 1), 1, down="n5"),
     "add a learner while a member is dead": Maintenance(5, "add n6", (REFUSED, 1), 1, down="n5"),
 }
 
@@ -91,7 +91,7 @@ def verdict(assessment: Assessment) -> tuple[str, int]:
         return SURVIVES, 0
     problem = assessment.rows[number].problem
     assert problem is not None
-    return (REFUSED if problem.refused else STOPS if problem.failure is None else DEATH), number
+    return (REFUSED if problem.refused else STOPS if problem.failure is None else AT_RISK), number
 
 
 @pytest.mark.parametrize("name", MAINTENANCES)
@@ -121,7 +121,7 @@ def reality(maintenance: Maintenance, cluster: EtcdCluster) -> tuple[str, int]:
         if not cluster.writes():
             return (STOPS, number) if first[0] == SURVIVES else first
         if not survives(cluster, cluster.up[:1]) and first[0] == SURVIVES:
-            first = DEATH, number
+            first = AT_RISK, number
     return first
 
 

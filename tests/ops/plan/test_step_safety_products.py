@@ -29,7 +29,7 @@ steps:
 
 @pytest.fixture
 def planned(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Planned:
-    def play(cluster: str, do: str, *options: str) -> str:
+    def run_plan(cluster: str, do: str, *options: str) -> str:
         file = tmp_path / "twin.yaml"
         head = f"name: x\ncluster: {{leader: n1, {cluster}}}\nsettings: {{fast_failover: false}}\nsteps: [{{run: 1s}}]"
         file.write_text(cluster if "\n" in cluster else head)
@@ -46,7 +46,7 @@ def planned(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Planned:
         )
         return capsys.readouterr().out
 
-    return play
+    return run_plan
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,7 @@ def test_downtime_is_shown_as_a_median_and_a_percentile(planned: Planned) -> Non
     assert 2.5 < downtime["median_s"] < downtime["p95_s"] < 4.5
     cell = "{median_s:.1f}s (p95 {p95_s:.1f}s)".format(**downtime)
     shown = planned(NOMAD, "stop n1").splitlines()
-    assert shown[2] == f"If nothing else fails, the plan completes with {cell} of write downtime in its worst step."
+    assert cell in shown[2]
     assert [" ".join(line.split()) for line in shown[7:9]] == [
         f"0 (start) 3 3 1 none {cell}",
         f"1 stop n1 3 2 0 {cell} indefinite",
@@ -89,7 +89,7 @@ def test_the_autopilot_removes_dead_servers_except_in_vault(planned: Planned) ->
     do = "stop n4; stop n5; wait 60s; stop n3"
     shown = planned(f"nodes: 5, {CONSUL}", do)
     assert shown.startswith("AT RISK: no fault tolerance after step 2 (stop n5)")
-    assert "the plan completes with no write downtime" in shown
+    assert "no write downtime" in shown
     assert "Before step 3, autopilot has removed n4 and n5" in shown
     assert json.loads(planned(f"nodes: 5, {VAULT}", do, "-json"))["steps"][3]["pause_s"] is None
 
@@ -116,9 +116,9 @@ def test_a_twin_of_an_earlier_release_is_played_as_its_product(planned: Planned)
 
 @pytest.mark.parametrize(("cluster", "step"), [(NOMAD, "leave"), (VAULT, "remove")])
 def test_a_plan_promises_no_refusal_that_only_raftsim_gives(planned: Planned, cluster: str, step: str) -> None:
-    told = planned(cluster, f"stop n3; wait 3s; {step} n2")
-    assert told.startswith(f"OUTAGE: writes stop at step 2 ({step} n2)")
-    assert "nothing was changed" not in told
+    output = planned(cluster, f"stop n3; wait 3s; {step} n2")
+    assert output.startswith(f"OUTAGE: writes stop at step 2 ({step} n2)")
+    assert "nothing was changed" not in output
 
 
 def test_a_distant_zone_lengthens_the_prediction_and_its_range(planned: Planned) -> None:

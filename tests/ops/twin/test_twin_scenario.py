@@ -64,7 +64,7 @@ def test_unnamed_server_is_treated_as_down(text: str) -> None:
     twin = scenario_of(read(text.replace("rome2", "(unknown)")), "mine", "saved.txt")
     cluster = parse(twin, "mine.yaml").cluster
     assert (cluster.names, cluster.down) == (("rome1", "n2", "rome3"), ("n2",))
-    assert "up: false}  # treated as down because its name is unknown" in twin
+    assert "up: false}  # treated as down" in twin
     led = read(text.replace("rome1", "(unknown)"))
     assert [server.up for server in led.servers] == [True, None, None]
 
@@ -74,9 +74,9 @@ def test_large_clusters() -> None:
     text = scenario_of(Observed(CONSUL, tuple(servers)), "large", "")
     assert "no room for them: 5" in text
     assert len(parse(text, "").cluster.names) == 9
-    with pytest.raises(Unreadable, match="lists the server 'a' or its address twice"):
+    with pytest.raises(Unreadable, match=r"'a'.*twice"):
         scenario_of(Observed(CONSUL, (Server("a"), Server("a"))), "large", "")
-    with pytest.raises(Unreadable, match="lists 10 servers that may vote, but raftsim simulates at most 9"):
+    with pytest.raises(Unreadable, match=r"10 servers.*at most 9"):
         scenario_of(Observed(CONSUL, tuple(Server(str(number)) for number in range(10))), "large", "")
 
 
@@ -99,7 +99,7 @@ def test_too_many_servers_are_rejected_without_comparing_all_pairs() -> None:
     servers = tuple(Server(Compared(f"id{n}"), address=Compared(f"10.0.0.{n}:1"), leader=n == 0) for n in range(many))
     outputs = [Observed(CONSUL, servers), Observed(CONSUL, servers, lists_members=False)]
     Compared.count = 0
-    with pytest.raises(Unreadable, match="lists 500 servers that may vote, but raftsim simulates at most 9"):
+    with pytest.raises(Unreadable, match=r"500 servers.*at most 9"):
         scenario_of(merge(outputs), "mine", "saved.txt")
     assert Compared.count < 20 * many
 

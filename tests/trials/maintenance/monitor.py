@@ -123,7 +123,7 @@ class Monitor:
         results = in_parallel(lambda member: self._replicates(member, key, leader), members)
         replicating = [member for member, replicates in zip(members, results, strict=True) if replicates]
         voters = [member for member in members if member.voter]
-        # A server that has just left the configuration must not count as a failed voter.
+        # A server that has just left the configuration must not be treated as a failed voter.
         is_consistent = replicating == members or (self._write(leader) and self.cluster.members(leader) == members)
         if not is_consistent or action_count != self._action_count:
             return None

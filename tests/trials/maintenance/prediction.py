@@ -1,4 +1,4 @@
-"""Run `twin` and `plan` as a user does, and record what they say. Saved output needs no servers."""
+"""Run `twin` and `plan` as a user does, and record their output. Saved input works without servers."""
 
 from __future__ import annotations
 

@@ -12,16 +12,8 @@ from tests.trials.outages.recordings import RECORDINGS, load, replay
 
 PATHS = sorted(RECORDINGS.glob("*.json.gz"))
 
-KNOWN_VIOLATIONS: dict[str, str] = {}  # The reason for each, by name.
 
-
-def as_parameter(path: Path) -> object:
-    name = path.name.removesuffix(".json.gz")
-    marks = [pytest.mark.xfail(reason=KNOWN_VIOLATIONS[name])] if name in KNOWN_VIOLATIONS else []
-    return pytest.param(path, id=name, marks=marks)
-
-
-@pytest.mark.parametrize("path", [as_parameter(path) for path in PATHS])
+@pytest.mark.parametrize("path", PATHS, ids=lambda path: path.name.removesuffix(".json.gz"))
 def test_recorded_trial_has_no_violation(path: Path) -> None:
     assert violations(replay(load(path))) == []
 

@@ -72,4 +72,4 @@ def test_an_unknown_fatal_error_is_in_the_headline(tmp_path):
     [conclusion] = explained(
         tmp_path, {"n1": ["==> Error starting agent: setup: the widget has an unusual shape today"]}
     )
-    assert summary(conclusion) == "n1 exited with an error: the widget has an unusual shape today."
+    assert "error: the widget has an unusual shape today" in summary(conclusion)

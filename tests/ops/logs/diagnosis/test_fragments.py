@@ -20,8 +20,8 @@ def stack(first_line, *functions):
     return [first_line, "", "goroutine 7 [running]:", *frames]
 
 
-def output(folder, lines):
-    logs = read_logs(written(folder, {"a": lines}))
+def output(directory, lines):
+    logs = read_logs(written(directory, {"a": lines}))
     return text(logs, diagnose(logs))
 
 

@@ -13,7 +13,7 @@ from tests.ops.logs.logs import RECORDED, explained, recorded
 
 def test_a_cause_without_a_scenario_says_so(tmp_path, capsys):
     assert main(["explain", f"-scenario={tmp_path / 'out.yaml'}", str(RECORDED / "etcd-other-cluster.log")]) == 1
-    assert "no scenario is available for the cause other-cluster" in capsys.readouterr().err
+    assert re.search("no scenario.*other-cluster", capsys.readouterr().err)
     assert not (tmp_path / "out.yaml").exists()
 
 

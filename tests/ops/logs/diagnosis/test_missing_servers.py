@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.ops.logs.diagnosis.test_diagnose import stands
+from tests.ops.logs.diagnosis.test_diagnose import campaign
 from tests.ops.logs.logs import address, at, config, explained, failed, role
 
 REFUSED, TIMEOUT = "connect: connection refused", "i/o timeout"
@@ -13,17 +13,19 @@ def starts(k):
 
 
 def leader_log(error, *more):
-    elected = [*stands(1, 1)[:2], at(2, role(1, "leader"))]
+    elected = [*campaign(1, 1)[:2], at(2, role(1, "leader"))]
     failures = [at(second, f'failed to heartbeat to: peer={address(2)} error="{error}"') for second in (200, 210, 220)]
     return [*starts(1), *elected, *failures, *more]
 
 
 def isolated(k, *peers):
-    return [line for s in (195, 205, 215) for line in (*stands(k, s), *(at(s + 3, failed(p, TIMEOUT)) for p in peers))]
+    return [
+        line for s in (195, 205, 215) for line in (*campaign(k, s), *(at(s + 3, failed(p, TIMEOUT)) for p in peers))
+    ]
 
 
-def claims(folder, logs):
-    conclusions = explained(folder, logs)
+def claims(directory, logs):
+    conclusions = explained(directory, logs)
     return [(one.cause.category, one.servers) for one in conclusions if one.is_ongoing and not one.is_symptom]
 
 
@@ -62,5 +64,5 @@ def test_a_member_that_restarts_without_its_configuration_has_lost_it(restart, c
 
 
 def test_a_server_that_restarts_with_the_same_address_has_not_moved(tmp_path):
-    restart = [at(205, config(1, 2, 3)), at(205, role(2, "follower")), *stands(2, 210)]
+    restart = [at(205, config(1, 2, 3)), at(205, role(2, "follower")), *campaign(2, 210)]
     assert not claims(tmp_path, {"a": leader_log(REFUSED), "b": starts(2) + restart, "c": starts(3)})

@@ -15,8 +15,8 @@ PRE_VOTE = at(1, "pre-vote successful, starting election: term=7 tally=1 refused
 )
 
 
-def output(folder, *lines):
-    logs = read_logs(written(folder, {"server": lines}))
+def output(directory, *lines):
+    logs = read_logs(written(directory, {"server": lines}))
     return text(logs, diagnose(logs))
 
 

@@ -1,4 +1,4 @@
-"""Which differences from the prediction count as worse, and what they do to the exit code."""
+"""Which differences from the prediction are treated as worse, and how they affect the exit code."""
 
 from __future__ import annotations
 
