@@ -45,6 +45,7 @@ def test_every_fault_that_a_mutant_needs_has_a_label() -> None:
     assert set(FAULT_LABELS) == {fault for mutant in CATALOGUE.values() for fault in mutant.needs}
 
 
+@pytest.mark.integration
 def test_every_mutant_column_has_a_heading(capsys: pytest.CaptureFixture[str]) -> None:
     keys: set[str] = set()
     for options in (["-list"], ["-seeds=0..0"], ["-search", "-seeds=0..0", "-storm=1s", "-correct=0"]):

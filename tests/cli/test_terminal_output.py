@@ -16,6 +16,8 @@ from tests.cli.pseudo_terminal import CTRL_C, PseudoTerminal
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, run
 
+pytestmark = pytest.mark.integration
+
 REPOSITORY = Path(__file__).parents[2]
 STYLE_CODE = re.compile(r"\x1b\[[\d;]*m")
 ERASED_PROGRESS = re.compile(r".*\r\x1b\[K")
@@ -86,6 +88,7 @@ def test_output_fits_80_columns(command: str, files: Path) -> None:
     assert_fits(shown(command, files))
 
 
+@pytest.mark.live
 def test_live_cluster_output_fits_80_columns(tmp_path: Path) -> None:
     home = str(tmp_path / "state")
     try:

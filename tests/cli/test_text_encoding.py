@@ -15,6 +15,8 @@ from tests.cli.commands.test_var_lock import ACQUIRE, HELD, RELEASE, RENEW
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment
 
+pytestmark = pytest.mark.integration
+
 WORD = "café \N{GRINNING FACE}"
 VARIABLE = {"Namespace": "default", "Path": "a", "ModifyIndex": 3, "Items": {"word": WORD}}
 ASCII = {"LC_ALL": "C", "PYTHONUTF8": "0"}

@@ -87,6 +87,7 @@ def processes() -> Iterator[list[Popen[str]]]:
         yield found
 
 
+@pytest.mark.integration
 @each_scenario
 def test_run_is_deterministic_across_processes(file: Path, processes: list[Popen[str]]) -> None:
     one, two = (_report_on(file, process) for process in processes)
@@ -159,6 +160,7 @@ def downtime_s(command: str, capsys: pytest.CaptureFixture[str]) -> tuple[float,
     return times.get("no leader", 0.0), times.get("stalled", 0.0)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", OUTAGES)
 def test_suggested_command_changes_the_outage(name: str, capsys: pytest.CaptureFixture[str]) -> None:
     hint = HINT.search(load(str(FOLDER / f"{name}.yaml")).text)

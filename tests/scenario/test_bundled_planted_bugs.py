@@ -12,6 +12,8 @@ from raftsim.scenario.language.load import load
 from raftsim.scenario.steps.run_report import VIOLATED
 from tests.scenario.planted import TRAPS
 
+pytestmark = pytest.mark.integration
+
 SCENARIOS = Path(__file__).parents[2] / "scenarios"
 SEEDS = 8
 MUTANT_COMMENT = re.compile(r"^# With the bug: raftsim run (\S+) -mutant=(\S+)$", re.MULTILINE)

@@ -89,6 +89,7 @@ def test_fish_accepts_the_completion_script() -> None:
     subprocess.run(["fish", "-n"], input=run("completion", "fish").out, text=True, check=True, timeout=60)
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(not shutil.which("bash"), reason="bash isn't installed")
 def test_completion_in_a_real_bash(tmp_path: Path) -> None:
     """Types a line and a tab into a bash on a pseudo-terminal."""

@@ -13,6 +13,8 @@ from raftsim.cli.main import main
 from tests.cli.stub import Stub
 from tests.measure.test_advice_inputs import NEVER, status, times
 
+pytestmark = pytest.mark.integration
+
 PATH = "/v1/raftsim/status"
 FEW = ("-trials=50", "-j=1")
 

@@ -98,6 +98,7 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert "'default' not found" in error_of("status")
 
 
+@pytest.mark.integration
 def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     http, rpc = free_base_ports(1)
     ok("start", "-name=one", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}", "-raft-protocol=3")
@@ -109,6 +110,7 @@ def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     assert [path.name for path in (home / "clusters").iterdir()] == ["one"]
 
 
+@pytest.mark.integration
 def test_destroy_keeps_a_custom_data_directory(tmp_path: Path) -> None:
     data = tmp_path / "data"
     ok("start", "-nodes=1", "-http-port=0", "-rpc-port=0", f"-data-dir={data}")
@@ -123,6 +125,7 @@ def test_invalid_cluster_name() -> None:
 # `raftsim advise`
 
 
+@pytest.mark.integration
 def test_advise_measures_a_running_cluster() -> None:
     """Any server can be queried. The leader's measurements are plausible for a single host, and the advice is valid."""
     ok("start", "-http-port=0", "-rpc-port=0")
@@ -166,7 +169,7 @@ def why(address: str, *words: str) -> str:
     return raftsim("why", *words, env={"NOMAD_ADDR": f"http://{address}"}).stdout
 
 
-@pytest.mark.parametrize("raft_protocol", [2, 3])
+@pytest.mark.parametrize("raft_protocol", [pytest.param(2, marks=pytest.mark.integration), 3])
 def test_add_promote_demote_and_replace_with_a_fourth_server(raft_protocol: int) -> None:
     address = start(raft_protocol)
     started = ok("node", "add").splitlines()
@@ -219,6 +222,7 @@ def test_wiped_server_is_detected_and_rejoins(home: Path) -> None:
     assert found.stdout == "alice"
 
 
+@pytest.mark.integration
 def test_why_explains_the_outage_after_losing_two_of_three_disks() -> None:
     start(2)
     assert "'n9'" in error_of("node", "wipe", "n9")
@@ -232,6 +236,7 @@ def test_why_explains_the_outage_after_losing_two_of_three_disks() -> None:
     assert all(node["role"] != "leader" for node in nodes())
 
 
+@pytest.mark.integration
 def test_why_reports_a_full_disk_and_suggests_working_commands() -> None:
     address = start(2)
     full = next(node for node in nodes() if node["http_address"] != address)

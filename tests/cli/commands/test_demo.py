@@ -68,6 +68,7 @@ def test_demo_lifecycle(home: Path) -> None:
     assert all(is_free(port + 10 * i) for port in (http, rpc) for i in range(3))
 
 
+@pytest.mark.integration
 def test_isolated_leader_events_are_printed() -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")
@@ -80,6 +81,7 @@ def test_isolated_leader_events_are_printed() -> None:
     assert "\x1b" not in demo.output
 
 
+@pytest.mark.integration
 def test_killed_demo_leaves_no_server_running(home: Path) -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")
@@ -94,6 +96,7 @@ def test_killed_demo_leaves_no_server_running(home: Path) -> None:
     assert not left.exists()
 
 
+@pytest.mark.integration
 def test_new_demo_replaces_a_killed_one(home: Path) -> None:
     http, rpc = free_base_ports(3)
     for number, code in ((signal.SIGKILL, -signal.SIGKILL), (signal.SIGINT, 0)):
@@ -105,6 +108,7 @@ def test_new_demo_replaces_a_killed_one(home: Path) -> None:
     assert not list((home / "clusters").iterdir())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("trigger", "number"),
     [
@@ -121,6 +125,7 @@ def test_interrupt_during_startup_cleans_up(home: Path, trigger: str, number: si
     assert not list((home / "clusters").iterdir())
 
 
+@pytest.mark.integration
 def test_second_ctrl_c_forces_shutdown(home: Path) -> None:
     with running("demo", *ANY_PORTS) as demo:
         demo.wait_for("Ctrl-C to stop")
@@ -135,6 +140,7 @@ def test_second_ctrl_c_forces_shutdown(home: Path) -> None:
     assert not list((home / "clusters").iterdir())
 
 
+@pytest.mark.integration
 def test_data_directory_is_kept_and_reused(tmp_path: Path, home: Path) -> None:
     http, rpc = free_base_ports(1)
     data = tmp_path / "data"
@@ -160,6 +166,7 @@ def test_port_in_use_gives_a_clear_error_and_cleans_up(home: Path) -> None:
     assert not list((home / "clusters").iterdir())
 
 
+@pytest.mark.integration
 def test_port_conflict_with_another_demo_is_reported() -> None:
     http, rpc = free_base_ports(1)
     with running("demo", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}") as demo:
@@ -174,6 +181,7 @@ def test_port_conflict_with_another_demo_is_reported() -> None:
         assert demo.end(signal.SIGINT) == 0
 
 
+@pytest.mark.integration
 def test_demo_runs_a_scenario_in_virtual_time() -> None:
     options = ("-time=virtual", "-scenario=leader-crash", "-seed=1", "-http-port=0")
     with running("demo", *options) as demo:

@@ -50,6 +50,7 @@ def test_drill_falls_back_to_free_ports(tmp_path, monkeypatch, capsys):
         assert drill._choose_ports(scenario, None, rpc_port) == (http_port, rpc_port)
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_drill_reports_each_stage_of_the_repair(tmp_path):
     home = {"RAFTSIM_HOME": str(tmp_path)}
@@ -75,6 +76,7 @@ def test_drill_reports_each_stage_of_the_repair(tmp_path):
         assert "Time 0" not in terminal.transcript  # the checklist leaves nothing behind
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_ctrl_c_shows_the_debrief(tmp_path):
     with PseudoTerminal(DRILL, RAFTSIM_HOME=str(tmp_path)) as terminal:
@@ -88,6 +90,7 @@ def test_ctrl_c_shows_the_debrief(tmp_path):
     assert not list(tmp_path.glob("clusters/*"))
 
 
+@pytest.mark.integration
 @pytest.mark.linux
 def test_drill_warns_about_unmet_product_requirements(programs, tmp_path):
     ended = run(

@@ -9,6 +9,8 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.measure.published.figure16 import FIGURE_16
 
+pytestmark = pytest.mark.integration
+
 
 def test_experiment_is_deterministic_and_writes_svg(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     picture = tmp_path / "curves.svg"

@@ -100,6 +100,7 @@ def test_invalid_scenario_quoting_a_log_is_not_treated_as_a_log(tmp_path, capsys
     assert "raftsim explain" not in capsys.readouterr().err
 
 
+@pytest.mark.integration
 def test_ui_serves_the_timeline():
     with subprocess.Popen([*COMMAND, "ui", FROZEN], stdout=subprocess.PIPE, text=True) as server:
         try:

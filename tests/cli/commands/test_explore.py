@@ -10,6 +10,8 @@ from raftsim.raft.raft import Raft
 from raftsim.scenario.language.load import load
 from tests.bughunt.explore.planted import PLANTED, Plant, vote_forgotten
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED[:1])
 def test_scenario_is_written_run_and_reported(

@@ -8,6 +8,8 @@ import pytest
 from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
 from raftsim.cli.main import main
 
+pytestmark = pytest.mark.integration
+
 TOO_SOON = """
 name: too-soon
 steps:

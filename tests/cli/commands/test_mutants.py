@@ -12,6 +12,8 @@ from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.cli.main import main
 from tests.cli.terminal import run
 
+pytestmark = pytest.mark.integration
+
 ID = "commit-prior-term"
 
 

@@ -81,6 +81,7 @@ def test_query_does_not_need_to_be_encoded(stub: Stub, typed: str, sent: str) ->
     assert run("operator", "api", "-X=GET", f"/v1/x{typed}", NOMAD_ADDR=stub.address).out == "found"
 
 
+@pytest.mark.integration
 @pytest.mark.skipif(shutil.which("curl") is None, reason="curl is not installed")
 @pytest.mark.parametrize(
     ("options", "variables"),

@@ -12,6 +12,8 @@ from raftsim.ops.plan.further_failures import DIES, DISK, Failure
 from raftsim.ops.plan.rehearsal import Members
 from raftsim.ops.plan.step_safety import Problem, Row
 
+pytestmark = pytest.mark.integration
+
 Capture = pytest.CaptureFixture[str]
 REPLACE = "stop n2; remove n2; add n6; promote n6"
 SLOW = (

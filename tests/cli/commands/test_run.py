@@ -165,6 +165,7 @@ def test_run_stopped_by_until_is_inconclusive(files: Path, capsys: pytest.Captur
     assert main(["run", "simulated", "-seed=5", "-until=1m"]) == 0
 
 
+@pytest.mark.integration
 def test_speed_and_watch_pace_the_run_without_changing_it(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
     """Neither the speed nor the display changes the run."""
     assert files.is_dir()
@@ -178,6 +179,7 @@ def test_speed_and_watch_pace_the_run_without_changing_it(files: Path, capsys: p
     assert len(reports) == 1
 
 
+@pytest.mark.integration
 def test_watch_view_in_a_terminal() -> None:
     """At this speed, the whole run is shorter than the redraw interval, but every state must still be shown."""
     code, shown = run_on_terminal("run", CRASH, "-seed=1", "-watch", "-speed=100x")
@@ -241,6 +243,7 @@ TRIGGERS = {
 }
 
 
+@pytest.mark.integration
 @pytest.mark.live
 @pytest.mark.parametrize(
     ("trigger", "number"),

@@ -7,6 +7,8 @@ import pytest
 
 from raftsim.cli.main import main
 
+pytestmark = pytest.mark.integration
+
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 REPORTED = """
 name: passes

@@ -14,7 +14,7 @@ from raftsim.agent.free_ports import free_ports
 from tests.agent.processes import PATIENCE_S, wait_until
 from tests.cli.terminal import environment, run
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.integration, pytest.mark.live]
 
 
 @pytest.fixture

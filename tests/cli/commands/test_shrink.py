@@ -16,6 +16,8 @@ from raftsim.scenario.language.yaml_output import read
 from raftsim.scenario.runner import play_simulated
 from tests.cli.terminal import run
 
+pytestmark = pytest.mark.integration
+
 Patch = pytest.MonkeyPatch
 MUTANT = "count-own-unsynced"
 TOO_MUCH = """

@@ -12,6 +12,8 @@ from raftsim.cli.main import main
 from raftsim.cli.page import play_tour
 from raftsim.web import tour_runs
 
+pytestmark = pytest.mark.integration
+
 RUN = "lectures/election"
 
 

@@ -16,6 +16,8 @@ from raftsim.cli.main import main
 from tests.bughunt.sweep.test_process_pool import CRASH, SHORT
 from tests.cli.terminal import CRASH as SCENARIO
 
+pytestmark = pytest.mark.integration
+
 VACUOUS_SCENARIO = """
 name: double-crash
 steps:

@@ -50,6 +50,7 @@ def test_template_does_not_overwrite_a_file(tmp_path, capsys) -> None:
     assert mine.read_text() == "# done"
 
 
+@pytest.mark.integration
 def test_command_explains_the_shortest_run(tmp_path) -> None:
     (tmp_path / "boss.py").write_text(SOURCE)
     arguments = ("test", "boss.py:Boss", "-j=1", "-trace=run.jsonl", "-json")
@@ -66,6 +67,7 @@ def test_command_explains_the_shortest_run(tmp_path) -> None:
         assert len(list(trace)) >= int(failure["page"].rpartition("=")[2])
 
 
+@pytest.mark.integration
 def test_run_is_reproducible_despite_set_ordering(tmp_path) -> None:
     (tmp_path / "sets.py").write_text(SOURCE.replace("in self.node.peers", "in set(self.node.peers)"))
     words = [sys.executable, "-m", "raftsim", "test", "sets.py:Boss", "-seed=1", "-servers=7", "-trace=run.jsonl"]
@@ -80,6 +82,7 @@ def test_run_is_reproducible_despite_set_ordering(tmp_path) -> None:
     assert len(digests) == 1
 
 
+@pytest.mark.integration
 def test_source_string_is_tested_the_same_way_as_a_file(tmp_path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     progress = []

@@ -117,6 +117,7 @@ def test_invalid_scenario_is_not_written(tmp_path: Path, monkeypatch: pytest.Mon
     assert not file.exists()
 
 
+@pytest.mark.integration
 @pytest.mark.live
 @pytest.mark.parametrize("raft_protocol", [2, 3])
 def test_model_of_a_live_cluster_has_its_configuration(raft_protocol: int, tmp_path: Path) -> None:
@@ -158,6 +159,7 @@ def test_empty_file_is_an_error_only_if_it_is_the_only_input(tmp_path: Path, cap
     assert f"Warning: {alarms} is empty." in capsys.readouterr().err
 
 
+@pytest.mark.integration
 def test_plan_is_inconclusive_without_a_member_list(tmp_path: Path, capsys: Capture) -> None:
     members, file = tmp_path / "members.txt", tmp_path / "mine.yaml"
     members.write_text(samples.NOMAD_MEMBERS.replace("failed", "alive "))

@@ -13,6 +13,8 @@ from tests.agent.processes import wait_until
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment, run
 
+pytestmark = pytest.mark.integration
+
 PATH = "/v1/var/jobs/worker"
 ACQUIRE, RENEW, RELEASE = (f"{PATH}?lock-{operation}=true" for operation in ("acquire", "renew", "release"))
 HELD = {"ModifyIndex": 12, "Lock": {"TTL": "600ms", "LockDelay": "15s", "ID": "held"}}

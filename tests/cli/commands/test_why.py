@@ -200,6 +200,7 @@ def test_server_waiting_to_join_is_diagnosed(stub: Stub, why: Why) -> None:
     assert why()[0] == 0
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_local_cluster_is_diagnosed_with_all_members_down(tmp_path: Path) -> None:
     home = {"RAFTSIM_HOME": str(tmp_path)}
@@ -217,6 +218,7 @@ def test_local_cluster_is_diagnosed_with_all_members_down(tmp_path: Path) -> Non
         run("cluster", "destroy", "-name=c", **home)
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_why_falls_back_to_other_local_servers(tmp_path: Path) -> None:
     home = {"RAFTSIM_HOME": str(tmp_path)}

@@ -78,6 +78,7 @@ def assert_stopped_cleanly(terminal: PseudoTerminal, home: Path, code: int = 0) 
     assert not list((home / "clusters").iterdir())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("columns", "rows", "protocol"), [(80, 24, 2), (120, 40, 3)])
 def test_every_key(home: Path, columns: int, rows: int, protocol: int) -> None:
     with start(home, *DEMO, f"-raft-protocol={protocol}", columns=columns, rows=rows) as terminal:
@@ -117,6 +118,7 @@ def test_every_key(home: Path, columns: int, rows: int, protocol: int) -> None:
     assert not any(alive(pid) for pid in servers.values())
 
 
+@pytest.mark.integration
 def test_dashboard_tracks_external_changes_and_resizes(home: Path) -> None:
     with start(home, *DEMO) as terminal:
         leader = terminal.wait_for(r"Healthy: leader (n\d)")[1]
@@ -138,6 +140,7 @@ def test_dashboard_tracks_external_changes_and_resizes(home: Path) -> None:
         assert_stopped_cleanly(terminal, home)
 
 
+@pytest.mark.integration
 def test_faults_from_the_web_ui(home: Path) -> None:
     with start(home, *DEMO, columns=120, rows=40) as terminal:
         leader = terminal.wait_for(r"Healthy: leader (n\d)")[1]
@@ -155,6 +158,7 @@ def test_faults_from_the_web_ui(home: Path) -> None:
         assert_stopped_cleanly(terminal, home)
 
 
+@pytest.mark.integration
 def test_keys_work_while_a_write_waits_for_a_leader(home: Path) -> None:
     with start(home, *DEMO, "-nodes=2") as terminal:
         terminal.wait_for("Healthy")
@@ -167,6 +171,7 @@ def test_keys_work_while_a_write_waits_for_a_leader(home: Path) -> None:
         assert_stopped_cleanly(terminal, home)
 
 
+@pytest.mark.integration
 @needs_curl
 @pytest.mark.parametrize("flags", [(), ("-tls", "-acl")], ids=["open", "secured"])
 def test_shown_commands_work_when_pasted(home: Path, flags: tuple[str, ...]) -> None:
@@ -187,6 +192,7 @@ def test_shown_commands_work_when_pasted(home: Path, flags: tuple[str, ...]) -> 
         assert paste(kill).startswith("Killed n")
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT], ids=lambda number: number.name)
 def test_signal_restores_the_terminal(home: Path, number: signal.Signals) -> None:
     with start(home, *SINGLE) as terminal:
@@ -196,6 +202,7 @@ def test_signal_restores_the_terminal(home: Path, number: signal.Signals) -> Non
         assert_stopped_cleanly(terminal, home)
 
 
+@pytest.mark.integration
 def test_closing_the_window_stops_the_cluster(home: Path) -> None:
     with start(home, *SINGLE) as terminal:
         terminal.wait_for("Healthy")
@@ -204,6 +211,7 @@ def test_closing_the_window_stops_the_cluster(home: Path) -> None:
     assert not list((home / "clusters").iterdir())
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("function", ["app.render", "actions.Actions.prepare"], ids=["main thread", "background"])
 def test_internal_error_restores_the_terminal(home: Path, function: str) -> None:
     program = (
@@ -221,6 +229,7 @@ def test_internal_error_restores_the_terminal(home: Path, function: str) -> None
         assert "internal error: ZeroDivisionError" in terminal.transcript
 
 
+@pytest.mark.integration
 def test_failed_startup_leaves_its_error_visible(home: Path) -> None:
     http, rpc = free_base_ports(1)
     command = (*COMMAND, "demo", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
@@ -229,6 +238,7 @@ def test_failed_startup_leaves_its_error_visible(home: Path) -> None:
         assert "n1 failed to start" in terminal.transcript
 
 
+@pytest.mark.integration
 def test_job_control(home: Path) -> None:
     with start(home, *SHELL, PS1="prompt> ") as terminal:
         press(terminal, f"{shlex.join(SINGLE)}\n", "Healthy")
@@ -244,6 +254,7 @@ def test_job_control(home: Path) -> None:
         assert terminal.is_restored
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("line", ["{} -plain", "{} </dev/null", "{} | cat", "{} &", "TERM=dumb {}"])
 def test_demo_falls_back_to_plain_output(home: Path, line: str) -> None:
     with start(home, *SHELL) as terminal:
@@ -254,6 +265,7 @@ def test_demo_falls_back_to_plain_output(home: Path, line: str) -> None:
     wait_until(lambda: not list((home / "clusters").iterdir()))
 
 
+@pytest.mark.integration
 def test_no_color_and_no_unicode(home: Path) -> None:
     with start(home, *SINGLE, NO_COLOR="1", LC_ALL="C") as terminal:
         terminal.wait_for(r"n1 +\* leader")
@@ -262,6 +274,7 @@ def test_no_color_and_no_unicode(home: Path) -> None:
         assert not re.search(rb"\x1b\[[\d;]*m", terminal.output)
 
 
+@pytest.mark.products
 @needs_curl
 @pytest.mark.skipif(shutil.which("etcd") is None, reason="etcd isn't installed")
 @pytest.mark.linux

@@ -20,6 +20,8 @@ def test_hint_suggests_the_demo_without_a_cluster(line: str, tmp_path: Path) -> 
     assert err.endswith("\n    raftsim demo\n")
 
 
+@pytest.mark.live
+@pytest.mark.integration
 def test_hint_reflects_the_local_cluster_state(tmp_path: Path) -> None:
     raftsim = partial(run, RAFTSIM_HOME=str(tmp_path))
     try:

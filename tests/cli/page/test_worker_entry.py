@@ -68,6 +68,7 @@ def test_search_returns_a_trace_result_or_error() -> None:
     assert json.loads(search(search="demo"))["error"].startswith("unknown search 'demo'")
 
 
+@pytest.mark.integration
 def test_user_implementation_is_tested(tmp_path: Path) -> None:
     """Use a separate process, because Python caches the user's module."""
     lines = subprocess.run(
@@ -78,6 +79,7 @@ def test_user_implementation_is_tested(tmp_path: Path) -> None:
     assert "class Raft has no receive or timeout or request method" in json.loads(answer)["error"]
 
 
+@pytest.mark.integration
 def test_search_imports_are_available_in_pyodide() -> None:
     body = {"search": "run", "scenario": "name: a\ncluster: {nodes: 1}\nsteps: [until: {leader: one}]\n", "seed": "1"}
     code = f"""

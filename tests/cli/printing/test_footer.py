@@ -6,7 +6,11 @@ import shlex
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.cli.pseudo_terminal import CTRL_C, CTRL_Z, SHELL, PseudoTerminal
+
+pytestmark = pytest.mark.integration
 
 PROGRAM = """
 import itertools, signal

@@ -39,7 +39,7 @@ def test_verb_aliases_are_equivalent(steps: str, inline: str, standard: str) -> 
     assert [step.verb for step in parse(text(steps), "").steps] == [s.verb for s in parse(text(standard), "").steps]
     for planned in (False, True):
         assert read(scenario_of(inline, planned=planned).text)["steps"][1:] == expected
-    jsonschema.validate(Field(compose(text(steps)), Notes()).plain(), schema())
+    jsonschema.Draft202012Validator(schema()).validate(Field(compose(text(steps)), Notes()).plain())
 
 
 def test_replace_waits_for_the_new_server_to_catch_up() -> None:

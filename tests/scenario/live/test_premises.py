@@ -146,6 +146,7 @@ def test_probes_do_not_prolong_a_fault_without_an_election():
     assert (report.verdict, report.elections) == ("pass", 1)
 
 
+@pytest.mark.integration
 def test_list_and_check_give_the_same_reason(programs, capsys):
     on = f"-on={programs / 'etcd'}"
     assert main(["list", on, "-json"]) == 0
@@ -157,6 +158,7 @@ def test_list_and_check_give_the_same_reason(programs, capsys):
     assert f"error: {reasons['remove-leader']}\n" in output.err
 
 
+@pytest.mark.integration
 def test_group_run_skips_unsupported_scenarios(programs, capsys, monkeypatch, tmp_path):
     played = []
 

@@ -97,6 +97,7 @@ def test_ending_a_fault_leaves_others_active(name: str) -> None:
     assert report.verdict == PASS, report.reason
 
 
+@pytest.mark.integration
 @pytest.mark.live
 @pytest.mark.parametrize("name", list(OVERLAPPING)[:6])
 def test_ending_a_live_fault_leaves_others_active(
@@ -121,6 +122,7 @@ def test_fault_takes_effect(name: str) -> None:
     assert report.verdict == PASS, report.reason
 
 
+@pytest.mark.integration
 @pytest.mark.live
 @pytest.mark.parametrize(
     "name", [name for name in EFFECTIVE_FAULTS if not only_simulated(parse(HEAD + EFFECTIVE_FAULTS[name], "x.yaml"))]
