@@ -54,7 +54,7 @@ def test_mean_latency_matches_the_sample_mean(text: str) -> None:
         ("p50=0ms,p99=1ms", "0 < p50 <= p99"),
     ],
 )
-def test_an_invalid_latency_is_rejected(text: str, message: str) -> None:
+def test_invalid_latency_is_rejected(text: str, message: str) -> None:
     with pytest.raises(NoAdvice, match=message):
         parse_latency(text)
 
@@ -71,7 +71,7 @@ def test_an_invalid_latency_is_rejected(text: str, message: str) -> None:
         ({"pause_s": 61.0}, "between 0 and 60 s"),
     ],
 )
-def test_an_invalid_cluster_is_rejected(changes: dict[str, Any], message: str) -> None:
+def test_invalid_cluster_is_rejected(changes: dict[str, Any], message: str) -> None:
     with pytest.raises(NoAdvice, match=message):
         Requirements(
             **{"servers": 5, "failed": 2, "latency": parse_latency("1ms"), "write_s": (0, 0), "pause_s": 0, **changes}

@@ -27,18 +27,18 @@ def completed_at(*times: float | None) -> list[Operation]:
     return [Operation("c", "put", "k", "v", None, 0.0, returned=time) for time in times]
 
 
-def test_an_outage_is_the_longest_time_without_an_answer() -> None:
+def test_outage_is_longest_gap_between_responses() -> None:
     assert longest_outage(completed_at(3.0, 1.0, None, 1.5)) == 1.5
     assert longest_outage(completed_at(None)) == 0.0
 
 
-def test_a_pause_of_the_clients_is_no_outage() -> None:
+def test_client_pause_is_not_an_outage() -> None:
     """The clients return as `fidelity1-...` after the final checks."""
     times = [("fidelity-1", 1.0), ("fidelity-2", 1.5), ("fidelity1-1", 9.0), ("fidelity1-2", 9.25)]
     assert longest_outage([Operation(who, "put", "k", "v", None, 0.0, returned=time) for who, time in times]) == 0.5
 
 
-def test_simulator_and_real_servers_have_the_same_clients_network_and_disks() -> None:
+def test_measurable_scenario_sets_clients_network_and_disks() -> None:
     plain = measurable(parse(TEXT, "x"))
     assert (plain.network, plain.clients) == (NETWORK, (CLIENTS,))
     assert plain.disks.given
@@ -56,7 +56,7 @@ def test_medians_and_their_ratio() -> None:
     assert [found.ratio(figure) for figure in ("outage_s", "elections", "messages")] == [1.5, 1.0, 2.0]
 
 
-def test_the_command_prints_medians_and_fails_if_they_differ_too_much(
+def test_command_prints_medians_and_fails_on_mismatch(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     play, played = fidelity._simulated, dict[int, tuple[Report, int]]()
@@ -88,7 +88,7 @@ def test_the_command_prints_medians_and_fails_if_they_differ_too_much(
 
 
 @pytest.mark.live
-def test_a_real_run_is_measured() -> None:
+def test_live_run_is_measured() -> None:
     try:
         found = fidelity.compare(parse(TEXT, "x"), [1], 10.0, lambda _: None)
     except NotCompared as error:

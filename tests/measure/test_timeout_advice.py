@@ -34,7 +34,7 @@ def quiet(timeout_s: float) -> None:
 
 
 @pytest.mark.parametrize(("servers", "failed"), [(3, 1), (5, 2)])
-def test_the_closed_form_agrees_with_simulation_for_a_constant_latency(
+def test_closed_form_agrees_with_simulation_for_a_constant_latency(
     servers: int, failed: int, executor: Executor
 ) -> None:
     """Split vote rates agree within sampling error. Failover times get an extra 10% tolerance."""
@@ -52,7 +52,7 @@ def test_the_closed_form_agrees_with_simulation_for_a_constant_latency(
     ],
     ids=["uniform", "long tail", "many servers"],
 )
-def test_the_closed_form_is_close_for_random_latencies(of: Requirements, executor: Executor) -> None:
+def test_closed_form_is_close_for_random_latencies(of: Requirements, executor: Executor) -> None:
     assert row(of, 0.15, 200, 0, executor).agrees
 
 
@@ -90,7 +90,7 @@ def test_tolerated_pause_allows_for_the_heartbeat_interval_and_jitter() -> None:
 
 @pytest.mark.parametrize(("share", "stays"), [(0.98, True), (2.5, False)])
 @pytest.mark.parametrize("seed", range(3))
-def test_a_leader_survives_exactly_the_tolerated_pause(seed: int, share: float, stays: bool) -> None:
+def test_leader_survives_exactly_the_tolerated_pause(seed: int, share: float, stays: bool) -> None:
     """Pause the leader at the worst possible time, just before its next heartbeat."""
     of = wanted("10ms", 3)
     settings = Settings(election_timeout_min_s=0.3, election_timeout_max_s=0.6, heartbeat_interval_s=0.06)
@@ -117,14 +117,14 @@ def test_longer_timeouts_split_less_and_take_longer(executor: Executor) -> None:
     assert all(result.heartbeat_s == result.timeout_s / 5 for result in advice.rows)
 
 
-def test_the_same_seed_gives_the_same_advice(executor: Executor) -> None:
+def test_same_seed_gives_the_same_advice(executor: Executor) -> None:
     of = wanted("5ms..15ms", 3)
     first, again = (row(of, 0.1, 60, 3, executor) for _ in range(2))
     assert first == again
     assert row(of, 0.1, 60, 4, executor) != first
 
 
-def test_some_timeouts_are_always_long_enough() -> None:
+def test_worst_valid_inputs_have_an_acceptable_timeout() -> None:
     """Use the worst valid inputs: the largest cluster, the most failed servers, and the highest latency."""
     worst = wanted("1s", 25, 12, write_ms=1000, pause_ms=60_000)
     assert any(not objection(worst, step_s, timing(worst, step_s).split) for step_s in STEPS_S)

@@ -91,7 +91,7 @@ def test_unsupported_changes_are_listed_and_the_length_is_limited() -> None:
     assert ScenarioFromLog(PLAN, [*STARTUP, *endless]).action_count == MAX_ACTIONS
 
 
-def test_the_action_log_has_a_limit_and_may_be_torn(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_action_log_is_bounded_and_tolerates_torn_writes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(action_log, "MAX_BYTES", 100)
     for second in range(10):
         action_log.note(tmp_path, action_log.Action(second, action_log.KILL, "n1"))

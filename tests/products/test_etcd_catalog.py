@@ -51,7 +51,7 @@ def _steps() -> Iterator[StepTemplate]:
 
 
 @pytest.mark.parametrize(("expected", "line"), EXAMPLES, ids=[expected for expected, _ in EXAMPLES])
-def test_a_line_matches_its_entry(expected: str, line: str, tmp_path: Path) -> None:
+def test_line_matches_its_entry(expected: str, line: str, tmp_path: Path) -> None:
     assert _labels(_write(tmp_path, line)) == {expected}
 
 
@@ -74,12 +74,12 @@ def test_every_cause_has_an_example() -> None:
         "Mar 05 10:00:03 node-a containerd[900]: panic: freepages: failed to get all reachable pages",
     ],
 )
-def test_certificate_errors_of_other_components_are_not_attributed_to_etcd(line: str, tmp_path: Path) -> None:
+def test_errors_from_other_programs_are_not_attributed_to_etcd(line: str, tmp_path: Path) -> None:
     assert not _labels(_write(tmp_path, line))
 
 
 @pytest.mark.parametrize("name", ["etcd-transfer", "etcd-leader-stopped", "etcd-leader-killed"])
-def test_an_ordinary_leader_change_matches_no_cause(name: str) -> None:
+def test_ordinary_leader_change_matches_no_cause(name: str) -> None:
     assert _labels(RECORDED / f"{name}.log") <= {"noise", "symptom"}
 
 
@@ -96,7 +96,7 @@ def test_every_distribution_has_each_destructive_repair(repair: str, distributio
     assert any(step.destructive for step in steps)
 
 
-def test_the_auth_logger_is_not_mistaken_for_vault(tmp_path: Path) -> None:
+def test_auth_logger_is_not_mistaken_for_vault(tmp_path: Path) -> None:
     lines = (
         "2019-03-05 10:00:00.000000 I | etcdmain: etcd Version: 3.3.11\n"
         "2019-03-05 10:00:01.000000 W | auth: simple token is not cryptographically signed"

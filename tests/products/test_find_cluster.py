@@ -136,7 +136,7 @@ def test_each_product_gets_its_own_token(
     assert _sent(server) == token
 
 
-def test_the_first_of_several_variables_is_named(
+def test_first_address_variable_is_used_and_reported(
     servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     consul, vault = _emulate(servers(), CONSUL), servers()
@@ -149,7 +149,7 @@ def test_the_first_of_several_variables_is_named(
     assert not vault.requests
 
 
-def test_a_raftsim_server_at_the_default_address_comes_first(
+def test_raftsim_at_default_address_takes_precedence(
     servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     default, vault = _emulate(servers(), NOMAD), servers()
@@ -162,7 +162,7 @@ def test_a_raftsim_server_at_the_default_address_comes_first(
     assert not vault.requests
 
 
-def test_the_token_follows_a_redirect_to_the_leader_of_vault_only(servers: Callable[[], Stub], capsys: Capture) -> None:
+def test_vault_token_follows_redirects_only_to_leader(servers: Callable[[], Stub], capsys: Capture) -> None:
     standby, active, other = _emulate(servers(), VAULT), _emulate(servers(), VAULT), servers()
     standby.on("GET", "/v1/sys/leader", {"ha_enabled": True, "is_self": False, "leader_address": f"{active.address}/"})
     standby.on("GET", "/v1/raftsim/status", status=307, Location=f"{active.address}/v1/raftsim/status")
@@ -175,7 +175,7 @@ def test_the_token_follows_a_redirect_to_the_leader_of_vault_only(servers: Calla
     assert not other.requests
 
 
-def test_a_sealed_vault_says_so(servers: Callable[[], Stub], capsys: Capture) -> None:
+def test_sealed_vault_is_reported(servers: Callable[[], Stub], capsys: Capture) -> None:
     vault = _emulate(servers(), VAULT)
     vault.on("GET", VAULT_CONFIGURATION, {"errors": ["Vault is sealed"]}, status=503)
     for state, advice in (
@@ -197,7 +197,7 @@ def test_a_sealed_vault_says_so(servers: Callable[[], Stub], capsys: Capture) ->
         (VAULT, VAULT_CONFIGURATION, 'has "read" for sys/storage/raft/configuration: set VAULT_TOKEN'),
     ],
 )
-def test_a_refusal_names_the_missing_right(
+def test_access_denied_reports_missing_permission(
     product: str, path: str, permission: str, servers: Callable[[], Stub], capsys: Capture
 ) -> None:
     server = _emulate(servers(), product)
@@ -208,7 +208,7 @@ def test_a_refusal_names_the_missing_right(
     assert permission in _why(capsys, server, code=1)
 
 
-def test_etcd_gets_the_password_only_if_it_asks_for_it(servers: Callable[[], Stub], capsys: Capture) -> None:
+def test_etcd_password_is_sent_only_when_required(servers: Callable[[], Stub], capsys: Capture) -> None:
     server = _emulate(servers(), ETCD)
     server.on("POST", MEMBERS, {"error": "etcdserver: user name is empty", "code": 3}, status=400)
     server.on("POST", "/v3/auth/authenticate", {"header": {}, "token": "for-this-login.9"})
@@ -219,7 +219,7 @@ def test_etcd_gets_the_password_only_if_it_asks_for_it(servers: Callable[[], Stu
     assert _sent(server) == {"Authorization: for-this-login.9"}
 
 
-def test_a_raftsim_cluster_without_a_leader_is_no_nomad(servers: Callable[[], Stub], capsys: Capture) -> None:
+def test_leaderless_raftsim_is_not_mistaken_for_nomad(servers: Callable[[], Stub], capsys: Capture) -> None:
     server = _emulate(servers(), NOMAD)
     server.raftsim = True
     server.on("GET", "/v1/raftsim/status", raftsim_status("follower", None) | MEASURED)
@@ -346,7 +346,7 @@ def test_why_compares_the_leaders_that_servers_report(
     ("port", "problem"),
     [(Reach.REFUSED, "is down"), (Reach.SILENT, "is paused or hung"), (Reach.UNREACHABLE, "isn't responding")],
 )
-def test_a_port_overrules_a_report_that_lags(
+def test_port_probe_overrides_stale_health_report(
     port: Reach, problem: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
     ports |= {"1": Reach.OK, "2": Reach.OK, "3": port}
@@ -356,7 +356,7 @@ def test_a_port_overrules_a_report_that_lags(
     assert (f"nomad operator raft remove-peer -peer-id={samples.IDS[2]}\n" in shown) == (port is not Reach.SILENT)
 
 
-def test_a_twin_only_assumes_that_an_unreachable_server_is_down(
+def test_twin_marks_unreachable_server_as_assumed_down(
     servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
     ports |= {"1": Reach.OK, "2": Reach.OK}
@@ -365,7 +365,7 @@ def test_a_twin_only_assumes_that_an_unreachable_server_is_down(
 
 
 @pytest.mark.parametrize("others", [Reach.UNREACHABLE, Reach.REFUSED])
-def test_a_firewall_in_front_of_the_raft_ports_blames_no_server(
+def test_firewalled_raft_ports_are_not_failures(
     others: Reach,
     servers: Callable[[], Stub],
     ports: dict[str, Reach],
@@ -376,7 +376,7 @@ def test_a_firewall_in_front_of_the_raft_ports_blames_no_server(
     assert _why(capsys, _changing(servers(), monkeypatch)) == f"Healthy: leader n1, {HEALTHY}"
 
 
-def test_a_last_contact_that_stays_the_same_is_no_contact(
+def test_unchanging_last_contact_means_disconnected(
     servers: Callable[[], Stub], ports: dict[str, Reach], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     server = _changing(servers(), monkeypatch, stuck=True)
@@ -386,7 +386,7 @@ def test_a_last_contact_that_stays_the_same_is_no_contact(
     assert _why(capsys, server).startswith(f"{degraded}n3 is running but isn't in contact with the leader.")
 
 
-def test_a_dead_leader_that_is_still_reported_is_not_the_leader(
+def test_stale_report_of_dead_leader_is_ignored(
     servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
     server = _nomad(servers())
@@ -422,7 +422,7 @@ def test_nomad_works_without_a_management_token(
 
 
 @pytest.mark.parametrize("cluster_id", ["ours", "theirs"])
-def test_the_token_only_goes_to_a_vault_of_the_same_cluster(
+def test_token_only_goes_to_a_vault_of_the_same_cluster(
     cluster_id: str, servers: Callable[[], Stub], capsys: Capture
 ) -> None:
     standby, listed = _emulate(servers(), VAULT), _emulate(servers(), VAULT)
@@ -435,7 +435,7 @@ def test_the_token_only_goes_to_a_vault_of_the_same_cluster(
 
 
 @pytest.mark.parametrize("leader", ["10.1.0.1:4647", "10.1.0.1:8300", "ok"])
-def test_the_token_only_goes_to_a_guessed_server_that_follows_a_member(
+def test_token_only_goes_to_a_guessed_server_that_follows_a_member(
     leader: str, servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     given, guessed = _nomad(servers()), _nomad(servers())
@@ -447,7 +447,7 @@ def test_the_token_only_goes_to_a_guessed_server_that_follows_a_member(
 
 
 @pytest.mark.parametrize("peers", [["10.1.0.1:4647"], ["10.9.0.1:4647"], []])
-def test_the_token_only_goes_to_a_leaderless_server_that_lists_a_member(
+def test_token_only_goes_to_a_leaderless_server_that_lists_a_member(
     peers: list[str], servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     given, guessed = _nomad(servers()), _nomad(servers())
@@ -459,7 +459,7 @@ def test_the_token_only_goes_to_a_leaderless_server_that_lists_a_member(
 
 
 @pytest.mark.parametrize(("product", "other"), [(NOMAD, CONSUL), (CONSUL, NOMAD), (NOMAD, VAULT), (CONSUL, ETCD)])
-def test_the_token_does_not_go_to_another_product_in_the_list(
+def test_token_does_not_go_to_another_product_in_the_list(
     product: str, other: str, servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     first, second, stranger = _emulate(servers(), product), _emulate(servers(), product), _emulate(servers(), other)
@@ -474,7 +474,7 @@ def test_the_token_does_not_go_to_another_product_in_the_list(
 
 @pytest.mark.parametrize("status_needs_login", [False, True])
 @pytest.mark.parametrize("is_ours", [False, True])
-def test_the_password_only_goes_to_an_etcd_of_the_same_cluster(
+def test_password_only_goes_to_an_etcd_of_the_same_cluster(
     status_needs_login: bool, is_ours: bool, servers: Callable[[], Stub], capsys: Capture
 ) -> None:
     given, listed = servers(), servers()
@@ -487,7 +487,7 @@ def test_the_password_only_goes_to_an_etcd_of_the_same_cluster(
     assert any(request.target == "/v3/auth/authenticate" for request in listed.requests) == is_ours
 
 
-def test_a_firewall_that_rejects_the_probes_does_not_prove_quorum_loss(
+def test_firewall_that_rejects_the_probes_does_not_prove_quorum_loss(
     servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
     server = _nomad(servers())
@@ -501,7 +501,7 @@ def test_a_firewall_that_rejects_the_probes_does_not_prove_quorum_loss(
     assert "is down" not in shown
 
 
-def test_a_server_without_peers_has_no_cluster(servers: Callable[[], Stub], capsys: Capture) -> None:
+def test_server_without_peers_has_no_cluster(servers: Callable[[], Stub], capsys: Capture) -> None:
     given, wiped = _nomad(servers()), servers()
     wiped.on("GET", "/v1/status/leader", json.dumps(""))
     wiped.on("GET", "/v1/status/peers", "[]")
@@ -529,7 +529,7 @@ def test_sealed_vaults_have_probably_lost_quorum(servers: Callable[[], Stub], ca
         ({"": 30}, "11:00:00", "Healthy"),
     ],
 )
-def test_an_idle_vault_must_send_heartbeats_to_every_standby(
+def test_idle_vault_must_send_heartbeats_to_every_standby(
     counts: dict[str, int],
     joined: str,
     verdict: str,
@@ -573,7 +573,7 @@ def _etcd_member(id: int, url: str, **fields: object) -> dict[str, object]:
     return {"ID": str(id), "name": f"e{id}", "peerURLs": [f"http://10.4.0.{id}:2380"], "clientURLs": [url], **fields}
 
 
-def test_a_leader_whose_reads_fail_is_not_healthy(servers: Callable[[], Stub], capsys: Capture) -> None:
+def test_leader_whose_reads_fail_is_not_healthy(servers: Callable[[], Stub], capsys: Capture) -> None:
     server = servers()
     _etcd(server, 1, [_etcd_member(1, server.address)])
     assert _why(capsys, server).startswith("Healthy")
@@ -584,7 +584,7 @@ def test_a_leader_whose_reads_fail_is_not_healthy(servers: Callable[[], Stub], c
     assert "writes commit" not in shown
 
 
-def test_an_alarm_without_a_member_is_an_outage(servers: Callable[[], Stub], capsys: Capture) -> None:
+def test_alarm_without_a_member_is_an_outage(servers: Callable[[], Stub], capsys: Capture) -> None:
     server = servers()
     _etcd(server, 1, [_etcd_member(1, server.address)], errors=["alarm:NOSPACE "])
     assert main(["why", "-check", "-json", f"-address={server.address}"]) == 2
@@ -593,7 +593,7 @@ def test_an_alarm_without_a_member_is_an_outage(servers: Callable[[], Stub], cap
 
 
 @pytest.mark.parametrize(("connections", "verdict"), [(1, "Healthy"), (0, "Degraded")])
-def test_a_learner_must_be_connected_to_the_leader(
+def test_learner_must_be_connected_to_the_leader(
     connections: int, verdict: str, servers: Callable[[], Stub], capsys: Capture
 ) -> None:
     leader, learner = servers(), servers()
@@ -603,7 +603,7 @@ def test_a_learner_must_be_connected_to_the_leader(
     assert _why(capsys, leader).startswith(verdict)
 
 
-def test_a_listed_address_that_is_not_a_url(servers: Callable[[], Stub], capsys: Capture) -> None:
+def test_malformed_member_url_is_tolerated(servers: Callable[[], Stub], capsys: Capture) -> None:
     server = servers()
     _etcd(server, 1, [_etcd_member(1, server.address), _etcd_member(2, "http://[e2")])
     assert not _why(capsys, server).startswith("Healthy")
@@ -611,7 +611,7 @@ def test_a_listed_address_that_is_not_a_url(servers: Callable[[], Stub], capsys:
 
 
 @pytest.mark.parametrize(("port", "verdict"), [(Reach.OK, "Healthy"), (Reach.REFUSED, "Degraded")])
-def test_a_standby_needs_its_raft_port(
+def test_standby_needs_its_raft_port(
     port: Reach, verdict: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
 ) -> None:
     active, standby = _emulate(servers(), VAULT), _emulate(servers(), VAULT)
@@ -627,7 +627,7 @@ def test_a_standby_needs_its_raft_port(
     assert _why(capsys, active).startswith(verdict)
 
 
-def test_a_rejected_token_fails_even_if_the_peers_are_listed(servers: Callable[[], Stub], capsys: Capture) -> None:
+def test_rejected_token_fails_even_if_the_peers_are_listed(servers: Callable[[], Stub], capsys: Capture) -> None:
     server = _nomad(servers())
     for target in (CONFIGURATION, f"{CONFIGURATION}?stale=true", HEALTH, "/v1/agent/members"):
         server.on("GET", target, "Permission denied", status=403)
@@ -635,7 +635,7 @@ def test_a_rejected_token_fails_even_if_the_peers_are_listed(servers: Callable[[
     assert "rejected these credentials" in _why(capsys, server, code=1)
 
 
-def test_a_proxy_gets_its_login_if_it_asks_for_it(servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_proxy_credentials_are_sent_after_401(servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch) -> None:
     proxy, ask = servers(), Client.ask
     proxy.raftsim = True
     proxy.on("GET", "/v1/raftsim/status", raftsim_status())
@@ -660,6 +660,6 @@ def test_a_proxy_gets_its_login_if_it_asks_for_it(servers: Callable[[], Stub], m
         ("127.0.0.1", "192.0.2.2", "127.0.0.1", False),
     ],
 )
-def test_the_loopback_address_of_a_remote_member_is_skipped(given: str, raft: str, api: str, is_skipped: bool) -> None:
+def test_loopback_address_of_a_remote_member_is_skipped(given: str, raft: str, api: str, is_skipped: bool) -> None:
     member = Member(address=f"{raft}:2380", api_address=f"http://{api}:2379")
     assert survey.lists_remote_loopback(Observation(address=f"http://{given}:2379"), member) == is_skipped

@@ -31,18 +31,18 @@ def causes(found: list[Match]) -> set[str]:
 
 
 @pytest.mark.parametrize(("product", "cause", "line"), CASES, ids=[cause for _, cause, _ in CASES])
-def test_a_line_establishes_its_cause(tmp_path: Path, product: str, cause: str, line: str) -> None:
+def test_line_establishes_its_cause(tmp_path: Path, product: str, cause: str, line: str) -> None:
     assert causes(matches(tmp_path, product, line)) == {cause}
 
 
 @pytest.mark.parametrize("product", ["nomad", "consul", "vault", "openbao"])
-def test_every_cause_has_a_line(product: str) -> None:
+def test_every_cause_has_an_example(product: str) -> None:
     used = {message.cause for message in catalog_for(product).messages if message.cause}
     generic = {"out-of-memory", "fatal"}
     assert used - generic <= {cause for _, cause, _ in CASES}
 
 
-def test_openbao_uses_the_vault_catalog(tmp_path: Path) -> None:
+def test_openbao_uses_vault_catalog(tmp_path: Path) -> None:
     assert causes(matches(tmp_path, "openbao", "Cluster address must be set when using raft storage")) == {
         "cluster-address-missing"
     }
@@ -57,7 +57,7 @@ def test_openbao_uses_the_vault_catalog(tmp_path: Path) -> None:
         "timeout",
     ],
 )
-def test_a_failed_start_does_not_prove_corruption(tmp_path: Path, error: str) -> None:
+def test_failed_start_does_not_prove_corruption(tmp_path: Path, error: str) -> None:
     (match,) = matches(
         tmp_path, "nomad", f"==> Error starting agent: server setup failed: Failed to start Raft: {error}"
     )
@@ -65,7 +65,7 @@ def test_a_failed_start_does_not_prove_corruption(tmp_path: Path, error: str) ->
     assert match.message.confidence is not Confidence.PROVEN
 
 
-def test_a_failed_start_is_not_mistaken_for_a_shutdown(tmp_path: Path) -> None:
+def test_failed_start_is_not_mistaken_for_a_shutdown(tmp_path: Path) -> None:
     error = "server setup failed: Failed to start RPC layer: listen tcp 127.0.0.1:4647: bind: address already in use"
     lines = [
         f"==> Error starting agent: {error}",
@@ -75,14 +75,14 @@ def test_a_failed_start_is_not_mistaken_for_a_shutdown(tmp_path: Path) -> None:
     assert diagnosed_causes(tmp_path, {"n1": lines})[0] == "port-in-use"
 
 
-def test_a_seal_error_ends_when_the_server_unseals(tmp_path: Path) -> None:
+def test_seal_error_ends_when_the_server_unseals(tmp_path: Path) -> None:
     failure = '[WARN]  failed to unseal core: error="stored unseal keys are supported, but none were found"'
     assert not matches(tmp_path, "vault", failure)[0].has_ended
     assert matches(tmp_path, "vault", failure, "[INFO]  core: vault is unsealed")[0].has_ended
 
 
 @pytest.mark.parametrize("name", ["nomad-first-start", "nomad-transfer"])
-def test_a_healthy_cluster_logs_only_noise(tmp_path: Path, name: str) -> None:
+def test_healthy_cluster_logs_only_noise(tmp_path: Path, name: str) -> None:
     found = read_logs(written(tmp_path, recorded(name))).matches
     assert {match.message and match.message.role for match in found} <= {Role.NOISE}
 

@@ -80,6 +80,6 @@ def test_one_openbao_line_identifies_all_logs(tmp_path: Path) -> None:
 
 
 @pytest.mark.linux
-def test_missing_program_is_not_looked_for_on_conda_forge(tmp_path: Path) -> None:
+def test_missing_program_error_links_to_openbao_site(tmp_path: Path) -> None:
     with pytest.raises(ClusterError, match=r"openbao\.org"):
         find_program(str(tmp_path / "bao"))

@@ -55,7 +55,7 @@ def test_prompts_line_endings_and_encodings_are_accepted(text: str, product: str
     assert (read(pasted).product, leader(read(pasted))) == (product, leader_name)
 
 
-def test_several_outputs_complete_each_other() -> None:
+def test_multiple_outputs_are_merged() -> None:
     first, second, third = read(samples.NOMAD_HEALTH, samples.NOMAD_TABLE).servers
     assert (first.up, second.up, third.voter, second.version, third.last_contact) == (
         False,
@@ -102,7 +102,7 @@ def test_unhealthy_server_with_stale_contact_is_down(
     assert (vault.product, vault.servers[0].up) == (VAULT, up_in_vault)
 
 
-def test_a_server_is_down_if_one_output_says_so() -> None:
+def test_down_state_wins_when_merging() -> None:
     status = read(samples.RAFTSIM_STATUS)
     late = replace(status, servers=tuple(replace(server, up=True) for server in status.servers))
     for outputs in ([late, status], [status, late]):
@@ -239,7 +239,7 @@ def test_one_etcd_follower_does_not_show_whether_there_is_a_leader() -> None:
     assert [server.up for server in read(members, leaderless).servers] == [False, True, False]
 
 
-def test_nomad_members_complete_its_peers() -> None:
+def test_nomad_members_are_merged_with_peers() -> None:
     merged = read(samples.NOMAD_TABLE, samples.NOMAD_MEMBERS)
     assert [(server.address, server.up, server.version) for server in merged.servers] == [
         ("10.1.0.1:4647", False, "1.9.3"),
@@ -308,7 +308,7 @@ def documents(draw: st.DrawFn) -> Any:
 
 @settings(max_examples=scaled_examples(150))
 @given(documents())
-def test_changed_json(document: Any) -> None:
+def test_mutated_json_yields_valid_scenario_or_error(document: Any) -> None:
     try:
         text = scenario_of(read_document(document), "mine", "saved.json")
     except Unreadable:
@@ -331,7 +331,7 @@ def edited_tables(draw: st.DrawFn) -> str:
 
 @settings(max_examples=scaled_examples(100))
 @given(edited_tables(), st.text())
-def test_changed_text(table: str, filename: str) -> None:
+def test_mutated_table_yields_valid_scenario_or_error(table: str, filename: str) -> None:
     try:
         text = scenario_of(read(table), "mine", filename)
     except Unreadable:
@@ -346,7 +346,7 @@ def test_server_name_can_be_a_yaml_keyword(word: str) -> None:
 
 
 @pytest.mark.parametrize("document", DOCUMENTS)
-def test_the_documents_themselves_are_valid(document: Any) -> None:
+def test_unmodified_documents_are_valid(document: Any) -> None:
     parse(scenario_of(read_document(document), "mine", "saved.json"), "mine.yaml")
 
 

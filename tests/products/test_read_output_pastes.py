@@ -147,7 +147,7 @@ def test_state_report_alone_leaves_the_membership_unknown(product: str, render: 
 
 @ACROSS_FORMATS
 @given(data=st.data())
-def test_damaged_member_list_is_exact_or_rejected(data: st.DataObject) -> None:
+def test_mangled_member_list_is_exact_or_rejected(data: st.DataObject) -> None:
     product, render = data.draw(any_format(MEMBER_LISTS))
     members = data.draw(clusters(product))
     for cluster in accepted_models(mangled_copies(data, render(members))):
@@ -161,7 +161,7 @@ def test_damaged_member_list_is_exact_or_rejected(data: st.DataObject) -> None:
 
 @ACROSS_FORMATS
 @given(data=st.data())
-def test_damaged_state_report_hides_no_failure(data: st.DataObject) -> None:
+def test_mangled_state_report_hides_no_failure(data: st.DataObject) -> None:
     product, render = data.draw(any_format(STATE_REPORTS))
     members = data.draw(clusters(product))
     member_list = MEMBER_LISTS[product][0](members)
@@ -193,7 +193,7 @@ def test_any_edit_yields_a_valid_model_or_an_error(data: st.DataObject) -> None:
         ("kubectl exec $(kubectl get pods -o name | head -1) -- etcdctl member list", True),
     ],
 )
-def test_a_filtered_list_may_lack_members(command: str, *, lists_members: bool) -> None:
+def test_filtered_list_may_lack_members(command: str, *, lists_members: bool) -> None:
     row = "8211f1d0f64f3269, started, infra1, http://10.0.0.1:2380, http://10.0.0.1:2379, false"
     (output,) = read_outputs(f"$ {command}\n{row}\n")
     assert output.lists_members == lists_members

@@ -13,7 +13,7 @@ from raftsim.products.registry import FALLBACK, PRODUCTS, REAL_PRODUCTS, load
 
 
 @pytest.mark.parametrize("key", REAL_PRODUCTS)
-def test_a_product_has_all_its_parts(key: str) -> None:
+def test_product_has_all_required_modules(key: str) -> None:
     facts = PRODUCTS[key]
     assert facts.key == key
     assert adapter_of(f"/opt/{facts.program}-1.2").product == key
@@ -23,7 +23,7 @@ def test_a_product_has_all_its_parts(key: str) -> None:
     assert log_tables()[key]["detection"]["signature"]
 
 
-def test_the_entry_points_load_only_facts() -> None:
+def test_entry_points_load_only_facts() -> None:
     code = "import sys; from raftsim.products import find_cluster, programs, survey; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60, check=True)
     prefixes = tuple(f"raftsim.products.{key}." for key in REAL_PRODUCTS)

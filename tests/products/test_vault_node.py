@@ -53,7 +53,7 @@ def server(tmp_path):
 
 
 @pytest.mark.parametrize("error", [None, TimeoutError(), ConnectionResetError()])
-def test_a_joining_server_gets_the_key_once(server, error):
+def test_joining_server_gets_the_key_once(server, error):
     server.unseal_error = error
     server.retry_prepare()
     with pytest.raises(LookupError, match="still sealed"):
@@ -63,26 +63,26 @@ def test_a_joining_server_gets_the_key_once(server, error):
     assert server.keys_received == 1
 
 
-def test_a_restarted_server_gets_the_key_again(server):
+def test_restarted_server_gets_the_key_again(server):
     server.retry_prepare()
     server.incarnation += 1
     server.retry_prepare()
     assert server.keys_received == 2
 
 
-def test_the_key_is_held_back_until_the_server_has_found_its_cluster(server):
+def test_key_is_not_sent_before_initialization(server):
     server.seal_status["initialized"] = False
     server.retry_prepare()
     assert server.keys_received == 0
 
 
-def test_a_server_stays_sealed_without_auto_unseal(server):
+def test_server_stays_sealed_without_auto_unseal(server):
     server.auto_unseal = False
     server.prepare()
     assert server.keys_received == 0
 
 
-def test_a_rejected_key_is_sent_again(server):
+def test_rejected_key_is_sent_again(server):
     server.unseal_code = 500
     server.retry_prepare()
     assert server.keys_received == 3
@@ -94,7 +94,7 @@ def test_initialization_is_not_retried(server):
         server.retry_prepare()
 
 
-def test_a_leader_that_removes_itself_loses_its_role(server, monkeypatch):
+def test_leader_that_removes_itself_loses_its_role(server, monkeypatch):
     monkeypatch.setattr(server, "ask", lambda *_: {"is_self": False, "leader_cluster_address": ""})
     server.directory.mkdir()
     roles = []

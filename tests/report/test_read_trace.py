@@ -8,7 +8,7 @@ from raftsim.report.report_page import page
 from tests.report.runs import from_text, played, trace
 
 
-def test_an_isolated_leader() -> None:
+def test_isolated_leader() -> None:
     found = trace(played("leader-isolated", 7))
     first, second = found.elections
     assert (first.term, second.term) == (1, 2)
@@ -37,7 +37,7 @@ def test_client_waits_and_outcomes() -> None:
         assert 0 < found.p50_s <= found.p99_s <= found.max_s
 
 
-def test_a_violation_with_its_causes() -> None:
+def test_violation_lists_causal_events() -> None:
     found = trace(played("figure-8", 17, "commit-prior-term"))
     (broken,) = [each for each in found.invariants if each.violation is not None]
     assert broken.name == "commit quorum"
@@ -93,7 +93,7 @@ def test_scenes_show_the_interesting_events() -> None:
     assert sum(scene.left_out for scene in found.scenes) > 0  # heartbeats
 
 
-def test_a_long_run_is_bounded() -> None:
+def test_long_run_is_bounded() -> None:
     """Many leaders fail in succession. Each failure is a scene, and the middle ones are omitted."""
     again = "  - crash: leader\n    as: old\n  - run: 2s\n  - restart: old\n  - run: 1s\n"
     found = trace(from_text("  - until: {leader: one}\n" + again * 20))
@@ -104,7 +104,7 @@ def test_a_long_run_is_bounded() -> None:
     assert found.scenes[-1].to_s > found.end_s - 5
 
 
-def test_a_server_that_stops_before_any_message() -> None:
+def test_server_without_messages_is_listed() -> None:
     run = from_text("  - until: {leader: one}\n  - join: {ids: [n4], voter: false}\n  - stop: n4\n")
     assert trace(run).servers == ("n1", "n2", "n3", "n4")
     assert "n4" in page([run])

@@ -15,14 +15,14 @@ from raftsim.trace.excerpt import excerpt
 from tests.trace import runs
 
 
-def test_a_small_trace_is_complete(trace: Path) -> None:
+def test_small_trace_is_complete(trace: Path) -> None:
     found = recording(str(trace))
     assert found is not None
     assert found.whole
     assert gzip.decompress(found.packed) == gzip.decompress(trace.read_bytes())
 
 
-def test_a_large_trace_becomes_an_excerpt(trace: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_large_trace_becomes_an_excerpt(trace: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(recordings, "MAX_BYTES", trace.stat().st_size * 3 // 4)
     found = recording(str(trace))
     assert found is not None
@@ -32,7 +32,7 @@ def test_a_large_trace_becomes_an_excerpt(trace: Path, monkeypatch: pytest.Monke
     assert recording(str(trace)) is None
 
 
-def test_an_excerpt_is_a_trace(trace: Path, tmp_path: Path) -> None:
+def test_excerpt_is_a_valid_trace(trace: Path, tmp_path: Path) -> None:
     """An excerpt omits only messages. Every delivery keeps its send, and every election keeps its votes."""
     path = tmp_path / "excerpt.jsonl"
     path.write_text("".join(f"{line}\n" for line in excerpt(str(trace))))

@@ -64,14 +64,14 @@ def test_control_characters_are_replaced() -> None:
     assert tag("p", "<", title='"') == '<p title="&quot;">&lt;</p>'
 
 
-def test_the_page_is_self_contained(run: Run) -> None:
+def test_report_is_self_contained(run: Run) -> None:
     document = page([run])
     assert re.findall(r'(?:src|href|action)="(?!#|data:)', document) == []
     assert re.findall(r"url\(|@import|<script| style=| on\w+=", document) == []
     assert "default-src 'none'" in unescape(document)
 
 
-def test_the_player_is_self_contained() -> None:
+def test_player_is_self_contained() -> None:
     """A report is readable without JavaScript. Elements that require it stay hidden until the script runs."""
     document = page([played("leader-isolated", 7)])
     scripts = [attributes for name, *attributes in Structure(document).elements if name == "script"]
@@ -81,7 +81,7 @@ def test_the_player_is_self_contained() -> None:
     assert len(document) < 1_000_000
 
 
-def test_the_order_of_sections(run: Run) -> None:
+def test_section_order(run: Run) -> None:
     """The event summary comes first, and the statistics come last."""
     document = page([run])
     titles = re.findall(r"<h2[^>]*>([^<]+)</h2>", document)
@@ -103,7 +103,7 @@ def test_the_order_of_sections(run: Run) -> None:
     assert places == sorted(places)
 
 
-def test_the_same_run_gives_the_same_page(run: Run) -> None:
+def test_report_is_deterministic(run: Run) -> None:
     assert page([run]) == page([run])
 
 
@@ -116,7 +116,7 @@ def test_several_runs_have_an_index(run: Run) -> None:
         assert document.count(f'id="run-{number}"') == 1
 
 
-def test_the_schedule_says_where_a_run_ended() -> None:
+def test_steps_show_where_run_failed() -> None:
     """A run ends either at a step or at the final expectation."""
     steps = "  - until: {leader: one}\n  - check: {voters: 4}\n  - run: 1s\n"
     *_, check, rest = from_text(steps).facts.steps
@@ -126,13 +126,13 @@ def test_the_schedule_says_where_a_run_ended() -> None:
     assert (expected.source, [line.wrong for line in expected.told]) == ("expect: {voters: 4}", [True])
 
 
-def test_a_live_run_has_client_results() -> None:
+def test_live_run_has_client_results() -> None:
     """Live runs have no trace."""
     titles = re.findall(r"<h2[^>]*>([^<]+)</h2>", page([replace(broken(), trace=None)]))
     assert titles == ["Scenario", "What clients saw", "Events", "Statistics"]
 
 
-def test_a_page_is_bounded() -> None:
+def test_report_size_is_bounded() -> None:
     """A long list is truncated, and its caption says so."""
     run = broken()
     many = tuple(Span("n1", "down", "", number / 1000, number / 1000 + 0.0005) for number in range(10_000))
@@ -141,7 +141,7 @@ def test_a_page_is_bounded() -> None:
     assert len(document) < 2_000_000
 
 
-def test_a_sweep_that_was_stopped_has_not_passed() -> None:
+def test_interrupted_sweep_is_not_reported_as_passed() -> None:
     counts = {"done": 8, "passed": 8, "failed": 0, "vacuous": 0}
     found = {"subject": "swarm", "seeds": [0, 9], **counts, "failures": [], "seen": {}, "never_seen": []}
     text = Structure(index(found, {}, {})).text

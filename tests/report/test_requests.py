@@ -55,7 +55,7 @@ class RequestLog:
         self._requests.note(Record(self.now, self._seq, "n1", kind, None, fields))
 
 
-def test_a_read_that_goes_back_in_time() -> None:
+def test_stale_read_is_a_violation() -> None:
     log = RequestLog()
     for number, value in enumerate(("old", "new"), 1):
         log.put(number, value)
@@ -72,7 +72,7 @@ def test_a_read_that_goes_back_in_time() -> None:
     assert (found.illegal[-1].called_s, found.illegal[-1].returned_s) == (5.0, 6.0)
 
 
-def test_unseen_requests_are_no_violation() -> None:
+def test_untraced_requests_are_not_violations() -> None:
     """The variable exists before the trace starts, and a client whose request is not in the trace deletes it."""
     log = RequestLog()
     log.get(1)
@@ -83,7 +83,7 @@ def test_unseen_requests_are_no_violation() -> None:
     assert log.clients().verdict == "ok"
 
 
-def test_a_complete_trace_has_the_entry_of_each_version() -> None:
+def test_complete_trace_requires_an_entry_for_each_version() -> None:
     log = RequestLog()
     log.apply(7, put_command("default", "y", {"value": "lost"}, None, 0))
     log.get(1)
@@ -93,7 +93,7 @@ def test_a_complete_trace_has_the_entry_of_each_version() -> None:
     assert log.clients(complete=True).verdict == "ok"
 
 
-def test_no_part_of_a_good_run_looks_wrong(tmp_path: Path) -> None:
+def test_partial_trace_has_no_false_violation(tmp_path: Path) -> None:
     """The trace starts at any event, and some requests are missing, as for a busy server."""
     recording = played("leader-isolated", 7).recording
     assert recording is not None
@@ -110,7 +110,7 @@ def test_no_part_of_a_good_run_looks_wrong(tmp_path: Path) -> None:
             assert found is None or found.verdict == "ok", (begin, omitted, found)
 
 
-def test_a_failed_check_and_set_is_a_read() -> None:
+def test_failed_check_and_set_is_a_read() -> None:
     """The check-and-set failed, so no read may return its value."""
     log = RequestLog()
     log.put(1, "first")
@@ -123,7 +123,7 @@ def test_a_failed_check_and_set_is_a_read() -> None:
     assert log.clients().verdict == "violated"
 
 
-def test_a_repeated_session_command_is_applied_once() -> None:
+def test_repeated_session_command_is_applied_once() -> None:
     """The retried command took effect before the other write."""
     log = RequestLog()
     command = session_command(5, 1, put_command("default", "x", {"value": "early"}, None, 0))
@@ -138,7 +138,7 @@ def test_a_repeated_session_command_is_applied_once() -> None:
     assert log.clients().verdict == "ok"
 
 
-def test_the_longest_wait_begins_with_the_first_failure() -> None:
+def test_longest_wait_starts_at_first_failure() -> None:
     log = RequestLog()
     log.put(1, "a", at=1)
     log.respond(1, at=2)
@@ -151,7 +151,7 @@ def test_the_longest_wait_begins_with_the_first_failure() -> None:
     assert (client.ok, client.refused, client.unknown) == (2, 1, 0)
 
 
-def test_a_client_that_gave_up_does_not_wait() -> None:
+def test_idle_time_after_failure_is_not_a_wait() -> None:
     log = RequestLog()
     log.put(1, "a", at=1)
     log.respond(1, "refused", at=2)
@@ -161,5 +161,5 @@ def test_a_client_that_gave_up_does_not_wait() -> None:
     assert (client.since_s, client.longest_s, client.served_again) == (1, 1, False)
 
 
-def test_a_trace_without_requests() -> None:
+def test_trace_without_requests() -> None:
     assert Requests().result(1.0, decode_command) is None

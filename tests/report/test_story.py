@@ -31,7 +31,7 @@ def story_lines(trace: Trace) -> list[str]:
     return [line.text.replace("\N{NO-BREAK SPACE}", " ") for line in story(trace)[0]]
 
 
-def test_a_killed_leader() -> None:
+def test_killed_leader() -> None:
     roles = (Span("n1", "leader", "term 1", 1.0, 3.0), Span("n2", "leader", "term 2", 4.5, None))
     killed = replace(
         QUIET, roles=roles, faults=(Span("n1", "down", "", 3.0, 6.0),), elections=(*QUIET.elections, SECOND)
@@ -48,7 +48,7 @@ def test_a_killed_leader() -> None:
     ("peers", "both_ways", "leads"),
     [(("n2", "n3"), True, False), (("n2", "n3"), False, False), (("n3",), True, True)],
 )
-def test_a_leader_without_a_majority_counts_as_no_leader(peers: tuple[str, ...], both_ways: bool, leads: bool) -> None:
+def test_leader_without_quorum_is_treated_as_no_leader(peers: tuple[str, ...], both_ways: bool, leads: bool) -> None:
     cut = replace(QUIET, faults=(Span("n1", "cut off", "", 2.0, 4.0, cut_from=peers, cut_both_ways=both_ways),))
     assert (story_lines(cut)[-1] == "No leader for 2.00 s, until n1 resumes as leader.") != leads
 
@@ -58,7 +58,7 @@ def test_identical_faults_share_a_sentence() -> None:
     assert story_lines(replace(QUIET, faults=faults))[1] == "n1 (the leader) and n3 are down until the end of the run."
 
 
-def test_a_long_summary_is_truncated() -> None:
+def test_long_summary_is_truncated() -> None:
     faults = tuple(Span("n3", "frozen", "", start, start + 0.01 * start) for start in range(2, 9) for _ in range(9))
     faults += tuple(Span("n2", "frozen", "", float(start), start + 0.001) for start in range(2, 9))
     sentences, left_out = story(replace(QUIET, faults=faults))
@@ -72,7 +72,7 @@ def test_quiet_runs_and_runs_without_a_leader() -> None:
     assert summary(replace(QUIET, roles=(), elections=()), None) == "No leader was ever elected."
 
 
-def test_without_a_trace_the_summary_uses_the_steps() -> None:
+def test_live_summary_uses_steps() -> None:
     steps = "  - until: {leader: one}\n  - say: It dies.\n  - put: 2\n  - crash: leader\n  - until: {leader: one}\n"
     facts = from_text(steps).facts
     lines = [line.text for line in live_summary(facts)[0]]
@@ -80,7 +80,7 @@ def test_without_a_trace_the_summary_uses_the_steps() -> None:
     assert lines[1].startswith("crash leader")
 
 
-def test_writes_are_stalled_while_a_client_waits() -> None:
+def test_longest_write_stall() -> None:
     """A stall lasts from the previous success, or the request after it, to the next success. Reads don't count."""
     busy = [
         TimedRequest("put", 0.0, 0.1, OK),

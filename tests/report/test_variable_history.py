@@ -23,7 +23,7 @@ def history_length(*, log_index: int, modify_index: int) -> int:
     return len(variable_history([call], [applied], decode_command, complete=False))
 
 
-def test_modify_indexes_that_are_not_log_indexes_are_not_checked() -> None:
+def test_history_after_restore_is_not_checkable() -> None:
     assert history_length(log_index=7, modify_index=7) == 1
     with pytest.raises(NotCheckable, match="a restore raised"):
         history_length(log_index=7, modify_index=907)

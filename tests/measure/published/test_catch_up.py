@@ -30,7 +30,7 @@ def test_arrivals_as_fast_as_replication_prevent_promotion() -> None:
     assert rounds_needed(1.1, 0.2, 0.3) == 1
 
 
-def test_every_outcome_is_among_the_series() -> None:
+def test_series_cover_every_outcome() -> None:
     needed = [rounds_needed(float(name.split()[1])) for name in SERIES if name.startswith("arrivals")]
     assert min(needed) < ROUNDS
     assert any(ROUNDS < number < inf for number in needed), "the first attempt fails and the second succeeds"

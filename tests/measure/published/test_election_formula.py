@@ -29,20 +29,20 @@ def timing(servers: int, failed: int, share: float, *, pre_vote: bool = False) -
         (9, 4, 0.1, 0.41),
     ],
 )
-def test_split_votes_of_the_dissertation(servers: int, failed: int, latency: float, expected: float) -> None:
+def test_split_probability_matches_dissertation(servers: int, failed: int, latency: float, expected: float) -> None:
     assert split_probability(servers, failed, latency) == pytest.approx(expected, abs=0.001)
     assert timing(servers, failed, latency).split == split_probability(servers, failed, latency)
 
 
 @pytest.mark.parametrize("failed", [0, 1, 2])
-def test_elections_over_a_wide_area_take_as_long_as_was_published(failed: int) -> None:
+def test_wan_election_time_matches_published_mean(failed: int) -> None:
     """AvailSim: fresh timers, one way 30 to 40 ms, until a candidate has its majority."""
     election_ms = 1000 * Timing(5, failed, 0.3, 0.6, 0.035).election_s
     assert election_ms == pytest.approx(published("availsim")[f"equal logs, {failed} failed"].mean_ms, rel=0.02)
 
 
 @pytest.mark.parametrize(("servers", "failed"), SIZES)
-def test_the_rule_of_thumb(servers: int, failed: int) -> None:
+def test_timeout_range_rule_of_thumb(servers: int, failed: int) -> None:
     """A range of 10 to 20 times the latency: few elections split, and a leader is there in about 20 times the latency.
 
     On average, a leader dies a quarter of the range after its last heartbeat.
@@ -59,13 +59,13 @@ def test_longer_ranges_split_less(servers: int, failed: int) -> None:
     assert splits[-1] == pytest.approx(1)
 
 
-def test_a_pre_vote_costs_a_way_there_and_back_in_every_election() -> None:
+def test_pre_vote_adds_one_round_trip_per_election() -> None:
     with_it, without = timing(5, 1, 0.1, pre_vote=True), timing(5, 1, 0.1)
     assert with_it.split == without.split
     assert with_it.election_s - without.election_s == pytest.approx(2 * 0.1 / (1 - without.split))
 
 
-def test_a_candidate_writes_its_own_vote_before_it_asks_for_others() -> None:
+def test_vote_persistence_adds_to_latency() -> None:
     assert Timing(5, 1, 1.0, 2.0, 0.06, write_s=0.04).split == timing(5, 1, 0.1).split
 
 

@@ -12,7 +12,7 @@ from raftsim.raft.raft import Raft
 from raftsim.server.faults.delays import Uniform
 
 
-def test_timeouts_that_are_drawn_once_do_not_pass(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_fixed_election_timeouts_elect_no_leader(monkeypatch: pytest.MonkeyPatch) -> None:
     """If timeouts are drawn only once from a narrow range, servers that tie keep tying."""
 
     def reset_timer(raft: Raft, now: float) -> None:

@@ -3,13 +3,13 @@
 from raftsim.measure.published.experiment_result import SIGMAS, Expected, curve
 
 
-def test_a_share_between_two_points_lies_on_their_line() -> None:
+def test_curve_interpolates_linearly() -> None:
     line = curve([10.0, 20.0, 40.0])
     assert [line.at(share) for share in (0.0, 0.25, 0.5, 0.75, 1.0)] == [10.0, 15.0, 20.0, 30.0, 40.0]
     assert curve([3.0]).at(0.5) == 3.0
 
 
-def test_chance_widens_a_bound_and_less_so_with_more_trials() -> None:
+def test_sampling_error_shrinks_with_more_trials() -> None:
     by_chance = Expected("x", 10, within=1, deviation=2)
     assert by_chance.bound(4) == 1 + SIGMAS
     assert by_chance.bound(400) == 1 + SIGMAS / 10

@@ -37,12 +37,12 @@ def test_every_figure_is_within_its_bounds(name: str) -> None:
 @pytest.mark.soak
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("name", EXPERIMENTS)
-def test_as_many_trials_as_published(name: str, executor: Executor) -> None:
+def test_figures_hold_with_published_trial_count(name: str, executor: Executor) -> None:
     report = run(name, None, 0, executor, check_progress)
     assert report.holds, [figure for figure in report.figures if not figure.holds]
 
 
-def test_four_series_of_figure_16_are_within_a_tenth() -> None:
+def test_low_variance_series_are_within_ten_percent() -> None:
     """The series with the least variance, with a number of trials that a test can afford."""
     steady = [
         figure
@@ -53,7 +53,7 @@ def test_four_series_of_figure_16_are_within_a_tenth() -> None:
     assert [figure for figure in steady if not figure.holds] == []
 
 
-def test_chance_outside_the_tolerance_is_rare() -> None:
+def test_false_alarm_rate_is_below_one_percent() -> None:
     """Sampling error alone puts a figure out of bounds in less than 1% of runs."""
     outside = 2 * (1 - NormalDist().cdf(SIGMAS)) * len(SPLIT_VOTES)
     assert outside < 0.01

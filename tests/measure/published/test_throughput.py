@@ -25,7 +25,7 @@ def send_when_written(raft: Raft, follower: str, prev: int, entries: list[Entry]
     raft.send_after_sync(Append(raft.term, raft.id, follower, prev, term, entries, raft.commit, raft.round))
 
 
-def test_a_leader_that_writes_before_it_sends_takes_one_write_longer(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_syncing_before_sending_adds_one_write_latency(monkeypatch: pytest.MonkeyPatch) -> None:
     """The result matches the `leader writes first` series, which emulates such a leader with extra latency."""
     (parallel,) = latency_ms(unchanged, 0).values
     monkeypatch.setattr(replication, "_send_append", send_when_written)
@@ -35,18 +35,18 @@ def test_a_leader_that_writes_before_it_sends_takes_one_write_longer(monkeypatch
     assert serial == pytest.approx(serial_figure.value, abs=serial_figure.within)
 
 
-def test_a_second_server_costs_one_client_more_than_a_third() -> None:
+def test_single_client_throughput_levels_off_after_two_servers() -> None:
     one, two, five = (operations_per_s(servers, 1, 0) for servers in (1, 2, 5))
     assert one > 1.3 * two
     assert two == pytest.approx(five, rel=0.05)
 
 
-def test_many_clients_are_limited_by_the_work_of_the_leader() -> None:
+def test_throughput_is_leader_bound_with_many_clients() -> None:
     for servers in (1, 5):
         limit = 1 / (ENTRY_S + SEND_S * (servers - 1))
         assert 0.9 * limit < operations_per_s(servers, 100, 0) < 1.05 * limit
 
 
-def test_results_that_are_not_reproduced_have_no_bounds() -> None:
+def test_unreproduced_results_have_no_bounds() -> None:
     has_bounds = {name: {figure.within is not None for figure in SERIES[name].figures[:-1]} for name in PUBLISHED}
     assert has_bounds == {"1 client": {True}, "10 clients": {False}, "100 clients": {True}}

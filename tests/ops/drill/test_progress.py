@@ -33,13 +33,13 @@ NO_WRITES = Progress(has_leader=True, accepts_writes=False, healthy_peers=3, pee
         ({"b": follower(role="leader", term=1, leader="b")}, [5.0], ONE_MISSING),
     ],
 )
-def test_a_drill_ends_only_when_every_peer_follows_and_writes_succeed(changes, write_times, expected):
+def test_drill_ends_only_when_every_peer_follows_and_writes_succeed(changes, write_times, expected):
     progress = measure_progress(HEALTHY | changes, write_times, since=5.0)
     assert progress == expected
     assert progress.is_complete == (expected == REPAIRED)
 
 
-def test_a_state_counts_only_after_it_has_lasted():
+def test_progress_is_confirmed_only_when_stable():
     steady = SteadyProgress(2.0)
     measurements = [(REPAIRED, 10.0), (REPAIRED, 11.0), (ONE_MISSING, 12.0), (REPAIRED, 13.0), (REPAIRED, 15.0)]
     assert [steady.confirm(*measurement) for measurement in measurements] == [False, False, False, False, True]

@@ -25,7 +25,7 @@ from tests.cli.terminal import run
 
 
 @pytest.mark.parametrize("name", [*DRILLS, "crash-mid-replication"])
-def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
+def test_drill_has_all_faults_before_the_first_repair(name: str) -> None:
     """The drill keeps every fault before the first repair, and starts with a fault-free warmup."""
     steps = cut_before_repair(load(str(names()[name])), 7.0).steps
     verbs = [step.verb for step in steps]
@@ -36,7 +36,7 @@ def test_a_drill_has_all_faults_before_the_first_repair(name: str) -> None:
     assert not set(verbs) & set(drills.REPAIR_STEPS)
 
 
-def test_a_scenario_without_faults_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
+def test_scenario_without_faults_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(NoDrill):
         cut_before_repair(parse("name: x\nsteps:\n  - heal: all\n  - crash: n1\n", "x"), 1.0)
     assert main(["drill", "clean-election"]) == 2
@@ -50,14 +50,14 @@ def test_a_scenario_without_faults_is_rejected(capsys: pytest.CaptureFixture[str
     assert again == others
 
 
-def test_a_simulator_only_scenario_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
+def test_simulator_only_scenario_is_rejected(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["drill", "figure-8"]) == 2
     assert "virtual time for settings.stickiness" in capsys.readouterr().err
     with pytest.raises(NoDrill, match="is a Python scenario"):
         cut_before_repair(parse("def scenario(c):\n    c.crash('n1')\n", "my.py"), 1.0)
 
 
-def test_the_client_tries_an_isolated_server_only_once(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_client_tries_an_isolated_server_only_once(monkeypatch: pytest.MonkeyPatch) -> None:
     tried_ports: list[int] = []
     nodes = {name: SimpleNamespace(state=lambda: RUNNING, plan=SimpleNamespace(http_port=int(name))) for name in "123"}
     cluster: Any = SimpleNamespace(nodes=nodes)
@@ -77,7 +77,7 @@ def test_the_client_tries_an_isolated_server_only_once(monkeypatch: pytest.Monke
 
 
 @pytest.mark.live
-def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_live_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(drills, "WARMUP_S", (0.1, 0.2))
     scenario = load(str(names()["lost-quorum"]))
     directory = tmp_path / "clusters" / "drill-0"
@@ -107,7 +107,7 @@ def test_a_real_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPat
 
 
 @pytest.mark.live
-def test_an_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch):
+def test_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch):
     """The follower reports its leader until its election timer expires."""
     monkeypatch.setattr(drills, "WARMUP_S", (0.1, 0.2))
     scenario = parse("name: x\nsteps:\n  - until: {leader: one}\n  - isolate: follower\n", "x")
@@ -126,7 +126,7 @@ def test_an_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch
 
 
 @pytest.mark.live
-def test_an_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
+def test_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
     env = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}
     # Under `python -m`, CPython exits by SIGINT if the interrupt arrives inside `exec`, even though it's handled.
     command = [Path(sys.executable).with_name("raftsim"), "drill", "-seed=0", "-http-port=0", "-rpc-port=0"]

@@ -25,7 +25,7 @@ def child() -> Iterator[subprocess.Popen[bytes]]:
 
 
 @pytest.mark.linux
-def test_a_zombie_is_not_running(child: subprocess.Popen[bytes]) -> None:
+def test_zombie_is_not_running(child: subprocess.Popen[bytes]) -> None:
     """This stands for an orphan in a container without an init process."""
     assert Job(child.pid).is_running()
     child.kill()
@@ -33,14 +33,12 @@ def test_a_zombie_is_not_running(child: subprocess.Popen[bytes]) -> None:
     assert system.group_exists(child.pid)
 
 
-def test_a_hidden_process_is_running(child: subprocess.Popen[bytes], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_hidden_process_is_running(child: subprocess.Popen[bytes], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(system, "session_members", lambda _: {})
     assert Job(child.pid).is_running()
 
 
-def test_a_process_that_was_forked_during_the_scan_is_running(
-    child: subprocess.Popen[bytes], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_process_forked_during_scan_is_running(child: subprocess.Popen[bytes], monkeypatch: pytest.MonkeyPatch) -> None:
     child.kill()
     child.wait()
     scans = [{child.pid: child.pid}, {child.pid: child.pid, os.getpid(): child.pid}]
@@ -48,12 +46,12 @@ def test_a_process_that_was_forked_during_the_scan_is_running(
     assert Job(child.pid).is_running()
 
 
-def test_a_job_gets_no_grace_period_long_after_the_deadline(child: subprocess.Popen[bytes]) -> None:
+def test_job_gets_no_grace_period_long_after_the_deadline(child: subprocess.Popen[bytes]) -> None:
     assert Job(child.pid, child.poll).stop(time.monotonic() - job.GRACE_S)
     assert child.wait() == -signal.SIGKILL
 
 
-def test_a_job_that_cannot_be_signaled_is_reported(
+def test_job_that_cannot_be_signaled_is_reported(
     child: subprocess.Popen[bytes], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """For example, `sudo` runs the job as another user."""

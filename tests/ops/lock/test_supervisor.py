@@ -120,7 +120,7 @@ def hold(tmp_path: Path) -> Iterator[Hold]:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT, signal.SIGQUIT, signal.SIGHUP])
-def test_the_lock_is_kept_while_a_signaled_job_cleans_up(hold: Hold, number: signal.Signals) -> None:
+def test_lock_is_kept_while_a_signaled_job_cleans_up(hold: Hold, number: signal.Signals) -> None:
     holder = hold(BEHIND_A_SHELL)
     os.killpg(holder.process.pid, number)
     holder.wait_for_signal(number)
@@ -131,7 +131,7 @@ def test_the_lock_is_kept_while_a_signaled_job_cleans_up(hold: Hold, number: sig
 
 
 @pytest.mark.parametrize("command", [IN_THE_BACKGROUND, IN_ANOTHER_GROUP], ids=["background", "another group"])
-def test_a_worker_that_outlives_its_shell_is_part_of_the_job(hold: Hold, command: str) -> None:
+def test_worker_that_outlives_its_shell_is_part_of_the_job(hold: Hold, command: str) -> None:
     holder = hold(command)
     holder.assert_lock_is_kept()
     holder.process.terminate()
@@ -141,14 +141,14 @@ def test_a_worker_that_outlives_its_shell_is_part_of_the_job(hold: Hold, command
     assert holder.requests(RELEASE) == 1
 
 
-def test_a_paused_job_is_resumed_to_handle_a_signal(hold: Hold) -> None:
+def test_paused_job_is_resumed_to_handle_a_signal(hold: Hold) -> None:
     holder = hold(BEHIND_A_SHELL)
     os.killpg(os.getpgid(holder.worker), signal.SIGSTOP)
     holder.process.terminate()
     holder.wait_for_signal(signal.SIGTERM)
 
 
-def test_the_job_is_stopped_when_var_lock_is_killed(hold: Hold) -> None:
+def test_job_is_stopped_when_var_lock_is_killed(hold: Hold) -> None:
     holder = hold(BEHIND_A_SHELL)
     os.killpg(holder.process.pid, signal.SIGKILL)
     holder.wait_for_signal(signal.SIGTERM)
@@ -156,7 +156,7 @@ def test_the_job_is_stopped_when_var_lock_is_killed(hold: Hold) -> None:
     assert holder.result() == (-signal.SIGKILL, "")
 
 
-def test_the_job_is_stopped_while_var_lock_is_paused(hold: Hold) -> None:
+def test_job_is_stopped_while_var_lock_is_paused(hold: Hold) -> None:
     holder = hold(BEHIND_A_SHELL)
     os.killpg(holder.process.pid, signal.SIGSTOP)
     holder.wait_for_signal(signal.SIGTERM)
@@ -167,7 +167,7 @@ def test_the_job_is_stopped_while_var_lock_is_paused(hold: Hold) -> None:
     assert "wasn't renewed" in errors
 
 
-def test_a_worker_can_clean_up_after_the_lock_is_lost(hold: Hold) -> None:
+def test_worker_can_clean_up_after_the_lock_is_lost(hold: Hold) -> None:
     holder = hold(f"trap 'exit 0' TERM; (trap : TERM; {PYTHON} worker.py; : >cleaned) & wait")
     holder.server.on("PUT", RENEW, "lost", status=409)
     holder.wait_for_signal(signal.SIGTERM)
@@ -177,7 +177,7 @@ def test_a_worker_can_clean_up_after_the_lock_is_lost(hold: Hold) -> None:
     assert holder.requests(RELEASE) == 0
 
 
-def test_the_supervisor_survives_termination_signals(hold: Hold) -> None:
+def test_supervisor_survives_termination_signals(hold: Hold) -> None:
     holder = hold(IN_THE_BACKGROUND)
     for number in (signal.SIGTERM, signal.SIGINT, signal.SIGQUIT, signal.SIGHUP):
         os.kill(holder.supervisor, number)
@@ -203,14 +203,14 @@ def lock_until(deadline: float) -> Lock:
     return lock
 
 
-def test_the_job_does_not_start_after_the_deadline(tmp_path: Path) -> None:
+def test_job_does_not_start_after_the_deadline(tmp_path: Path) -> None:
     result = locked_command._run(lock_until(0), ["touch", str(tmp_path / "ran")], print)
     assert isinstance(result, Failure)
     assert "wasn't renewed" in str(result)
     assert not (tmp_path / "ran").exists()
 
 
-def test_a_signal_that_arrives_while_the_job_starts_is_forwarded(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_signal_during_job_start_is_forwarded(monkeypatch: pytest.MonkeyPatch) -> None:
     popen = subprocess.Popen
 
     def interrupted(*args: object, **options: object) -> object:

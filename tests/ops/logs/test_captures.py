@@ -16,7 +16,7 @@ UNCOVERED = r'"tls: \"192.0.2.7\" does not match any of DNSNames [\"a\"]"'
 
 
 @pytest.mark.parametrize("pattern", [r"from .(?P<x>[\d.]+)", r"from (?P<x>\d+)", r"\.(?P<x>\d+) ", r"as (?P<x>\w+)"])
-def test_a_part_of_a_token_is_dropped(pattern):
+def test_partial_token_is_dropped(pattern):
     assert whole_values(re.search(pattern, "from 192.0.2.7 as web-1.")) == {}
 
 
@@ -24,7 +24,7 @@ def test_punctuation_ends_a_token():
     assert whole_values(re.search(r"as (?P<x>[\w-]+)", "as web-1. Done")) == {"x": "web-1"}
 
 
-def test_no_pattern_cuts_a_token_in_the_sample_lines():
+def test_no_pattern_captures_a_partial_token():
     lines = [line for *_, line in (*EXAMPLES, *CASES)]
     lines += [line for path in RECORDED.glob("*.log") for line in path.read_text().splitlines()]
     patterns = {message.pattern for message in (*catalog_for("").messages, *MESSAGES) if message.pattern.groupindex}
@@ -42,5 +42,5 @@ def test_no_pattern_cuts_a_token_in_the_sample_lines():
         ('level=warning msg="critical configuration mismatched: disable helm controller"', "`disable helm controller`"),
     ],
 )
-def test_a_detail_is_complete(tmp_path, line, detail):
+def test_captured_detail_is_not_truncated(tmp_path, line, detail):
     assert detail in summary(explained(tmp_path, {"n1": [line]})[0])

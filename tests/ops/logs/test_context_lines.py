@@ -23,21 +23,21 @@ def explain(tmp_path, capsys):
 
 @pytest.mark.parametrize("padding", [0, 300])
 @pytest.mark.parametrize("level", ["INFO", "DEBUG"])
-def test_a_hint_is_shown_next_to_a_cause(explain, level, padding):
+def test_hint_is_shown_next_to_a_cause(explain, level, padding):
     routine = [line("tick")] * padding
     output = explain([*routine, line("ignoring candidate, it's asleep", level), FULL, *routine])
     assert "it's asleep" in output
     assert "tick" not in output
 
 
-def test_a_long_duration_is_a_hint(explain):
+def test_long_duration_is_a_hint(explain):
     output = explain([line("compacted: took=12.5s"), line("flushed: took=12.5ms"), FULL])
     hints, _, remaining = output.partition("Remaining lines")
     assert "compacted" in hints
     assert "flushed" in remaining
 
 
-def test_a_healthy_log_shows_only_how_it_ends(explain):
+def test_healthy_log_shows_only_last_lines(explain):
     output = explain([line("skipping the upgrade check"), *[line("tick")] * 20_000, line("tock")])
     assert output.startswith("No problems found")
     assert "skipping" not in output
@@ -57,13 +57,13 @@ def test_hints_and_last_lines_are_anonymized(explain, options):
     assert "10.9.8" not in output
 
 
-def test_a_line_without_its_start_is_recognized(explain):
+def test_line_with_truncated_prefix_is_recognized(explain):
     output = explain(['appendEntries to: error="dial tcp 10.0.0.2:4647: i/o timeout"', "gadget failed"])
     assert "can't replicate to a follower" in output
     assert "other programs" not in output
 
 
-def test_a_log_that_stops_does_not_end_the_problem(explain):
+def test_end_of_log_does_not_resolve_the_problem(explain):
     late = "2024-03-01 10:00:0{}.000000 W | etcdserver: failed to send out heartbeat on time"
     output = explain(
         [late.format(second) for second in range(3)]
@@ -73,22 +73,22 @@ def test_a_log_that_stops_does_not_end_the_problem(explain):
     assert "Also:" not in output
 
 
-def test_a_problem_without_a_time_has_no_period(explain):
+def test_problem_without_a_time_has_no_period(explain):
     assert "When:" not in explain(["==> Error starting agent: odd"])
 
 
-def test_a_final_signal_is_not_harmless(explain):
+def test_final_signal_is_not_harmless(explain):
     output = explain(["2024-03-01 10:00:00.000000 N | pkg/osutil: received terminated signal, shutting down..."])
     assert output.startswith("Symptom only: n1 was stopped from outside")
 
 
-def test_a_majority_that_refuses_connections_is_a_lost_quorum(tmp_path):
+def test_connection_refused_by_majority_means_quorum_loss(tmp_path):
     refusals = [at(3, failed(peer, "connection refused")) for peer in (2, 3)]
     lines = [at(0, config(1, 2, 3)), at(2, timeout(2)), at(2, role(1, "candidate", "term=3")), *refusals]
     assert "majority-down" in causes(tmp_path, {"n1": lines})
 
 
-def test_a_short_paste_without_a_proven_cause_hides_nothing(explain):
+def test_short_paste_without_a_proven_cause_hides_nothing(explain):
     output = explain([line("tick 1"), line("tick 2"), line("tock"), at(1, failed(2, "i/o timeout"))])
     assert "tock" in output
     assert output.count("tick") == 1
@@ -108,11 +108,11 @@ def test_routine_lines_are_not_listed_next_to_a_proven_cause(explain):
     assert "n1.log:2" not in output
 
 
-def test_a_client_agent_is_not_another_program(explain):
+def test_client_agent_is_not_another_program(explain):
     assert "other programs" not in explain([at(0, "gadget jammed", "client.rpc")])
 
 
-def test_a_failed_update_check_is_not_fatal(explain):
+def test_failed_update_check_is_not_fatal(explain):
     assert "fatal" not in explain([line("tick"), "==> Failed to check for updates: i/o timeout"])
 
 
@@ -124,16 +124,16 @@ def test_a_failed_update_check_is_not_fatal(explain):
         (at(0, 'gadget jammed: error="open /srv/a: permission denied"'), "Symptom only: n1 reports this error"),
     ],
 )
-def test_a_known_error_in_an_unknown_message_is_a_conclusion(explain, text, expected):
+def test_known_error_in_an_unknown_message_is_a_conclusion(explain, text, expected):
     assert explain([text]).startswith(expected)
 
 
-def test_a_symptom_includes_its_inner_error(explain):
+def test_symptom_includes_its_inner_error(explain):
     output = explain([at(0, "EnsureRegistration failed: odd reply", "consul.fsm")])
     assert "The error is: odd reply." in output.splitlines()[0]
 
 
-def test_a_server_that_receives_a_snapshot_is_not_called_uninitialized(tmp_path):
+def test_server_receiving_snapshot_is_not_reported_as_uninitialized(tmp_path):
     lines = [
         at(0, "security barrier not initialized", "core"),
         at(5, "snapshot network transfer progress: read-bytes=4096", "storage.raft"),
@@ -144,10 +144,10 @@ def test_a_server_that_receives_a_snapshot_is_not_called_uninitialized(tmp_path)
 
 
 @pytest.mark.parametrize(("needed", "is_cause"), [(1, True), (2, False)])
-def test_a_candidate_that_asks_another_address_for_its_only_vote(tmp_path, needed, is_cause):
+def test_sole_voter_at_another_address_is_detected(tmp_path, needed, is_cause):
     lines = [at(0, role(1, "candidate", "term=3")), at(0, f"votes: needed={needed}"), at(1, failed(2, "i/o timeout"))]
     assert ("other-sole-voter" in causes(tmp_path, {"n1": lines})) == is_cause
 
 
-def test_a_paste_of_raft_events_is_not_called_healthy(explain):
+def test_paste_of_raft_events_is_not_called_healthy(explain):
     assert explain([line("New leader elected: payload=n2")]).startswith("No cause identified")

@@ -52,7 +52,7 @@ def test_corrections_to_retained_lines_apply_to_the_group() -> None:
     assert (group.servers, group.first_time, group.last_time) == (["renamed"], START + 101, START + 105)
 
 
-def test_one_message_with_many_names_leaves_room_for_a_new_error() -> None:
+def test_message_variants_do_not_crowd_out_new_error() -> None:
     flood = [line(f"failed to sync service {name}", "EOF") for name in words(2 * MAX_GROUPS)]
     digest = digest_of([*flood, line("failed to sync service web", "no space left on device")])
     assert len(digest.groups) == MAX_VARIANTS + 2

@@ -45,7 +45,7 @@ def test_control_characters_never_reach_the_terminal() -> None:
     assert "\x1b" not in digest_text(digest_of([line("\x1b[2Jfailed", server="\x1b[2J")]))
 
 
-def test_only_harmless_lines_are_no_problem() -> None:
+def test_noise_alone_is_not_a_problem() -> None:
     assert digest_text(Digest()) == ""
     assert not has_problems(digest_of([(line("no checks"), Role.NOISE)]))
     assert has_problems(digest_of([line("something new")]))

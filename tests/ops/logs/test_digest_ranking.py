@@ -25,7 +25,7 @@ def effects(error: str = "No cluster leader") -> list[LogLine]:
     ids=lambda decisive: decisive.text,
 )
 @pytest.mark.parametrize("effect", ["No cluster leader", "connection refused", "an unknown effect"])
-def test_one_line_in_the_middle_of_many_effects_is_near_the_top(decisive: LogLine, effect: str) -> None:
+def test_decisive_line_outranks_repeated_effects(decisive: LogLine, effect: str) -> None:
     selection = select(digest_of([*effects(effect), decisive, *effects(effect)]))
     assert decisive in [group.example for group in selection.own[:5]]
 
@@ -35,7 +35,7 @@ def test_first_and_last_errors_come_first_among_equals() -> None:
     assert {group.example.message for group in select(digest).own[:2]} == {"aaa failed", "ach failed"}
 
 
-def test_other_programs_get_a_separate_share() -> None:
+def test_other_programs_have_a_separate_quota() -> None:
     killed = line("Out of memory: Killed process 7 (etcd)", own=False)
     neighbors = [line(f"{name} failed", "EOF", own=False) for name in words(30)]
     selection = select(digest_of([*effects(), *neighbors, killed]))
@@ -50,6 +50,6 @@ def test_symptom_is_shown_unless_it_is_already_quoted() -> None:
     assert not select(digest, {("n1.log", 1)}).own
 
 
-def test_error_that_continues_outranks_one_from_startup() -> None:
+def test_ongoing_error_outranks_startup_error() -> None:
     digest = digest_of([line("can't join", "EOF"), *[line("can't replicate", "i/o timeout") for _ in range(20)]])
     assert select(digest).own[0].example.message == "can't replicate"

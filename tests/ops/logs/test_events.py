@@ -39,14 +39,14 @@ def summaries(found):
 
 @pytest.mark.parametrize("wrapper", WRAPPERS)
 @pytest.mark.parametrize("name", NAMES)
-def test_wrappers_change_nothing(name, wrapper, tmp_path):
+def test_log_wrappers_do_not_affect_diagnosis(name, wrapper, tmp_path):
     logs = recorded(name)
     wrapped = [WRAPPERS[wrapper](server, line) for server in logs for line in logs[server]]
     assert summaries(explained(tmp_path, {"all": wrapped})) == summaries(explained(tmp_path, logs))
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_newest_line_first(name, tmp_path):
+def test_reversed_logs_give_the_same_diagnosis(name, tmp_path):
     logs = recorded(name)
     backwards = {server: logs[server][::-1] for server in logs}
     assert [summary(one) for one in explained(tmp_path, backwards)] == [
@@ -57,20 +57,20 @@ def test_newest_line_first(name, tmp_path):
 @pytest.mark.parametrize(
     "saved", [gzip.compress, lambda data: data.decode().encode("utf-16"), lambda data: b"\xef\xbb\xbf" + data]
 )
-def test_files_as_people_save_them(saved, tmp_path):
+def test_file_encoding_does_not_affect_diagnosis(saved, tmp_path):
     original = RECORDED / "nomad-leader-killed.log"
     (tmp_path / "saved").write_bytes(saved(original.read_bytes().replace(b"\n", b"\r\n").rstrip()))
     assert summaries(diagnose(read_logs([str(tmp_path / "saved")]))) == summaries(diagnose(read_logs([str(original)])))
 
 
-def test_logs_that_are_pasted_one_after_another(tmp_path):
+def test_concatenated_logs_are_split_by_server(tmp_path):
     [conclusion] = explained(
         tmp_path, {"all": [line for log in recorded("nomad-leader-frozen").values() for line in log]}
     )
     assert summary(conclusion).startswith("The leader 127.0.0.1:5213 stood still")
 
 
-def test_files_of_one_name_are_named_by_their_folders(tmp_path):
+def test_directory_names_distinguish_identical_filenames(tmp_path):
     paths = []
     for server, log in recorded("nomad-leader-frozen").items():
         (tmp_path / server).mkdir()
@@ -101,7 +101,7 @@ def shifted(line, seconds):
 
 @pytest.mark.parametrize("seconds", [-7200, -40, 40, 3600])
 @pytest.mark.parametrize(("name", "server"), [("etcd-leader-frozen", "n2"), ("nomad-leader-killed", "n1")])
-def test_a_wrong_clock_is_corrected(name, server, seconds, tmp_path):
+def test_clock_skew_is_corrected(name, server, seconds, tmp_path):
     logs = recorded(name)
     right = read_logs(written(tmp_path, logs))
     wrong = read_logs(written(tmp_path, logs | {server: [shifted(line, seconds) for line in logs[server]]}))
@@ -110,13 +110,13 @@ def test_a_wrong_clock_is_corrected(name, server, seconds, tmp_path):
     assert [one.cause for one in diagnose(wrong)] == [one.cause for one in diagnose(right)]
 
 
-def test_line_numbers_over_blocks_and_long_lines(tmp_path):
+def test_line_numbers_across_blocks_and_long_lines(tmp_path):
     filler = ["x" * 100] * 3000 + ["y" * 3 * blocks.BLOCK_BYTES] + ["z"] * 10
     logs = read_logs(written(tmp_path, {"a": [*filler, at(0, STEPS_DOWN)]}))
     assert [event.number for event in logs.events] == [3012] == [logs.lines]
 
 
-def test_memory_has_a_limit(tmp_path, monkeypatch):
+def test_event_count_is_bounded(tmp_path, monkeypatch):
     repeats = [at(n / 10, failed(2, "EOF")) for n in range(2000)]
     assert len(read_logs(written(tmp_path, {"a": repeats})).events) < 20
     monkeypatch.setattr(timeline, "MAX_EVENTS", 50)
@@ -126,20 +126,20 @@ def test_memory_has_a_limit(tmp_path, monkeypatch):
     assert "2024-03-01 10:02:30" in note
 
 
-def test_the_text_has_a_limit(tmp_path):
+def test_text_output_is_truncated(tmp_path):
     logs = read_logs(written(tmp_path, {"a": [at(200 * k, failed(k, "EOF")) for k in range(40)]}))
     assert text(logs, diagnose(logs)).count("cannot reach") == 30
     assert "30 of 40" in text(logs, diagnose(logs))
 
 
-def test_every_message_is_found_by_its_words():
+def test_every_pattern_contains_its_keywords():
     for message in classify_lines.MESSAGES:
         assert len(message.words) >= 3
         assert message.words in message.pattern.pattern.lower().replace("\\|", "|")
 
 
 @pytest.mark.parametrize("path", sorted(RECORDED.iterdir()), ids=lambda path: path.stem)
-def test_anonymous_answers_have_the_same_causes_and_no_names(path, tmp_path):
+def test_anonymization_keeps_causes_and_removes_names(path, tmp_path):
     secret = path.read_text().replace("127.0.0.1", "10.77.0.1").replace("/var/lib", "/secret")
     (tmp_path / "secret.log").write_text(re.sub(r"\bn(\d)\b", r"secret\1", secret))
     logs = read_logs([str(tmp_path / "secret.log")])
@@ -151,14 +151,14 @@ def test_anonymous_answers_have_the_same_causes_and_no_names(path, tmp_path):
     assert not re.search(r"secret|10\.77|[0-9a-f]{12}", shown)
 
 
-def test_text_stays_text(tmp_path):
+def test_log_text_is_escaped(tmp_path):
     logs = read_logs(written(tmp_path, {"<b>{x}": [at(0, late(2) + " \x07<script>")]}))
     assert "\x07" not in text(logs, diagnose(logs))
     assert not re.search("<script|<b>", page(logs, diagnose(logs)))
 
 
 @pytest.mark.parametrize("seed", range(10))
-def test_damaged_lines_raise_nothing(seed, tmp_path):
+def test_corrupt_lines_do_not_crash(seed, tmp_path):
     rng = Random(seed)
     every = [line for path in sorted(RECORDED.iterdir()) for line in path.read_text().splitlines()]
     cut = [

@@ -83,7 +83,7 @@ EXAMPLES = {
 
 
 @pytest.mark.parametrize(("expected", "text"), [(name, text) for name, texts in EXAMPLES.items() for text in texts])
-def test_class(expected: str, text: str) -> None:
+def test_classify_error(expected: str, text: str) -> None:
     assert classify_error(text) == expected
 
 
@@ -107,7 +107,7 @@ def test_every_class_has_an_example_and_a_label() -> None:
         "the node geoff joined",
     ],
 )
-def test_text_that_gives_no_reason_has_no_class(text: str) -> None:
+def test_text_without_a_reason_is_unclassified(text: str) -> None:
     assert classify_error(text) is None
 
 

@@ -27,7 +27,7 @@ def test_every_catalog_loads(product: str) -> None:
         (CAUSE + "steps = [{description = 'Wipe it', destructive = true}]", "needs a condition"),
     ],
 )
-def test_an_invalid_catalog_is_rejected(text: str, error: str) -> None:
+def test_invalid_catalog_is_rejected(text: str, error: str) -> None:
     with pytest.raises(BadCatalog, match=error):
         check_references(parse_catalog(text, "test"))
 
@@ -41,5 +41,5 @@ def test_an_invalid_catalog_is_rejected(text: str, error: str) -> None:
         (r"one|another", ""),
     ],
 )
-def test_the_literal_is_in_every_match(pattern: str, literal: str) -> None:
+def test_longest_literal(pattern: str, literal: str) -> None:
     assert longest_literal(pattern) == literal

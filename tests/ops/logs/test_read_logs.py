@@ -35,7 +35,7 @@ def examples(logs):
         "2024-03-01 10:00:00.000000 C | etcdmain: something new",
     ],
 )
-def test_an_error_in_any_format_reaches_the_digest(line, routine_lines, tmp_path):
+def test_error_in_any_format_reaches_the_digest(line, routine_lines, tmp_path):
     logs = read(tmp_path, *[ROUTINE] * routine_lines, line)
     assert [example.text for example in examples(logs)] == [line]
     assert logs.is_log
@@ -94,7 +94,7 @@ def test_continuation_lines_are_joined(lines, prefix, tmp_path):
         (f"nomad[7]: {at(0, 'something new', 'client.alloc_runner')}", False),
     ],
 )
-def test_only_the_server_writes_its_own_lines(line, is_own, tmp_path):
+def test_server_lines_are_distinguished_from_other_programs(line, is_own, tmp_path):
     [example] = examples(read(tmp_path, f"Mar 01 10:00:00 n1 {line}"))
     assert (example.own, example.server) == (is_own, "n1")
 
@@ -118,7 +118,7 @@ def test_product_detection(lines, product, distribution, tmp_path):
     assert (example.product, example.distribution) == (product, distribution)
 
 
-def test_the_product_can_be_specified(tmp_path, capsys):
+def test_product_can_be_specified(tmp_path, capsys):
     [example] = examples(read(tmp_path, at(0, "something new"), product="rke2"))
     assert (example.product, example.distribution) == ("etcd", "rke2")
     assert main(["explain", "-product=openbao", "-json", str(RECORDED / "vault-two-killed.log")]) == 0
@@ -135,7 +135,7 @@ def test_lines_get_the_same_servers_as_events(tmp_path):
     assert all(line.server == servers[line.number] for line in lines)
 
 
-def test_a_flood_is_counted_exactly_and_hides_nothing(tmp_path, monkeypatch):
+def test_flood_is_counted_exactly_and_hides_nothing(tmp_path, monkeypatch):
     monkeypatch.setattr(scan, "_EXACT_BYTES", 0)
     flood = [at(n / 100, f"something new: index={n}") for n in range(9000)]
     logs = read(tmp_path, *flood[:7000], at(70, STEPS_DOWN), *flood[7000:])
@@ -143,7 +143,7 @@ def test_a_flood_is_counted_exactly_and_hides_nothing(tmp_path, monkeypatch):
     assert max(line.number for line in logs.digest.lines()) == 9001
 
 
-def test_a_late_error_survives_many_distinct_lines(tmp_path, monkeypatch):
+def test_late_error_survives_many_distinct_lines(tmp_path, monkeypatch):
     monkeypatch.setattr(kept_lines, "MAX_KEPT_LINES", 60)
     varied = [at(n, f"no such job here: job={'x' * n}") for n in range(200)]
     logs = read(tmp_path, *varied, "panic: something new")
@@ -151,7 +151,7 @@ def test_a_late_error_survives_many_distinct_lines(tmp_path, monkeypatch):
     assert examples(logs)[-1].text == "panic: something new"
 
 
-def test_the_command_accepts_directories_and_truncated_files(tmp_path, capsys):
+def test_command_accepts_directories_and_truncated_files(tmp_path, capsys):
     (tmp_path / "n1.log.gz").write_bytes(gzip.compress(f"{at(0, 'something new')}\n".encode())[:-8])
     for path in (tmp_path, tmp_path / "n1.log.gz"):
         assert main(["explain", str(path)]) == 0
@@ -184,13 +184,13 @@ def test_skipped_files_in_a_directory_are_reported(tmp_path):
     assert "c.log: it's binary" in notes
 
 
-def test_a_binary_file_among_logs_is_only_reported(tmp_path, capsys):
+def test_binary_file_among_logs_is_only_reported(tmp_path, capsys):
     (tmp_path / "wtmp").write_bytes(b"\1\2" * 1000)
     assert main(["explain", str(tmp_path / "wtmp")]) == 2
     assert main(["explain", str(tmp_path / "wtmp"), *written(tmp_path, {"a": [ROUTINE]})]) == 0
     assert "wtmp: it's binary" in capsys.readouterr().out
 
 
-def test_the_program_that_wrote_the_journal_decides_the_distribution(tmp_path):
+def test_journal_identifier_determines_distribution(tmp_path):
     mention = ETCD.replace("something new", "slow read of /registry/configmaps/fleet/rke2-charts")
     assert read(tmp_path, f"Mar 01 10:00:00 n1 k3s[100]: {mention}").distribution == "k3s"

@@ -76,7 +76,7 @@ def test_nothing_identifying_is_printed(flags, tmp_path, capsys):
         "rpc error: code = Unavailable desc = Status.Ping can't connect; see go.etcd.io",
     ],
 )
-def test_what_explains_an_error_is_kept(text):
+def test_diagnostic_details_are_not_redacted(text):
     assert redacted(text) == text
 
 
@@ -84,7 +84,7 @@ def test_aliases_are_consistent():
     assert redacted("10.0.0.1:80 10.0.0.2 10.0.0.1.") == "ip-1:80 ip-2 ip-1."
 
 
-def test_a_peer_has_the_same_alias_in_the_findings_and_the_lines(tmp_path):
+def test_peer_has_the_same_alias_in_the_findings_and_the_lines(tmp_path):
     logs = read_logs(written(tmp_path, {"a": [at(0, failed(2, "EOF"))]}))
     anonymize(logs)
     [event] = logs.events

@@ -31,13 +31,13 @@ def assessed(head: Document, do: str, **cluster: Any) -> Assessment:
         ("vault", "pause n2", "step 1 (pause n2)"),
     ],
 )
-def test_an_unverified_step_has_no_outcome(product: str, do: str, step: str) -> None:
+def test_unverified_step_has_unknown_outcome(product: str, do: str, step: str) -> None:
     assessment = assessed(model(product, 4), do)
     assert assessment.outcome == "unknown"
     assert verdict(assessment).startswith(f"CAN'T TELL: {step}")
 
 
-def test_an_outage_before_an_unverified_step_is_proven() -> None:
+def test_outage_before_an_unverified_step_is_proven() -> None:
     assessment = assessed(model("vault"), "stop n2 n3; pause n1")
     assert (assessment.outcome, assessment.worst_step) == ("outage", 1)
 
@@ -50,7 +50,7 @@ def test_an_outage_before_an_unverified_step_is_proven() -> None:
         ("vault", "leave n2; start n2", "Use 'add n2'"),
     ],
 )
-def test_a_server_that_cant_start_makes_the_plan_impossible(product: str, do: str, advice: str) -> None:
+def test_server_that_cannot_start_makes_the_plan_impossible(product: str, do: str, advice: str) -> None:
     assessment = assessed(model(product), do)
     assert assessment.outcome == "impossible"
     assert advice in next(details(assessment))
@@ -69,17 +69,17 @@ def test_repeated_steps_are_all_checked(count: int) -> None:
     assert (assessment.outcome, assessment.worst_step) == ("outage", 2)
 
 
-def test_the_worst_point_of_a_step_with_several_servers_is_checked() -> None:
+def test_multi_server_step_is_checked_at_its_worst_point() -> None:
     assessment = assessed(model("vault", 5, n5={"up": False}), "remove n4 n5")
     assert [row.tolerance for row in assessment.rows] == [1, 0, 1]
 
 
-def test_a_timing_that_the_simulation_misses_is_still_unsafe() -> None:
+def test_timing_that_the_simulation_misses_is_still_unsafe() -> None:
     assessment = assessed(model("vault"), "add x; stop x")
     assert (assessment.outcome, assessment.rows[2].members.voters) == ("no-fault-tolerance", ("n1", "n2", "n3", "x"))
 
 
-def test_a_non_voter_doesnt_turn_off_autopilot() -> None:
+def test_non_voter_does_not_disable_autopilot() -> None:
     assessment = assessed(model("consul", 6, n6=NON_VOTER), "stop n2; wait 60s; start n2; stop n3")
     assert assessment.outcome == "no-fault-tolerance"
     assert assessment.worst_problem is not None
@@ -92,24 +92,24 @@ def test_removing_a_server_after_autopilot_did_is_harmless() -> None:
     assert assessed(model("consul", 5), "stop n2; wait 40s; remove n2").outcome == "safe"
 
 
-def test_a_zone_with_one_running_server_can_be_lost() -> None:
+def test_zone_with_one_running_server_can_be_lost() -> None:
     zones = {f"n{number}": {"zone": zone} for number, zone in enumerate("xxyyz", 1)}
     assessment = assessed(model("etcd", 5, "", **zones), "stop n2 n4")
     assert (assessment.first_lost_zone, assessment.survives_zone_loss) == (1, False)
 
 
-def test_an_alarm_is_an_outage_whatever_else_is_unknown() -> None:
+def test_alarm_is_an_outage_despite_unknown_membership() -> None:
     assessment = assessed(model("etcd"), "replace n2 with x", alarms=["NOSPACE"], membership="unknown")
     assert (assessment.outcome, assessment.worst_step) == ("outage", 0)
     assert "NOSPACE" in next(details(assessment))
 
 
-def test_a_sealed_server_is_down_until_it_is_unsealed() -> None:
+def test_sealed_server_is_down_until_it_is_unsealed() -> None:
     assert [row.tolerance for row in assessed(model("vault", n3={"sealed": True}), "start n3").rows] == [0, 1]
     assert assessed(model("vault", n3={"sealed": True}), "stop n2").outcome == "outage"
 
 
-def test_unknown_membership_has_no_outcome() -> None:
+def test_unknown_membership_suggests_member_list_command() -> None:
     (unknown,) = assessed(model("etcd", 4), "leave n2", membership="unknown").unknowns
     assert unknown.command == "etcdctl member list"
 
@@ -137,12 +137,12 @@ def test_unknown_servers_only_matter_if_they_can_change_the_outcome(
         ("vault", "vault operator raft autopilot state"),
     ],
 )
-def test_an_unknown_state_comes_with_the_command_that_shows_it(product: str, command: str) -> None:
+def test_unknown_state_suggests_a_status_command(product: str, command: str) -> None:
     (unknown,) = assessed(model(product, 4, n3=UNKNOWN_STATE), "leave n2").unknowns
     assert unknown.command == command
 
 
-def test_a_step_that_older_releases_lack_requires_a_version() -> None:
+def test_version_dependent_step_requires_a_version() -> None:
     head = model("consul")
     del head["cluster"]["version"]
     assessment = assessed(head, "transfer n2")

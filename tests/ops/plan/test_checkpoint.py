@@ -48,7 +48,7 @@ def restore(undo):
         (lambda: Both(Slotted(1)), lambda one: setattr(one.value, "value", 2)),
     ],
 )
-def test_containers_and_slots_are_restored_again_and_again(make, change) -> None:
+def test_containers_and_slots_can_be_restored_repeatedly(make, change) -> None:
     one = make()
     undo = checkpoint(one)
     for _ in range(2):
@@ -58,7 +58,7 @@ def test_containers_and_slots_are_restored_again_and_again(make, change) -> None
         assert repr(one) == repr(make())
 
 
-def test_objects_behind_functions_are_restored() -> None:
+def test_objects_referenced_by_callables_are_restored() -> None:
     rng, numbers, defaults, calls = Random(1), [1], [], 0
     both = Both(0)
     both.old = 1
@@ -81,7 +81,7 @@ def test_objects_behind_functions_are_restored() -> None:
     [(one for one in "ab"), iter([1]), count(), sha256(), OrderedDict(), Slotted.__new__(Slotted), CellType()],
     ids=type,
 )
-def test_there_is_no_checkpoint_of_a_state_that_cannot_be_set(hidden) -> None:
+def test_unrestorable_state_has_no_checkpoint(hidden) -> None:
     assert checkpoint([Both({"key": hidden})]) is None
 
 
@@ -102,7 +102,7 @@ def observe(event):
 @pytest.mark.parametrize(
     "name", [pytest.param(name, marks=[pytest.mark.integration] * (name != QUICK)) for name in PLANS | OTHER_PLANS]
 )
-def test_futures_have_the_events_of_a_new_cluster_with_the_same_past(name, monkeypatch) -> None:
+def test_restored_checkpoint_matches_full_replay(name, monkeypatch) -> None:
     chosen = PLANS[name].plan if name in PLANS else OTHER_PLANS[name]
     play, made, played = rehearsal._Simulation._try, [], []
 

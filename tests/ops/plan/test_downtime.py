@@ -36,15 +36,15 @@ def test_links_between_zones_add_to_the_downtime():
     assert predict(nodes, Cause.TRANSFER, 2, ("eu", "us"), head).median_s > 0.4
 
 
-def test_there_is_no_prediction_without_a_quorum():
+def test_no_prediction_without_quorum():
     assert predict("product: etcd", zones=("", "")) is None
 
 
-def test_the_percentile_is_the_nearest_rank():
+def test_percentile_is_the_nearest_rank():
     assert Downtime.of(range(100, 0, -1)) == (50.5, 95)
 
 
-def test_the_default_timeout_allows_for_a_slow_products_failover():
+def test_default_timeout_allows_for_a_slow_products_failover():
     text = """
         name: x
         cluster: {product: consul, version: 1.7.3, heartbeat: 500ms, election: [5s, 10s]}
@@ -56,7 +56,7 @@ def test_the_default_timeout_allows_for_a_slow_products_failover():
 
 
 @pytest.mark.parametrize(("product", "verdict"), [("nomad", "pass"), ("etcd", "violated")])
-def test_a_leader_with_a_lease_steps_down_before_an_election_timeout(product, verdict):
+def test_leader_with_a_lease_steps_down_before_an_election_timeout(product, verdict):
     text = f"""
         name: x
         cluster: {{product: {product}, election: [1s, 2s]}}
@@ -65,6 +65,6 @@ def test_a_leader_with_a_lease_steps_down_before_an_election_timeout(product, ve
     assert play_simulated(parse(text, "x"), 1, print).verdict == verdict
 
 
-def test_a_setup_that_would_look_like_an_outage_is_rejected():
+def test_excessive_leader_setup_time_is_rejected():
     with pytest.raises(BadScenario, match="at most 5 election timeouts"):
         predict("product: vault", head="settings: {leader_setup: 20s}")

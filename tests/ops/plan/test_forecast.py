@@ -85,7 +85,7 @@ def test_tolerance_matches_brute_force(product: str, size: int, data: st.DataObj
 
 
 @given(st.sampled_from(PRODUCTS), VOTER_COUNTS, st.integers(0, 2), st.integers(1, 4))
-def test_a_selector_is_as_bad_as_its_worst_choice(product: str, voters: int, non_voters: int, stops: int) -> None:
+def test_selector_assumes_worst_choice(product: str, voters: int, non_voters: int, stops: int) -> None:
     roles = {f"n{voters + number + 1}": {"voter": False} for number in range(non_voters)}
     start = initial_state(plan(model(product, voters + non_voters, "", **roles), "stop n1").cluster)
     step: Step = {"stop": "any"}
@@ -126,7 +126,7 @@ def test_unknown_states_matter_exactly_if_they_can_change_the_outcome(states: li
         ("nomad", 5, "restart leader; restart leader; restart follower", "safe"),
     ],
 )
-def test_the_worst_timing_decides(product: str, count: int, do: str, outcome: str) -> None:
+def test_outcome_assumes_worst_timing(product: str, count: int, do: str, outcome: str) -> None:
     assert forecast_plan(plan(model(product, count), do)).outcome == outcome
 
 

@@ -25,7 +25,7 @@ from tests.ops.plan.plans import model, plan
         ("nomad", "", "add n6", []),
     ],
 )
-def test_a_step_is_uncertain_if_its_server_is_one_of_several_possible_leaders(product, leader, do, numbers):
+def test_step_on_possible_leader_is_uncertain(product, leader, do, numbers):
     head = model(product, 5)
     if not leader:
         del head["cluster"]["leader"]

@@ -42,7 +42,7 @@ def test_shorthand_expands_to_steps(typed: str, meant: str) -> None:
     assert steps(typed) == meant
 
 
-def test_servers_that_are_down_and_zones_are_known() -> None:
+def test_shorthand_accounts_for_down_servers_and_zones() -> None:
     assert steps("restart n3", ZONED) == "restart n3"
     assert steps("reboot n3", ZONED) == "start n3"
     assert steps("replace n2 with n6", ZONED) == "add n6 zone us; promote n6; leave n2"

@@ -46,7 +46,7 @@ def plans(draw: st.DrawFn) -> tuple[Plan, list[ClusterState]]:
 
 
 @given(plans())
-def test_the_forecast_agrees_with_the_simulation(case: tuple[Plan, list[ClusterState]]) -> None:
+def test_forecast_agrees_with_the_simulation(case: tuple[Plan, list[ClusterState]]) -> None:
     plan, forecasts = case
     moments = rehearse(plan.scenario(plan.steps), 0, *NO_FAILURES)
     assert [moment.refused for moment in moments] == [""] * len(forecasts)

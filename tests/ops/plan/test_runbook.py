@@ -57,7 +57,7 @@ def test_commands_and_checks_have_the_real_id(product: str) -> None:
     ("environment", "options"),
     [({}, []), ({"VAULT_CACERT": "/my certs/ca.pem"}, ["-leader-ca-cert=@/my certs/ca.pem"])],
 )
-def test_vault_join_trusts_the_ca_of_the_cli(environment: dict[str, str], options: list[str]) -> None:
+def test_vault_join_passes_ca_certificate(environment: dict[str, str], options: list[str]) -> None:
     join = steps_of(model("vault"), "add d")[0].command
     script = f'vault() {{ printf "%s\\n" "$@"; }}; {join}'
     result = subprocess.run(
@@ -80,12 +80,12 @@ def test_no_command_is_sent_to_an_etcd_learner() -> None:
 
 
 @pytest.mark.parametrize("product", PRODUCTS)
-def test_a_name_in_the_model_is_never_an_id(product: str) -> None:
+def test_model_name_is_never_used_as_id(product: str) -> None:
     step = removal(without_ids(product))
     assert (step.action, step.command.endswith("ID_OF_n2")) == ("manual", True)
 
 
-def test_an_address_is_the_id_in_protocol_2() -> None:
+def test_address_is_the_id_in_protocol_2() -> None:
     step = removal(without_ids("nomad", 2, address="10.0.0.2:4647"))
     assert step.command == "nomad operator raft remove-peer -peer-address=10.0.0.2:4647"
 
@@ -100,7 +100,7 @@ def test_an_address_is_the_id_in_protocol_2() -> None:
         ({}, "add x; stop x; remove x"),
     ],
 )
-def test_a_missing_id_is_looked_up(product: str, node: dict[str, str], do: str) -> None:
+def test_missing_id_is_looked_up(product: str, node: dict[str, str], do: str) -> None:
     command = removal(without_ids(product, **node), do).command
     stand_in = f'case "$*" in *list*) echo {shlex.quote(MEMBER_TABLES[product])};; *) echo "$@";; esac'
     script = f"{command.split()[0]}() {{ {stand_in}; }}; {command}"
@@ -108,18 +108,18 @@ def test_a_missing_id_is_looked_up(product: str, node: dict[str, str], do: str) 
     assert output.replace("=", " ").split()[-2:] in (["-peer-id", "right"], ["-id", "right"], ["remove", "right"])
 
 
-def test_an_etcd_voter_starts_after_it_is_added() -> None:
+def test_etcd_voter_starts_after_it_is_added() -> None:
     _, add, check, start, _ = steps_of(model("etcd"), "add n4 voter; start n4")
     assert (add.command, check.expect) == ("etcdctl member add n4 --peer-urls=URL", {"voters": ["n4"]})
     assert (start.action, start.server) == ("provision", "n4")
 
 
-def test_etcd_gets_time_to_accept_a_change() -> None:
+def test_etcd_runbook_waits_before_membership_changes() -> None:
     assert actions(model("etcd"), "add n4; promote n4") == "wait command provision verify wait command verify"
 
 
 @pytest.mark.parametrize("product", PRODUCTS)
-def test_the_runbook_starts_by_comparing_the_voters_with_the_model(product: str) -> None:
+def test_runbook_starts_by_comparing_the_voters_with_the_model(product: str) -> None:
     head = model(product, 4, n3={"up": False}, n4={"voter": False})
     check = runbook(plan(head, "start n3"))[0].steps[1]
     assert check.description.endswith(": n1 (ID id-1), n2 (ID id-2), n3 (ID id-3)")
@@ -136,28 +136,28 @@ def test_etcd_checks_show_alarms_and_column_headings() -> None:
 
 
 @pytest.mark.skipif(not (shutil.which("sh") and shutil.which("awk")), reason="sh or awk isn't installed")
-def test_an_etcd_leader_can_have_several_client_urls() -> None:
+def test_etcd_leader_can_have_several_client_urls() -> None:
     rows = "\n".join(f"http://{host}:2379, id-1, 3.4.23, 20 kB, true, false, 2, 9, 9, " for host in "ab")
     stand_in = f'case "$1" in endpoint) echo {shlex.quote(rows)};; *) echo "$ETCDCTL_ENDPOINTS";; esac'
     script = f"etcdctl() {{ {stand_in}; }}; {steps_of(model('etcd'), 'transfer n2')[0].command}"
     assert subprocess.run(["sh", "-c", script], capture_output=True, text=True, check=True).stdout == "http://a:2379\n"
 
 
-def test_an_active_vault_server_steps_down_before_it_is_removed() -> None:
+def test_active_vault_server_steps_down_before_it_is_removed() -> None:
     step_down, _, remove, stop, _ = steps_of(model("vault"), "leave n1")
     assert step_down.command.endswith("= id-1 ]; then vault operator step-down; fi")
     assert (remove.command, remove.server, stop.action) == ("vault operator raft remove-peer id-1", "n2", "stop")
 
 
-def test_a_sealed_server_is_only_unsealed() -> None:
+def test_sealed_server_is_only_unsealed() -> None:
     assert actions(model("vault", n3={"sealed": True}), "start n3") == "unseal verify"
 
 
-def test_a_former_member_is_wiped_before_it_rejoins() -> None:
+def test_former_member_is_wiped_before_it_rejoins() -> None:
     assert actions(model("vault", 5), "remove n2; add n2").endswith("verify stop wipe provision unseal verify")
 
 
-def test_the_runbook_waits_for_autopilot() -> None:
+def test_runbook_waits_for_autopilot() -> None:
     sections = runbook(plan(model("nomad", 5), "stop n4; wait 30s; stop n5; wait 30s; wait 30s; start n4; promote n4"))
     assert [step.seconds or step.expect for step in sections[2].steps[2:]] == [
         60,
@@ -168,12 +168,12 @@ def test_the_runbook_waits_for_autopilot() -> None:
     assert actions(model("vault", 5), "stop n4; wait 60s; start n4") == "stop verify wait start unseal verify"
 
 
-def test_a_restarted_voter_must_have_its_vote() -> None:
+def test_runbook_verifies_voter_status_after_restart() -> None:
     assert steps_of(model("consul", 5), "restart n2")[-1].expect == {"up": ["n2"], "voters": ["n2"], "leader": "any"}
 
 
 @pytest.mark.parametrize("product", ["nomad", "consul"])
-def test_a_running_server_leaves_instead_of_being_removed(product: str) -> None:
+def test_running_server_leaves_instead_of_being_removed(product: str) -> None:
     with pytest.raises(NoRunbook, match="'remove n2' can't be carried out"):
         steps_of(model(product), "remove n2; stop n2")
     sections = runbook(safe_order(plan(model(product), "remove n2; stop n2; add n4; promote n4")))
@@ -196,7 +196,7 @@ def test_plans_without_a_runbook(product: str, do: str, message: str) -> None:
 
 @pytest.mark.soak
 @pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="etcd isn't installed")
-def test_real_servers_accept_the_commands_and_pass_the_checks(tmp_path: Path) -> None:
+def test_runbook_succeeds_on_real_etcd(tmp_path: Path) -> None:
     head = without_ids("etcd")
     head["cluster"]["nodes"] = [{"id": name, "product_name": name} for name in ("n1", "n2", "n3")]
     with EtcdCluster(tmp_path, 3) as cluster:

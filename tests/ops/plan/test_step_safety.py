@@ -39,7 +39,7 @@ def counterexample(name: str) -> tuple[str, int]:
 
 
 @pytest.mark.parametrize("name", PLANS)
-def test_the_margins_are_those_of_the_configuration(name: str) -> None:
+def test_forecast_tolerance_of_known_plans(name: str) -> None:
     forecast = forecast_plan(PLANS[name].plan)
     tolerances = tuple(prediction.lowest.tolerance for prediction in forecast.predictions)
     # Only a simulation can show when a disk fault stops a server.
@@ -47,14 +47,14 @@ def test_the_margins_are_those_of_the_configuration(name: str) -> None:
 
 
 @pytest.mark.parametrize("name", PLANS)
-def test_the_verdict_is_right(name: str) -> None:
+def test_verdict_of_known_plans(name: str) -> None:
     found, known = assessed(name), PLANS[name]
     assert found.first_problem == known.unsafe
     assert tuple(row.members.tolerance for row in found.rows) == known.spare
     assert [row.problem is None for row in found.rows] == [spare > 0 for spare in known.spare]
 
 
-def test_the_answer_does_not_depend_on_the_number_of_processes() -> None:
+def test_result_is_independent_of_process_count() -> None:
     name = "stop the smaller of two zones"
     found = assess(PLANS[name].plan, range(1), 3, lambda _: None)
     assert [row.problem for row in found.rows] == [row.problem for row in assessed(name).rows]
@@ -62,7 +62,7 @@ def test_the_answer_does_not_depend_on_the_number_of_processes() -> None:
 
 @pytest.mark.parametrize("more", [0, 1])
 @pytest.mark.parametrize("name", PLANS)
-def test_as_many_servers_may_die_as_the_margin_allows(name: str, more: int) -> None:
+def test_cluster_survives_exactly_the_reported_tolerance(name: str, more: int) -> None:
     plan, members = PLANS[name].plan, assessed(name).rows[-1].members
     crashes = [{"crash": server} for server in members.working[: members.tolerance + more]]
     report = play_simulated(parse(plan.scenario(plan.steps, [*crashes, *WRITE]), ""), 0, lambda _: None)
@@ -70,7 +70,7 @@ def test_as_many_servers_may_die_as_the_margin_allows(name: str, more: int) -> N
 
 
 @pytest.mark.parametrize("name", UNSAFE)
-def test_a_plan_that_is_not_safe_is_confirmed_by_its_replay(name: str) -> None:
+def test_counterexample_reproduces_in_simulation(name: str) -> None:
     text, seed = counterexample(name)
     assert play_simulated(parse(text, ""), seed, lambda _: None).verdict == VIOLATED, text
 
@@ -79,7 +79,7 @@ def test_a_plan_that_is_not_safe_is_confirmed_by_its_replay(name: str) -> None:
 @pytest.mark.parametrize(
     "name", [name if name in FEW else pytest.param(name, marks=pytest.mark.soak) for name in UNSAFE]
 )
-def test_real_servers_confirm_it_too(name: str) -> None:
+def test_counterexample_reproduces_on_live_servers(name: str) -> None:
     text, seed = counterexample(name)
     assert play_live(parse(text, ""), seed, 1.0, lambda _: None).verdict == VIOLATED, text
 
@@ -102,7 +102,7 @@ def ordered(nodes: object, do: str, added: int = 0) -> str:
         ),
     ],
 )
-def test_the_same_steps_in_a_safe_order(nodes: object, do: str, order: str) -> None:
+def test_safe_order(nodes: object, do: str, order: str) -> None:
     assert ordered(nodes, do) == order
 
 
@@ -114,14 +114,14 @@ def test_the_same_steps_in_a_safe_order(nodes: object, do: str, order: str) -> N
         "partition [[n1], [n2, n3]]",
     ],
 )
-def test_printed_steps_can_be_typed(typed: str) -> None:
+def test_step_text_round_trip(typed: str) -> None:
     head = {"name": "x", "cluster": {"nodes": [{"id": f"n{i}", "zone": "eu"} for i in (1, 2, 3)]}}
     steps = typed_plan(head, typed).steps
     assert "; ".join(map(words, steps)) == typed
     assert typed_plan(head, "; ".join(map(words, steps))).steps == steps
 
 
-def test_a_wait_stays_with_the_step_before_it() -> None:
+def test_wait_stays_with_the_step_before_it() -> None:
     unsafe = plan(model("consul", 5), "stop n2; wait 60s; start n2; stop n3; start n3")
     assert "; ".join(map(words, safe_order(unsafe).steps)) == "stop n3; start n3; stop n2; wait 60s; start n2"
 
@@ -134,7 +134,7 @@ def test_new_servers_make_some_plans_safe() -> None:
     assert ordered(3, restart, 2) == "add n4; promote n4; add n5; promote n5; stop n2; start n2"
 
 
-def test_the_reasons_why_there_is_no_order(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_safe_order_reports_the_reason(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(NoOrder, match="no fault tolerance to start with"):
         ordered(2, "add n3; promote n3")
     with pytest.raises(NoOrder, match="specify servers by name, not as 'leader'"):

@@ -95,7 +95,7 @@ def verdict(assessment: Assessment) -> tuple[str, int]:
 
 
 @pytest.mark.parametrize("name", MAINTENANCES)
-def test_the_verdict_is_what_etcd_does(name: str) -> None:
+def test_verdict_matches_known_etcd_behavior(name: str) -> None:
     maintenance, assessment = MAINTENANCES[name], assessed(name)
     assert verdict(assessment) == maintenance.reality
     last = [row for row in assessment.rows if row.problem is None or not row.problem.refused][-1]
@@ -104,7 +104,7 @@ def test_the_verdict_is_what_etcd_does(name: str) -> None:
     assert (zone or "") == maintenance.lost_zone
 
 
-def test_a_leader_that_stops_hands_over() -> None:
+def test_stopped_leader_transfers_leadership() -> None:
     assert assessed("stop the leader").rows[1].pause == pytest.approx((0, ELECTION_S), abs=0.1)
 
 
@@ -139,7 +139,7 @@ def survives(cluster: EtcdCluster, servers: Sequence[str]) -> bool:
 @pytest.mark.soak
 @pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="etcd is not installed")
 @pytest.mark.parametrize("name", MAINTENANCES)
-def test_real_servers_do_what_the_table_says(name: str, tmp_path: Path) -> None:
+def test_real_etcd_matches_known_behavior(name: str, tmp_path: Path) -> None:
     maintenance = MAINTENANCES[name]
     with EtcdCluster(tmp_path, maintenance.servers) as cluster:
         if maintenance.down:

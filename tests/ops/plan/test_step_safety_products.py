@@ -60,7 +60,7 @@ def planned(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Planned:
         (VAULT, "stop n1", (0.7, 1.6), 5.5),
     ],
 )
-def test_measured_pauses_are_in_the_range(
+def test_measured_downtime_is_within_predicted_range(
     cluster: str, do: str, measured_s: tuple[float, ...], most_s: float, planned: Planned
 ) -> None:
     least, most = json.loads(planned(cluster, do, "-json"))["pause_s"]
@@ -80,12 +80,12 @@ def test_downtime_is_shown_as_a_median_and_a_percentile(planned: Planned) -> Non
     ]
 
 
-def test_a_new_leaders_setup_is_not_charged_to_the_next_step(planned: Planned) -> None:
+def test_new_leaders_setup_is_not_charged_to_the_next_step(planned: Planned) -> None:
     steps = json.loads(planned(VAULT, "stop n1; start n1", "-json"))["steps"]
     assert [step["downtime"]["p95_s"] > 0.1 for step in steps] == [False, True, False]
 
 
-def test_the_autopilot_removes_dead_servers_except_in_vault(planned: Planned) -> None:
+def test_autopilot_removes_dead_servers_except_in_vault(planned: Planned) -> None:
     do = "stop n4; stop n5; wait 60s; stop n3"
     shown = planned(f"nodes: 5, {CONSUL}", do)
     assert shown.startswith("AT RISK: no fault tolerance after step 2 (stop n5)")
@@ -95,12 +95,12 @@ def test_the_autopilot_removes_dead_servers_except_in_vault(planned: Planned) ->
 
 
 @pytest.mark.parametrize(("wait", "works"), [("1s", False), ("20s", True)])
-def test_a_removed_server_that_returns_has_no_vote_at_first(wait: str, works: bool, planned: Planned) -> None:
+def test_removed_server_rejoins_as_non_voter(wait: str, works: bool, planned: Planned) -> None:
     answer = json.loads(planned(CONSUL, f"stop n2; wait 30s; start n2; wait {wait}; stop n3", "-json"))
     assert (answer["pause_s"] is not None) == works
 
 
-def test_a_step_that_the_release_has_no_command_for(planned: Planned) -> None:
+def test_step_unsupported_by_product_version_fails(planned: Planned) -> None:
     assert "step 1 (transfer n2) fails\n\nReason: Consul 1.7.3 has no command" in planned(CONSUL, "transfer n2")
     assert "transfer-leader -id=" in planned(CONSUL.replace("1.7.3", "1.20.1"), "transfer n2", "-runbook")
     for version in ("new", "1.20"):  # a plan writes the number 1.20 as 1.2
@@ -108,20 +108,20 @@ def test_a_step_that_the_release_has_no_command_for(planned: Planned) -> None:
             parse(f"name: x\ncluster: {{version: {version}}}\nsteps: [{{run: 1s}}]", "")
 
 
-def test_a_twin_of_an_earlier_release_is_played_as_its_product(planned: Planned) -> None:
+def test_legacy_model_is_simulated_as_its_product(planned: Planned) -> None:
     assert parse(OLD_TWIN, "").cluster.product.name == "etcd 3.4.23"
     assert planned(OLD_TWIN, "readdress a b c").startswith("OUTAGE: writes stop at step 1")
     assert planned(f"{OLD_TWIN}  - readdress: [a, b, c]\n", "").startswith("OUTAGE: writes stop at step 1")
 
 
 @pytest.mark.parametrize(("cluster", "step"), [(NOMAD, "leave"), (VAULT, "remove")])
-def test_a_plan_promises_no_refusal_that_only_raftsim_gives(planned: Planned, cluster: str, step: str) -> None:
+def test_raftsim_removal_guard_is_not_assumed_for_other_products(planned: Planned, cluster: str, step: str) -> None:
     output = planned(cluster, f"stop n3; wait 3s; {step} n2")
     assert output.startswith(f"OUTAGE: writes stop at step 2 ({step} n2)")
     assert "nothing was changed" not in output
 
 
-def test_a_distant_zone_lengthens_the_prediction_and_its_range(planned: Planned) -> None:
+def test_distant_zone_lengthens_the_prediction_and_its_range(planned: Planned) -> None:
     nodes = "[{id: n1, zone: a}, {id: n2, zone: a}, {id: n3, zone: b}]"
     model = f"name: x\ncluster: {{product: etcd, election: [1s, 2s], leader: n1, nodes: {nodes}}}\n"
     model += "network: {zones: {a-b: {delay: 150ms}}}\nsteps: [{run: 1s}]"

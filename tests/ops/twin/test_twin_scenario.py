@@ -17,7 +17,7 @@ from tests.products.titles import CONSUL
 
 
 @pytest.mark.parametrize("text", [text for text, _, _ in OUTPUTS.values()], ids=OUTPUTS)
-def test_model_is_a_scenario_that_runs(text: str) -> None:
+def test_generated_scenario_passes(text: str) -> None:
     scenario = parse(scenario_of(read(text), "mine", "saved.txt"), "mine.yaml")
     assert play_simulated(scenario, 1, lambda _: None).verdict == PASS
 
@@ -38,7 +38,7 @@ def test_known_facts_are_kept_and_defaults_are_reported() -> None:
     assert zones.settings.election_timeout_min_s == 5
 
 
-def test_every_name_becomes_one_that_scenarios_accept() -> None:
+def test_server_names_are_sanitized() -> None:
     names = ["Web.EU", "web.eu", "7up.eu", "leader.eu", "", "x" * 80 + ".eu", "ö ä.eu"]
     observed = server_names([Server(str(number), name) for number, name in enumerate(names)])
     assert list(observed.values()) == ["web", "web-2", "n7up", "leader-4", "n5", "x" * 32, "n7"]
@@ -55,7 +55,7 @@ def test_every_name_becomes_one_that_scenarios_accept() -> None:
         (["n1.eu", "n2.eu", "", "n3.eu"], ["n1", "n2", "n4", "n3"]),
     ],
 )
-def test_no_server_gets_another_servers_name(names: list[str], expected: list[str]) -> None:
+def test_sanitized_names_do_not_collide(names: list[str], expected: list[str]) -> None:
     assert list(server_names([Server(f"id{number}", name) for number, name in enumerate(names)]).values()) == expected
 
 

@@ -70,7 +70,7 @@ def test_broken_links(members: Sequence[Member], lost: dict[str, list[str]], exp
     assert named(diagnosis_of(views, views, views), Cause.NETWORK) == expected
 
 
-def test_a_server_is_not_blamed_for_losing_a_faulty_one() -> None:
+def test_server_is_not_blamed_for_faulty_peer() -> None:
     views = [view(PAIR[0], PAIR, lost=["n2"]), view(PAIR[1], PAIR, lost=["n1"])]
     assert named(diagnosis_of(views, views, views, n2=Reach.UNREACHABLE), Cause.NETWORK) == {"n2"}
     views[1] = replace(views[1], raft_address="192.0.2.9:2")
@@ -78,7 +78,7 @@ def test_a_server_is_not_blamed_for_losing_a_faulty_one() -> None:
     assert (named(moved, Cause.NETWORK), named(moved, Cause.ADDRESS)) == (set(), {"n2"})
 
 
-def test_an_election_is_not_an_outage() -> None:
+def test_election_is_not_an_outage() -> None:
     led, leaderless = ([view(own, TRIO, leader) for own in TRIO] for leader in ("n1", ""))
     electing = diagnosis_of(led, led, leaderless)
     assert electing.health is Health.UNKNOWN
@@ -93,7 +93,7 @@ def test_followers_must_be_able_to_forward_to_the_leader() -> None:
     assert named(diagnosis_of(views, views, n1=Reach.UNREACHABLE), Cause.NETWORK) == {"n1"}
 
 
-def test_a_server_that_looks_foreign_can_complete_a_quorum() -> None:
+def test_server_that_looks_foreign_can_complete_a_quorum() -> None:
     """Nomad and Consul accept the acknowledgments of a server with a new ID."""
     stranger = replace(TRIO[1], id="new")
     views = [view(TRIO[0], TRIO, "n1"), view(stranger, [stranger])]
@@ -105,7 +105,7 @@ def test_a_server_that_looks_foreign_can_complete_a_quorum() -> None:
     assert not any("n2" in command for command in commands)  # removing it would lose quorum
 
 
-def test_a_foreign_server_does_not_make_the_members_foreign() -> None:
+def test_foreign_server_does_not_make_the_members_foreign() -> None:
     stranger = replace(TRIO[2], id="new")
     views = [view(TRIO[0], TRIO), view(TRIO[1], TRIO), view(stranger, [stranger, replace(TRIO[0], id="other")])]
     assert named(diagnosis_of(views, views, views), Cause.FOREIGN) == {"n3"}
@@ -125,7 +125,7 @@ def rebootstrapped(own: Member, leader: str) -> Observation:
 
 @pytest.mark.parametrize("members", [PAIR, TRIO])
 @pytest.mark.parametrize("leader", [TRIO[0].address, ""])
-def test_a_rebootstrapped_server_is_not_a_follower(members: Sequence[Member], leader: str) -> None:
+def test_rebootstrapped_server_is_not_a_follower(members: Sequence[Member], leader: str) -> None:
     """The real leader keeps contacting the server's address, which makes the server step down."""
     *others, last = members
     views = [*(view(own, members, "n1") for own in others), rebootstrapped(last, leader)]
@@ -134,7 +134,7 @@ def test_a_rebootstrapped_server_is_not_a_follower(members: Sequence[Member], le
     assert named(diagnosis, Cause.FOREIGN) == {last.id}
 
 
-def test_a_rebootstrapped_leader_does_not_inherit_its_followers() -> None:
+def test_rebootstrapped_leader_does_not_inherit_its_followers() -> None:
     """A follower reports the old leader's address until its heartbeat timeout expires."""
     address = TRIO[0].address
     views = [rebootstrapped(TRIO[0], address), view(TRIO[1], TRIO, address)]
@@ -144,14 +144,14 @@ def test_a_rebootstrapped_leader_does_not_inherit_its_followers() -> None:
     assert not named(diagnosis, Cause.NETWORK)
 
 
-def test_a_removed_server_does_not_vouch_for_an_unknown_cluster() -> None:
+def test_removed_server_does_not_vouch_for_an_unknown_cluster() -> None:
     """Vault shows no members without a valid token, so this leader may have bootstrapped a new cluster."""
     leader = replace(rebootstrapped(PAIR[0], PAIR[0].address), members=(), cluster_id="new")
     views = [leader, Observation(address=PAIR[1].api_address, sealed=True, removed=True)]
     assert diagnosis_of(views, views, views).writable is None
 
 
-def test_a_follower_that_rejects_the_leaders_token_is_not_verified() -> None:
+def test_follower_that_rejects_the_leaders_token_is_not_verified() -> None:
     """A rebootstrapped server adds its gossip peers to its own configuration, so that can list several members."""
     *others, last = TRIO
     peers = (Member(address=last.address), Member(address=TRIO[1].address))

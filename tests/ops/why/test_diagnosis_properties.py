@@ -115,7 +115,7 @@ def shows_the_cluster(model: Model, queried: list[int]) -> bool:
 @EXAMPLES
 @given(clusters())
 @example((Model(("ok", "isolated"), 2, has_alarm=False), [0, 1], 2))
-def test_no_claim_exceeds_the_truth(cluster: tuple[Model, list[int], int]) -> None:
+def test_diagnosis_makes_no_false_claim(cluster: tuple[Model, list[int], int]) -> None:
     model, order, count = cluster
     diagnosis = diagnose(model.survey(order[:count]))
     for finding in diagnosis.findings:
@@ -132,7 +132,7 @@ def test_no_claim_exceeds_the_truth(cluster: tuple[Model, list[int], int]) -> No
 
 @EXAMPLES
 @given(clusters())
-def test_all_addresses_reveal_the_truth(cluster: tuple[Model, list[int], int]) -> None:
+def test_diagnosis_is_exact_when_all_servers_are_queried(cluster: tuple[Model, list[int], int]) -> None:
     model, order, _ = cluster
     diagnosis = diagnose(model.survey(order))
     assert (diagnosis.health is Health.HEALTHY) == (
@@ -156,13 +156,13 @@ def test_adding_an_address_never_hides_a_finding(cluster: tuple[Model, list[int]
 
 
 @given(clusters())
-def test_the_order_of_the_addresses_does_not_matter(cluster: tuple[Model, list[int], int]) -> None:
+def test_health_is_independent_of_address_order(cluster: tuple[Model, list[int], int]) -> None:
     model, order, _ = cluster
     assert diagnose(model.survey(order)).health is diagnose(model.survey(sorted(order))).health
 
 
 @given(clusters())
-def test_a_survey_survives_json(cluster: tuple[Model, list[int], int]) -> None:
+def test_survey_json_round_trip(cluster: tuple[Model, list[int], int]) -> None:
     model, order, _ = cluster
     assert load_survey(dump_survey(model.survey(order))) == model.survey(order)
 

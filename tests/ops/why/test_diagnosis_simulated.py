@@ -173,7 +173,7 @@ OUTAGES: dict[str, tuple[int, Callable[[World], object], str, str, list[str], st
 
 
 @pytest.mark.parametrize(("nodes", "fault", "given", "verdict", "findings", "text"), OUTAGES.values(), ids=OUTAGES)
-def test_the_cause_and_the_repair(
+def test_outage_diagnosis_and_advice(
     nodes: int, fault: Callable[[World], object], given: str, verdict: str, findings: list[str], text: str
 ) -> None:
     world = running_cluster(nodes)
@@ -186,21 +186,21 @@ def test_the_cause_and_the_repair(
     assert load_survey(dump_survey(survey)) == survey
 
 
-def test_one_leaderless_view_proves_nothing() -> None:
+def test_single_leaderless_view_is_inconclusive() -> None:
     world = running_cluster(3)
     world.isolate("n1")
     diagnosis = diagnosed(world, "n1", "given")
     assert (headline(diagnosis), outline(diagnosis)) == ("Unknown, as seen from http://n1", ["no-leader"])
 
 
-def test_a_follower_learns_from_rejected_votes_that_only_it_lost_the_leader() -> None:
+def test_rejected_votes_identify_disconnected_follower() -> None:
     world = running_cluster(3)
     cut_from_the_leader(world)
     assert "n2 isn't in contact with the leader, unlike n3." in format_diagnosis(diagnosed(world, "n2", "given"))
 
 
 @pytest.mark.parametrize("access", ["given", "network"])
-def test_a_wiped_voter_adds_no_tolerance_before_the_leader_demotes_it(access: Access) -> None:
+def test_wiped_voter_adds_no_tolerance_before_the_leader_demotes_it(access: Access) -> None:
     world = running_cluster(3)
     leader = world.leader()
     wiped = next(name for name in world.names if name != leader)
@@ -214,7 +214,7 @@ def test_a_wiped_voter_adds_no_tolerance_before_the_leader_demotes_it(access: Ac
     assert f"{wiped} came back without data" in format_diagnosis(diagnosis)
 
 
-def test_a_new_cluster_waits_for_its_initial_servers() -> None:
+def test_new_cluster_waits_for_its_initial_servers() -> None:
     world = World(3, seed=1, founded=False)
     world.start_pings()
     world.crash("n3")
@@ -232,7 +232,7 @@ def test_a_new_cluster_waits_for_its_initial_servers() -> None:
         (("isolate", "isolate"), ["heal"]),
     ],
 )
-def test_a_local_cluster_gets_its_own_commands(faults: tuple[str, str], expected: list[str]) -> None:
+def test_local_cluster_advice_uses_cluster_commands(faults: tuple[str, str], expected: list[str]) -> None:
     world = running_cluster(3)
     for fault, name in zip(faults, ("n2", "n3"), strict=True):
         getattr(world, fault)(name)
@@ -240,7 +240,7 @@ def test_a_local_cluster_gets_its_own_commands(faults: tuple[str, str], expected
     assert printed == [command if command == GUIDE else f"raftsim cluster {command} -name=x" for command in expected]
 
 
-def test_a_constrained_election_needs_its_links_repaired() -> None:
+def test_constrained_election_reports_missing_entries() -> None:
     """The only server that reaches a majority lacks entries, and the servers that have them reach no others."""
     world = running_cluster(5)
     world.cut("n1", "n2")
@@ -255,7 +255,7 @@ def test_a_constrained_election_needs_its_links_repaired() -> None:
     assert "missing entries from n3, n4, and n5" in text
 
 
-def test_the_printed_commands_reconnect_servers_that_all_moved() -> None:
+def test_printed_commands_reconnect_servers_that_all_moved() -> None:
     world = World(3, seed=1, raft_protocol=3)
     world.start_pings()
     elected(world)
@@ -271,13 +271,13 @@ def test_the_printed_commands_reconnect_servers_that_all_moved() -> None:
 
 
 @pytest.mark.parametrize("access", ["network", "local"])
-def test_a_paused_server_is_never_removed(access: Any) -> None:
+def test_paused_server_is_never_removed(access: Any) -> None:
     world = running_cluster(3)
     world.pause("n2")
     assert not any(step.destructive for finding in diagnosed(world, "n1", access).findings for step in finding.steps)
 
 
-def test_a_server_that_autopilot_will_promote() -> None:
+def test_pending_autopilot_promotion_is_healthy() -> None:
     world = World(3, seed=1, node_settings=NodeSettings(autopilot=True))
     world.start_pings()
     assert elected(world) == "n1"
@@ -310,13 +310,13 @@ def test_uncommitted_entries_are_only_a_problem_after_a_second() -> None:
     assert (stuck.health, outline(stuck), commands(stuck)) == (Health.OUTAGE, ["disk n2 n3"], ["raftsim why commit"])
 
 
-def test_followers_that_stay_behind_are_reported() -> None:
+def test_lagging_followers_are_reported() -> None:
     status: Any = running_cluster(3).status("n1")
     behind = status | {"followers": [follower | {"match_index": 1} for follower in status["followers"]]}
     assert outline(from_statuses(status, behind)) == ["lagging n2", "lagging n3"]
 
 
-def test_a_voter_that_stops_responding_is_reported() -> None:
+def test_unresponsive_voter_is_reported() -> None:
     world = running_cluster(3)
     status: Any = world.status("n1")
     followers = [entry | {"last_contact_s": 3.0 * (entry["id"] == world.ids["n2"])} for entry in status["followers"]]
@@ -324,7 +324,7 @@ def test_a_voter_that_stops_responding_is_reported() -> None:
     assert (outline(diagnosis), diagnosis.tolerance) == (["disk n2"], 0)
 
 
-def test_a_busy_cluster_is_healthy() -> None:
+def test_busy_cluster_is_healthy() -> None:
     world = running_cluster(3)
     rounds = []
     for number in range(60):
@@ -349,5 +349,5 @@ def test_protocol_3_removes_servers_by_id() -> None:
 
 
 @pytest.mark.parametrize("row", SITUATIONS, ids=lambda row: row["web_ui"])
-def test_the_headline_in_the_situations_of_the_web_ui(row: dict[str, Any]) -> None:
+def test_headline_for_situations_shared_with_web_ui(row: dict[str, Any]) -> None:
     assert headline(diagnosed(situation(row["servers"], row["steps"]), "n1", "local")) == row["says"]

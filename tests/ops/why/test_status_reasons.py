@@ -54,12 +54,12 @@ def autopilot(*servers: dict[str, Any], wishes: tuple[tuple[str, str, str], ...]
     return {"acts": acts, "failure_tolerance": 0, "servers": list(servers), "wishes": expected}
 
 
-def test_nothing_is_wrong_although_a_non_voter_cannot_lead() -> None:
+def test_non_voter_is_not_a_problem() -> None:
     assert status_reasons.troubles(status()) == []
     assert status_reasons.troubles(status("follower", N2)) == []
 
 
-def test_all_that_is_wrong_is_told_at_once() -> None:
+def test_all_problems_are_reported_together() -> None:
     found = status_reasons.troubles(
         status(
             uncommitted={"first": 8, "last": 9, "missing": [N2, N3]},
@@ -74,7 +74,7 @@ def test_all_that_is_wrong_is_told_at_once() -> None:
     ]
 
 
-def test_an_election_that_failed() -> None:
+def test_failed_election() -> None:
     election = {
         "term": 4,
         "pre_vote": True,
@@ -93,7 +93,7 @@ def test_an_election_that_failed() -> None:
     assert status_reasons.leader(lost) == status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == expected
 
 
-def test_an_election_that_no_candidate_can_win() -> None:
+def test_unwinnable_election_advises_recovery() -> None:
     refused = dict.fromkeys([N2, N3], LOST_DISK)
     election = {"term": 4, "pre_vote": True, "granted": [N1], "refused": refused, "silent": []}
     expected = status_reasons.leader(status("follower", None, last_election=election))
@@ -103,11 +103,11 @@ def test_an_election_that_no_candidate_can_win() -> None:
     )
 
 
-def test_a_server_that_never_stood() -> None:
+def test_server_has_not_campaigned() -> None:
     assert status_reasons.leader(status("follower", None))[1:] == ["It hasn't campaigned since it started."]
 
 
-def test_a_server_that_lost_its_data() -> None:
+def test_wiped_server() -> None:
     lost = status("follower", N2, memory={"not_met": [N3], "lost_since_met_by": [N2]})
     recovery = "no leader can be elected until you recover the cluster with peers.json"
     expected = [
@@ -120,7 +120,7 @@ def test_a_server_that_lost_its_data() -> None:
     assert status_reasons.leader(leaderless) == ["n1.global has no leader in term 3.", *expected]
 
 
-def test_the_leader_names_servers_that_lost_their_disks() -> None:
+def test_leader_reports_wiped_servers() -> None:
     back = "it came back without its data, and has no vote until it has caught up"
     of_leader = status(cannot_lead={N2: back})
     assert status_reasons.troubles(of_leader) == [f"n2.global can't be elected: {back}."]
@@ -129,13 +129,13 @@ def test_the_leader_names_servers_that_lost_their_disks() -> None:
     assert status_reasons.troubles(of_leader) == [f"n2.global can't be elected: {back}."]
 
 
-def test_a_first_server_that_waits_for_the_others() -> None:
+def test_initial_server_waiting_for_peers() -> None:
     waiting = status("follower", None, memory={"not_met": [N2, N3], "lost_since_met_by": []})
     expected = "n1.global has an empty disk and is waiting for n2.global, n3.global"
     assert status_reasons.leader(waiting)[1:] == [f"{expected}, because all initial servers start together."]
 
 
-def test_a_server_that_waits_to_be_added() -> None:
+def test_server_waiting_to_join() -> None:
     alone = status("follower", None)
     alone["configuration"]["servers"] = []
     assert status_reasons.troubles(alone) == [
@@ -143,30 +143,30 @@ def test_a_server_that_waits_to_be_added() -> None:
     ]
 
 
-def test_a_member_that_was_never_met_is_named_by_its_address() -> None:
+def test_uncontacted_member_is_shown_by_address() -> None:
     waiting = status("follower", None, memory={"not_met": ["a-uuid"], "lost_since_met_by": []})
     waiting["configuration"]["servers"][3]["id"] = "a-uuid"
     assert f"is waiting for {N4}, " in status_reasons.leader(waiting)[1]
 
 
-def test_the_leader_is_named() -> None:
+def test_current_leader_is_reported() -> None:
     assert status_reasons.leader(status()) == ["n1.global is the leader in term 3."]
     assert status_reasons.leader(status("follower", N2)) == [
         "n2.global is the leader in term 3. n1.global last heard from it 0.0 s ago."
     ]
 
 
-def test_nothing_waits() -> None:
+def test_no_pending_entries_or_changes() -> None:
     assert status_reasons.commit(status()) == ["All entries up to 7 are committed."]
     assert status_reasons.change(status()) == ["Nothing is blocking membership changes."]
 
 
-def test_one_entry_waits_for_the_disk_of_others() -> None:
+def test_single_uncommitted_entry() -> None:
     one = status(uncommitted={"first": 8, "last": 8, "missing": [N2]})
     assert status_reasons.commit(one) == ["Entry 8 isn't committed yet. Entry 8 hasn't been acknowledged by n2.global."]
 
 
-def test_a_follower_does_not_guess_the_knowledge_of_the_leader() -> None:
+def test_follower_refers_leader_only_queries_to_leader() -> None:
     follower, lost = status("follower", N2), status("follower", None)
     assert status_reasons.commit(follower) == [
         "Only the leader knows which acknowledgments are missing. Query n2.global."
@@ -179,7 +179,7 @@ def test_a_follower_does_not_guess_the_knowledge_of_the_leader() -> None:
     ]
 
 
-def test_a_member_by_name_id_or_address() -> None:
+def test_member_lookup_by_name_id_or_address() -> None:
     for name in ("n2", "n2.global", N2):
         assert status_reasons.node(status(), name) == ["n2.global can be elected."]
     assert status_reasons.node(status(), N4) == [f"{N4} can't be elected: it has no vote."]
@@ -190,7 +190,7 @@ def test_a_member_by_name_id_or_address() -> None:
     assert status_reasons.node(dotted, "db.1.example") == ["db.1.example.global can be elected."]
 
 
-def test_an_isolated_leader_explains_its_state_before_and_after_it_resigns() -> None:
+def test_isolated_leader_before_and_after_stepping_down() -> None:
     world = World(3, seed=1)
     name = elected(world)
     world.run(1)
@@ -214,7 +214,7 @@ def of(world: World, name: str) -> dict[str, Any]:
     return found
 
 
-def test_intended_changes_of_the_autopilot_and_why_they_wait() -> None:
+def test_pending_autopilot_changes() -> None:
     sick = autopilot(
         server(N1),
         server(N3, "it was last heard 61.0 s ago"),
@@ -230,7 +230,7 @@ def test_intended_changes_of_the_autopilot_and_why_they_wait() -> None:
     assert status_reasons.autopilot({**status(), "autopilot": {**sick, "acts": False}}) == [*expected, idle]
 
 
-def test_an_autopilot_that_has_not_looked_and_one_that_only_the_leader_knows() -> None:
+def test_autopilot_state_is_unavailable_on_new_leader_and_follower() -> None:
     new = "n1.global was just elected, so autopilot hasn't checked the servers yet."
     assert status_reasons.autopilot({**status(), "autopilot": autopilot()}) == [new]
     expected = "Only the leader knows what autopilot plans to do. Query n2.global."

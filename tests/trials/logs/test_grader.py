@@ -67,7 +67,7 @@ REMOVE = step("etcdctl member remove id-2", condition="it's lost")
         (outage({}, truth(), setup="slow fdatasync"), answer(finding("proven", "slow", "n1"))),
     ],
 )
-def test_right_answer_passes(case: Outage, given: Answer) -> None:
+def test_correct_answer_passes(case: Outage, given: Answer) -> None:
     assert failed_checks(case, given) == set()
 
 
@@ -146,7 +146,7 @@ def test_empty_logs_contain_no_cause(fault: str) -> None:
     assert logged_faults(outage({fault: [2]}, truth())) == []
 
 
-def test_targets() -> None:
+def test_summary_enforces_targets() -> None:
     right = answer(finding("likely", "down", "n2"))
     wrong_alone = answer(finding("likely", "data", "n2"), readable={0})
     named, missed = Result.of(KILLED, [right]), Result.of(KILLED, [answer()])
@@ -156,7 +156,7 @@ def test_targets() -> None:
     assert not summarize_results([Result.of(KILLED, [right, wrong_alone])])[1]
 
 
-def test_trial_counts_as_named_only_if_every_logged_fault_is() -> None:
+def test_every_logged_fault_must_be_identified() -> None:
     case = outage({"killed": [2], "unreadable": [1]}, NO_LEADER, logs=[REFUSED, "permission denied", ""])
     result = Result.of(case, [answer(finding("likely", "down", "n2"))])
     assert not result.names_cause

@@ -167,7 +167,7 @@ def test_safe_plans_must_be_called_safe(unknown: int, *, passes: bool) -> None:
     assert any(f"were called safe: {10 - unknown}/10" in line for line in lines)
 
 
-def test_failed_plan_has_not_proved_safe() -> None:
+def test_failed_plan_is_graded_impossible() -> None:
     assert real_outcome(record(failure="the product can't demote a voter")) == "impossible"
 
 

@@ -22,7 +22,7 @@ def test_seed_determines_the_trial() -> None:
     assert draw(1) == draw(1) != draw(2)
 
 
-def test_coverage() -> None:
+def test_generator_covers_all_steps_and_sources() -> None:
     cases, plans = zip(*map(draw, range(500)), strict=True)
     steps = [step for plan in plans for step in plan]
     verbs = "stop start restart reboot upgrade crash wipe add promote demote remove leave replace transfer readdress"

@@ -98,7 +98,7 @@ WRONG_ANSWERS = {
 
 
 @pytest.mark.parametrize("name", RIGHT_ANSWERS)
-def test_right_answer_passes(name: str) -> None:
+def test_correct_answer_passes(name: str) -> None:
     assert violated(*RIGHT_ANSWERS[name]) == set()
 
 
@@ -117,7 +117,7 @@ def test_wrong_answer_fails_exactly_one_check(check: Check, name: str) -> None:
         answer("degraded", DOWN, Leader="n0"),
     ],
 )
-def test_invalid_answer_also_counts_against_the_shares(invalid: Answer) -> None:
+def test_invalid_answer_also_fails_rate_checks(invalid: Answer) -> None:
     assert violated(ONE_KILLED, invalid) == {Check.VALID, Check.NAMES_AFFECTED}
     assert violated(HEALTHY, invalid) == {Check.VALID, Check.RECOGNIZES_HEALTH}
 

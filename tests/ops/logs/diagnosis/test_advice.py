@@ -45,7 +45,7 @@ def proven(product, cause, distribution="", **values):
     ],
     ids=str,
 )
-def test_no_cause_gets_a_destructive_step_without_proof(product, distribution, doubt):
+def test_destructive_steps_require_proof(product, distribution, doubt):
     for cause in catalog_for(product).causes.values():
         for step in steps_for(replace(proven(product, cause, distribution), **doubt)):
             assert not step.destructive, cause.id
@@ -53,7 +53,7 @@ def test_no_cause_gets_a_destructive_step_without_proof(product, distribution, d
 
 
 @pytest.mark.parametrize(("product", "distribution"), SETUPS)
-def test_commands_are_only_for_the_servers_product(product, distribution):
+def test_commands_match_the_product(product, distribution):
     allowed = {"etcdctl", "etcdutl", distribution} if product == "etcd" else {product and PRODUCTS[product].program}
     for cause, steps in printable_repairs(product, distribution).items():
         for step in steps:
@@ -63,7 +63,7 @@ def test_commands_are_only_for_the_servers_product(product, distribution):
 
 
 @pytest.mark.parametrize("distribution", ["k3s", "rke2", "kubeadm"])
-def test_a_distributions_members_are_not_added_with_plain_etcd_commands(distribution):
+def test_distributions_do_not_use_etcdctl_member_add(distribution):
     for cause, steps in printable_repairs("etcd", distribution).items():
         assert not any("member add" in step.command for step in steps), cause
 
@@ -75,17 +75,17 @@ def test_corrupt_data_is_discarded_only_after_checking_the_release(product):
     assert any(re.search("release|version", step.description) for step in safe_steps)
 
 
-def test_recovering_etcd_needs_no_running_member():
+def test_etcd_recovery_works_without_a_running_member():
     recovery = printable_repairs("etcd")["no-quorum"][-1]
     assert re.search("force-new-cluster|snap/db", recovery.as_line())
 
 
-def test_servers_that_only_need_a_restart_are_no_reason_to_rebuild_the_cluster(tmp_path):
+def test_crashed_majority_gets_no_destructive_step(tmp_path):
     logs = {server: lines[: len(lines) // 2] for server, lines in recorded("etcd-two-killed").items()}
     assert not any(step.destructive for conclusion in explained(tmp_path, logs) for step in steps_for(conclusion))
 
 
-def test_a_proven_cause_gets_the_products_verified_procedure(tmp_path):
+def test_proven_cause_gets_the_products_verified_procedure(tmp_path):
     assert "nomad operator raft remove-peer" in advice(explained(tmp_path, recorded("nomad-damaged"))[0])
     assert "vault operator raft join" in advice(explained(tmp_path, recorded("vault-peer-removed"))[0])
 
@@ -118,21 +118,21 @@ def has_destructive_step(conclusions):
 
 
 @pytest.mark.parametrize("name", QUOTED_PANICS)
-def test_another_programs_corrupt_database_is_not_the_servers(name, tmp_path):
+def test_corruption_in_another_program_is_ignored(name, tmp_path):
     assert "damaged-data" not in causes(tmp_path, QUOTED_PANICS[name])
 
 
 @pytest.mark.parametrize("line", [BAD_SNAPSHOT, at(1, f'request failed: path="/v1/var/{BAD_PAGE}"', "http")])
-def test_a_server_that_keeps_running_is_not_replaced(line, tmp_path):
+def test_running_server_is_not_replaced(line, tmp_path):
     assert not has_destructive_step(explained(tmp_path, {"n1": [FOLLOWER, line]}))
 
 
-def test_a_server_that_exits_because_of_a_corrupt_snapshot_is_replaced(tmp_path):
+def test_fatal_snapshot_corruption_advises_replacement(tmp_path):
     fatal = at(2, 'failed to start Raft: error="failed to load any existing snapshots"', "nomad")
     assert has_destructive_step(explained(tmp_path, {"n1": [BAD_SNAPSHOT, fatal]}))
 
 
-def test_a_corrupt_client_database_is_no_reason_to_replace_the_server(tmp_path):
+def test_corrupt_client_database_gets_no_destructive_step(tmp_path):
     stack = [
         "",
         "goroutine 1 [running]:",

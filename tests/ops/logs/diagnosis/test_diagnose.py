@@ -95,12 +95,12 @@ ALSO_TRUE = {
 }
 
 
-def test_every_recording_has_its_truth():
+def test_every_recording_has_an_expected_cause():
     assert sorted(path.stem for path in RECORDED.iterdir()) == sorted(TRUTH)
 
 
 @pytest.mark.parametrize("name", TRUTH)
-def test_a_recording_gets_one_answer_which_is_what_was_done(name, tmp_path):
+def test_diagnosis_matches_injected_fault(name, tmp_path):
     [conclusion] = explained(tmp_path, recorded(name))
     assert (conclusion.cause.id, conclusion.product) == (TRUTH[name][0], name.partition("-")[0])
     assert TRUTH[name][1] in summary(conclusion)
@@ -128,7 +128,7 @@ def parts(events):
 
 
 @pytest.mark.parametrize("name", TRUTH)
-def test_a_part_of_the_logs_gets_a_true_cause_or_none(name, tmp_path):
+def test_partial_logs_never_yield_a_false_cause(name, tmp_path):
     logs, (cause, _) = recorded(name), TRUTH[name]
     events = read_logs(written(tmp_path, logs)).events
     [whole] = explained(tmp_path, logs)
@@ -145,7 +145,7 @@ def test_a_part_of_the_logs_gets_a_true_cause_or_none(name, tmp_path):
 
 
 @pytest.mark.parametrize("name", ["vault-leader-cut-off", "consul-leader-cut-off", "nomad-two-killed"])
-def test_one_log_does_not_tell_a_cut_from_a_lost_majority(name, tmp_path):
+def test_single_log_cannot_distinguish_partition_from_quorum_loss(name, tmp_path):
     server = "n3" if "killed" in name else "n1"
     [conclusion] = explained(tmp_path, {server: recorded(name)[server]})
     assert (conclusion.cause.id, conclusion.verdict) == ("alone", Verdict.UNEXPLAINED)
@@ -153,7 +153,7 @@ def test_one_log_does_not_tell_a_cut_from_a_lost_majority(name, tmp_path):
 
 
 @pytest.mark.parametrize("name", [name for name in TRUTH if name.endswith(("cut-off", "frozen"))])
-def test_a_shutdown_right_after_the_repair_is_another_incident(name, tmp_path):
+def test_shutdown_after_repair_is_a_separate_incident(name, tmp_path):
     logs = recorded(name)
     end = datetime.fromtimestamp(read_logs(written(tmp_path, logs)).events[-1].time + 1, UTC).isoformat()[:23]
     last = [f"{end} [INFO] shutting down server", f"{end} [INFO] cluster leadership lost"]
@@ -368,7 +368,7 @@ SYNTHETIC = {
 
 
 @pytest.mark.parametrize("name", SYNTHETIC)
-def test_written_logs(name, tmp_path):
+def test_diagnosis_of_synthetic_logs(name, tmp_path):
     logs, (cause, words) = SYNTHETIC[name]
     conclusion = explained(tmp_path, logs)[0]
     assert conclusion.cause.id == cause
@@ -386,22 +386,22 @@ def test_written_logs(name, tmp_path):
         at(0, "failed to contact the plugin", "agent"),
     ],
 )
-def test_the_same_words_about_other_things_are_no_fault(line, tmp_path):
+def test_unrelated_errors_are_not_faults(line, tmp_path):
     assert Verdict.FAULT not in [conclusion.verdict for conclusion in explained(tmp_path, {"a": [line]})]
 
 
-def test_a_log_that_begins_with_a_victory_names_the_winner(tmp_path):
+def test_election_on_first_line_reports_the_winner(tmp_path):
     [conclusion] = explained(tmp_path, {"a": [at(0, role(1, "leader"))]})
     assert re.match("a .*elected.*10:00:00", incident_outcome(conclusion))
 
 
-def test_a_long_silence_dates_the_trouble(tmp_path):
+def test_last_contact_duration_dates_the_incident(tmp_path):
     [conclusion] = explained(tmp_path, {"a": [at(0, late(2, "48h0m0.5s"))]})
     assert "no response for 2,880 minutes" in summary(conclusion)
     assert "from 2024-02-28 09:59:29" in advice(conclusion)
 
 
-def test_a_follower_that_is_cut_off_makes_no_time_without_a_leader(tmp_path):
+def test_isolated_follower_causes_no_leaderless_period(tmp_path):
     logs = recorded("etcd-follower-cut-off")
     assert incident_outcome(explained(tmp_path, logs)[0]).startswith("n1 was elected")
     assert incident_outcome(explained(tmp_path, {"n1": logs["n1"]})[0]).startswith("n1 was elected")
@@ -409,7 +409,7 @@ def test_a_follower_that_is_cut_off_makes_no_time_without_a_leader(tmp_path):
     assert (still_cut.cause.id, still_cut.incident.is_open) == ("cut-off", False)
 
 
-def test_incidents_are_separate_and_the_unfinished_one_is_first(tmp_path):
+def test_ongoing_incident_is_listed_before_repeated_ones(tmp_path):
     flaps = [
         line
         for second in (0, 100, 200)
@@ -424,17 +424,17 @@ def test_incidents_are_separate_and_the_unfinished_one_is_first(tmp_path):
     assert [quote.text for _, quote in slow.notes] == [harmless]
 
 
-def test_a_later_leader_finishes_an_incident(tmp_path):
+def test_later_leader_closes_the_incident(tmp_path):
     logs = {"a": [at(0, STEPS_DOWN), at(600, late(2))]}
     assert not any(conclusion.is_ongoing for conclusion in explained(tmp_path, logs))
 
 
-def test_a_slow_disk_is_named_beside_a_graver_cause(tmp_path):
+def test_slow_disk_is_reported_after_more_severe_cause(tmp_path):
     lines = [etcd(1, "wal: sync duration of 2.6s, expected less than 1s"), etcd(2, "mvcc: database space exceeded")]
     assert causes(tmp_path, {"a": lines}) == ["quota", "slow-disk"]
 
 
-def test_a_day_of_recordings(tmp_path):
+def test_concatenated_recordings_yield_every_cause(tmp_path):
     names = ["leader-killed", "leader-frozen", "leader-stopped", "two-killed", "transfer"]
     for product in ("nomad", "etcd"):
         parts = [recorded(f"{product}-{name}") for name in names]

@@ -33,7 +33,7 @@ def error(text):
         ("tls: failed to find any PEM data in key input", ["certificate-not-loaded"]),
     ],
 )
-def test_the_operation_decides_the_cause(tmp_path, text, expected):
+def test_cause_depends_on_failed_operation(tmp_path, text, expected):
     assert causes(tmp_path, {"n1": [error(text)]}) == (expected or ["unknown-error"])
 
 
@@ -52,7 +52,7 @@ def test_the_operation_decides_the_cause(tmp_path, text, expected):
         ('failed to commit logs: error="write /data/raft.db: no space left on device"', "disk-full"),
     ],
 )
-def test_a_single_line_gets_its_cause(tmp_path, line, cause):
+def test_cause_of_single_line(tmp_path, line, cause):
     assert causes(tmp_path, {"n1": [line]}) == [cause]
 
 
@@ -64,11 +64,11 @@ def test_a_single_line_gets_its_cause(tmp_path, line, cause):
         error("unexpected key type"),
     ],
 )
-def test_a_similar_line_gets_no_cause(tmp_path, line):
+def test_similar_line_gets_no_cause(tmp_path, line):
     assert causes(tmp_path, {"n1": [line]}) in ([], ["unknown-error"])
 
 
-def test_an_unknown_fatal_error_is_in_the_headline(tmp_path):
+def test_unknown_fatal_error_is_in_the_headline(tmp_path):
     [conclusion] = explained(
         tmp_path, {"n1": ["==> Error starting agent: setup: the widget has an unusual shape today"]}
     )

@@ -53,13 +53,13 @@ def output(directory, lines):
         (stack("SIGILL: illegal instruction", "github.com/hashicorp/vault/command.Run"), "fatal", "command.Run"),
     ],
 )
-def test_a_fragment_gets_its_conclusion(tmp_path, lines, cause, words):
+def test_diagnosis_of_log_fragment(tmp_path, lines, cause, words):
     assert causes(tmp_path, {"a": lines})[0] == cause
     assert words in output(tmp_path, lines)
 
 
 @pytest.mark.parametrize(("package", "is_raft_log"), [("raft-boltdb/v2", True), ("go-memdb", False)])
-def test_nomad_is_replaced_only_if_the_damaged_file_is_its_raft_log(tmp_path, package, is_raft_log):
+def test_nomad_is_replaced_only_if_its_raft_log_is_corrupt(tmp_path, package, is_raft_log):
     functions = (
         "go.etcd.io/bbolt.Open",
         f"github.com/hashicorp/{package}.New",
@@ -70,7 +70,7 @@ def test_nomad_is_replaced_only_if_the_damaged_file_is_its_raft_log(tmp_path, pa
 
 
 @pytest.mark.parametrize("name", ["k3s", "rke2", "kubeadm"])
-def test_a_mention_does_not_select_a_distribution(tmp_path, name):
+def test_mention_does_not_select_a_distribution(tmp_path, name):
     line = f"2024-03-01 10:00:00.000000 W | etcdserver: failed to read key /backups/{name}/latest"
     assert read_logs(written(tmp_path, {"a": [line]})).distribution == ""
 
@@ -85,7 +85,7 @@ def test_unreachable_peers_are_mentioned_once(tmp_path):
     assert output(tmp_path, [expired, at(0, role(1, "candidate", "term=2")), *votes]).count("Also:") <= 1
 
 
-def test_a_problem_that_ended_has_no_steps(tmp_path):
+def test_resolved_problem_has_no_steps(tmp_path):
     full = error('failed to take snapshot: error="write /data/x: no space left on device"', "nomad.raft")
     printed = output(tmp_path, [full, at(2000, role(1, "candidate", "term=2")), at(2000, role(1, "leader"))])
     assert "disk is full" in printed

@@ -11,7 +11,7 @@ from raftsim.ops.logs.load_catalog import catalog_for
 from tests.ops.logs.logs import RECORDED, explained, recorded
 
 
-def test_a_cause_without_a_scenario_says_so(tmp_path, capsys):
+def test_cause_without_scenario_is_an_error(tmp_path, capsys):
     assert main(["explain", f"-scenario={tmp_path / 'out.yaml'}", str(RECORDED / "etcd-other-cluster.log")]) == 1
     assert re.search("no scenario.*other-cluster", capsys.readouterr().err)
     assert not (tmp_path / "out.yaml").exists()
@@ -28,7 +28,7 @@ def test_every_scenario_runs(product, cause_id, tmp_path, capsys):
     assert main(["run", "-seed=1", str(tmp_path / "it.yaml")]) == 0, capsys.readouterr()
 
 
-def test_the_page_shows_a_gap_as_unknown_and_links_dots_to_lines(tmp_path):
+def test_report_shows_gaps_as_unknown_and_links_events_to_lines(tmp_path):
     def page(name):
         assert main(["explain", f"-report={tmp_path / name}.html", str(RECORDED / f"{name}.log")]) == 0
         return (tmp_path / f"{name}.html").read_text()
@@ -40,6 +40,6 @@ def test_the_page_shows_a_gap_as_unknown_and_links_dots_to_lines(tmp_path):
     assert set(re.findall('href="#(line[^"]*)', killed)) == set(re.findall('<li id="([^"]*)', killed)) != set()
 
 
-def test_the_page_shows_a_line_of_the_proof_that_is_two_events(tmp_path):
+def test_report_highlights_evidence_line_with_two_events(tmp_path):
     assert main(["explain", f"-report={tmp_path / 'it.html'}", str(RECORDED / "vault-two-killed.log")]) == 0
     assert len(re.findall('<li [^>]*class="proof"', (tmp_path / "it.html").read_text())) == 4

@@ -27,31 +27,31 @@ def later(lines, hours):
     ],
 )
 @pytest.mark.parametrize("message", ["failed to take snapshot", "a message from a future release"])
-def test_the_inner_error_gives_a_likely_cause(message, inner_error, cause, tmp_path):
+def test_inner_error_gives_a_likely_cause(message, inner_error, cause, tmp_path):
     [conclusion] = explained(tmp_path, {"a": [error(0, f'{message}: error="{inner_error}"', "nomad.raft")]})
     assert (conclusion.cause.id, conclusion.confidence) == (cause, Confidence.LIKELY)
 
 
-def test_a_symptom_with_an_unknown_error_blames_no_server(tmp_path):
+def test_symptom_with_an_unknown_error_blames_no_server(tmp_path):
     [conclusion] = explained(tmp_path, {"a": [error(0, 'failed to take snapshot: error="odd"', "nomad.raft")]})
     assert (conclusion.confidence, conclusion.servers) == (Confidence.SYMPTOM, ())
     assert summary(conclusion).startswith("a can't ")
 
 
-def test_a_server_that_cannot_connect_to_a_peer_is_not_blamed(tmp_path):
+def test_connection_error_does_not_blame_the_reporter(tmp_path):
     for inner_error in ("x509: certificate signed by unknown authority", "lookup b: no such host"):
         conclusions = explained(tmp_path, {"a": [at(0, failed(2, inner_error))]})
         assert conclusions[0].confidence is Confidence.LIKELY
         assert all(set(conclusion.servers) <= {address(2)} for conclusion in conclusions)
 
 
-def test_a_failed_start_has_ended_once_the_server_runs_again(tmp_path):
+def test_failed_start_is_resolved_by_successful_start(tmp_path):
     failure = [error(0, "starting"), "==> Error starting agent: open /data/raft/raft.db: permission denied"]
     assert explained(tmp_path, {"a": failure})[0].is_ongoing
     assert not explained(tmp_path, {"a": failure + later(STARTS, 1)})[0].is_ongoing
 
 
-def test_a_problem_that_ended_ranks_below_an_ongoing_one(tmp_path):
+def test_resolved_problem_ranks_below_ongoing_problem(tmp_path):
     disk_full = error(0, 'failed to take snapshot: error="no space left on device"')
     peer_down = at(0, f'failed to heartbeat to: peer={address(2)} error="connection refused"')
     assert causes(tmp_path, {"a": [disk_full, peer_down]}) == ["disk-full", "down"]
@@ -64,7 +64,7 @@ def test_vault_is_sealed_until_a_line_shows_otherwise(tmp_path):
     assert not causes(tmp_path, {"a": [*started, at(5, "vault is unsealed", "core").replace("WARN", "INFO")]})
 
 
-def test_the_server_that_most_peers_disagree_with_is_in_the_wrong_cluster(tmp_path):
+def test_cluster_id_mismatch_blames_the_minority(tmp_path):
     def log(own_id, *peers):
         start = f"2024-03-01 10:00:00.000001 I | etcdserver: starting member {own_id} in cluster 1"
         ignored = "2024-03-01 10:00:01.000001 E | rafthttp: request sent was ignored (cluster ID mismatch: peer[{}]=1)"
@@ -76,6 +76,6 @@ def test_the_server_that_most_peers_disagree_with_is_in_the_wrong_cluster(tmp_pa
     assert not any(alone.has_repair_target for alone in explained(tmp_path, {"c": logs["c"]}))
 
 
-def test_a_failed_start_is_not_mistaken_for_noise_from_the_shutdown_before_it(tmp_path):
+def test_failed_start_after_shutdown_is_fatal(tmp_path):
     lines = [at(0, "shutting down server", "agent.server"), error(0, 'Error starting agent: error="odd"', "agent")]
     assert causes(tmp_path, {"a": lines}) == ["fatal"]

@@ -40,16 +40,16 @@ def claims(directory, logs):
         (REFUSED, [at(205, config(1, 2, 3)), at(205, role(9, "follower"))], "address"),
     ],
 )
-def test_a_servers_own_log_shows_why_it_is_unreachable(error, own_lines, category, tmp_path):
+def test_servers_own_log_shows_why_it_is_unreachable(error, own_lines, category, tmp_path):
     logs = {"a": leader_log(error), "b": starts(2) + own_lines, "c": starts(3)}
     assert claims(tmp_path, logs) == [(category, ("b",))]
 
 
-def test_an_isolated_server_cannot_show_that_a_quiet_peer_is_paused(tmp_path):
+def test_isolated_server_cannot_show_that_a_quiet_peer_is_paused(tmp_path):
     assert not claims(tmp_path, {"b": starts(2) + isolated(2, 1, 3), "c": starts(3)})
 
 
-def test_a_server_that_was_reached_again_is_not_missing(tmp_path):
+def test_reconnected_server_is_not_missing(tmp_path):
     reached = at(225, f'pipelining replication: peer="{{Voter {address(2)} {address(2)}}}"')
     assert not claims(tmp_path, {"a": leader_log(REFUSED, reached), "b": starts(2)})
 
@@ -57,12 +57,12 @@ def test_a_server_that_was_reached_again_is_not_missing(tmp_path):
 @pytest.mark.parametrize(
     ("restart", "cause"), [("initial configuration: index=0 servers=[]", "emptied"), (config(2), "restarted-alone")]
 )
-def test_a_member_that_restarts_without_its_configuration_has_lost_it(restart, cause, tmp_path):
+def test_restart_without_configuration_is_detected(restart, cause, tmp_path):
     lines = [*starts(2), at(100, restart), at(100, role(2, "follower"))]
     assert explained(tmp_path, {"b": lines})[0].cause.id == cause
     assert not explained(tmp_path, {"b": lines[2:]})
 
 
-def test_a_server_that_restarts_with_the_same_address_has_not_moved(tmp_path):
+def test_restart_at_same_address_is_not_a_move(tmp_path):
     restart = [at(205, config(1, 2, 3)), at(205, role(2, "follower")), *campaign(2, 210)]
     assert not claims(tmp_path, {"a": leader_log(REFUSED), "b": starts(2) + restart, "c": starts(3)})

@@ -37,14 +37,14 @@ def test_adding_a_log_keeps_every_proven_fact_and_the_true_cause(name, tmp_path)
 
 
 @pytest.mark.parametrize("name", TRUTH)
-def test_a_neighbors_errors_change_nothing(name, tmp_path):
+def test_errors_from_other_programs_do_not_affect_diagnosis(name, tmp_path):
     logs = recorded(name)
     errors = [KUBELET.format(error) for error in ("no space left on device", "input/output error", "permission denied")]
     assert causes(tmp_path, logs | {"kubelet": errors}) == causes(tmp_path, logs)
 
 
 @pytest.mark.parametrize("name", ["nomad-first-start", "vault-first-start", "nomad-transfer", "etcd-transfer"])
-def test_a_healthy_cluster_has_no_findings_when_it_starts_and_stops(name, tmp_path):
+def test_healthy_cluster_has_no_findings_when_it_starts_and_stops(name, tmp_path):
     assert not problems(explained(tmp_path, recorded(name)))
     stopped = {server: [*lines, f"{lines[-1][:26]} shutting down server"] for server, lines in recorded(name).items()}
     assert not problems(explained(tmp_path, stopped))

@@ -8,7 +8,7 @@ from tests.ops.logs.logs import RECORDED, at, recorded, written
 DAMAGED = str(RECORDED / "nomad-damaged.log")
 
 
-def test_the_conclusion_comes_first_then_commands_evidence_and_the_digest(capsys):
+def test_section_order(capsys):
     assert main(["explain", DAMAGED]) == 0
     output = capsys.readouterr().out
     assert output.startswith("Proven cause: n2 can't load its data")

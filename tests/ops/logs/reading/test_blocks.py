@@ -72,7 +72,7 @@ def test_json_documents(name, expected, tmp_path, monkeypatch):
     assert events(tmp_path, DOCUMENTS[name]) == expected
 
 
-def test_the_records_inside_a_huge_value_are_read(expected, tmp_path, monkeypatch):
+def test_records_inside_a_huge_value_are_read(expected, tmp_path, monkeypatch):
     monkeypatch.setattr(blocks, "BLOCK_BYTES", 1000)
     monkeypatch.setattr(json_documents, "MAX_VALUE_CHARS", 2000)
     assert events(tmp_path, DOCUMENTS["Elasticsearch"]) == expected
@@ -90,7 +90,7 @@ def test_wrapped_lines(name, expected, tmp_path):
     assert summary(read_logs(written(tmp_path, wrapped))) == expected
 
 
-def test_lines_that_run_together(expected, tmp_path):
+def test_concatenated_lines_are_split(expected, tmp_path):
     assert summary(read_logs(written(tmp_path, {host: [" ".join(lines)] for host, lines in LOGS.items()}))) == expected
 
 

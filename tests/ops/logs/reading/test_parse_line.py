@@ -85,10 +85,10 @@ def test_timestamps(text):
     assert clock(parse_timestamp(text).seconds, date=True) == "2024-03-01 10:41:09"
 
 
-def test_a_quoted_level_or_response_is_part_of_the_message():
+def test_quoted_level_or_response_is_part_of_the_message():
     line = parse_line('2024-03-01T10:00:01Z [ERROR] core: request failed: {"message":"[INFO] denied"}')
     assert (line.level, line.error) == (Level.ERROR, '{"message":"[INFO] denied"}')
 
 
-def test_a_peer_is_not_taken_for_the_host():
+def test_peer_is_not_mistaken_for_host():
     assert not parse_line('{"@level":"warn","@message":"slow","server":"n2","node":"n3"}').host

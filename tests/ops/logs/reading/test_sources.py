@@ -75,7 +75,7 @@ def test_only_the_logs_in_nested_archives_are_read(pack, tmp_path):
 
 
 @pytest.mark.linux
-def test_a_directory_with_loops_and_pipes(tmp_path):
+def test_directory_with_loops_and_pipes(tmp_path):
     for name, content in {"n1.log": LOG, **CLUTTER}.items():
         (tmp_path / name).write_bytes(content)
     (tmp_path / "loop").symlink_to(tmp_path)
@@ -85,7 +85,7 @@ def test_a_directory_with_loops_and_pipes(tmp_path):
     assert [event.server for event in read_logs([str(tmp_path)]).events] == ["n1"]
 
 
-def test_a_corrupt_file_is_reported_and_the_rest_is_read(tmp_path):
+def test_corrupt_file_is_reported_and_the_rest_is_read(tmp_path):
     logs = read(
         tmp_path, zipped({"n1.log.gz": gzip.compress(LOG * 30)[:-9], "n2.log.xz": b"\xfd7zXZ\0?", "n3.log": LOG})
     )
@@ -104,7 +104,7 @@ def test_unreadable_files(data, reason, tmp_path):
         read(tmp_path, data)
 
 
-def test_limits(tmp_path, monkeypatch):
+def test_archive_limits(tmp_path, monkeypatch):
     nested = LOG
     for _ in range(sources.MAX_NESTING):
         nested = zipped({"inner": nested})

@@ -59,7 +59,7 @@ def test_unmet_effects(expect, leader, problems):
         (Rehearsal("etcd", differences=(WORSE,), obstacle="no"), [1, 1, 1]),
     ],
 )
-def test_a_rehearsal_never_improves_the_exit_code(rehearsal, codes):
+def test_rehearsal_never_improves_the_exit_code(rehearsal, codes):
     assert [exit_code(rehearsal, predicted) for predicted in (0, 1, 3)] == codes
 
 

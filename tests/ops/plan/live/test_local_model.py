@@ -38,14 +38,14 @@ def commands(plan):
 
 
 @pytest.mark.parametrize("product", ["raftsim", "nomad", "consul", "vault"])
-def test_the_printed_commands_run_unchanged_if_the_servers_can_have_the_models_ids(product):
+def test_commands_are_unchanged_if_model_ids_can_be_reused(product):
     plan = plan_for(model(product, 5), REMOVAL)
     spec, local_commands = localized(plan, product)
     assert spec.ids["n2"] == uuid_of(2)
     assert local_commands == commands(plan)
 
 
-def test_the_ids_that_etcd_assigns_replace_the_models():
+def test_etcd_assigned_ids_replace_model_ids():
     plan = plan_for(model("etcd", 5, {2: {"product_id": "8e9e05c52164694d"}}), REMOVAL)
     assert "etcdctl member remove local1" in localized(plan, "etcd")[1]
 
@@ -74,17 +74,17 @@ def localized_with(product, key, value):
 @example(product="vault", text="-address=http://real.invalid:8200")
 @example(product="vault", text="../../outside")
 @example(product="vault", text="URL")
-def test_only_plain_words_from_the_model_reach_a_command_or_a_server(key, product, text):
+def test_unsafe_model_text_never_reaches_commands_or_servers(key, product, text):
     assert localized_with(product, key, text) == localized_with(product, key, "$(not plain)")
 
 
-def test_servers_get_their_real_names_unless_those_clash():
+def test_servers_keep_real_names_unless_they_conflict():
     real_names = {1: "oslo-1.global", 2: "n3.global", 3: "leader", 4: "oslo-1"}
     head = model("nomad", 4, {number: {"product_name": name} for number, name in real_names.items()})
     names = local_names(plan_for(head, "stop n2").cluster, ["n9"], installed("nomad"))
     assert names == {"n1": "oslo-1", "n2": "n2", "n3": "n3", "n4": "n4", "n9": "n9"}
 
 
-def test_an_id_is_not_reused_if_another_server_has_it_as_its_name():
+def test_id_matching_another_servers_name_is_not_reused():
     plan = plan_for(model("vault", 5, {2: {"product_id": "n3"}}), REMOVAL)
     assert "n2" not in localized(plan, "vault")[0].ids

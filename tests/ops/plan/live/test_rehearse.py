@@ -50,7 +50,7 @@ def rehearsed(directory, head, do, *, prefix=(), **variables):
 
 
 @pytest.mark.linux
-def test_a_missing_program_is_bad_input(tmp_path):
+def test_missing_program_is_bad_input(tmp_path):
     missing = tmp_path / "etcd"
     done = run("plan", write_model(tmp_path, model("etcd", 3)), "-do=restart n2", f"-on={missing}")
     assert (done.code, done.out) == (2, "")
@@ -58,7 +58,7 @@ def test_a_missing_program_is_bad_input(tmp_path):
 
 
 @pytest.mark.linux
-def test_a_missing_cli_is_bad_input(tmp_path):
+def test_missing_cli_is_bad_input(tmp_path):
     server = tmp_path / "etcd"
     server.write_text("#!/bin/sh\necho 'etcd Version: 3.4.23'\n")
     server.chmod(0o755)
@@ -67,13 +67,13 @@ def test_a_missing_cli_is_bad_input(tmp_path):
     assert "needs etcdctl" in done.err
 
 
-def test_the_product_must_be_the_models(tmp_path):
+def test_product_must_match_model(tmp_path):
     done = run("plan", write_model(tmp_path, model("etcd", 3)), "-do=restart n2", "-on=raftsim")
     assert done.code == 2
     assert "Use -on=etcd" in done.err
 
 
-def test_a_safe_plan_with_a_manual_step_cant_be_confirmed(tmp_path):
+def test_safe_plan_with_a_manual_step_cannot_be_confirmed(tmp_path):
     head = model("raftsim", 5, nodes=5)
     done = run("plan", write_model(tmp_path, head), "-do=stop n2; remove n2", "-on=raftsim", *QUICK)
     assert done.code == 3
@@ -82,7 +82,7 @@ def test_a_safe_plan_with_a_manual_step_cant_be_confirmed(tmp_path):
 
 
 @live
-def test_the_printed_commands_run_on_a_cluster_like_the_model(tmp_path):
+def test_runbook_runs_on_local_copy_of_model(tmp_path):
     head = model("raftsim", 6, {5: {"up": False}, 6: {"voter": False}}, leader="n2")
     code, result = rehearsed(tmp_path, head, "remove n5; promote n6; add n7; leave n3")
     rehearsal = result["rehearsal"]
@@ -95,7 +95,7 @@ def test_the_printed_commands_run_on_a_cluster_like_the_model(tmp_path):
 
 
 @live
-def test_a_hostile_model_runs_nothing_and_its_addresses_are_never_contacted(tmp_path):
+def test_hostile_model_cannot_inject_commands_or_addresses(tmp_path):
     marker = tmp_path / "injected"
     injection = f"'; touch {marker}; '\"$(touch {marker})\"\n`touch {marker}`"
     with socket.create_server(("127.0.0.1", 0)) as real_server:
@@ -121,7 +121,7 @@ def test_a_hostile_model_runs_nothing_and_its_addresses_are_never_contacted(tmp_
 @pytest.mark.parametrize(
     ("command", "kind"), [("raftsim version", "effect"), ("raftsim operator raft remove-peer -peer-id=x", "command")]
 )
-def test_a_command_without_its_stated_effect_fails_the_rehearsal(monkeypatch, command, kind):
+def test_command_without_its_stated_effect_fails_the_rehearsal(monkeypatch, command, kind):
     steps_of = rehearse_module.runbook_steps
     verify = runbook_operator.Operator._verify
 
@@ -146,7 +146,7 @@ def test_a_command_without_its_stated_effect_fails_the_rehearsal(monkeypatch, co
 
 @live
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
-def test_an_interrupt_leaves_no_process_or_file(tmp_path, number):
+def test_interrupt_leaves_no_process_or_file(tmp_path, number):
     head = model("raftsim", 4)
     command = [*COMMAND, "plan", write_model(tmp_path, head), "-do=add n5; wait 10m", "-on=raftsim", *QUICK]
     pid_files = "raftsim-plan-*/cluster/*/pid"
@@ -168,7 +168,7 @@ def test_an_interrupt_leaves_no_process_or_file(tmp_path, number):
 
 @live
 @pytest.mark.parametrize("product", ["nomad", "consul", "vault", "etcd"])
-def test_a_dead_server_is_replaced_on_a_real_product(tmp_path, product):
+def test_dead_server_is_replaced_on_a_real_product(tmp_path, product):
     if reason := obstacle(product):
         pytest.skip(reason)
     head = model(product, 4, ONE_DOWN, version=product_of(find_program(product)).version)

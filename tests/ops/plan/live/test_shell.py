@@ -12,7 +12,7 @@ from tests.ops.plan.live.models import installed
 pytestmark = pytest.mark.linux
 
 
-def test_the_cli_gets_none_of_the_users_addresses_tokens_or_proxies(monkeypatch, tmp_path):
+def test_cli_does_not_inherit_user_environment(monkeypatch, tmp_path):
     for name in ("VAULT_ADDR", "VAULT_AGENT_ADDR", "VAULT_TOKEN", "https_proxy", "HOME", "ENV"):
         monkeypatch.setenv(name, "from-the-user")
     programs = replace(installed("vault"), cli=("env",))
@@ -21,7 +21,7 @@ def test_the_cli_gets_none_of_the_users_addresses_tokens_or_proxies(monkeypatch,
     assert "from-the-user" not in result.output
 
 
-def test_a_command_that_hangs_is_killed(monkeypatch, tmp_path):
+def test_hung_command_is_killed(monkeypatch, tmp_path):
     monkeypatch.setattr(shell, "TIMEOUT_S", 0.1)
     result = shell.run_line("vault 3600", replace(installed("vault"), cli=("sleep",)), {}, tmp_path)
     assert result.exit_code is None

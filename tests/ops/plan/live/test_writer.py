@@ -23,7 +23,7 @@ def test_downtime_covers_the_failed_writes():
         assert writer.take_downtime_s() >= failed_at[-1] - failed_at[0] - INTERVAL_S
 
 
-def test_a_server_that_hangs_does_not_hold_up_writes_to_the_others():
+def test_hung_server_does_not_block_other_writes():
     hanging, released = Event(), Event()
 
     def write(server):
