@@ -56,6 +56,7 @@ def test_medians_and_their_ratio() -> None:
     assert [found.ratio(figure) for figure in ("outage_s", "elections", "messages")] == [1.5, 1.0, 2.0]
 
 
+@pytest.mark.integration
 def test_command_prints_medians_and_fails_on_mismatch(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -87,6 +88,7 @@ def test_command_prints_medians_and_fails_on_mismatch(
     assert "leader-crash: " in capsys.readouterr().err
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_live_run_is_measured() -> None:
     try:

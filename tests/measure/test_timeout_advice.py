@@ -33,6 +33,7 @@ def quiet(timeout_s: float) -> None:
     assert timeout_s in STEPS_S
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(("servers", "failed"), [(3, 1), (5, 2)])
 def test_closed_form_agrees_with_simulation_for_a_constant_latency(
     servers: int, failed: int, executor: Executor
@@ -43,6 +44,7 @@ def test_closed_form_agrees_with_simulation_for_a_constant_latency(
     assert result.agrees
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize(
     "of",
     [

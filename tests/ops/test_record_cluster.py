@@ -101,6 +101,7 @@ def test_action_log_is_bounded_and_tolerates_torn_writes(tmp_path: Path, monkeyp
     assert action_log.read(tmp_path) == [action_log.Action(1, action_log.KILL, "n1")]
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_record_a_live_cluster(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]

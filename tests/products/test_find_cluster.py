@@ -27,6 +27,8 @@ from tests.products import samples
 from tests.products.offline import go_offline
 from tests.products.titles import CONSUL, ETCD, NOMAD, VAULT
 
+pytestmark = pytest.mark.integration
+
 Capture = pytest.CaptureFixture[str]
 VAULT_CONFIGURATION = "/v1/sys/storage/raft/configuration"
 CONFIGURATION, HEALTH = "/v1/operator/raft/configuration", "/v1/operator/autopilot/health"

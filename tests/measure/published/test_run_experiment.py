@@ -23,6 +23,7 @@ def with_few_trials(name: str) -> Report:
         return run(name, TRIALS[name], 0, pool, check_progress)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", TRIALS)
 def test_every_figure_is_within_its_bounds(name: str) -> None:
     """With fewer trials than published, except in the soak, the bounds are wider by three standard deviations."""
@@ -42,6 +43,7 @@ def test_figures_hold_with_published_trial_count(name: str, executor: Executor) 
     assert report.holds, [figure for figure in report.figures if not figure.holds]
 
 
+@pytest.mark.integration
 def test_low_variance_series_are_within_ten_percent() -> None:
     """The series with the least variance, with a number of trials that a test can afford."""
     steady = [

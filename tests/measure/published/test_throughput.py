@@ -35,12 +35,14 @@ def test_syncing_before_sending_adds_one_write_latency(monkeypatch: pytest.Monke
     assert serial == pytest.approx(serial_figure.value, abs=serial_figure.within)
 
 
+@pytest.mark.integration
 def test_single_client_throughput_levels_off_after_two_servers() -> None:
     one, two, five = (operations_per_s(servers, 1, 0) for servers in (1, 2, 5))
     assert one > 1.3 * two
     assert two == pytest.approx(five, rel=0.05)
 
 
+@pytest.mark.integration
 def test_throughput_is_leader_bound_with_many_clients() -> None:
     for servers in (1, 5):
         limit = 1 / (ENTRY_S + SEND_S * (servers - 1))

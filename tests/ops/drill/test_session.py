@@ -76,6 +76,7 @@ def test_client_tries_an_isolated_server_only_once(monkeypatch: pytest.MonkeyPat
     assert tried_ports == [1, 2, 2, 2]
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_live_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(drills, "WARMUP_S", (0.1, 0.2))
@@ -106,6 +107,7 @@ def test_live_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     assert {f"restarted {name}" for name in down} & {text for _, text in found.timeline}
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch):
     """The follower reports its leader until its election timer expires."""
@@ -125,6 +127,7 @@ def test_isolated_follower_is_not_mistaken_for_a_repair(tmp_path, monkeypatch):
     assert not reports[0].all_peers_healthy
 
 
+@pytest.mark.integration
 @pytest.mark.live
 def test_aborted_drill_leaves_no_process_or_file(tmp_path: Path) -> None:
     env = {**os.environ, "RAFTSIM_HOME": str(tmp_path)}

@@ -22,6 +22,8 @@ from tests.agent.processes import wait_until
 from tests.cli.stub import Stub
 from tests.cli.terminal import TIMEOUT_S, environment
 
+pytestmark = pytest.mark.integration
+
 ACQUIRE, RENEW, RELEASE = (f"/v1/var/job?lock-{operation}=true" for operation in ("acquire", "renew", "release"))
 # The worker records the signals that it gets, and runs until the test removes its script.
 WORKER = """

@@ -11,6 +11,8 @@ from raftsim.ops.plan.verdict_text import details, verdict
 from raftsim.scenario.language.yaml_output import Document
 from tests.ops.plan.plans import model, plan
 
+pytestmark = pytest.mark.integration
+
 UNKNOWN_STATE = {"up": "unknown"}
 NON_VOTER = {"voter": False}
 

@@ -91,7 +91,7 @@ OTHER_PLANS = {
     "files": plan(FIVE | {"disks": {"form": "bytes"}}, "stop n1; start n1"),
     "autopilot": plan({"name": "a", "cluster": {"nodes": 3, "product": "nomad"}}, "add n4; wait 15s; leave n1"),
 }
-QUICK = "stop one of four"
+SAMPLE = ("stop one of four", *OTHER_PLANS)
 digests = []  # a global, so that no checkpoint has it
 
 
@@ -100,7 +100,7 @@ def observe(event):
 
 
 @pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=[pytest.mark.integration] * (name != QUICK)) for name in PLANS | OTHER_PLANS]
+    "name", [name if name in SAMPLE else pytest.param(name, marks=pytest.mark.soak) for name in PLANS | OTHER_PLANS]
 )
 def test_restored_checkpoint_matches_full_replay(name, monkeypatch) -> None:
     chosen = PLANS[name].plan if name in PLANS else OTHER_PLANS[name]

@@ -52,7 +52,6 @@ def test_commands_and_checks_have_the_real_id(product: str) -> None:
     assert shlex.split(PRODUCTS[product].remove(HOSTILE_ID))[-1].endswith(HOSTILE_ID)
 
 
-@pytest.mark.skipif(shutil.which("sh") is None, reason="needs a POSIX shell")
 @pytest.mark.parametrize(
     ("environment", "options"),
     [({}, []), ({"VAULT_CACERT": "/my certs/ca.pem"}, ["-leader-ca-cert=@/my certs/ca.pem"])],
@@ -90,7 +89,8 @@ def test_address_is_the_id_in_protocol_2() -> None:
     assert step.command == "nomad operator raft remove-peer -peer-address=10.0.0.2:4647"
 
 
-@pytest.mark.skipif(not (shutil.which("sh") and shutil.which("awk")), reason="sh or awk isn't installed")
+@pytest.mark.integration
+@pytest.mark.skipif(not shutil.which("awk"), reason="awk isn't installed")
 @pytest.mark.parametrize("product", MEMBER_TABLES)
 @pytest.mark.parametrize(
     ("node", "do"),
@@ -135,7 +135,8 @@ def test_etcd_checks_show_alarms_and_column_headings() -> None:
     }
 
 
-@pytest.mark.skipif(not (shutil.which("sh") and shutil.which("awk")), reason="sh or awk isn't installed")
+@pytest.mark.integration
+@pytest.mark.skipif(not shutil.which("awk"), reason="awk isn't installed")
 def test_etcd_leader_can_have_several_client_urls() -> None:
     rows = "\n".join(f"http://{host}:2379, id-1, 3.4.23, 20 kB, true, false, 2, 9, 9, " for host in "ab")
     stand_in = f'case "$1" in endpoint) echo {shlex.quote(rows)};; *) echo "$ETCDCTL_ENDPOINTS";; esac'
@@ -194,6 +195,7 @@ def test_plans_without_a_runbook(product: str, do: str, message: str) -> None:
         steps_of(model(product), do)
 
 
+@pytest.mark.products
 @pytest.mark.soak
 @pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="etcd isn't installed")
 def test_runbook_succeeds_on_real_etcd(tmp_path: Path) -> None:

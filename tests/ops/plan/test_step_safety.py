@@ -46,6 +46,7 @@ def test_forecast_tolerance_of_known_plans(name: str) -> None:
     assert tolerances == (PLANS[name].spare[:1] if "disk" in name else PLANS[name].spare)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", PLANS)
 def test_verdict_of_known_plans(name: str) -> None:
     found, known = assessed(name), PLANS[name]
@@ -54,12 +55,14 @@ def test_verdict_of_known_plans(name: str) -> None:
     assert [row.problem is None for row in found.rows] == [spare > 0 for spare in known.spare]
 
 
+@pytest.mark.integration
 def test_result_is_independent_of_process_count() -> None:
     name = "stop the smaller of two zones"
     found = assess(PLANS[name].plan, range(1), 3, lambda _: None)
     assert [row.problem for row in found.rows] == [row.problem for row in assessed(name).rows]
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("more", [0, 1])
 @pytest.mark.parametrize("name", PLANS)
 def test_cluster_survives_exactly_the_reported_tolerance(name: str, more: int) -> None:
@@ -69,12 +72,14 @@ def test_cluster_survives_exactly_the_reported_tolerance(name: str, more: int) -
     assert report.verdict == (VIOLATED if more else PASS)
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", UNSAFE)
 def test_counterexample_reproduces_in_simulation(name: str) -> None:
     text, seed = counterexample(name)
     assert play_simulated(parse(text, ""), seed, lambda _: None).verdict == VIOLATED, text
 
 
+@pytest.mark.integration
 @pytest.mark.live
 @pytest.mark.parametrize(
     "name", [name if name in FEW else pytest.param(name, marks=pytest.mark.soak) for name in UNSAFE]
@@ -144,6 +149,7 @@ def test_no_safe_order_reports_the_reason(monkeypatch: pytest.MonkeyPatch) -> No
         ordered(5, "remove n5; stop n4; start n4; stop n3; stop [n1, n2]")
 
 
+@pytest.mark.integration
 def test_ctrl_c_leaves_no_error_in_the_process_pool(monkeypatch: pytest.MonkeyPatch) -> None:
     errors: list[object] = []
     kill = BaseProcess.kill

@@ -94,6 +94,7 @@ def verdict(assessment: Assessment) -> tuple[str, int]:
     return (REFUSED if problem.refused else STOPS if problem.failure is None else AT_RISK), number
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("name", MAINTENANCES)
 def test_verdict_matches_known_etcd_behavior(name: str) -> None:
     maintenance, assessment = MAINTENANCES[name], assessed(name)
@@ -104,6 +105,7 @@ def test_verdict_matches_known_etcd_behavior(name: str) -> None:
     assert (zone or "") == maintenance.lost_zone
 
 
+@pytest.mark.integration
 def test_stopped_leader_transfers_leadership() -> None:
     assert assessed("stop the leader").rows[1].pause == pytest.approx((0, ELECTION_S), abs=0.1)
 
@@ -136,6 +138,7 @@ def survives(cluster: EtcdCluster, servers: Sequence[str]) -> bool:
     return works
 
 
+@pytest.mark.products
 @pytest.mark.soak
 @pytest.mark.skipif(not (shutil.which("etcd") and shutil.which("etcdctl")), reason="etcd is not installed")
 @pytest.mark.parametrize("name", MAINTENANCES)

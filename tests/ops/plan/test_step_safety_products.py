@@ -10,6 +10,8 @@ from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 
+pytestmark = pytest.mark.integration
+
 Planned = Callable[..., str]
 NOMAD = "product: nomad, election: [1s, 2s]"
 SLOWER = "heartbeat: 500ms, election: [5s, 10s]"

@@ -10,6 +10,8 @@ from tests.trials.logs.answers import explain_all_ways
 from tests.trials.logs.recordings import RECORDINGS, SUFFIX, load
 from tests.trials.logs.summary import Result
 
+pytestmark = pytest.mark.integration
+
 
 @pytest.mark.parametrize("path", sorted(RECORDINGS.glob(f"*{SUFFIX}")), ids=lambda path: path.name.removesuffix(SUFFIX))
 def test_recorded_trial_has_no_violation(path: Path) -> None:

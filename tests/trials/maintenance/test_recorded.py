@@ -12,6 +12,8 @@ from tests.trials.maintenance.grader import crashes, false_safe, real_outcome, t
 from tests.trials.maintenance.prediction import MODEL_FILE, User
 from tests.trials.maintenance.steps import Step
 
+pytestmark = pytest.mark.integration
+
 RECORDS = sorted((Path(__file__).parent / "recorded").glob("*.json"))
 
 

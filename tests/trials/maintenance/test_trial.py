@@ -10,6 +10,8 @@ from tests.trials.cluster_spec import PRODUCTS
 from tests.trials.isolation import missing_requirement
 from tests.trials.runner import PASSED, Batch, run_batch
 
+pytestmark = [pytest.mark.products, pytest.mark.linux]
+
 
 @pytest.mark.soak
 @pytest.mark.timeout(3600)

@@ -13,6 +13,8 @@ from tests.trials.outages.cases import draw_case
 from tests.trials.outages.record import Record
 from tests.trials.runner import PASSED, Batch, run_batch
 
+pytestmark = [pytest.mark.products, pytest.mark.linux]
+
 
 def run_and_require_pass(batch: Batch) -> None:
     if problem := missing_requirement([batch.product] if batch.product else PRODUCTS):

@@ -127,7 +127,13 @@ def parts(events):
         yield from (set(part) for n in range(len(own)) for part in (own[:n], own[n:]) if part)
 
 
-@pytest.mark.parametrize("name", TRUTH)
+SAMPLE = ("consul-damaged", "etcd-leader-frozen", "nomad-leader-killed", "vault-follower-cut-off")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "name", [name if name in SAMPLE else pytest.param(name, marks=pytest.mark.soak) for name in TRUTH]
+)
 def test_partial_logs_never_yield_a_false_cause(name, tmp_path):
     logs, (cause, _) = recorded(name), TRUTH[name]
     events = read_logs(written(tmp_path, logs)).events

@@ -10,6 +10,8 @@ from raftsim.ops.logs.diagnosis.incident_scenario import scenario
 from raftsim.ops.logs.load_catalog import catalog_for
 from tests.ops.logs.logs import RECORDED, explained, recorded
 
+pytestmark = pytest.mark.integration
+
 
 def test_cause_without_scenario_is_an_error(tmp_path, capsys):
     assert main(["explain", f"-scenario={tmp_path / 'out.yaml'}", str(RECORDED / "etcd-other-cluster.log")]) == 1

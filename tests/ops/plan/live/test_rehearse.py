@@ -27,7 +27,7 @@ ONE_DOWN = {4: {"up": False}}
 
 
 def live(test):
-    for mark in (pytest.mark.integration, pytest.mark.live, pytest.mark.linux, pytest.mark.timeout(900)):
+    for mark in (pytest.mark.live, pytest.mark.linux, pytest.mark.timeout(900)):
         test = mark(test)
     return test
 
@@ -49,6 +49,7 @@ def rehearsed(directory, head, do, *, prefix=(), **variables):
     return done.returncode, json.loads(done.stdout)
 
 
+@pytest.mark.integration
 @pytest.mark.linux
 def test_missing_program_is_bad_input(tmp_path):
     missing = tmp_path / "etcd"
@@ -57,6 +58,7 @@ def test_missing_program_is_bad_input(tmp_path):
     assert "To install it" in done.err
 
 
+@pytest.mark.integration
 @pytest.mark.linux
 def test_missing_cli_is_bad_input(tmp_path):
     server = tmp_path / "etcd"
@@ -67,12 +69,14 @@ def test_missing_cli_is_bad_input(tmp_path):
     assert "needs etcdctl" in done.err
 
 
+@pytest.mark.integration
 def test_product_must_match_model(tmp_path):
     done = run("plan", write_model(tmp_path, model("etcd", 3)), "-do=restart n2", "-on=raftsim")
     assert done.code == 2
     assert "Use -on=etcd" in done.err
 
 
+@pytest.mark.integration
 def test_safe_plan_with_a_manual_step_cannot_be_confirmed(tmp_path):
     head = model("raftsim", 5, nodes=5)
     done = run("plan", write_model(tmp_path, head), "-do=stop n2; remove n2", "-on=raftsim", *QUICK)
@@ -81,6 +85,7 @@ def test_safe_plan_with_a_manual_step_cannot_be_confirmed(tmp_path):
     assert "must be done by hand" in done.out
 
 
+@pytest.mark.integration
 @live
 def test_runbook_runs_on_local_copy_of_model(tmp_path):
     head = model("raftsim", 6, {5: {"up": False}, 6: {"voter": False}}, leader="n2")
@@ -94,6 +99,7 @@ def test_runbook_runs_on_local_copy_of_model(tmp_path):
     assert executed == {step["command"] for step in result["runbook_steps"]} - {""}
 
 
+@pytest.mark.integration
 @live
 def test_hostile_model_cannot_inject_commands_or_addresses(tmp_path):
     marker = tmp_path / "injected"
@@ -117,6 +123,7 @@ def test_hostile_model_cannot_inject_commands_or_addresses(tmp_path):
     assert result["rehearsal"]["steps"][-1]["measured"]["non_voters"] == []
 
 
+@pytest.mark.integration
 @live
 @pytest.mark.parametrize(
     ("command", "kind"), [("raftsim version", "effect"), ("raftsim operator raft remove-peer -peer-id=x", "command")]
@@ -144,6 +151,7 @@ def test_command_without_its_stated_effect_fails_the_rehearsal(monkeypatch, comm
     assert len(rehearsal.measurements) == 2
 
 
+@pytest.mark.integration
 @live
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_interrupt_leaves_no_process_or_file(tmp_path, number):
@@ -166,8 +174,11 @@ def test_interrupt_leaves_no_process_or_file(tmp_path, number):
     assert not [*tmp_path.glob("raftsim-*")]
 
 
+@pytest.mark.products
 @live
-@pytest.mark.parametrize("product", ["nomad", "consul", "vault", "etcd"])
+@pytest.mark.parametrize(
+    "product", ["etcd", *(pytest.param(name, marks=pytest.mark.soak) for name in ("nomad", "consul", "vault"))]
+)
 def test_dead_server_is_replaced_on_a_real_product(tmp_path, product):
     if reason := obstacle(product):
         pytest.skip(reason)
