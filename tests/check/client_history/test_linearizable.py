@@ -160,7 +160,7 @@ def test_registers_are_checked_like_maps() -> None:
 
 
 @pytest.mark.parametrize("cas", [0, 0.3])
-@pytest.mark.parametrize("seed", range(5))
+@pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.soak) for seed in range(1, 5))])
 def test_every_mutation_of_a_good_history_is_found(seed: int, cas: float) -> None:
     history = generate(Mix(clients=8, keys=3, operations=1_500, cas=cas), seed)
     assert linearizable(history, Map()).verdict == OK
