@@ -13,7 +13,7 @@ from nomadpy.variables import ErrCASConflict
 
 from raftsim.local_cluster.cluster import LocalCluster
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.integration, pytest.mark.live]
 UUID_CHARS = 36
 
 

@@ -14,7 +14,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from tests.acceptance.test_python_nomad import client
 from tests.agent.processes import PATIENCE_S, running
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.integration, pytest.mark.live]
 
 ITEMS = {"Items": {"user": "u"}}
 

@@ -221,6 +221,7 @@ def entry_kinds(plain: Any) -> Iterator[int]:
             yield from entry_kinds(item)
 
 
+@pytest.mark.integration
 @for_commits(COMMITS)
 def test_plan_result_keeps_its_keys(commit: Path) -> None:
     """raftsim never reads a `raftsim.plan/1` document, but other programs do."""

@@ -67,6 +67,7 @@ def test_merged_shims_define_no_function_twice(tmp_path: Path) -> None:
     assert {"PyInit_host", "PyInit_disk"} < set(names)
 
 
+@pytest.mark.integration
 def test_event_loop_is_hot_and_setup_is_not() -> None:
     hot_functions = find_hot_functions(Workload(seeds=1, storm_s=1.0, quiet_s=1.0, explored_states=10))
     assert hot_functions >= HOT

@@ -32,8 +32,18 @@ PROCEDURES = (
     membership.move,
 )
 
+# The default and integration samples cover both protocols and both kinds of deployment. The other styles are `soak`.
+SAMPLE_MARKS = {
+    "complete-retry-join": (),
+    "seed-address": pytest.mark.integration,
+    "configured-cluster-id": pytest.mark.integration,
+    "local-protocol-3": pytest.mark.integration,
+}
 
-@pytest.fixture(params=[*STYLES, *LOCAL_PROTOCOLS])
+
+@pytest.fixture(
+    params=[pytest.param(name, marks=SAMPLE_MARKS.get(name, pytest.mark.soak)) for name in (*STYLES, *LOCAL_PROTOCOLS)]
+)
 def deployment(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployment]:
     with ExitStack() as stack:
         deployment: Deployment
