@@ -20,7 +20,7 @@ PYTHONS = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
 
 # Each of these markers has a session that runs its tests, even those that are also marked `integration` or `soak`.
 SPECIAL_NEEDS = "(browser or compiled or downloads or go or products or tlc or upgrade)"
-UTILITIES = ("curl", "ip", "less", "npm", "openssl", "strace", "systemd-analyze")
+UTILITIES = ("curl", "fish", "ip", "less", "npm", "openssl", "strace", "systemd-analyze")
 SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
 VIRTUAL_TIME_TESTS = ("tests/testing/virtual", "tests/test_pytest_virtual_time.py")
 
