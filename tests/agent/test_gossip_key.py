@@ -45,6 +45,7 @@ def test_server_without_the_key_gets_no_state(tmp_path: Path) -> None:
     assert not list((tmp_path / "n2").rglob("*.snap"))
 
 
+@pytest.mark.integration
 def test_running_cluster_adopts_a_key_one_server_at_a_time(tmp_path: Path) -> None:
     machines = Machines(tmp_path, 3)
     key = f"-encrypt={new_gossip_key()}"

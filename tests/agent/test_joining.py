@@ -182,7 +182,7 @@ def test_all_servers_restart_at_new_addresses(tmp_path: Path) -> None:
         assert machines.peers(1) == three
 
 
-@pytest.mark.parametrize("raft_protocol", [2, 3])
+@pytest.mark.parametrize("raft_protocol", [2, pytest.param(3, marks=pytest.mark.integration)])
 def test_server_removed_while_down_or_isolated_rejoins(tmp_path: Path, stack: ExitStack, raft_protocol: int) -> None:
     """All servers share one list, as in docs/deploy, and no server recognizes its own entry in it."""
     machines = Machines(tmp_path, 3)

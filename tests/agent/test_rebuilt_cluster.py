@@ -17,7 +17,9 @@ pytestmark = pytest.mark.live
 CAUSE = "data from an earlier cluster"
 
 
-@pytest.fixture(params=WAYS)
+@pytest.fixture(
+    params=[pytest.param(way, marks=() if way == "seed address" else pytest.mark.integration) for way in WAYS]
+)
 def site(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Site]:
     with ExitStack() as stack:
         site = Site(tmp_path, request.param, stack)

@@ -22,7 +22,7 @@ from raftsim.server.peer_messages import PeerInfo
 from tests.hostile.attacks import DROP, HALF, MARK, RESET, Attack, frame_attack, http_attack
 from tests.network.helpers import reserved_ports
 
-pytestmark = [pytest.mark.live, pytest.mark.linux]
+pytestmark = [pytest.mark.integration, pytest.mark.live, pytest.mark.linux]
 
 CONCURRENCY = 40
 CROWD = 150  # simultaneous connections; above the limit for one address

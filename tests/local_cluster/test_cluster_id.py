@@ -70,6 +70,7 @@ def test_single_server_generates_its_own_id(tmp_path: Path) -> None:
 
 
 @pytest.mark.live
+@pytest.mark.integration
 def test_server_with_stale_data_does_not_start_and_keeps_the_data(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -96,6 +97,7 @@ def test_server_with_stale_data_does_not_start_and_keeps_the_data(
 
 @pytest.mark.live
 @pytest.mark.parametrize(("nodes", "raft_protocol"), [(1, 2), (2, 3)])
+@pytest.mark.integration
 def test_wiped_initial_servers_only_bootstrap_again_once_no_added_server_has_data(
     tmp_path: Path, nodes: int, raft_protocol: int
 ) -> None:

@@ -18,6 +18,8 @@ from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.trace.events import CRASH, DELIVER, ROLE, START
 from tests.agent.processes import wait_until
 
+pytestmark = [pytest.mark.integration, pytest.mark.live]
+
 
 def follow(events: MergedEvents) -> Iterator[list[str]]:
     """Yield batches of lines. `MergedEvents.follow` never blocks, so poll it instead of spinning."""
@@ -37,7 +39,6 @@ def roles_and_crashes(events: MergedEvents) -> Iterator[tuple[str, str, int]]:
                 yield record["node"], CRASH, 0
 
 
-@pytest.mark.live
 def test_leader_crash_event_precedes_election_events(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(3, http_port=0, rpc_port=0), tied=True)
     try:
@@ -58,7 +59,6 @@ def test_leader_crash_event_precedes_election_events(tmp_path: Path) -> None:
         cluster.destroy()
 
 
-@pytest.mark.live
 def test_subscriber_receives_heartbeats_without_duplicate_start_events(tmp_path: Path) -> None:
     def records(lines: Iterable[list[str]]) -> Iterator[dict[str, Any]]:
         return (record for some in lines for record in map(json.loads, some) if "kind" in record)
@@ -83,7 +83,6 @@ def test_subscriber_receives_heartbeats_without_duplicate_start_events(tmp_path:
         cluster.destroy()
 
 
-@pytest.mark.live
 def test_delayed_bootstrap_emits_one_start_event(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "cluster", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
 
