@@ -15,6 +15,7 @@ from raftsim.server.node_view import NodeView
 from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.server.requests import OK, REFUSED, STOPPED, UNKNOWN, Outcome, Request
 from raftsim.trace.server_event_buffer import ServerEventBuffer
+from tests.network.helpers import FakeTap
 
 TOO_LARGE = f"HTTP/1.1 413 {HTTPStatus(413).phrase}"  # which differs since Python 3.13
 PATIENCE_S = 60  # longer than any step of these tests takes on a busy machine
@@ -42,22 +43,6 @@ class FakeFaults:
 
     def report(self) -> dict[str, Any]:
         return {"links": sorted(self.blocked)}
-
-
-@dataclass
-class FakeTap:
-    """A fake log with the lines in `text`, which are returned once."""
-
-    asked: tuple[str, bool, bool]  # level, as JSON, with locations
-    text: bytes = b""
-    closed: bool = False
-
-    def take(self) -> bytes:
-        text, self.text = self.text, b""
-        return text
-
-    def close(self) -> None:
-        self.closed = True
 
 
 def status_of(role: str = "leader", **changes: Any) -> dict[str, Any]:

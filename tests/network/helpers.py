@@ -51,7 +51,7 @@ def info_of(id: str, port: int) -> PeerInfo:
 class FakeTap:
     """A log whose lines are in `text` until they are taken."""
 
-    wanted: LogRequest
+    asked: object  # the options that the log was opened with
     text: bytes = b""
     closed: bool = False
 

@@ -25,7 +25,7 @@ async def test_logs_are_streamed_until_reader_disconnects(peers: Peers) -> None:
     async with aclosing(follow_log(peers.addresses["n1"], WANTED, None)) as windows:
         assert await anext(windows) == b""
         (tap,) = member.node.taps
-        assert tap.wanted == WANTED
+        assert tap.asked == WANTED
         tap.text = b"one\n"
         async for text in windows:
             if text:

@@ -116,25 +116,15 @@ BROKEN = [
     replace(ABC, voters=("a", "b", "c", "d")),
     replace(ABC, voters=("c", "b", "a")),
     replace(ABC, servers=(*ABC.servers, Server("a", "again"))),
+    replace(enter_joint(ABC, [listen("a"), listen("b")]), learners_next=("b", "a")),
+    # A duplicate voter would count twice, so a minority could pass for a majority.
+    replace(ABC, voters=("a", "a", "b", "c")),
+    replace(JOINT, outgoing=("a", "a", "b", "c")),
 ]
 
 
 @pytest.mark.parametrize("config", BROKEN)
 def test_invalid_configuration_is_never_accepted(config: Config) -> None:
-    with pytest.raises(ConfigError):
-        check(config)
-
-
-@pytest.mark.parametrize(
-    "config",
-    [
-        replace(ABC, voters=("a", "a", "b", "c")),
-        replace(JOINT, outgoing=("a", "a", "b", "c")),
-        replace(enter_joint(ABC, [listen("a"), listen("b")]), learners_next=("b", "a")),
-    ],
-)
-def test_duplicate_or_unsorted_ids_are_rejected(config: Config) -> None:
-    """If a voter could be listed twice, it would count twice, and a minority could pass for a majority."""
     with pytest.raises(ConfigError):
         check(config)
 

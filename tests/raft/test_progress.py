@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.raft.progress import PROBE, REPLICATE, SNAPSHOT, Progress
@@ -103,24 +105,16 @@ def test_proposals_in_one_turn_are_batched() -> None:
     assert to("b", host) == [(2, 3)]
 
 
-def test_appends_are_pipelined_up_to_the_window() -> None:
-    _, host = leader_of_three(max_inflight_appends=2)
-    for data in (b"1", b"2", b"3", b"4"):
+@pytest.mark.parametrize("window", [{"max_inflight_appends": 2}, {"max_inflight_bytes": 10}], ids=["appends", "bytes"])
+def test_appends_are_pipelined_up_to_the_window(window: dict[str, int]) -> None:
+    _, host = leader_of_three(**window)
+    for data in (b"12345", b"12345", b"1", b"2"):
         host.propose(data)
     assert to("b", host) == [(2, 1), (3, 1)]
     host.receive(ok(3))
     assert to("b", host) == [(4, 2)]
     host.receive(ok(6))
     assert not host.raft.progress["b"].inflight
-
-
-def test_inflight_window_is_limited_by_bytes() -> None:
-    _, host = leader_of_three(max_inflight_bytes=10)
-    for data in (b"12345", b"12345", b"1", b"2"):
-        host.propose(data)
-    assert to("b", host) == [(2, 1), (3, 1)]
-    host.receive(ok(3))
-    assert to("b", host) == [(4, 2)]
 
 
 def test_full_window_produces_no_output_until_acknowledged() -> None:

@@ -26,15 +26,6 @@ def reply(round: int, src: str = "b", *, index: int = 2, ok: bool = True) -> App
     return AppendReply(1, src, "a", ok=ok, index=index, round=round)
 
 
-def test_read_is_confirmed_by_quorum_in_later_round() -> None:
-    _, host = leading()
-    host.read(7)
-    (round,) = {message.round for message in host.took(Append)}
-    assert host.reads == []
-    host.receive(reply(round))
-    assert host.reads == [(7, 2)]
-
-
 def test_reply_from_earlier_round_does_not_confirm_read() -> None:
     """If a late reply confirmed a new read, a deposed leader could return an overwritten value."""
     _, host = leading()

@@ -30,8 +30,6 @@ from raftsim.server.requests import (
 )
 from tests.server.harness import ALL, Station, World, acknowledge, confirm, follower_of_b, heartbeat, leader_of_three
 
-THREE = of("a", "b", "c")
-
 
 def transferred_to(target: str) -> Outcome:
     own, other = ({"id": id, "address": id} for id in ("a", target))
