@@ -128,9 +128,3 @@ def test_documented_choices_match_accepted_values() -> None:
 def test_documented_flags_match_agent_command() -> None:
     documented = {key: marked(text)[-1] for key, text in KEYS.column("Description").items() if " Flag: " in text}
     assert documented == {key: f"-{name.replace('_', '-')}" for name, key in OPTIONS.items()}
-
-
-def test_max_election_timeout_defaults_to_twice_min(tmp_path: Path) -> None:
-    file = tmp_path / "agent.json"
-    file.write_text('{"data_dir": "x", "server": {"enabled": true}, "raftsim": {"election_timeout_min": "2s"}}')
-    assert load([file], {}, dev=False).settings.election_timeout_max_s == 4

@@ -16,8 +16,9 @@ from raftsim.check import OK, VIOLATED, Map, Operation, linearizable
 from raftsim.check.client_history.client_guarantees import exactly_once, freshness, lost_writes
 from raftsim.machine.sessions import Sessions
 from raftsim.sim.clients import Clients, Load
-from raftsim.sim.workload import Mix, Script
+from raftsim.sim.workload import Mix
 from raftsim.sim.world import World
+from tests.bughunt.mutants.planting import force_stale_reads
 from tests.sim.chaos import Chaos
 
 LOADS = {
@@ -118,15 +119,7 @@ def test_duplicate_application_is_detected(monkeypatch: pytest.MonkeyPatch) -> N
 
 
 def test_stale_reads_are_detected(monkeypatch: pytest.MonkeyPatch) -> None:
-    answered = Script.next
-
-    def stale(script: Script, now: float) -> Any:
-        operation, request = answered(script, now)
-        if hasattr(request, "stale"):
-            request.stale = True
-        return operation, request
-
-    monkeypatch.setattr(Script, "next", stale)
+    force_stale_reads(monkeypatch)
     assert any_run_shows(
         lambda history: linearizable(history, Map()).verdict == VIOLATED and bool(freshness(history, Map()))
     )

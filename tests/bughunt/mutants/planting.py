@@ -12,6 +12,7 @@ import pytest
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.mutant import references
 from raftsim.bughunt.mutants.run_with_mutant import PACKAGE
+from raftsim.sim.workload import Script
 
 
 def plant(id: str, patch: pytest.MonkeyPatch) -> None:
@@ -29,3 +30,16 @@ def plant(id: str, patch: pytest.MonkeyPatch) -> None:
     for module in (mutant.inject.__module__, "raftsim.bughunt.mutants.mutant"):  # `edit` uses the latter
         patch.setattr(sys.modules[module], "replace", replace, raising=False)
     mutant.inject()
+
+
+def force_stale_reads(patch: pytest.MonkeyPatch) -> None:
+    """Make simulated clients send stale reads but record them as linearizable."""
+    original = Script.next
+
+    def stale(script: Script, now: float) -> object:
+        operation, request = original(script, now)
+        if hasattr(request, "stale"):
+            request.stale = True
+        return operation, request
+
+    patch.setattr(Script, "next", stale)

@@ -13,8 +13,8 @@ from raftsim.bughunt.swarm import swarm_run as swarm
 from raftsim.bughunt.swarm.coverage import FACTS
 from raftsim.bughunt.swarm.swarm_run import Ending, play
 from raftsim.machine.sessions import Sessions
-from raftsim.sim.workload import Script
 from tests import hashseeds
+from tests.bughunt.mutants.planting import force_stale_reads
 
 SEEDS = range(20)
 SHORT_S = 10.0
@@ -115,15 +115,7 @@ def test_client_history_reveals_duplicate_commands(monkeypatch: pytest.MonkeyPat
 
 @pytest.mark.integration
 def test_stale_reads_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
-    right = Script.next
-
-    def stale(script: Script, now: float) -> object:
-        operation, request = right(script, now)
-        if hasattr(request, "stale"):
-            request.stale = True
-        return operation, request
-
-    monkeypatch.setattr(Script, "next", stale)
+    force_stale_reads(monkeypatch)
     assert first_violated().judge in {"fresh reads", "monotonic reads", "read your writes", "linearizability"}
 
 
