@@ -17,7 +17,7 @@ ROOT = Path(__file__).parents[1]
 
 @cache
 def others() -> dict[str, str]:
-    """Version, such as "3.13" -> path of its interpreter. The version that runs the tests is left out."""
+    """Map each version, such as "3.13", to its interpreter's path, omitting the running version."""
     here = ".".join(map(str, sys.version_info[:2]))
     found = {version: next(filter(None, map(_works, _places(version))), None) for version in SUPPORTED}
     return {version: path for version, path in found.items() if path is not None and version != here}
@@ -26,7 +26,7 @@ def others() -> dict[str, str]:
 def _places(version: str) -> Iterator[str]:
     """Candidates from the PATH, pyenv and uv.
 
-    A pyenv shim on the PATH fails for versions that pyenv has not selected, so pyenv's own folder is searched, too.
+    A pyenv shim on the PATH fails for versions that pyenv hasn't selected, so this also searches pyenv's directory.
     """
     if path := shutil.which(f"python{version}"):
         yield path
@@ -47,7 +47,7 @@ def _works(path: str) -> str | None:
 def lines(path: str, program: str, hash_seed: str) -> tuple[list[str], str]:
     """Run `program` with the interpreter `path`. Returns the lines of its stdout, and the last line of its stderr.
 
-    The program can import this project and the packages installed beside msgpack, if they are pure Python.
+    The program can import this project and the packages installed next to msgpack, if they are pure Python.
     """
     msgpack = find_spec("msgpack")
     assert msgpack is not None

@@ -66,7 +66,7 @@ test("of the attempts without a leader, only the first two are shown in slow mot
   near(shown(run(times.flatMap(failed), election(7))).slow_s, 6);
 });
 
-test("a candidate that nobody hears is not shown in slow motion", () => {
+test("an isolated candidate is not shown in slow motion", () => {
   assert.equal(shown(run(stands("n1", 0.3), stands("n1", 0.6), heartbeat(1))).slow_s, 0);
 });
 

@@ -26,7 +26,7 @@ function judgeArcs(run, arcs) {
   const { caption } = run.markers.by;
   for (let seq = caption[0]; seq < caption.at(-1); seq++) {
     const [time, next] = [run.time(seq), run.time(seq + 1)];
-    if (next === time) continue; // the page shows only the last event of an instant
+    if (next === time) continue; // the web UI shows only the last event of an instant
     const state = run.stateAfter(seq);
     for (const [name, { up, role }] of state.servers) {
       if (!up || role === "leader") continue;

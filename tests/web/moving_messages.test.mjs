@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-globalThis.matchMedia = () => ({ addEventListener() {} }); // for the colours, which are not needed here
+globalThis.matchMedia = () => ({ addEventListener() {} }); // for the colors, which are not needed here
 const { dots, messagePoint } = await import("../../raftsim/web/static/drawing/moving_messages.js");
 
 /** Each message: its letter, when it was sent, and the event of its arrival. */

@@ -1,5 +1,5 @@
 /**
- * Prints the results of the page's code for a trace as JSON, so that tests in Python can compare them.
+ * Prints the results of the web UI's code for a trace as JSON, so that tests in Python can compare them.
  *
  * `node page_output.mjs COMMAND TRACE ...`, with these commands:
  *

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Player } from "../../raftsim/web/static/run/player.js";
 import { Run } from "../../raftsim/web/static/run/run.js";
 
-/** Plays with these frames instead of those of a browser. */
+/** Drive playback with these frames instead of a browser's. */
 let draw = (_now) => {};
 Object.assign(globalThis, {
   matchMedia: () => ({ matches: false }),
@@ -29,9 +29,9 @@ function following(clock) {
   return { player, becomes, ping, frames };
 }
 
-test("an election that begins before the shown moment is shown in slow motion", () => {
+test("an election that starts before the displayed time is shown in slow motion", () => {
   const { player, becomes, frames } = following({ speed: 1, usual: 1 });
-  frames(20); // no event comes, so the page is ahead of the last one
+  frames(20); // nothing arrives, so playback is ahead of the last event
   assert.ok(player.time > 1.05);
   becomes("b", "pre-candidate", 1.05);
   becomes("b", "candidate", 1.051);
@@ -57,7 +57,7 @@ for (const [cluster, clock] of [
   });
 }
 
-test("an election stays in slow motion however far the page falls behind the cluster", () => {
+test("an election stays in slow motion however far playback falls behind the cluster", () => {
   const { player, becomes, ping, frames } = following(null);
   frames(10);
   becomes("b", "candidate", 1.2);

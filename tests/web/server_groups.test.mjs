@@ -19,7 +19,7 @@ test("a line parts the servers on its sides, however short it is", () => {
     ["n1", "n2", "n5"],
     ["n3", "n4"],
   ]);
-  assert.deepEqual(sidesOfLine(points, { x: 0, y: 0 }, { x: 0, y: 300 })[1], [], "nobody is beside all of them");
+  assert.deepEqual(sidesOfLine(points, { x: 0, y: 0 }, { x: 0, y: 300 })[1], [], "all servers are on one side");
 });
 
 test("groups are servers that reach each other, also through others or in one direction", () => {
@@ -33,7 +33,7 @@ test("groups are servers that reach each other, also through others or in one di
   assert.deepEqual(groups(["n1", "n2"], new Set(["n1 n2"])), [["n1", "n2"]]);
 });
 
-test("servers of one zone are neighbours, for both forms of YAML", () => {
+test("servers in the same zone are adjacent, for both forms of YAML", () => {
   const zones = zonesOf("nodes: [{id: a, zone: eu}, {id: 'b', zone: \"us\"}]\n  - id: c\n    zone: eu\n  - id: d");
   assert.deepEqual(
     [...zones],

@@ -93,7 +93,7 @@ def lost_majority(folder: Path, product: str) -> Iterator[Row]:
         right = re.search(b"Sealed +false" if product == "vault" else f"{left}.* alive".encode(), look.stdout)
         yield Row("a look without a leader", f"exit code {look.returncode}", FACTS[product].status_command, bool(right))
         servers.signal(signal.SIGTERM, left)
-        yield Row("two of 3 are lost", "writes go on, the data is kept", words, _recover(servers, words, left))
+        yield Row("two of 3 are lost", "writes continue, the data is kept", words, _recover(servers, words, left))
         servers.count = servers.count if product != "vault" else 1  # Vault without retry_join
         servers.take({"join": {"ids": ["n4"]}})
         yield Row("a new server after that", "it joins", "add n4", bool(servers.member("n4", left)))
@@ -106,7 +106,10 @@ def all_moved(folder: Path, product: str) -> Iterator[Row]:
         servers.hosts.update(dict.fromkeys(servers.numbers, "127.0.0.2"))
         words = FACTS[product].restore
         yield Row(
-            "all addresses changed", "writes go on, the data is kept", words, _recover(servers, words, *servers.numbers)
+            "all addresses changed",
+            "writes continue, the data is kept",
+            words,
+            _recover(servers, words, *servers.numbers),
         )
 
 
@@ -135,7 +138,7 @@ def readdress_without_a_majority(folder: Path, product: str) -> Iterator[Row]:
         servers.signal(signal.SIGTERM, down, moved)
         servers.hosts[moved] = "127.0.0.2"
         servers.start(moved)
-        real = "writes go on" if servers.writes(120) else "writes stop at step 2"
+        real = "writes continue" if servers.writes(120) else "writes stop at step 2"
     said = foretold(forecast(folder, f"stop {down}; readdress {moved}"))
     yield Row("stop a follower, readdress the other", real, said, said == real)
 
@@ -285,7 +288,7 @@ def etcd_quota(folder: Path) -> Iterator[Row]:
             _shell(cluster, defrag, name)
         _shell(cluster, disarm, "e1")
         _shell(cluster, "etcdctl put key value", "e1")
-        yield Row("the advice for it", "writes go on", words, bool(_etcd_says("^Healthy", cluster, "e1")))
+        yield Row("the advice for it", "writes continue", words, bool(_etcd_says("^Healthy", cluster, "e1")))
 
 
 def _sent(folder: Path, state: str, env: Mapping[str, str] | None, *words: str) -> Row:

@@ -15,7 +15,7 @@ from tests.cli.real_products import PRODUCTS, Refused, Servers, wait_until
 from tests.ops.plan import etcd_cluster
 from tests.ops.plan.plans import plan
 
-SURVIVES, FRAGILE = "writes go on, and survive a failure", "writes go on, but survive no failure"
+SURVIVES, FRAGILE = "writes continue and survive a failure", "writes continue with no fault tolerance"
 NO_PAUSE_S = 2.0  # on a busy machine a single write can take so long
 ALL = ("nomad", "consul", "vault")
 PLANS = {  # L leads, A to D follow. The number of servers, the steps, and the products.

@@ -20,7 +20,7 @@ async function recordedRun() {
   return new Response(body.pipeThrough(new DecompressionStream("gzip"))).text();
 }
 
-/** Begins a live trace with the first events of a recorded run. */
+/** Start a live trace with the first events of a recorded run. */
 self.start = async () => {
   postMessage({ lines: (await recordedRun()).split("\n", 400).join("\n") });
   for (const send of waiting) send(JSON.stringify(OFFER));

@@ -28,7 +28,7 @@ MISPLACED = """() => {
 }"""
 CUT_CELLS = """() => [...document.querySelectorAll("#rows :is(th, small)")]
   .filter(cell => cell.scrollWidth > cell.clientWidth + 1).map(cell => cell.textContent)"""
-# The visible texts that are smaller than 16 pixels on the screen, and those that leave their panel.
+# Finds visible text that is smaller than 16 pixels on the screen or overflows its panel.
 UNREADABLE = """() => {
   const found = [];
   const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
