@@ -227,9 +227,8 @@ def install_web_packages(session: nox.Session) -> None:
 
 
 def run_pytest(session: nox.Session, *arguments: str, wrapper: Sequence[str] = ()) -> None:
-    # Many tests wait for servers, so an extra worker keeps the cores busy. The timeout only has to stop a hung test.
-    options = (f"--numprocesses={(os.cpu_count() or 1) + 1}", "--timeout=600")
-    command = (*wrapper, "python", "-m", "pytest", *options, *arguments, *session.posargs)
+    # Some of these tests take minutes, and the timeout only has to stop one that hangs.
+    command = (*wrapper, "python", "-m", "pytest", "--timeout=600", *arguments, *session.posargs)
     session.run(*command, env=REQUIRE_PREREQUISITES, external=True)
 
 

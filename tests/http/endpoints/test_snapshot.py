@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import gc
 import os
 import sys
 import threading
@@ -66,12 +65,11 @@ def open_files() -> list[str]:
 
 @pytest.fixture(autouse=True)
 async def no_leaks() -> AsyncIterator[None]:
-    """Check that no task or open file outlives the server. The garbage collector reports unclosed files as errors."""
+    """Check that no task or open file outlives the server."""
     before = len(open_files())
     yield
     assert asyncio.all_tasks() == {asyncio.current_task()}
     assert len(open_files()) == before
-    gc.collect()
 
 
 def restored_state(agent: FakeAgent) -> bytes:

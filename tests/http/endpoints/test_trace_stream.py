@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from raftsim.http.endpoints import event_stream, trace_stream
+from raftsim.http.endpoints import trace_stream
 from raftsim.http.request_response import Streamed, make_request
 from raftsim.raft.output import Committed
 from raftsim.trace.events import COMMIT
@@ -55,7 +55,7 @@ async def test_unknown_last_event_id_restarts_stream(agent: FakeAgent) -> None:
 
 
 async def test_idle_stream_sends_heartbeat(agent: FakeAgent, monkeypatch: Any) -> None:
-    monkeypatch.setattr(event_stream, "HEARTBEAT_S", 0.01)
+    monkeypatch.setattr(trace_stream, "TRACE_HEARTBEAT_S", 0.01)
     answer = follow_trace(agent)
     await events(answer)
     assert await anext(answer.chunks) == trace_stream.TRACE_HEARTBEAT

@@ -34,7 +34,7 @@ def live(test):
 
 def rehearsed(directory, head, do, *, prefix=(), **variables):
     """Run the command, check that it leaves no files behind, and return its exit code and JSON output."""
-    scratch = directory / "scratch"
+    scratch = directory / "scratch"  # Python 3.14 creates its fork server's socket in here.
     scratch.mkdir()
     flags = [f"-on={head['cluster']['product']}", f"-do={do}", "-runbook", "-json", *QUICK]
     done = subprocess.run(
@@ -87,9 +87,9 @@ def test_safe_plan_with_a_manual_step_cannot_be_confirmed(tmp_path):
 
 @pytest.mark.integration
 @live
-def test_runbook_runs_on_local_copy_of_model(tmp_path):
+def test_runbook_runs_on_local_copy_of_model(socket_directory):
     head = model("raftsim", 6, {5: {"up": False}, 6: {"voter": False}}, leader="n2")
-    code, result = rehearsed(tmp_path, head, "remove n5; promote n6; add n7; leave n3")
+    code, result = rehearsed(socket_directory, head, "remove n5; promote n6; add n7; leave n3")
     rehearsal = result["rehearsal"]
     assert (code, rehearsal["result"], rehearsal["differences"]) == (0, "confirmed", [])
     start, *_, end = (step["measured"] for step in rehearsal["steps"])
@@ -101,7 +101,7 @@ def test_runbook_runs_on_local_copy_of_model(tmp_path):
 
 @pytest.mark.integration
 @live
-def test_hostile_model_cannot_inject_commands_or_addresses(tmp_path):
+def test_hostile_model_cannot_inject_commands_or_addresses(tmp_path, socket_directory):
     marker = tmp_path / "injected"
     injection = f"'; touch {marker}; '\"$(touch {marker})\"\n`touch {marker}`"
     with socket.create_server(("127.0.0.1", 0)) as real_server:
@@ -114,7 +114,7 @@ def test_hostile_model_cannot_inject_commands_or_addresses(tmp_path):
         ]
         variables = {"NOMAD_ADDR": f"http://{address}", "http_proxy": f"http://{address}"}
         head = model("raftsim", 0, nodes=nodes)
-        _, result = rehearsed(tmp_path, head, "remove n5; remove n6; remove n7", **variables)
+        _, result = rehearsed(socket_directory, head, "remove n5; remove n6; remove n7", **variables)
         real_server.settimeout(0)
         with pytest.raises(BlockingIOError):
             real_server.accept()
@@ -179,11 +179,11 @@ def test_interrupt_leaves_no_process_or_file(tmp_path, number):
 @pytest.mark.parametrize(
     "product", ["etcd", *(pytest.param(name, marks=pytest.mark.soak) for name in ("nomad", "consul", "vault"))]
 )
-def test_dead_server_is_replaced_on_a_real_product(tmp_path, product):
+def test_dead_server_is_replaced_on_a_real_product(socket_directory, product):
     if reason := obstacle(product):
         pytest.skip(reason)
     head = model(product, 4, ONE_DOWN, version=product_of(find_program(product)).version)
-    _, result = rehearsed(tmp_path, head, "remove n4; add n5; promote n5", prefix=APART)
+    _, result = rehearsed(socket_directory, head, "remove n4; add n5; promote n5", prefix=APART)
     rehearsal = result["rehearsal"]
     assert rehearsal["result"] == "confirmed", rehearsal
     assert rehearsal["steps"][-1]["measured"]["voters_up"] == ["n1", "n2", "n3", "n5"]
