@@ -54,6 +54,14 @@ def tests(session: nox.Session) -> None:
 
 
 @nox.session
+def quick_start(session: nox.Session) -> None:
+    """Run the README's first command in a fresh clone, which builds and installs the wheel."""
+    install_project(session, "test")
+    test = "tests/docs/test_first_command.py::test_quick_start_launches_a_cluster[pip]"
+    run_pytest(session, "-n0", "-m", "downloads", test)
+
+
+@nox.session
 def integration(session: nox.Session) -> None:
     """Test the tools end to end, and run the manual's examples."""
     install_project(session, "dev")
@@ -66,7 +74,7 @@ def browser(session: nox.Session) -> None:
     """Test the web UI's main screens in Chromium."""
     install_project(session, "dev")
     install_programs(session, "chromium")
-    screens = ("first_screen", "live", "player", "report")
+    screens = ("first_screen", "live", "plan", "player", "report", "server_page")
     run_pytest(session, "-m", "browser", *(f"tests/web/browser/test_{screen}.py" for screen in screens))
 
 

@@ -46,7 +46,7 @@ def clone(tmp_path: Path) -> Path:
     return tmp_path / "raftsim"
 
 
-@pytest.mark.parametrize("command", [FIRST, UV])
+@pytest.mark.parametrize("command", [FIRST, UV], ids=["pip", "uvx"])
 def test_quick_start_launches_a_cluster(command: str, clone: Path, environment: Mapping[str, str]) -> None:
     terminal = Terminal(f"bash -c {shlex.quote(f'{command} -http-port=0 -rpc-port=0')}", clone, environment)
 

@@ -147,7 +147,7 @@ def test_state_report_alone_leaves_the_membership_unknown(product: str, render: 
 
 @ACROSS_FORMATS
 @given(data=st.data())
-def test_mangled_member_list_is_exact_or_rejected(data: st.DataObject) -> None:
+def test_mangled_member_list_is_rejected_or_keeps_every_member(data: st.DataObject) -> None:
     product, render = data.draw(any_format(MEMBER_LISTS))
     members = data.draw(clusters(product))
     for cluster in accepted_models(mangled_copies(data, render(members))):

@@ -216,6 +216,7 @@ class FaultyCluster(RuleBasedStateMachine):
             self.reached["leader changes"] += self.cluster.leader != self.first_leader
 
 
+@pytest.mark.hypothesis
 def test_acknowledged_writes_survive_random_crashes() -> None:
     reached: Counter[str] = Counter()
     run_state_machine_as_test(lambda: FaultyCluster(reached), settings=settings(stateful_step_count=10))

@@ -6,6 +6,7 @@ from collections import Counter
 from random import Random
 from typing import Any
 
+import pytest
 from hypothesis import settings
 from hypothesis import strategies as st
 from hypothesis.stateful import (
@@ -276,6 +277,7 @@ class AnyWorld(RuleBasedStateMachine):
         self.totals.update(self.milestones)
 
 
+@pytest.mark.hypothesis
 def test_cluster_is_safe_and_recovers_after_any_faults() -> None:
     totals: Counter[str] = Counter()
     run_state_machine_as_test(lambda: AnyWorld(totals), settings=settings(stateful_step_count=30))

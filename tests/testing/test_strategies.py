@@ -28,6 +28,7 @@ def test_fault_lists_shrink() -> None:
     assert len(find(faults(), lambda steps: len(steps) >= 12, settings=settings())) == 12
 
 
+@pytest.mark.hypothesis
 def test_correct_machine_never_sells_duplicate_tickets() -> None:
     sales: list[int] = []
 
@@ -42,6 +43,7 @@ def test_correct_machine_never_sells_duplicate_tickets() -> None:
 
 
 @pytest.mark.parametrize("machine", [Forgetful, "tests.machine.tickets:Forgetful"])
+@pytest.mark.hypothesis
 def test_incomplete_snapshot_is_detected(machine: str | Callable[[], Machine]) -> None:
     @settings(phases=[Phase.generate], report_multiple_bugs=False)
     @given(clusters(machine=machine), faults())

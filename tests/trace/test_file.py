@@ -242,6 +242,7 @@ def is_readable(path: Path) -> bool:
 
 
 @pytest.mark.parametrize(("readable", "examples"), [(False, 10), (True, 60)], ids=["rejected", "accepted"])
+@pytest.mark.hypothesis
 def test_commands_survive_corrupt_fields(
     readable: bool, examples: int, lines: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -139,7 +139,7 @@ def test_zone_failure_is_reported_separately(mine: str, capsys: Capture) -> None
     assert main(["plan", mine, "-seeds=1", "-j=1"]) == 0
     assert "zone eu fails after step 2" in capsys.readouterr().out
     assert main(["plan", mine, "-seeds=1", "-j=1", "-do=transfer a"]) == 0
-    assert "any one zone" in capsys.readouterr().out
+    assert "survives the loss of any one zone" in capsys.readouterr().out
 
 
 def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys: Capture) -> None:

@@ -299,7 +299,7 @@ def test_simulator_only_disk_faults_are_rejected_live(
     file.write_text(f"{HEAD}  - disk: {{node: first, {fault}}}\n")
     assert main(["run", str(file), "-live"]) == 2
     named = f"disk: {fault.partition(':')[0]}"
-    assert named in capsys.readouterr().err
+    assert f"{named} (virtual time only)" in capsys.readouterr().err
 
 
 def test_live_hold_with_a_limit_requires_one_receiver() -> None:

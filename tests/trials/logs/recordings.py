@@ -1,4 +1,4 @@
-"""Store the logs of finished outage trials, so that the quick tests can grade `raftsim explain` without servers.
+"""Store the logs of finished outage trials, so that the tests can grade `raftsim explain` without servers.
 
 Usage: python -m tests.trials.logs.recordings TRIAL_DIRECTORY...
 """

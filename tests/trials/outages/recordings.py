@@ -1,4 +1,4 @@
-"""Store finished trials, so that the quick tests can replay their observations without servers.
+"""Store finished trials, so that the tests can replay their observations without servers.
 
 Usage: python -m tests.trials.outages.recordings TRIAL_DIRECTORY...
 """
