@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
+import pytest
+
 from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, of, simple
-from raftsim.raft.log import CONFIG, Entry
+from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.raft.roles import LEADER
 from raftsim.server.peer_messages import PeerInfo
-from raftsim.server.requests import Command, RemovePeer
+from raftsim.server.requests import INVALID, OK, REFUSED, Command, ContactServers, Outcome, RemovePeer
 from raftsim.server.roster import MAX_SEEN
 from raftsim.trace.events import APPLY, COMMIT, OUTCOME, REQUEST, ROLE, SEND, SYNCED, WRITE
 from raftsim.trace.events import CONFIG as CONFIGURATION
@@ -184,3 +188,78 @@ def test_seen_peer_table_is_bounded() -> None:
     assert len(station.node.router.seen) == MAX_SEEN
     station.node.peer_seen(PeerInfo("x0", "renamed", "host:0", 3))
     assert station.node.router.seen["host:0"].name == "renamed"
+
+
+def test_node_without_an_agent_cannot_contact_servers() -> None:
+    (outcome,) = follower_of_b().ask(ContactServers(("host:4",)))
+    assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
+
+
+def test_reply_that_changes_nothing_schedules_no_turn() -> None:
+    station = leader_of_three()
+    station.node.receive(AppendReply(1, "b", "a", ok=True, index=2, round=station.node.raft.round))
+    assert not station.turn_wanted
+
+
+def test_request_deadline_sets_the_timer_if_it_is_earliest() -> None:
+    station = follower_of_b(request_timeout_s=0.125)
+    station.wait(0.25)
+    station.ask(Command(b"x"))
+    assert station.deadline == 0.375
+
+
+# bulk replay
+
+
+def record_replays(station: Station) -> list[tuple[int, list[bytes]]]:
+    """Give the node a bulk replay function, and return the list of its calls."""
+    calls: list[tuple[int, list[bytes]]] = []
+
+    def replay(first: int, commands: Iterable[bytes]) -> int:
+        batch = list(commands)
+        calls.append((first, batch))
+        return len(batch)
+
+    station.node.replay = replay
+    return calls
+
+
+@pytest.mark.parametrize(("backlog", "expected"), [(16_384, []), (16_385, [(2, [b"x", b"x"])])])
+def test_bulk_replay_starts_above_the_documented_backlog(backlog: int, expected: object) -> None:
+    station = follower_of_b(apply_batch_entries=2)
+    station.receive(heartbeat(station, term=1, leader="b", commit=1))
+    calls = record_replays(station)
+    entries = [Entry(1, COMMAND, b"x")] * (2 + backlog)
+    station.node.receive(Append(1, "b", "a", 1, 0, entries, 1 + len(entries), 0))
+    station.node.turn()
+    assert (calls, station.node.applied_index) == (expected, 3)
+
+
+@pytest.mark.parametrize("kind", [NOOP, RESTORE_STEP])
+def test_bulk_replay_skips_batches_with_other_entries(kind: int) -> None:
+    station = follower_of_b(apply_batch_entries=2)
+    station.node.far_behind = 0
+    station.node.continuity.offset = 101
+    calls = record_replays(station)
+    entries = [Entry(1, kind if index == 3 else COMMAND, b"%d" % index) for index in range(2, 8)]
+    station.receive(Append(1, "b", "a", 1, 0, entries, 7, 0))
+    assert calls == [(106, [b"5", b"6"])]
+    assert station.machine.commands == [b"2", b"4", b"7"]
+
+
+@pytest.mark.parametrize(("requested", "replayed"), [(5, [3, 7]), (6, [3, 7]), (7, [3, 5])])
+def test_bulk_replay_skips_the_batch_that_a_client_waits_for(requested: int, replayed: list[int]) -> None:
+    station = leader_of_three(apply_batch_entries=2)
+    station.node.far_behind = 0
+    calls = record_replays(station)
+    outcomes: list[Outcome] = []
+    for index in range(3, 10):
+        if index == requested:
+            station.node.request(Command(b"mine"), outcomes.append)
+        else:
+            station.node.raft.propose(b"other", COMMAND)
+    station.turn()
+    station.sync()
+    acknowledge(station)
+    assert outcomes == [Outcome(OK, (requested, b"mine"))]
+    assert [first for first, _ in calls] == replayed

@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from raftsim.machine.continuity import MAX_INDEX, decode_prepare_restore
 from raftsim.raft.config import of
 from raftsim.raft.log import RESTORE_STEP, Entry
 from raftsim.server import operator_restore
@@ -19,6 +20,7 @@ from raftsim.server.requests import (
     OK,
     REFUSED,
     TIMED_OUT,
+    TOO_OLD,
     UNKNOWN,
     Command,
     Outcome,
@@ -298,3 +300,94 @@ def test_restore_resumes_from_the_log_after_a_restart() -> None:
     assert station.machine.commands == []
     assert ask(station, RestoreStep(last)) == [taken(station.node.applied_index)]
     assert station.machine.commands == [b"abcdef"]
+
+
+# the stored format
+
+
+def test_steps_have_a_fixed_encoding() -> None:
+    """Steps are stored in the log, so every release must read and write the same bytes."""
+    restore_id = 0x0102030405060708
+    steps = [
+        bytes.fromhex("00 0000000000000000 00000000"),
+        bytes.fromhex("01 0102030405060708 00000000 61"),
+        bytes.fromhex("01 0102030405060708 00000001 62"),
+        bytes.fromhex("02 0102030405060708 00000002"),
+    ]
+    assert all_steps([b"a", b"b"], restore_id) == steps
+    servers = RestoringMachine()
+    servers.index = restore_id - 1
+    assert [servers.apply(step) for step in steps] == [""] * 4
+    assert servers.machine.commands == [b"ab"]
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        pytest.param("", id="empty"),
+        pytest.param("03 000000000000000b 00000001", id="unknown kind"),
+        pytest.param("02 000000000000000c 00000001", id="later restore"),
+        pytest.param("02 000000000000000b 00000000", id="too few parts"),
+        pytest.param("02 000000000000000b 01000001", id="too many parts"),
+    ],
+)
+def test_mismatched_last_step_is_refused(step: str) -> None:
+    servers = RestoringMachine()
+    begin, part, _ = all_steps([b"new"], 11)
+    assert servers.apply(begin) == servers.apply(part) == ""
+    assert servers.apply(bytes.fromhex(step))
+    assert servers.machine.commands == [b"old"]
+
+
+def test_restore_with_hundreds_of_parts() -> None:
+    servers = RestoringMachine()
+    assert {servers.apply(step) for step in all_steps([b"x"] * 300, 11)} == {""}
+    assert servers.machine.commands == [b"x" * 300]
+
+
+@pytest.mark.parametrize(("entries", "in_progress"), [(262_143, True), (262_144, False), (300_000, False)])
+def test_abandoned_restore_expires(entries: int, in_progress: bool) -> None:
+    servers = RestoringMachine()
+    assert not servers.staging.in_progress(10)
+    servers.apply(BEGIN)
+    assert servers.staging.in_progress(11 + entries) == in_progress
+
+
+def test_restore_is_in_progress_while_the_last_step_is_applied() -> None:
+    servers = RestoringMachine()
+    begin, part, last = all_steps([b"new"], 11)
+    assert servers.apply(begin) == servers.apply(part) == ""
+    assert not servers.staging.advance(13, Entry(1, RESTORE_STEP, last))
+    assert servers.staging.in_progress(12)
+    servers.staging.forget()
+    assert not servers.staging.in_progress(12)
+    assert servers.machine.commands == [b"old"]
+
+
+# announcing the lowest index
+
+
+@pytest.mark.parametrize(
+    ("options", "announced"),
+    [
+        ({"saved_index": 41}, (42, False)),
+        ({"saved_index": 41, "min_index": 7, "same_history": True}, (42, True)),
+        ({"saved_index": 41, "min_index": 90, "peer_protocol": 8}, (90, False)),
+        ({"saved_index": MAX_INDEX - 1}, (MAX_INDEX, False)),
+    ],
+)
+def test_lowest_index_is_announced_before_the_last_step(options: dict[str, Any], announced: tuple[int, bool]) -> None:
+    steps = restore_steps([], **options)
+    next(steps)
+    assert decode_prepare_restore(steps.send(taken(20)).data) == announced
+    assert steps.send(Outcome(OK)).data[0] == END
+
+
+def test_restore_stops_if_the_announcement_is_refused() -> None:
+    steps = restore_steps([], saved_index=41)
+    next(steps)
+    steps.send(taken(20))
+    refusal = Outcome(REFUSED, reason=TOO_OLD, detail={"needed": 9, "servers": ["b"]})
+    with pytest.raises(StopIteration) as end:
+        steps.send(refusal)
+    assert end.value.value == refusal

@@ -21,6 +21,7 @@ from raftsim.server.requests import (
     BUSY,
     INVALID,
     NO_LEADER,
+    NOT_CAUGHT_UP,
     OK,
     REFUSED,
     Command,
@@ -32,7 +33,7 @@ from raftsim.server.requests import (
     RelayReply,
 )
 from raftsim.sim.world import World
-from tests.server.harness import ALL, Station, acknowledge, follower_of_b, leader_of_three
+from tests.server.harness import ALL, Station, acknowledge, do, follower_of_b, heartbeat, leader_of_three
 from tests.server.test_operator_restore import alone, ask
 
 # Dissertation 6.4: a follower gets a read index from the leader and serves the read locally.
@@ -272,3 +273,121 @@ def test_disconnected_client_frees_its_slot_immediately(leads: bool) -> None:
     world.run(1)
     assert [outcome.kind for client in (first, third) for outcome in client.outcomes] == [OK, OK]
     assert fourth.outcomes == []
+
+
+def policies_after(index: int, wait_s: float = 60.0) -> Query:
+    return Query(("acl-policies",), stale=True, after=index, wait_s=wait_s)
+
+
+def test_blocking_query_returns_once_its_index_is_exceeded() -> None:
+    station = leader_of_three()
+    outcomes = station.ask(policies_after(4))
+    for name in ("p3", "p4", "p5"):
+        assert outcomes == []
+        do(station, put_policy_command(name, "", "", read_rules("")))
+    assert [outcome.value["index"] for outcome in outcomes] == [5]
+
+
+@pytest.mark.parametrize(("wait_s", "deadline"), [(2.0, 5.0), (60.0, 10.0)])
+@pytest.mark.parametrize("timer_delay", [0.0, 0.5])
+def test_blocking_query_returns_the_unchanged_result_after_its_wait(
+    wait_s: float, deadline: float, timer_delay: float
+) -> None:
+    station = follower_of_b(max_query_wait_s=7.0)
+    station.wait(3.0)
+    outcomes = station.ask(policies_after(1, wait_s))
+    for now in (deadline - 0.1, deadline + timer_delay):
+        assert outcomes == []
+        station.clock.time = now
+        station.node.turn()
+    assert [outcome.value["index"] for outcome in outcomes] == [1]
+
+
+def test_unrelated_write_does_not_extend_or_refuse_a_blocking_query() -> None:
+    station = alone(max_blocking_queries=1)
+    outcomes = station.ask(policies_after(1, wait_s=2.0))
+    station.wait(1.5)
+    ask(station, Command(b"x"))
+    assert outcomes == []
+    station.wait(0.6)
+    assert [outcome.kind for outcome in outcomes] == [OK]
+
+
+@pytest.mark.parametrize("result", [(), {}, {"index": "1"}])
+def test_query_without_an_index_cannot_block(result: object, monkeypatch: pytest.MonkeyPatch) -> None:
+    station = follower_of_b()
+    monkeypatch.setattr(station.machine, "query", lambda _: result)
+    (outcome,) = station.ask(Query(("all",), stale=True, after=1, wait_s=5.0))
+    assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
+
+
+def test_blocking_query_is_reevaluated_only_after_an_apply(monkeypatch: pytest.MonkeyPatch) -> None:
+    station = alone()
+    queries: list[object] = []
+
+    def query(arguments: object) -> dict[str, int]:
+        queries.append(arguments)
+        return {"index": 1}
+
+    monkeypatch.setattr(station.machine, "query", query)
+    station.ask(Query(("all",), stale=True, after=1, wait_s=60.0))
+    queries.clear()
+    station.wait(1.0)
+    assert queries == []
+    ask(station, Command(b"x"))
+    assert queries == [("all",)]
+
+
+def test_reads_are_served_in_order_of_their_read_indexes() -> None:
+    station = follower_of_b()
+    first, second = station.ask(ALL), station.ask(ALL)
+    for relay, index in zip(station.took(Relay), (3, 2), strict=True):
+        answer(station, relay, index)
+    feed(station, commit=2)
+    assert (first, second) == ([], [Outcome(OK, (b"2",))])
+
+
+def test_saved_state_index_includes_the_offset() -> None:
+    station = alone()
+    station.node.continuity.offset = 102
+    meta, _ = taken(station.ask(ReadState())[0])
+    assert meta.index == 104
+
+
+def test_saved_state_omits_an_uncommitted_configuration() -> None:
+    station = follower_of_b()
+    config = simple(of("a", "b", "c"), [Change(LEARNER, "d", "host:4")])
+    station.receive(Append(1, "b", "a", 1, 0, [Entry(1, COMMAND, b"x"), Entry(1, CONFIG, config)], 2, 1))
+    assert taken(station.ask(STALE)[0]) == (SnapshotMeta(2, 1, of("a", "b", "c"), 1), b"x")
+
+
+# Stale reads after a restart.
+
+
+def test_expired_stale_read_does_not_hold_up_later_ones() -> None:
+    station = follower_of_b()
+    feed(station, commit=2)
+    station.start()
+    expired = station.ask(Query(("all",), stale=True))
+    station.wait(3.0)
+    later = station.ask(Query(("all",), stale=True))
+    station.wait(3.0)
+    station.receive(heartbeat(station, term=1, leader="b", commit=2))
+    assert expired == [Outcome(REFUSED, reason=NOT_CAUGHT_UP, detail={"empty": False})]
+    assert later == [Outcome(OK, (b"2",))]
+
+
+@pytest.mark.parametrize("query", [Query(("acl", "digest"), stale=True), policies_after(0)], ids=["token", "blocking"])
+@pytest.mark.parametrize("has_snapshot", [False, True])
+def test_token_lookups_and_blocking_queries_wait_only_for_the_snapshot(query: Query, has_snapshot: bool) -> None:
+    station = follower_of_b(snapshot_threshold_entries=2)
+    feed(station, commit=2)
+    if has_snapshot:
+        station.save()
+    feed(station, commit=3)
+    station.start(turn=False)
+    outcomes: list[Outcome] = []
+    station.node.request(query, outcomes.append)
+    assert len(outcomes) == (0 if has_snapshot else 1)
+    station.turn()
+    assert [outcome.kind for outcome in outcomes] == [OK]

@@ -18,7 +18,9 @@ from raftsim.server.requests import (
     BUSY,
     INVALID,
     LEADERSHIP_LOST,
+    LINK_LOST,
     NO_LEADER,
+    NOT_LEADER,
     NOT_READY,
     OK,
     REFUSED,
@@ -26,6 +28,7 @@ from raftsim.server.requests import (
     TIMED_OUT,
     UNKNOWN,
     Command,
+    Join,
     Outcome,
     Query,
     ReadIndex,
@@ -252,6 +255,114 @@ def test_stopping_gives_every_request_an_accurate_outcome() -> None:
     station.sync()
     acknowledge(station)
     assert (len(command), len(query)) == (1, 1)
+
+
+def test_stopped_server_refuses_new_requests() -> None:
+    station = leader_of_three()
+    station.node.stop()
+    assert station.ask(Command(b"x"), ReadStatus()) == [Outcome(REFUSED, reason=STOPPED)] * 2
+
+
+# other interruptions
+
+
+def test_unconfirmed_read_on_a_ready_leader_times_out() -> None:
+    station = leader_of_three(settings=Settings(check_quorum=False))
+    outcomes = station.ask(ALL)
+    station.wait(5.1)
+    assert outcomes == [Outcome(REFUSED, reason=TIMED_OUT)]
+    acknowledge(station)
+    assert len(outcomes) == 1
+
+
+def test_late_timer_expires_only_overdue_requests() -> None:
+    station = Station("a", of("a", "b", "c"))
+    overdue = station.ask(Command(b"x"), Command(b"y"))
+    station.wait(3.0)
+    pending = station.ask(Command(b"z"))
+    station.clock.time = 6.0
+    station.node.turn()
+    assert (overdue, pending) == ([Outcome(REFUSED, reason=NO_LEADER)] * 2, [])
+    station.receive(heartbeat(station, term=1, leader="b"))
+    assert [relay.request for relay in station.took(Relay)] == [Command(b"z")]
+
+
+@pytest.mark.parametrize(("leader", "other"), [("b", "c"), ("c", "b")])
+def test_only_losing_the_link_to_the_leader_interrupts_a_request(leader: str, other: str) -> None:
+    station = Station("a", of("a", "b", "c"))
+    station.receive(heartbeat(station, term=1, leader=leader))
+    outcomes = station.ask(Command(b"x"))
+    station.node.link_lost(other)
+    assert outcomes == []
+    station.node.link_lost(leader)
+    assert outcomes == [Outcome(UNKNOWN, reason=LINK_LOST, forwarded=True)]
+
+
+def test_refused_read_index_refuses_every_query_that_shares_it() -> None:
+    station = follower_of_b()
+    outcomes = station.ask(ALL, ALL)
+    (relay,) = station.took(Relay)
+    station.receive(RelayReply("b", "a", relay.id, Outcome(REFUSED, reason=BUSY)))
+    assert outcomes == [Outcome(REFUSED, reason=BUSY, forwarded=True)] * 2
+
+
+def test_disconnect_ends_only_that_clients_blocking_queries() -> None:
+    station = leader_of_three()
+    blocking = Query(("acl-policies",), stale=True, after=1, wait_s=60.0)
+    unconfirmed = Query(("acl-policies",), after=1, wait_s=60.0)
+    gone = station.ask(Command(b"x"), ALL, unconfirmed, blocking)
+    connected = station.ask(blocking)
+    station.node.clients_gone([gone.append])
+    assert [outcome.value["index"] for outcome in gone] == [1]
+    station.sync()
+    acknowledge(station)
+    assert ([outcome.kind for outcome in gone], connected) == ([OK] * 4, [])
+
+
+def test_pre_candidate_refuses_forwarded_requests() -> None:
+    station = Station("a", of("a", "b", "c"))
+    station.wait(station.deadline)
+    station.receive(Relay("b", "a", 70, ReadStatus()))
+    assert station.took(RelayReply) == [RelayReply("a", "b", 70, Outcome(REFUSED, reason=NOT_LEADER))]
+
+
+# retries
+
+
+def test_waiting_command_is_written_in_the_turn_that_retries_it() -> None:
+    station = leader_of_three(settings=Settings(check_quorum=False), leader_setup_s=2.0)
+    station.ask(Command(b"x"))
+    station.clock.time += 2.5
+    station.node.turn()
+    assert [write.entries for write in station.unsynced] == [[Entry(1, COMMAND, b"x")]]
+
+
+def test_leader_setup_delays_reads_and_writes_but_not_operator_requests() -> None:
+    station = leader_of_three(settings=Settings(check_quorum=False), leader_setup_s=2.0)
+    delayed = station.ask(Command(b"x"), ALL, ReadIndex())
+    membership = station.ask(ReadMembership())
+    for seconds, expected in ((1.9, []), (0.2, [OK] * 3)):
+        station.wait(seconds)
+        station.sync()
+        acknowledge(station)
+        assert [outcome.kind for outcome in delayed] == expected
+        assert [outcome.kind for outcome in membership] == [OK]
+
+
+def test_queued_change_is_replicated_in_the_turn_that_unblocks_it() -> None:
+    station = leader_of_three(ready=False)
+    station.ask(Join("d", "host:4"))
+    assert not station.unsynced
+    acknowledge(station)
+    assert [len(write.entries) for write in station.unsynced] == [1]
+
+
+def test_command_during_a_transfer_goes_to_the_next_leader() -> None:
+    station = leader_of_three()
+    station.ask(TransferLeadership(id="b"))
+    outcomes = station.ask(Command(b"x"))
+    station.receive(heartbeat(station, term=2, leader="b"))
+    assert (outcomes, [relay.request for relay in station.took(Relay)]) == ([], [Command(b"x")])
 
 
 # Requests that a server answers alone: its status and the compaction policy.

@@ -4,15 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+import pytest
+
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.acl_commands import delete_policies_command, if_unchanged_command
-from raftsim.machine.base import CONTINUITY_SINCE
+from raftsim.machine.base import CONTINUITY_SINCE, at_once, leasing
+from raftsim.machine.continuity import WithContinuity, prepare_restore_command
+from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import LOCKS_SINCE, acquire_command, release_command
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL
-from raftsim.server.requests import INVALID, OK, REFUSED, TOO_OLD, Command, Outcome, RenewLock
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, Known, PeerInfo
+from raftsim.server.requests import INVALID, OK, REFUSED, TOO_OLD, Command, Outcome, RenewLock, Request, RestoreStep
+from raftsim.server.rolling_upgrades import NewerState, OldProtocolMachine, UpgradeGate, as_read_by
 from raftsim.sim.world import World
+from tests.server.harness import Recorder, Station, follower_of_b, leader_of_three
 
 ACQUIRE = Command(acquire_command("default", "job", None, 0, "one", 10**10, 10**10))
 RELEASE = Command(release_command("default", "job", 0, "one"))
@@ -107,3 +113,72 @@ def test_restore_is_refused_during_an_upgrade() -> None:
     assert world.run_until(lambda: handle.outcome is not None, 5.0)
     assert handle.outcome is not None
     assert handle.outcome.reason == INVALID
+
+
+def peer(id: str, peer_protocol: int) -> PeerInfo:
+    return PeerInfo(id, f"{id}.global", id, 3, peer_protocol=peer_protocol)
+
+
+def blockers(station: Station, request: Request, protocols: dict[str, int], *, locked: bool = False) -> list[str]:
+    """Return the servers that keep `station` from accepting the request, given the peer protocols that it knows."""
+    machine = standard_machine()
+    if locked:
+        machine.apply(2, ACQUIRE.data)
+    known = {id: Known(peer(id, protocol)) for id, protocol in protocols.items()}
+    refusal = UpgradeGate(station.node.raft, WithContinuity(machine, None), leasing(machine), known).refusal(request)
+    return [] if refusal is None else list(refusal.detail["servers"])
+
+
+@pytest.mark.parametrize(
+    ("request_", "protocols", "expected"),
+    [
+        (ACQUIRE, {"a": 9, "b": 8, "c": 7}, []),
+        (ACQUIRE, {"a": 9, "b": 6}, ["b.global", "c"]),
+        (put("app", "x"), {"a": 9, "b": 6}, []),
+        (RenewLock("default", "job", "one"), {"a": 9, "b": 7}, []),
+        (RestoreStep(b""), {"a": 9, "b": 8}, ["b.global"]),
+        (RestoreStep(b""), {"a": 8, "b": 7, "c": 6}, ["c.global"]),
+        (Command(prepare_restore_command(5, same_history=True)), {"a": 9, "b": 8}, ["b.global"]),
+    ],
+)
+def test_leader_reports_the_members_that_are_too_old(
+    request_: Request, protocols: dict[str, int], expected: list[str]
+) -> None:
+    assert blockers(leader_of_three(), request_, protocols) == expected
+
+
+@pytest.mark.parametrize(
+    ("protocols", "expected"), [({"b": 6, "c": 6}, ["b.global"]), ({"b": 7, "c": 6}, []), ({}, [])]
+)
+def test_follower_checks_only_a_known_leader(protocols: dict[str, int], expected: list[str]) -> None:
+    station = follower_of_b()
+    assert blockers(station, ACQUIRE, protocols) == expected
+    station.wait(2.0)  # it starts an election
+    assert blockers(station, ACQUIRE, protocols) == []
+
+
+def test_held_lock_lets_lock_commands_through_only_on_the_leader() -> None:
+    assert blockers(leader_of_three(), RELEASE, {"a": 9, "b": 6}, locked=True) == []
+    assert blockers(follower_of_b(), RELEASE, {"a": 9, "b": 6}, locked=True) == ["b.global"]
+
+
+@pytest.mark.parametrize(("reader", "decoded"), [(6, 6), (7, 9), (8, 9)])
+def test_peer_protocol_announcement_is_read_since_protocol_7(reader: int, decoded: int) -> None:
+    assert as_read_by(peer("a", reader), peer("b", 9)) == peer("b", decoded)
+
+
+def test_old_server_restores_only_states_without_locks() -> None:
+    source, target = standard_machine(), standard_machine()
+    old = OldProtocolMachine(target, leasing(target), OLDEST_PROTOCOL)
+    source.apply(2, put("app", "x").data)
+    at_once(old.restore(source.snapshot()))
+    assert old.query(("get", "default", "app"))["variable"]
+    source.apply(3, ACQUIRE.data)
+    with pytest.raises(NewerState):
+        at_once(old.replace(9, source.snapshot()))
+
+
+def test_old_server_restores_a_custom_state_machine() -> None:
+    machine = Recorder()
+    at_once(OldProtocolMachine(machine, None, OLDEST_PROTOCOL).restore([b"x"]))
+    assert machine.commands == [b"x"]

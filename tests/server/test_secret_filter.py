@@ -11,11 +11,22 @@ from raftsim.machine import variable_commands
 from raftsim.machine.acl_commands import bootstrap_command
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.base import Lease
-from raftsim.machine.sessions import session_command
+from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import decode_command, put_command
 from raftsim.raft.log import COMMAND, Entry
-from raftsim.server.requests import INVALID, REFUSED, Command, Outcome, Query, Relay, RelayReply, RenewLock
+from raftsim.server.requests import (
+    BUSY,
+    INVALID,
+    REFUSED,
+    UNREACHABLE,
+    Command,
+    Outcome,
+    Query,
+    Relay,
+    RelayReply,
+    RenewLock,
+)
 from raftsim.server.secret_filter import SecretFilter
 from raftsim.trace.command_text import command
 from raftsim.trace.event_json import plain
@@ -110,3 +121,41 @@ def test_filtered_history_can_still_be_checked() -> None:
     variable = {"Namespace": "default", "Path": "a", "Items": {"k": "1"}, **dict.fromkeys(TIMES, 3)}
     answer = show(plain(Outcome("ok", {"variable": variable, "index": 3})))["value"]
     assert answer == {"variable": {**variable, "Items": {"k": code("a", "1")}}, "index": 3}
+
+
+@pytest.mark.parametrize(
+    "subject",
+    [
+        Query(("get", "default", "app/db")),
+        Query(("list", "default", "app")),
+        Outcome(REFUSED, reason=BUSY, detail="max_pending_requests"),
+        Outcome(REFUSED, reason=UNREACHABLE, detail="host:1"),
+        Outcome("ok", {"outcome": "ok", "value": {"result": "conflict", "index": 3}}),
+        Command(register_command(5)),
+        {"address": "ab", "src": "cd", "data": {"voters": ["ef"]}},
+    ],
+)
+def test_events_without_secrets_are_unchanged(subject: object) -> None:
+    fields = json.loads(json.dumps(plain(subject)))
+    assert show(fields) == fields
+
+
+def test_other_queries_keep_only_their_kind() -> None:
+    assert show(plain(Query(("acl", "get", SECRET))))["query"] == ["acl"]
+
+
+def test_session_wrapper_is_preserved() -> None:
+    filtered = bytes.fromhex(show(plain(Command(PUT)))["data"])
+    assert show(plain(Command(session_command(5, 6, PUT))))["data"] == session_command(5, 6, filtered).hex()
+
+
+@pytest.mark.parametrize(
+    "data", [b"x", b"x" * 100, session_command(5, 6, PUT)[:-1]], ids=["short", "long", "truncated"]
+)
+def test_unrecognized_command_keeps_only_its_length(data: bytes) -> None:
+    filtered = bytes.fromhex(show(json.loads(json.dumps(plain(Command(data)))))["data"])
+    assert (len(filtered), filtered[0]) == (len(data), 0)
+
+
+def test_hashes_depend_on_the_key() -> None:
+    assert SecretFilter(b"other key")(plain(Command(PUT))) != show(plain(Command(PUT)))

@@ -3,16 +3,25 @@
 from __future__ import annotations
 
 import msgpack
+import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.base import at_once
+from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.session_table import FIRST_BOUND_ID
-from raftsim.machine.sessions import UNKNOWN_SESSION, bound_register_command, register_command, session_command
+from raftsim.machine.sessions import (
+    REGISTER_PREFIX,
+    UNKNOWN_SESSION,
+    bound_register_command,
+    register_command,
+    session_command,
+)
 from raftsim.machine.standard import standard_machine
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.peer_messages import PEER_PROTOCOL
+from raftsim.server.peer_messages import PEER_PROTOCOL, Known, PeerInfo
 from raftsim.server.requests import OK, Command, ReadState
+from raftsim.server.session_binding import SessionBinding
 from raftsim.sim.world import World
 from raftsim.trace.command_text import as_sent
 from tests.server.harness import acknowledge, leader_of_three
@@ -115,3 +124,37 @@ def test_state_machine_without_sessions_gets_the_command_unchanged() -> None:
 
 def test_checkers_recognize_a_bound_registration() -> None:
     assert as_sent(bound_register_command(REGISTER.data, "history")) == REGISTER.data
+
+
+BOUND = bound_register_command(REGISTER.data, "history")
+
+
+def binding(protocols: dict[str, int], *, cluster_id: str = "history", upgraded: bool = False) -> SessionBinding:
+    """Create the binding for leader a, whose term starts at index 2."""
+    machine = WithContinuity(standard_machine(), None)
+    machine.upgraded = upgraded
+    known = {id: Known(PeerInfo(id, id, id, 3, peer_protocol=protocol)) for id, protocol in protocols.items()}
+    return SessionBinding(leader_of_three().node.raft, machine, known, "history", cluster_id)
+
+
+@pytest.mark.parametrize(("applied", "expected"), [(1, None), (2, REGISTER.data), (3, REGISTER.data)])
+def test_leader_applies_earlier_terms_before_proposing_an_unbound_session(applied: int, expected: bytes | None) -> None:
+    assert binding({"a": 9, "b": 9}).to_propose(REGISTER.data, applied) == expected
+
+
+def test_member_of_a_later_release_is_upgraded() -> None:
+    assert binding({"a": 9, "b": 9, "c": 10}).to_propose(REGISTER.data, 1) == BOUND
+
+
+@pytest.mark.parametrize("cluster_id", ["another", "original"])
+def test_new_history_binds_without_contacting_members(cluster_id: str) -> None:
+    assert binding({"a": 9}, cluster_id=cluster_id).to_propose(REGISTER.data, 1) == BOUND
+
+
+def test_downgraded_leader_does_not_bind() -> None:
+    assert binding({"a": 8}, upgraded=True).to_propose(REGISTER.data, 2) == REGISTER.data
+
+
+def test_command_that_only_resembles_a_registration_is_unchanged() -> None:
+    data = REGISTER_PREFIX + b"custom"
+    assert binding({"a": 9}, upgraded=True).to_propose(data, 2) == data

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from raftsim.machine.acl_commands import add_command, delete_command
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_records import Token
@@ -54,3 +56,28 @@ def test_wrong_clock_on_the_leader_removes_nothing() -> None:
 def test_wrong_clock_on_another_server_removes_nothing() -> None:
     """The token was created by a clock that runs ahead, so the leader still sees it as valid after its lifetime."""
     assert removals(Clocks(), 9 * HOUR_S, 17) == []
+
+
+def removal_times(scans: list[float], *, created_s: int) -> list[float]:
+    """Tick at each time in `scans`, and return the times at which a token with a two-hour lifetime is deleted."""
+    acl, clocks, times = WithAcl(standard_machine()), Clocks(), []
+    lifetime = created_s * 10**9, (created_s + 2 * HOUR_S) * 10**9
+    acl.apply(2, add_command(Token(ACCESSOR, ACCESSOR, "", "client", ("p",), False, *lifetime, 0, 0, 0)))  # noqa: FBT003
+    expiry = TokenExpiry(acl, clocks, lambda *_: times.append(clocks.now_s))  # type: ignore[arg-type]
+    for now in scans:
+        clocks.now_s = now
+        expiry.tick(now)
+    return times
+
+
+@pytest.mark.parametrize(("first_seen", "created_s"), [(1000, 500), (500, 1000)], ids=["monotonic clock", "wall clock"])
+def test_token_is_removed_an_hour_after_expiry_on_the_later_clock(first_seen: int, created_s: int) -> None:
+    due = 1000 + 3 * HOUR_S
+    assert removal_times([first_seen, due - 0.5], created_s=created_s) == []
+    assert removal_times([first_seen, due], created_s=created_s) == [due]
+    assert removal_times([first_seen, due + 7], created_s=created_s) == [due + 7]
+
+
+def test_uncommitted_removal_is_retried_once_per_minute() -> None:
+    due = 3 * HOUR_S
+    assert removal_times([0, due, due + 59.5, due + 60, due + 61], created_s=0) == [due, due + 60]
