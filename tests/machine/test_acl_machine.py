@@ -274,3 +274,64 @@ def test_policy_named_like_a_role_is_not_a_role() -> None:
     made = filled()
     made.apply(8, put_policy_command(f"role-{uuid(7)}", "", READ, read_rules(READ)))
     assert not roles(made.query(("acl-policies",))["policies"])
+
+
+def test_query_indexes_before_the_first_change() -> None:
+    acl = machine()
+    assert acl.query(("acl-policy", "p")) == {"policy": None, "rules": None, "index": 1}
+    assert acl.query(("acl-policies",)) == {"policies": [], "index": 1}
+    assert acl.query(("acl-token", uuid(1))) == {"token": None, "index": 0}
+    assert who(acl, "") == {"token": None, "policies": {}, "missing": ["anonymous"], "changed": 0, "index": 0}
+
+
+def test_queries_return_the_index_of_the_last_relevant_change() -> None:
+    acl = filled()
+    acl.apply(8, put_policy_command("p", "", READ, read_rules(READ)))
+    acl.apply(9, put_policy_command("q", "", "", read_rules("")))
+    acl.apply(10, delete_policies_command(["unknown"]))
+    assert [acl.query(("acl-token", uuid(number)))["index"] for number in (1, 2, 3)] == [3, 5, 5]
+    assert [acl.query(("acl-policy", name))["index"] for name in ("p", "q", "unknown")] == [8, 9, 9]
+    response = acl.query(("acl-policy", "p"))
+    assert (response["policy"]["create_index"], response["rules"]["node"]) == (4, "read")
+    permissions = who(acl, uuid(102))
+    assert (permissions["missing"], permissions["changed"], permissions["index"]) == ([], 9, 5)
+
+
+def test_first_bootstrap_ignores_the_reset_index() -> None:
+    acl = machine()
+    assert acl.apply(4, bootstrap_command(900, uuid(1), uuid(101), 5))["result"] == results.OK
+
+
+def test_reset_index_must_match_exactly() -> None:
+    acl = machine()
+    acl.apply(1000, bootstrap_command(0, uuid(1), uuid(101), 5))
+    assert acl.apply(1001, bootstrap_command(1001, uuid(2), uuid(102), 5))["result"] == results.WRONG_RESET
+    assert acl.apply(1002, bootstrap_command(1000, uuid(2), uuid(102), 5))["result"] == results.OK
+
+
+def test_bootstrap_token_cannot_become_local() -> None:
+    command = update_command(uuid(1), "", "management", [], is_global=False)
+    assert filled().apply(9, command)["result"] == results.TOGGLED
+
+
+def test_legacy_creation_removes_all_expired_tokens() -> None:
+    acl = machine()
+    for number, expires_ns in enumerate([21, 19, 0, 20], 2):
+        acl.apply(number, creation(number, expires_ns=expires_ns))
+    acl.apply(9, creation(1, now_ns=20))
+    assert [view["accessor"] for view in acl.query(("acl-tokens",))["tokens"]] == [uuid(2), uuid(4), uuid(1)]
+
+
+def test_conditional_change_applies_to_an_empty_table() -> None:
+    acl = machine()
+    command = if_unchanged_command(acl.query(("acl-policies",))["index"], put_role_command(uuid(7), "viewer", "", []))
+    assert acl.apply(2, command)["result"] == results.OK
+
+
+def test_role_change_emits_only_a_role_event() -> None:
+    acl, events = machine(), Heard()
+    acl.listen(events)
+    acl.apply(2, put_role_command(uuid(7), "viewer", "", ["p"]))
+    assert [(event.type, event.key, event.filter_keys) for event in events] == [
+        ("ACLRoleUpserted", uuid(7), ("viewer",))
+    ]

@@ -9,7 +9,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.machine.acl_permissions import Access
-from raftsim.machine.acl_policy import MAX_RULES_BYTES, InvalidRules, is_rules, read_rules
+from raftsim.machine.acl_policy import (
+    MAX_RULES_BYTES,
+    InvalidRules,
+    is_rules,
+    read_rules,
+    rules_json,
+    with_keyring_capabilities,
+)
 
 NOTHING = read_rules("")
 HCL = """
@@ -76,6 +83,16 @@ def test_hcl_and_json_give_the_same_rules() -> None:
         ('operator { policy = "reed" }', 'operator: policy must be one of read, write, deny, scale, got "reed"'),
         ('plugin { policy = "scale" }', 'plugin: policy must be one of read, list, write, deny, got "scale"'),
         ("agent {}", "agent: policy is missing"),
+        ("node {}", "node: policy is missing"),
+        ("plugin {}", "plugin: policy is missing"),
+        ('agent { access = "read" }', 'agent: unknown key "access"'),
+        ('agent { role = "read" }', 'agent: unknown key "role"'),
+        ("operator { access = [] }", 'operator: unknown key "access"'),
+        ("operator { variables {} }", 'operator: unknown key "variables"'),
+        ("operator { capabilities = [5] }", "operator: capabilities must be a list of strings"),
+        ('namespace "a" { volumes {} }', 'namespace "a": unknown key "volumes"'),
+        ('namespace "a" { variables { key "x" {} } }', 'namespace "a": variables: unknown key "key"'),
+        ('namespace "a" { variables { path "x" { access = [] } } }', 'path "x": unknown key "access"'),
         ('quota { policy = "" }', 'quota: policy must be one of read, write, deny, scale, got ""'),
         ('agent { policy = "deny" } agent { policy = "write" }', "duplicate agent block"),
         ('operator { polcy = "read" }', 'operator: unknown key "polcy"'),
@@ -185,6 +202,8 @@ def test_any_text_parses_or_raises_invalid_rules(edited: str, arbitrary: str) ->
         'operator { policy = "scale" }',
         'agent { policy = "scale" }',
         "operator {}",
+        'operator { policy = "" }',
+        'sentinel { capabilities = ["deny"] }',
         'quota { policy = "read" } plugin { policy = "list" }',
         'node_pool "prod_1" { policy = "read" capabilities = ["delete"] }',
         'host_volume "tls-*" { capabilities = ["mount-readonly"] }',
@@ -297,3 +316,93 @@ def test_patterns_with_many_stars_are_fast() -> None:
     rule = f'namespace "default" {{ variables {{ path "{"*a" * 120}" {{ capabilities = ["read"] }} }} }}'
     assert not access(rule).variable("default", "a" * 119, "read")
     assert access(rule).variable("default", "a" * 120, "read")
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"operator_capabilities": ["unknown"]},
+        {"operator_capabilities": ""},
+        {"variables": ""},
+        {"variables": [5]},
+        {"variables": [["a", "b", [], []]]},
+        {"variables": [[1, "b", []]]},
+        {"variables": [["a", 1, []]]},
+        {"variables": [["a", "b", ["unknown"]]]},
+        {"variables": [["a", "b", []]] * 1025},
+    ],
+)
+def test_invalid_capabilities_and_paths_in_parsed_rules_are_recognized(change: dict[str, object]) -> None:
+    assert not is_rules(NOTHING | change)
+
+
+def test_path_count_limit() -> None:
+    rules = {f"p{number}": "" for number in range(1024)}
+    assert is_rules(read_rules(paths(**rules)))
+    with pytest.raises(InvalidRules, match="more than 1024"):
+        read_rules(paths(**rules, extra=""))
+
+
+def test_path_length_limit() -> None:
+    assert read_rules(paths(**{"a" * 256: ""}))["variables"] == [["default", "a" * 256, []]]
+    with pytest.raises(InvalidRules, match="1 to 256"):
+        read_rules(paths(**{"a" * 257: ""}))
+
+
+def test_rules_of_the_maximum_size_are_accepted() -> None:
+    assert read_rules(HCL.ljust(MAX_RULES_BYTES)) == read_rules(HCL)
+
+
+@pytest.mark.parametrize(
+    ("text", "key", "expected"),
+    [
+        ("", "Agent", None),
+        ('agent { policy = "read" }', "Agent", {"Policy": "read"}),
+        ("operator {}", "Operator", {"Policy": "", "Capabilities": None}),
+        (
+            'operator { policy = "read" capabilities = ["snapshot-save"] }',
+            "Operator",
+            {"Policy": "read", "Capabilities": ["snapshot-save", "license-read", "keyring-read"]},
+        ),
+        (
+            'node_pool "a" { policy = "write" } node_pool "b" { policy = "deny" }',
+            "NodePools",
+            [
+                {"Name": "a", "Policy": "write", "Capabilities": ["delete", "read", "write"]},
+                {"Name": "b", "Policy": "deny", "Capabilities": ["deny"]},
+            ],
+        ),
+        ('namespace "a" {}', "Namespaces", [{"Name": "a", "Policy": "", "Capabilities": None, "Variables": None}]),
+    ],
+)
+def test_json_form_expands_policies_into_capabilities(text: str, key: str, expected: object) -> None:
+    document = rules_json(text)
+    assert document is not None
+    assert (document["Raw"], document[key]) == (text, expected)
+
+
+@pytest.mark.parametrize(
+    ("granted", "expected"),
+    [("read", "read list"), ("list read", "list read"), ("write", "write"), ("read deny", "deny")],
+)
+def test_json_form_expands_path_capabilities(granted: str, expected: str) -> None:
+    document = rules_json(paths(a=granted))
+    assert document is not None
+    assert document["Namespaces"][0]["Variables"] == {"Paths": [{"PathSpec": "a", "Capabilities": expected.split()}]}
+
+
+@pytest.mark.parametrize("text", ["agent {", "agent {}", "unknown {}"])
+def test_invalid_stored_rules_have_no_json_form(text: str) -> None:
+    assert rules_json(text) is None
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ('operator { capabilities = ["keyring-rotate", "snapshot-save"] }', ["snapshot-save", "keyring-rotate"]),
+        ("operator {} # keyring-rotate", []),
+        ('namespace "keyring-rotate" {}', []),
+    ],
+)
+def test_keyring_capabilities_come_from_the_operator_block(text: str, expected: list[str]) -> None:
+    assert with_keyring_capabilities(read_rules(text), text)["operator_capabilities"] == expected

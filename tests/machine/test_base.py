@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from types import SimpleNamespace
 from typing import Any
 
 import msgpack
@@ -23,7 +24,7 @@ from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import Token
 from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot, set_command
-from raftsim.machine.base import Change, EventSource, InvalidRequest, Machine, at_once
+from raftsim.machine.base import Change, EventSource, InvalidRequest, Machine, at_once, sample_requests, take_bytes
 from raftsim.machine.locks import Locks, acquire_command, lock_service, release_command
 from raftsim.machine.scheduler_config import ALGORITHMS, SCHEDULER, SchedulerConfig
 from raftsim.machine.sessions import Sessions, close_command, register_command, session_command
@@ -308,3 +309,17 @@ def test_duplicate_session_command_emits_one_event() -> None:
 def test_sessions_can_wrap_a_machine_without_events() -> None:
     assert not isinstance(Locks(), EventSource)
     assert attach_listener(Sessions(Locks())) == []
+
+
+def test_sample_requests_are_split_into_commands_and_queries() -> None:
+    assert sample_requests(Sessions(Locks())) == ([], [])
+    assert sample_requests(SimpleNamespace(sample_requests=[("get",), b"put"])) == ([b"put"], [("get",)])
+    with pytest.raises(ValueError, match="got 'text'"):
+        sample_requests(SimpleNamespace(sample_requests=[b"put", "text"]))
+
+
+@pytest.mark.parametrize(("size", "count"), [(-1, 0), (0, 0), (1, 1), (2, 1), (3, 3), (9, 4)])
+def test_take_bytes_consumes_only_the_pieces_it_needs(size: int, count: int) -> None:
+    pieces = [b"ab", b"", b"c", b"d"]
+    rest = iter(pieces)
+    assert (take_bytes(rest, size), list(rest)) == (pieces[:count], pieces[count:])

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from dataclasses import astuple, replace
+from typing import Any
 
 import msgpack
 import pytest
 
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig, WithAutopilot, set_command
 from raftsim.machine.base import InvalidRequest, at_once
+from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import put_command
@@ -41,6 +43,9 @@ def test_check_and_set() -> None:
     assert machine.apply(6, set_command(THREE, 1)) == {"applied": True, "index": 6}
     assert machine.apply(7, set_command(AutopilotConfig(), 1)) == {"applied": False, "index": 6}
     assert machine.config.min_quorum == 3
+    assert machine.apply(8, set_command(THREE, 7)) == {"applied": False, "index": 6}
+    assert machine.apply(1000, set_command(THREE, 6))["applied"]
+    assert machine.apply(1001, set_command(THREE, 1000))["applied"]
 
 
 def test_other_commands_go_to_the_inner_machine() -> None:
@@ -152,3 +157,42 @@ def test_both_configurations_are_in_one_snapshot() -> None:
 def test_invalid_configurations_are_rejected(fields: tuple[object, ...]) -> None:
     with pytest.raises(InvalidRequest, match="malformed scheduler configuration"):
         WithAutopilot(standard_machine()).check_command(SCHEDULER.prefix + msgpack.packb((None, fields)))
+
+
+@pytest.mark.parametrize(
+    ("kind", "prefix", "defaults"),
+    [
+        (AUTOPILOT, b"\xc1autopilot", (200_000_000, 10_000_000_000, True, 250, 0, False, False, False)),
+        (SCHEDULER, b"\xc1scheduler", ("binpack", True, False, False, False, False, False, False, 0)),
+    ],
+)
+def test_defaults_and_formats_are_stable(kind: ConfigKind[Any], prefix: bytes, defaults: tuple[object, ...]) -> None:
+    """Defaults aren't stored, so servers with different defaults would diverge."""
+    command = kind.command(kind.default, None)
+    assert command == prefix + msgpack.packb((None, (*defaults, 1, 1)))
+    machine = WithAutopilot(Variables())
+    machine.apply(5, command)
+    row = msgpack.packb((*defaults, 1, 5))
+    assert state(machine) == prefix + len(row).to_bytes(2, "big") + row + state(Variables())
+    assert machine.query((kind.name, "index")) == {"index": 5}
+
+
+@pytest.mark.parametrize(
+    ("field", "lowest", "highest"), [("last_contact_threshold_ns", 1 - 2**63, 2**63 - 1), ("min_quorum", 0, 2**64 - 1)]
+)
+def test_numeric_ranges(field: str, lowest: int, highest: int) -> None:
+    def read(value: Any) -> AutopilotConfig:
+        return AUTOPILOT.read(astuple(AutopilotConfig(**{field: value})))
+
+    for value in (lowest, highest):
+        assert getattr(read(value), field) == value
+    for value in (lowest - 1, highest + 1):
+        with pytest.raises(ValueError, match="invalid autopilot"):
+            read(value)
+
+
+def test_splitting_a_snapshot_does_not_read_the_inner_state() -> None:
+    [head] = AUTOPILOT.head(THREE)
+    pieces = iter([head[:-1], head[-1:], b"inner"])
+    config, _ = AUTOPILOT.split_snapshot(pieces)
+    assert (config, list(pieces)) == (THREE, [b"inner"])

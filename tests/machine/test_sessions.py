@@ -20,13 +20,15 @@ from raftsim.machine.session_table import Limits, Session
 from raftsim.machine.sessions import (
     FORGOTTEN,
     OK,
+    REGISTER_PREFIX,
     UNKNOWN_SESSION,
     Sessions,
+    bound_register_command,
     close_command,
     register_command,
     session_command,
 )
-from raftsim.machine.variable_commands import put_command
+from raftsim.machine.variable_commands import put_command, release_command
 from raftsim.machine.variables import Variables
 from tests.machine.helpers import cut, with_one_field_replaced
 
@@ -322,6 +324,16 @@ def test_session_query() -> None:
         b"\xc1",
         b"\xc1\xc0",
         b"\xc1" + msgpack.packb((3, 1)),
+        b"\xc1" + msgpack.packb((0,)),
+        b"\xc1" + msgpack.packb((0, 1, 1)),
+        b"\xc1" + msgpack.packb((3, -1, 1)),
+        b"\xc1" + msgpack.packb((3, 1, -1)),
+        b"\xc1" + msgpack.packb((3, 1, 1, 1, 1)),
+        b"\xc1" + msgpack.packb((0, 2, 1, b"x")),
+        b"\xc1" + msgpack.packb((2, 2, 1, b"x")),
+        b"\xc1" + msgpack.packb((1, 2, 1, "x")),
+        b"\xc1" + msgpack.packb((1, 2, 2**63, b"x")),
+        b"\xc1" + msgpack.packb(b"\x00\x01"),
         b"\xc1" + msgpack.packb((1, 2, True, b"x")),
         b"\xc1" + msgpack.packb((2, 1)) + b"\x00",
     ],
@@ -398,6 +410,15 @@ def test_snapshot_format_is_stable() -> None:
         (HEADER,),
         (("variables", 1, 1), ROW),
         (("sessions", 2, 1), ROW),
+        (("sessions", 0, 1), ROW),
+        (("locks", 1, 1), ROW),
+        (("sessions", 1, -1),),
+        (("sessions", 1, 2), ROW, (2, 1, 10, 0, ())),  # duplicate ID
+        (("sessions", 1, 2), ROW, (3, 1, 8, 0, ())),  # not in order of use
+        (HEADER, (2, -1, 9, 0, ())),
+        (HEADER, (2, 1, 9.0, 0, ())),
+        (HEADER, (2, 1, 9, -1, ())),
+        (HEADER, (*ROW[:4], ((4.0, b"\xc0"),))),
         (("sessions", 1, 9), ROW),
         (("sessions", 1, 2), ROW, ROW),
         (("sessions", 1, 2), ROW, (3, *ROW[1:])),  # used at the same index
@@ -423,3 +444,51 @@ def test_an_invalid_state_changes_nothing(objects: tuple[Any, ...]) -> None:
 def test_oversized_length_prefix_is_rejected(claim: bytes) -> None:
     with pytest.raises(ValueError, match="state"):
         at_once(recorded().restore([msgpack.packb(HEADER), claim]))
+
+
+BOUND = bound_register_command(register_command(7), "history")
+
+
+@pytest.mark.parametrize(
+    ("command", "expected"),
+    [
+        (register_command(7), "c1 92 00 07"),
+        (session_command(5, 6, b"x"), "c1 94 01 05 06 c40178"),
+        (close_command(5), "c1 92 02 05"),
+        (BOUND, "c1 93 03 07 cf1925bc58ff834191"),
+    ],
+)
+def test_command_format_is_stable(command: bytes, expected: str) -> None:
+    assert command == bytes.fromhex(expected)
+    assert command.startswith(REGISTER_PREFIX) == (command == register_command(7))
+
+
+def test_bound_session_id_is_stable() -> None:
+    """Every release must derive the same ID from the same log entry."""
+    machine = recorded()
+    id = machine.apply(5, BOUND)["value"]
+    assert id == 2318732132604151843
+    assert machine.query(("session", id)) == {"opened_ns": 7, "used": 5, "last": 0}
+
+
+@pytest.mark.parametrize(
+    ("command", "protocol"),
+    [
+        (register_command(0), None),
+        (close_command(1), None),
+        (BOUND, 9),
+        (SESSION_PREFIX + msgpack.packb((3, 0, 0)), 9),
+        (session_command(1, 2**63 - 1, release_command("default", "a", 7, "id")), 7),
+    ],
+)
+def test_required_peer_protocol(command: bytes, protocol: int | None) -> None:
+    assert Sessions(Variables()).check_command(command) == protocol
+
+
+def test_nested_results_are_sorted_and_contain_no_tuples(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Recorder, "apply", lambda *_: {"b": ({"d": 1.5, "c": ()},), "a": None})
+    machine = recorded()
+    machine.apply(2, register_command(7))
+    for index in (3, 4):
+        value = machine.apply(index, session_command(2, 1, b"x"))["value"]
+        assert repr(value) == repr({"a": None, "b": [{"c": [], "d": 1.5}]})

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from raftsim.machine.base import at_once
 from raftsim.machine.variable_commands import MIN_TTL_NS, acquire_command, delete_command, put_command, release_command
-from raftsim.machine.variable_records import MAX_ITEMS_BYTES, Variable, pack_state
+from raftsim.machine.variable_records import MAX_ITEMS_BYTES, Variable, count_variables, pack_state
 from raftsim.machine.variables import Variables
 from tests.machine.helpers import cut
 
@@ -186,6 +186,10 @@ def replaced(plain: tuple[Any, ...], place: int, value: Any) -> tuple[Any, ...]:
         (replaced(HEADER, 1, 3), FIRST, SECOND),  # another format
         (replaced(HEADER, 2, 8), FIRST, SECOND),  # touched after the last index
         (replaced(HEADER, 2, 0),),
+        (("variables", 2, 0, 0),),
+        (("variables", 2, -1, 0),),
+        (("variables", 0, 9, 0),),
+        (("volumes", 2, 9, 0),),
         (replaced(HEADER, 3, 1), FIRST, SECOND),
         (replaced(HEADER, 3, 3), FIRST, SECOND),
         (HEADER, SECOND, FIRST),
@@ -208,6 +212,18 @@ def replaced(plain: tuple[Any, ...], place: int, value: Any) -> tuple[Any, ...]:
         (HEADER, FIRST, (*SECOND, replaced(LOCK, 2, -1))),
         (HEADER, FIRST, (*SECOND, replaced(LOCK, 3, 10))),  # acquired after the last index
         (HEADER, FIRST, (*SECOND, LOCK, LOCK)),
+        (HEADER, FIRST, (*SECOND, replaced(LOCK, 0, 5))),
+        (HEADER, FIRST, (*SECOND, replaced(LOCK, 1, -1))),
+        (HEADER, FIRST, (*SECOND, replaced(LOCK, 1, 2**63))),
+        (HEADER, FIRST, (*SECOND, replaced(LOCK, 1, 1.0))),
+        (HEADER, FIRST, (*SECOND, replaced(LOCK, 2, 2**63))),
+        (HEADER, FIRST, (*SECOND, replaced(LOCK, 3, 0))),
+        (HEADER, FIRST, (*SECOND, replaced(LOCK, 3, -1))),
+        (HEADER, FIRST, (*SECOND, replaced(LOCK, 3, 3.0))),
+        (HEADER, FIRST, (*SECOND, LOCK[:-1])),
+        (HEADER, FIRST, (*SECOND, (*LOCK, 0))),
+        (HEADER, FIRST, replaced(SECOND, 3, -1)),
+        (HEADER, FIRST, replaced(SECOND, 6, -1)),
         (HEADER, FIRST, list(SECOND), None),
         (HEADER, FIRST, replaced(SECOND, 2, {"k": "x" * (MAX_ITEMS_BYTES + 1)})),
     ],
@@ -233,3 +249,25 @@ def test_read_error_propagates_and_preserves_state() -> None:
     with pytest.raises(OSError, match="unreadable"):
         at_once(machine.restore(failing()))
     assert bytes_of(machine) == before
+
+
+@pytest.mark.parametrize(
+    "row",
+    [
+        ("a", "p", {}, 1, 0, 1, 0, ("x", 1, 0, 1)),
+        ("a", "p", {"": "x" * 65536}, 9, 2**63 - 1, 9, 2**63 - 1, ("x" * 128, 2**63 - 1, 2**63 - 1, 9)),
+    ],
+)
+def test_values_at_the_limits_are_restored(row: tuple[object, ...]) -> None:
+    state = packed(("variables", 2, 9, 1), row)
+    assert bytes_of(restored([state])) == state
+
+
+def test_counting_variables_reads_only_the_header() -> None:
+    assert count_variables([*cut(packed(HEADER), [3]), b"\xc1"]) == 2
+    with pytest.raises(ValueError, match="invalid variables state"):
+        count_variables([])
+
+
+def test_incomplete_object_after_the_last_variable_is_rejected() -> None:
+    assert_rejected([packed(HEADER, FIRST, SECOND), b"\xa5ab"])

@@ -82,3 +82,44 @@ def test_results_are_cached_until_the_block_changes() -> None:
     for number in range(MAX_CACHED_RESULTS):
         first.keep(number, number)
     assert [first.result(key) for key in ("names", 0, MAX_CACHED_RESULTS - 1)] == [None, 0, MAX_CACHED_RESULTS - 1]
+
+
+def table_of(namespaces: str, count: int) -> VariableTable:
+    table = VariableTable()
+    for namespace in namespaces:
+        for number in range(count):
+            table.put(variable((namespace, f"{number:02}")))
+    return table
+
+
+def test_listing_skips_blocks_outside_its_range() -> None:
+    parts = list(table_of("abc", 20).listed("b", "11").parts())
+    assert names(metadata for part in parts for metadata in part.metadata()) == [("b", "11")]
+    assert len(parts) <= 2
+
+
+def test_block_is_split_in_half_when_it_overflows() -> None:
+    assert [len(part) for part in table_of("a", 4).listed("a", "").parts()] == [4]
+    assert sorted(len(part) for part in table_of("a", 5).listed("a", "").parts()) == [2, 3]
+
+
+@pytest.mark.parametrize("count", [1, 2, 3, 9])
+def test_namespaces_ignore_the_list_filters(count: int) -> None:
+    assert table_of("dbeac", count).listed("b", "unknown").namespaces() == ["a", "b", "c", "d", "e"]
+
+
+def test_listing_compares_like_a_list() -> None:
+    listed = table_of("a", 1).listed("a", "")
+    metadata = variable(("a", "00")).metadata()
+    assert listed == [metadata]
+    assert listed not in ([], [metadata, metadata], None)
+
+
+def test_filled_blocks_are_copied_on_write() -> None:
+    table = VariableTable()
+    variables = [variable(("a", str(number))) for number in range(9)]
+    assert [len(table) for _ in table.fill(variables)] == [4, 8]
+    reader = iter(table)
+    assert table.overwrite(("a", "5"), {"k": "v"}, 7, 70)
+    assert table.get(("a", "5")) == Variable("a", "5", {"k": "v"}, 2, 1, 7, 70)
+    assert list(reader) == variables

@@ -21,7 +21,7 @@ from raftsim.machine.variable_records import MAX_ITEMS_BYTES
 from raftsim.machine.variable_validation import MAX_NAME_BYTES
 from raftsim.machine.variables import Variables
 from tests.hypothesis_profiles import scaled_examples
-from tests.machine.helpers import with_one_field_replaced
+from tests.machine.helpers import REPLACED, Heard, with_one_field_replaced
 
 K = {"k": "v"}
 
@@ -65,6 +65,8 @@ def test_check_and_set() -> None:
     assert put(machine, 6, cas=0) == put(machine, 7, cas=6) == delete(machine, 8, cas=0) == present
     assert put(machine, 9, cas=5)["variable"] == stored(9, created=5)
     assert delete(machine, 10, cas=9)["result"] == "ok"
+    put(machine, 1000)
+    assert put(machine, 1001, cas=1000)["result"] == "ok"
 
 
 def test_lists_are_sorted_and_filtered_by_prefix() -> None:
@@ -298,3 +300,17 @@ def test_the_machine_behaves_like_a_dict(
         found = model.get((namespace, "a"))
         expected = {"variable": found, "index": found["ModifyIndex"] if found else touched}
         assert machine.query(("get", namespace, "a")) == expected
+
+
+def test_replay_stops_at_an_unknown_command_and_emits_one_event() -> None:
+    machine, events = Variables(), Heard()
+    machine.listen(events)
+    commands = [put_command("default", "a", K, cas, time_ns) for cas, time_ns in [(None, 500), (None, 600), (5, 700)]]
+    assert machine.replay(5, [b"\xc1", *commands]) == 0
+    assert events == []
+    assert machine.replay(5, [*commands, b"\xc1", *commands]) == 3
+    assert events == [REPLACED]
+    assert machine.query(("get", "default", "a"))["variable"] == stored(6, created=5)
+    assert machine.query(("list", "*", ""))["index"] == 6
+    put(machine, 9)
+    assert events[-1].index == 9

@@ -23,6 +23,7 @@ from raftsim.machine.variable_commands import (
     put_locked_command,
     release_command,
 )
+from raftsim.machine.variable_table import BLOCK
 from raftsim.machine.variables import Variables
 
 K = {"k": "v"}
@@ -191,3 +192,58 @@ def test_restored_server_caches_the_same_result() -> None:
     at_once(restored.restore(server.snapshot()))
     conflict = session_command(1, 1, put(cas=9))
     assert msgpack.packb(server.apply(3, conflict)) == msgpack.packb(restored.apply(3, conflict))
+
+
+@pytest.mark.parametrize("id", ["another", "other"])
+def test_lock_id_must_match_exactly(id: str) -> None:
+    for command in (acquire(id), release(id), put(id=id)):
+        assert locked().apply(3, command) == NOTHING
+
+
+@pytest.mark.parametrize("command", [put(), put(id="one"), acquire(), release()])
+def test_replay_respects_locks(command: bytes) -> None:
+    for first in (put(), acquire()):
+        replayed, applied = Variables(), Variables()
+        replayed.replay(2, [first, command])
+        applied.apply(2, first)
+        applied.apply(3, command)
+        assert found(replayed) == found(applied)
+
+
+def test_operator_restore_drops_current_locks_by_default() -> None:
+    machine = locked()
+    at_once(machine.replace(9, Variables().snapshot()))
+    assert machine.leases() == {}
+
+
+def test_kept_lock_survives_an_empty_archive() -> None:
+    machine = locked()
+    machine.keep_leases(keep=True, same_history=False)
+    at_once(machine.replace(9, Variables().snapshot()))
+    assert machine.leases() == {KEY: Lease("one", MIN_TTL_NS, 5, 9)}
+
+
+def test_kept_locks_are_merged_into_the_archive() -> None:
+    machine, archive = Variables(), Variables()
+    for index, path in enumerate("ecba", 2):
+        machine.apply(index, acquire(items={"k": "current"}, path=path))
+    for index, path in enumerate("bd", 2):
+        archive.apply(index, put_command("default", path, K, None, 7))
+    machine.keep_leases(keep=True, same_history=True)
+    at_once(machine.replace(9, archive.snapshot()))
+    paths = [metadata["Path"] for metadata in machine.query(("list", "*", ""))["variables"]]
+    assert paths == ["a", "b", "c", "d", "e"]
+    variables = [machine.query(("get", "default", path))["variable"] for path in paths]
+    assert [variable.get("Lock") for variable in variables] == [LOCK, LOCK, LOCK, None, LOCK]
+    assert [variable.get("Items") for variable in variables] == [None, K, None, K, None]
+    assert {(variable["CreateIndex"], variable["ModifyIndex"]) for variable in variables} == {(9, 9)}
+
+
+@pytest.mark.parametrize(("keep", "passes"), [(False, 1), (True, 2)])
+def test_operator_restore_yields_after_each_block(keep: bool, passes: int) -> None:
+    """Compared with a plain restore, setting the indexes and merging the locks each take another pass."""
+    machine = Variables()
+    machine.replay(2, [acquire(path=str(number)) for number in range(2 * BLOCK + 10)])
+    plain_slices = len(list(machine.restore(machine.snapshot())))
+    machine.keep_leases(keep=keep, same_history=True)
+    assert len(list(machine.replace(9000, machine.snapshot()))) == plain_slices + 2 * passes
