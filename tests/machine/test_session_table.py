@@ -44,7 +44,7 @@ def test_lowest_sequence_numbers_are_evicted_past_a_limit(
 @pytest.mark.parametrize(("id", "flag"), [(5, 0), (2**61, 2**62), (2**62 - 1, 2**62)])
 def test_last_use_is_flagged_if_any_id_is_bound(id: int, flag: int) -> None:
     rows: list[Row] = [(1, 0, 1, 0, []), (id, 2**63 - 1, 5, 0, [])]
-    stored = [("sessions", 1, 2), (1, 0, 1 + flag, 0, []), (id, 2**63 - 1, 5 + flag, 0, [])]
+    stored: list[object] = [("sessions", 1, 2), (1, 0, 1 + flag, 0, []), (id, 2**63 - 1, 5 + flag, 0, [])]
     assert list(pack_table(rows)) == [b"".join(map(msgpack.packb, stored))]
     assert round_trip(rows, Limits()) == rows
 
