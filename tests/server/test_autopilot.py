@@ -3,19 +3,24 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from itertools import combinations_with_replacement
 from typing import Any
 
 import pytest
 
-from raftsim.machine.autopilot_config import AutopilotConfig
+from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Config, Server
-from raftsim.server.autopilot import CHECK_INTERVAL_S, plan_changes
-from raftsim.server.requests import ChangeMembership, Command
+from raftsim.raft.messages import AppendReply
+from raftsim.server.autopilot import CHECK_INTERVAL_S, Autopilot, plan_changes
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.requests import INVALID, OK, REFUSED, TIMED_OUT, UNKNOWN, ChangeMembership, Command, Outcome
 from raftsim.server.server_health import Health, failure_tolerance, health
+from raftsim.server.status_types import AutopilotStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
-from tests.server.harness import Station, acknowledge, leader_of_three
+from tests.server.harness import Recorder, Station, World, acknowledge, leader_of_three
 
 STABLE_S = AutopilotConfig().server_stabilization_time_ns / 1e9
 
@@ -225,3 +230,156 @@ def test_change_that_the_core_refuses_is_reported_and_the_next_is_tried() -> Non
     assert view is not None
     (wish,) = view["wishes"]
     assert "entries behind" in wish["held_back"]
+
+
+def status_of(autopilot: Autopilot) -> AutopilotStatus:
+    status = autopilot.view()
+    assert status is not None
+    return status
+
+
+class ManualAutopilot:
+    """An autopilot whose ticks and request outcomes the test controls. The non-voters are d and e."""
+
+    def __init__(self, **settings: Any) -> None:
+        self.station = leader_with_non_voters()
+        self.raft = self.station.node.raft
+        self.requested: list[str] = []
+        self.callbacks: list[Callable[[Outcome], None]] = []
+        self.autopilot = Autopilot(
+            self.raft,
+            WithAutopilot(Recorder()),
+            self.station,
+            {"d": PeerInfo("d", "d.example.global", "d", 3)},
+            NodeSettings(autopilot=True, **settings),
+            self._submit,
+            lambda *_: None,
+        )
+
+    def tick(self, now: float, responders: str = "bc") -> None:
+        self.station.clock.time = now
+        for id in responders:
+            self.raft.progress[id].contact = now
+            self.raft.progress[id].match = self.raft.log.last_index
+        self.autopilot.tick(now)
+
+    def planned(self) -> list[str]:
+        return [f"{change['does']} {change['id']}" for change in status_of(self.autopilot)["wishes"]]
+
+    def _submit(self, request: Any, done: Callable[[Outcome], None]) -> None:
+        self.requested += [id for _, id, _ in request.changes]
+        self.callbacks.append(done)
+
+
+@pytest.mark.parametrize(("elapsed_s", "checks"), [(1.75, False), (2, True), (32.5, True), (32.75, False)])
+def test_check_runs_every_two_seconds_unless_the_leader_was_suspended(elapsed_s: float, checks: bool) -> None:
+    """A check that is late by more than half of `dead_after_s` indicates a suspension."""
+    leader = ManualAutopilot(dead_after_s=61)
+    leader.tick(100)
+    assert leader.planned() == ["remove d", "remove e"]
+    leader.tick(100 + elapsed_s, responders="bcd")
+    assert leader.planned() == ["promote d" if checks else "remove d", "remove e"]
+
+
+def test_next_change_waits_for_the_previous_outcome() -> None:
+    leader = ManualAutopilot()
+    leader.tick(100)
+    leader.tick(102, responders="bcd")
+    assert leader.requested == ["d"]
+    leader.callbacks[0](Outcome(OK))
+    leader.tick(104, responders="bcd")
+    assert leader.requested == ["d", "e"]
+
+
+def test_no_change_starts_during_an_operators_change() -> None:
+    leader = ManualAutopilot()
+    leader.station.ask(ChangeMembership(((LEARNER, "f", "f"),)))
+    leader.tick(100)
+    assert "remove d" in leader.planned()
+    assert leader.requested == []
+
+
+def test_new_term_discards_the_plan_and_ignores_its_late_outcome() -> None:
+    leader = ManualAutopilot()
+    leader.tick(100)
+    leader.raft.term += 1
+    assert leader.planned() == []
+    leader.tick(101)
+    assert leader.requested == ["d", "d"]
+    leader.callbacks[0](Outcome(OK))
+    leader.tick(103)
+    assert leader.requested == ["d", "d"]
+
+
+@pytest.mark.parametrize(
+    ("outcome", "reason"),
+    [
+        (Outcome(REFUSED, reason=INVALID, detail="the cause"), "the cause"),
+        (Outcome(UNKNOWN, reason=TIMED_OUT), TIMED_OUT),
+        (
+            Outcome(UNKNOWN, reason=TIMED_OUT, detail={"rolled_back": {"missing_voters": ["b"], "committed": True}}),
+            "rolled back",
+        ),
+    ],
+)
+def test_failed_change_is_reported(outcome: Outcome, reason: str) -> None:
+    leader = ManualAutopilot()
+    leader.tick(100)
+    leader.callbacks[0](outcome)
+    assert reason in status_of(leader.autopilot)["wishes"][0]["held_back"]
+
+
+@pytest.mark.parametrize(
+    ("permanent", "promotions"), [((), ["promote d", "promote e"]), (("other",), ["promote d"]), (("d.example",), [])]
+)
+def test_permanent_non_voter_is_removed_but_never_promoted(permanent: tuple[str, ...], promotions: list[str]) -> None:
+    """The name of e is unknown, so it could be any permanent non-voter."""
+    leader = ManualAutopilot(permanent_non_voters=permanent)
+    leader.tick(100)
+    assert leader.planned() == ["remove d", "remove e"]
+    leader.tick(102, responders="bcde")
+    assert leader.planned() == promotions
+
+
+def test_promotion_reason_reports_the_time_since_the_server_became_healthy() -> None:
+    members = leader_with_non_voters().node.raft.config
+    (change,) = plan_changes(members, AutopilotConfig(), {"d": server("d", voter=False, since=5)}, 17)
+    assert (change.held_back, "for 12.0 s" in change.reason) == ("", True)
+
+
+# status
+
+
+def test_leader_reports_no_health_until_it_is_ready() -> None:
+    status = status_of(leader_of_three(ready=False).node.autopilot)
+    assert (status["healthy"], status["servers"]) == (False, [])
+
+
+def test_new_leader_checks_logs_only_after_the_last_contact_threshold() -> None:
+    station = leader_of_three(ready=False)
+    acknowledge(station, by="c")
+    for healthy, voters in [(True, ["a", "b", "c"]), (False, ["a", "c", "b"])]:
+        station.wait(0.15)
+        acknowledge(station, by="c")
+        station.receive(AppendReply(1, "b", "a", ok=True, index=1, round=station.node.raft.round))
+        status = status_of(station.node.autopilot)
+        assert (status["healthy"], status["voters"]) == (healthy, voters)
+
+
+def test_leader_is_listed_first_regardless_of_its_id() -> None:
+    world = World("a", "b", "c")
+    world["b"].wait(world["b"].deadline)
+    world.settle()
+    status = status_of(world["b"].node.autopilot)
+    assert status["voters"] == ["b", "a", "c"]
+    assert [(entry["name"], entry["leader"]) for entry in status["servers"]] == [
+        (None, False),
+        ("b.global", True),
+        (None, False),
+    ]
+
+
+def test_campaigning_server_has_no_status() -> None:
+    station = World("a", "b", "c")["a"]
+    station.wait(station.deadline)
+    assert station.node.autopilot.view() is None

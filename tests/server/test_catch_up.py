@@ -138,3 +138,35 @@ def test_leader_has_caught_up_once_it_applies_an_entry_of_its_term(ready: bool) 
 
 def test_restarted_server_still_looks_up_tokens() -> None:
     assert outcome_of(restarted(), Query(("acl", ""), stale=True)).kind == OK
+
+
+@pytest.mark.parametrize("noops", [0, 1, 2])
+@pytest.mark.parametrize("writes", [0, 1, 2])
+def test_stale_read_after_a_restart_waits_only_for_stored_writes(writes: int, noops: int) -> None:
+    station = follower_of_b(snapshot_threshold_entries=5)
+    station.receive(Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0))
+    station.work()
+    station.receive(Append(1, "b", "a", 5, 1, WRITES[:writes] + [Entry(1, NOOP)] * noops, 5, 0))
+    station.sync()
+    restart(station)
+    assert outcome_of(station, READ).kind == (REFUSED if writes else OK)
+    station.receive(heartbeat(station, term=2, leader="c", commit=5 + writes))
+    assert outcome_of(station, READ).kind == OK
+
+
+def test_overwritten_writes_do_not_block_stale_reads() -> None:
+    station = follower_of_b()
+    station.receive(Append(1, "b", "a", 1, 0, WRITES, 1, 0))
+    station.sync()
+    restart(station)
+    station.receive(Append(2, "c", "a", 1, 0, [Entry(2, NOOP)], 2, 0))
+    assert outcome_of(station, READ) == Outcome(OK, ())
+
+
+def test_old_state_is_readable_during_a_snapshot_restore_only_if_past_the_target() -> None:
+    station = Station("a", of("a", "b", "c"))
+    station.receive(Append(1, "b", "a", 1, 0, WRITES[:1], 4, 0))
+    station.receive(Install(1, "b", "a", SnapshotMeta(LAST, 1, of("a", "b", "c"), 1), 0, WHOLE, last=True, round=0))
+    station.sync()
+    assert [station.node.catch_up.lacks_writes(applied) for applied in (3, 4, 5)] == [True, True, False]
+    assert not station.node.catch_up.is_complete(5)

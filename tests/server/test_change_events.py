@@ -52,6 +52,10 @@ def test_subscription_starts_at_the_nearest_index(asked: int, got: list[int]) ->
     assert indexes(follower) == []
 
 
+def test_subscription_past_the_end_starts_at_the_only_batch() -> None:
+    assert indexes(follow(filled(3), 9)) == [3]
+
+
 def test_later_changes_wake_the_subscriber() -> None:
     events, woken = Events(), []
     follower = events.follow(ALL, 7, lambda: woken.append(1))

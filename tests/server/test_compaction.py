@@ -10,7 +10,7 @@ from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
-from raftsim.server.requests import Command, RemovePeer
+from raftsim.server.requests import OK, REFUSED, Command, RemovePeer, SetCompaction
 from tests.server.harness import Station, acknowledge, begin_change, do, follower_of_b, leader_of_three, state_of
 
 THREE = of("a", "b", "c")
@@ -111,6 +111,46 @@ def test_snapshot_waits_until_committed_configuration_is_applied() -> None:
     while station.saving == []:
         station.node.turn()
     assert station.save() == SnapshotMeta(7, 1, FOUR, 7)
+
+
+@pytest.mark.parametrize(
+    ("name", "minimum"),
+    [
+        ("snapshot_threshold_entries", 1),
+        ("snapshot_threshold_bytes", 1),
+        ("trailing_entries", 0),
+        ("trailing_bytes", 0),
+    ],
+)
+def test_policy_limits_are_inclusive(name: str, minimum: int) -> None:
+    requests = [SetCompaction(**{name: value}) for value in (minimum - 1, minimum, 2**53, 2**53 + 1)]
+    assert [outcome.kind for outcome in follower_of_b().ask(*requests)] == [REFUSED, OK, OK, REFUSED]
+
+
+def test_abandoned_snapshot_is_retried_at_the_next_threshold() -> None:
+    station = leader_of_three(snapshot_threshold_bytes=10, trailing_entries=0)
+    station.saving.pop()
+    station.node.snapshot_saved(None)
+    do(station, b"x" * 9)
+    assert (station.saving, station.node.raft.log.base_index) == ([], 0)
+    do(station, b"x")
+    assert station.save().index == 4
+
+
+@pytest.mark.parametrize("restarted", [False, True])
+def test_byte_count_starts_at_zero(restarted: bool) -> None:
+    station = leader_of_three(snapshot_threshold_entries=2 if restarted else 100)
+    station.work()
+    station.start()
+    assert station.node.compaction.applied_bytes == 0
+
+
+@pytest.mark.parametrize(("restored_at", "base"), [(1, 3), (4, 4), (6, 6), (7, 3)])
+def test_trailing_entries_never_precede_an_operator_restore(restored_at: int, base: int) -> None:
+    station = leader_of_three(snapshot_threshold_entries=6, trailing_entries=3)
+    do(station, *[b"x"] * 5)
+    station.node.restore_buffer.replaced = restored_at
+    assert (station.save().index, station.node.raft.log.base_index) == (6, base)
 
 
 # contents

@@ -12,7 +12,7 @@ from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply
 from raftsim.raft.settings import Settings
-from raftsim.server.requests import Command
+from raftsim.server.requests import Command, SetCompaction
 from raftsim.trace.events import APPLY, RESTORE, WRITE
 from tests.server.harness import Station, do, follower_of_b, heartbeat, leader_of_three, state_of
 
@@ -184,6 +184,26 @@ def test_stalled_transfer_does_not_block_compaction_indefinitely(threshold: str,
     assert station.saving == []
     do(station, *[b"x" * size] * 25)
     assert len(station.saving) == 1
+
+
+@pytest.mark.parametrize(
+    "policy", [SetCompaction(snapshot_threshold_entries=2), SetCompaction(snapshot_threshold_bytes=2)]
+)
+def test_transfer_defers_a_snapshot_until_eight_times_the_threshold(policy: SetCompaction) -> None:
+    station = receiving()
+    station.ask(policy)
+    do(station, *[b"x"] * 20)
+    assert station.save().index == 5 + 16
+
+
+@pytest.mark.parametrize(("silence_s", "snapshots"), [(0.9, 0), (1.1, 1)])
+def test_transfer_defers_snapshots_until_the_follower_times_out(silence_s: float, snapshots: int) -> None:
+    station = sending(snapshot_threshold_entries=5, snapshot_chunk_bytes=1)
+    station.read()
+    station.receive(InstallReply(1, "c", "a", 5, 1, done=False))
+    station.wait(silence_s)
+    do(station, *[b"x"] * 5)
+    assert len(station.saving) == snapshots
 
 
 def test_chunk_read_after_leadership_loss_is_not_sent() -> None:

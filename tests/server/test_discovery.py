@@ -7,13 +7,23 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
+from math import inf
 from random import Random
+from typing import Any
 
 import pytest
 
 from raftsim.server.cluster_id import legacy_cluster_id
-from raftsim.server.discovery import Discovery, name_is_met
-from raftsim.server.discovery_view import BOOTSTRAPPING, LEADERLESS, LED, SEARCHING, Decision, DiscoveryView
+from raftsim.server.discovery import AGREEMENT_S, Discovery, describe_found_servers, name_is_met
+from raftsim.server.discovery_view import (
+    BOOTSTRAPPING,
+    LEADERLESS,
+    LED,
+    MAX_INITIAL_SERVERS,
+    SEARCHING,
+    Decision,
+    DiscoveryView,
+)
 from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
@@ -412,3 +422,146 @@ def test_empty_server_does_not_choose_between_two_histories_with_leaders() -> No
     server.unreachable("c:1")
     assert server.decision is None
     assert "history 'one' on b.global and history 'two' on c.global (no longer responding)" in server.waits_for
+
+
+@pytest.mark.parametrize(
+    ("difference", "bootstraps"),
+    [
+        ({}, True),
+        ({"expect": 0}, True),
+        ({"expect": 1}, False),
+        ({"expect": 4}, False),
+        ({"complete": False}, False),
+        ({"met": ("a:1", "b:1")}, False),
+        ({"met": ("a:1", "b:1", "c:1", "d:1")}, False),
+        ({"reported_stage": SEARCHING}, False),
+        ({"info": replace(info("b"), id="id-c")}, False),
+    ],
+)
+def test_bootstrap_requires_every_server_to_agree(difference: dict[str, Any], bootstraps: bool) -> None:
+    server = searched(Discovery(info("a"), 3, []))
+    ready = DiscoveryView(info("b"), expect=3, met=("a:1", "b:1", "c:1"), complete=True)
+    server.receive_view(replace(ready, **difference))
+    server.receive_view(replace(ready, info=info("c")))
+    assert (server.decision is not None) is bootstraps
+
+
+@pytest.mark.parametrize(("expect", "listed"), [(0, []), (1, []), (3, []), (2, ["c:1"])])
+def test_server_without_its_expected_peers_gets_no_cluster_or_grace_period(expect: int, listed: list[str]) -> None:
+    server = searched(Discovery(info("a"), expect, listed))
+    server.receive_view(DiscoveryView(info("b"), met=("a:1", "b:1"), complete=True))
+    assert (server.decision, server.grace_s) == (None, 0)
+
+
+@pytest.mark.parametrize(("expect", "others"), [(2, "b"), (2, "bc"), (3, "bc")])
+def test_servers_that_have_met_get_time_to_agree(expect: int, others: str) -> None:
+    server = Discovery(info("a"), expect, ["b:1"])
+    for name in others:
+        server.receive_view(DiscoveryView(info(name)))
+    assert server.grace_s == AGREEMENT_S
+    server.dialed_by_member("b:1")
+    assert server.grace_s == AGREEMENT_S
+
+
+def test_server_waits_indefinitely_for_a_leaderless_cluster() -> None:
+    server = Discovery(info("a"), 0, ["b:1"])
+    server.receive_view(member("b", LEADERLESS))
+    assert (server.grace_s, server.found_members, server.waits_for_leader) == (inf, ["b:1"], False)
+    assert searched(server).waits_for_leader
+
+
+def test_decision_is_final() -> None:
+    server = searched(Discovery(info("a"), 0, []))
+    server.receive_view(member("b", LED))
+    server.receive_view(member("c", LED, "other"))
+    assert (searched(server).decision, server.found_members) == (joins("x"), ["b:1"])
+
+
+@pytest.mark.parametrize(
+    ("expect", "options", "reason"),
+    [
+        (0, {"only_joins": True}, "add-peer"),
+        (0, {"only_joins": True, "contacts": ["a:1", "b:1"]}, "no existing cluster found at b:1"),
+        (1, {"contacts": ["b:1"]}, "no existing cluster found at b:1"),
+        (0, {}, "bootstrap_expect = 1"),
+        (1, {}, "bootstrap_expect = 1"),
+        (2, {}, "1 of 2"),
+    ],
+)
+def test_reason_for_waiting_depends_on_the_configuration(expect: int, options: dict[str, Any], reason: str) -> None:
+    assert reason in Discovery(info("a"), expect, [], **options).waits_for
+
+
+@pytest.mark.parametrize(("own", "other", "ending"), [(0, 3, "found at b:1"), (3, 0, "2 of 3 servers")])
+def test_unset_bootstrap_expect_is_not_a_mismatch(own: int, other: int, ending: str) -> None:
+    server = Discovery(info("a"), own, [])
+    server.receive_view(DiscoveryView(info("b"), expect=other))
+    assert server.waits_for.endswith(ending)
+
+
+@pytest.mark.parametrize(("count", "required"), [(1, 1), (2, 1), (3, 2), (4, 3), (5, 3), (6, 4)])
+@pytest.mark.parametrize("pattern", ["192.0.2.{}:1", "[2001:db8::{}]:1"])
+def test_hostname_is_missing_until_enough_addresses_respond(pattern: str, count: int, required: int) -> None:
+    server = Discovery(info("a"), 9, ["name:1"])
+    addresses = [pattern.format(number) for number in range(count)]
+    server.resolved("name:1", addresses)
+    assert ("majority" in server.waits_for) is (required > 1)
+    for number, address in enumerate(addresses[:required]):
+        assert server.missing == ["name:1"]
+        server.receive_view(DiscoveryView(info(str(number))), address)
+        server.resolved("name:1", addresses)
+    assert server.missing == []
+
+
+def test_resolution_failure_is_reported_until_the_hostname_resolves() -> None:
+    server = Discovery(info("a"), 2, ["name:1"])
+    server.unresolved["name:1"] = "no such host"
+    assert server.waits_for == "found 1 of 2 servers; failed to resolve name:1: no such host"
+    server.resolved("name:1", ["b:1"])
+    assert server.waits_for == "found 1 of 2 servers; name:1 is missing"
+
+
+def test_every_missing_server_is_reported() -> None:
+    assert "b, c and d are missing" in describe_found_servers(1, 4, ["b", "c", "d"])
+
+
+def test_unreachable_server_is_remembered_unless_it_has_moved() -> None:
+    server = Discovery(info("a"), 5, [])
+    for name in "bcd":
+        server.receive_view(DiscoveryView(info(name)))
+    server.unreachable("c:1")
+    server.unreachable("unknown:1")
+    assert server.others == ["b:1", "c:1", "d:1"]
+
+
+@pytest.mark.parametrize("process", ["1", "3"])
+def test_duplicate_address_report_includes_the_queried_address(process: str) -> None:
+    server = Discovery(info("a"), 2, ["b:1"], process="2")
+    server.receive_view(DiscoveryView(replace(info("b"), address="a:1"), process=process), "b:1")
+    assert "b.global at b:1" in server.ineligible_reason_for("b.global")
+
+
+@pytest.mark.parametrize("options", [{"configured_id": "y"}, {"only_joins": True}])
+def test_cluster_id_filter_requires_both_an_id_and_join_only_mode(options: dict[str, Any]) -> None:
+    server = searched(Discovery(info("a"), 0, [], **options))
+    server.receive_view(member("b", LED))
+    assert server.decision == joins("x")
+
+
+def test_remembered_servers_are_bounded() -> None:
+    server = Discovery(info("a"), 3, [])
+    for number in range(MAX_INITIAL_SERVERS + 1):
+        server.receive_view(DiscoveryView(info(f"eligible-{number}")))
+        server.receive_view(DiscoveryView(replace(info(f"copy-{number}"), id="id-a")))
+    assert len(server.others) == server.waits_for.count("node-id") == MAX_INITIAL_SERVERS
+
+
+def test_dialing_members_are_bounded_and_have_one_pending_query_each() -> None:
+    server = Discovery(info("a"), 3, [])
+    assert server.dialed_by_member("b:1")
+    assert not server.dialed_by_member("b:1")
+    for number in range(3 * MAX_INITIAL_SERVERS):
+        server.dialed_by_member(f"{number}:1")
+    assert len(server.missing) == 2 * MAX_INITIAL_SERVERS
+    server.receive_view(member("b", LEADERLESS))
+    assert server.dialed_by_member("b:1")

@@ -7,11 +7,13 @@ import pytest
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.server.failure_detector import PING_INTERVAL_S, SILENCE_S
+from raftsim.raft.config import Server, of
+from raftsim.server.failure_detector import PING_INTERVAL_S, SILENCE_S, FailureDetector
 from raftsim.server.peer_messages import PeerInfo
-from raftsim.server.requests import LAST_VOTER, OK, REFUSED, ForceLeave, Join, Outcome, RemovePeer
+from raftsim.server.requests import LAST_VOTER, OK, REFUSED, AnnounceLeave, ForceLeave, Join, Outcome, RemovePeer
 from raftsim.server.roster import LEAVING, PRUNED, Roster
 from raftsim.sim.world import World
+from tests.server.harness import Station
 
 BOUND_S = SILENCE_S + 2 * PING_INTERVAL_S
 SOON_S = 0.3
@@ -316,3 +318,87 @@ def test_server_whose_id_is_its_address_cannot_move() -> None:
     world.crash("n1")
     with pytest.raises(ValueError, match="the address is its ID"):
         world.readdress("n1")
+
+
+# One server's detector
+
+START = 100.0
+
+
+def peer(id: str) -> PeerInfo:
+    return PeerInfo(id, f"{id}.global", id, 3)
+
+
+def detector_of_b(linked: str) -> FailureDetector:
+    """Return b's detector in a cluster of a, b, and c. Its links to the `linked` servers opened at START."""
+    detector = Station("b", of("a", "b", "c")).node.failure_detector
+    for id in linked:
+        detector.link_opened(peer(id), START)
+    return detector
+
+
+def statuses(detector: FailureDetector, now: float = START) -> dict[str, str]:
+    return {member["id"]: member["status"] for member in detector.members(now)}
+
+
+@pytest.mark.parametrize(
+    ("silence_s", "status", "last_heard"), [(0, "alive", START), (3, "alive", START), (3.25, "failed", float("-inf"))]
+)
+def test_peer_fails_after_three_seconds_of_silence(silence_s: float, status: str, last_heard: float) -> None:
+    detector = detector_of_b("ac")
+    assert statuses(detector, START + silence_s) == {"a": status, "b": "alive", "c": status}
+    detector.ping(Station("b", of("b")), {}, START + silence_s)
+    assert detector.last_heard("a") == last_heard
+
+
+def test_rejected_member_is_reported_for_a_minute_or_until_it_connects() -> None:
+    detector = detector_of_b("")
+    for id in ("a", "c", "stranger"):
+        detector.link_rejected(id, "wrong key", START)
+    detector.link_opened(peer("c"), START)
+    assert detector.rejected(START) == detector.rejected(START + 60) == {"a": "wrong key"}
+    assert detector.rejected(START + 60.5) == {}
+
+
+def test_server_leaves_only_by_its_own_announcement() -> None:
+    detector = detector_of_b("ac")
+    for id in "abc":
+        detector.force_leave(ForceLeave(f"{id}.global"), START)
+    assert statuses(detector) == {"a": "leaving", "b": "alive", "c": "leaving"}
+    assert detector.announce_leave(AnnounceLeave()) == Outcome(OK)
+    assert statuses(detector, START + 10) == {"a": "left", "b": "leaving", "c": "left"}
+    assert [id for id in "abc" if detector.has_left(id, START + 10)] == ["a", "c"]
+
+
+@pytest.mark.parametrize(("dead", "shared_mark"), [("", LEAVING), ("c", ""), ("ac", LEAVING)])
+def test_mark_is_shared_unless_the_target_is_the_only_live_peer(dead: str, shared_mark: str) -> None:
+    detector = detector_of_b("ac")
+    for id in dead:
+        detector.process_died(id)
+    detector.force_leave(ForceLeave("a.global"), START)
+    assert detector.roster.get_mark("a") == shared_mark
+
+
+def test_locally_pruned_peer_stays_hidden_if_it_reconnects_without_failing() -> None:
+    detector = detector_of_b("a")
+    detector.force_leave(ForceLeave("a.global", prune=True), START)
+    detector.link_opened(peer("a"), START)
+    assert statuses(detector) == {"b": "alive", "c": "failed"}
+
+
+def test_pruned_non_member_is_listed_while_it_is_alive() -> None:
+    detector = detector_of_b("acd")
+    detector.force_leave(ForceLeave("d.global", prune=True), START)
+    assert statuses(detector)["d"] == "leaving"
+    assert "d" not in statuses(detector, START + 10)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "address", "moved_to"), [(3, "0", "0"), (3, "z", "z"), (3, "c", None), (2, "z", None)]
+)
+def test_only_a_live_member_with_a_stable_id_can_move(protocol: int, address: str, moved_to: str | None) -> None:
+    detector = detector_of_b("a")
+    detector.link_opened(PeerInfo("c", "c.global", address, protocol), START)
+    assert detector.moved_to(Server("c", "c"), START) == moved_to
+    assert [member["address"] for member in detector.members(START)] == ["a", "b", moved_to or "c"]
+    assert detector.moved_to(Server("c", "c"), START + 10) is None

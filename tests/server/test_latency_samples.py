@@ -105,3 +105,11 @@ def test_round_trips_are_reset_when_leadership_changes() -> None:
     measures = leader.node.latencies
     measures.record_reply("b", leader.clock.time)  # b is no follower of this server any more
     assert measures.view()["round_trips"] == []
+
+
+def test_latency_is_rounded_to_microseconds() -> None:
+    leader = leader_of_three()
+    leader.ask(Command(b"x"))
+    leader.clock.time += 0.00123456
+    leader.sync()
+    assert syncs(leader)["max_ms"] == 1.235

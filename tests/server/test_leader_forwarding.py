@@ -240,6 +240,41 @@ def test_stop_makes_forwarded_change_unknown_and_refuses_read() -> None:
     assert read == [Outcome(REFUSED, reason=STOPPED)]
 
 
+def test_refused_read_waits_for_the_next_term_while_new_reads_are_forwarded() -> None:
+    station = follower_of_b()
+    refused, first = relayed(station, ALL)
+    station.node.receive(reply(first, Outcome(REFUSED, reason=NOT_LEADER)))
+    fresh, second = relayed(station, ALL)
+    station.receive(reply(second, Outcome(OK, 0)))
+    assert (refused, fresh, station.took(Relay)) == ([], [Outcome(OK, ())], [])
+    station.receive(heartbeat(station, term=2, leader="c"))
+    (third,) = station.took(Relay)
+    station.receive(reply(third, Outcome(OK, 0)))
+    assert refused == fresh
+
+
+@pytest.mark.parametrize(("silenced", "grace_s"), [(set(), 0.5), ({"b"}, 5.0)])
+def test_previous_leaders_grace_period_is_bounded(silenced: set[str], grace_s: float) -> None:
+    station = follower_of_b()
+    keep_following(station, 2.0)
+    station.receive(heartbeat(station, term=1, leader="b"))
+    change, _ = relayed(station, X)
+    station.silenced = silenced
+    keep_following(station, grace_s - 0.15, term=2, leader="c")
+    assert change == []
+    station.wait(0.2)
+    assert change == [Outcome(UNKNOWN, reason=TIMED_OUT)]
+
+
+def test_previous_leader_cannot_reply_for_its_successor() -> None:
+    station = follower_of_b()
+    station.receive(heartbeat(station, term=2, leader="c"))
+    outcomes = station.ask(X)
+    (relay,) = station.took(Relay)
+    station.receive(RelayReply("b", "a", relay.id, Outcome(OK)))
+    assert outcomes == []
+
+
 # the leader
 
 

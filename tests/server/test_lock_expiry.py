@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 from collections import Counter
+from itertools import count
 from typing import Any
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.bughunt.swarm.final_repair import elected, settle
-from raftsim.machine.base import Leasing
+from raftsim.machine.base import Leasing, leasing
+from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import acquire_command, put_locked_command, release_command
-from raftsim.server.lock_expiry import LEASE_TTLS
+from raftsim.server.lock_expiry import LEASE_TTLS, MAX_RELEASES_PER_TURN, LockExpiry
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import NOT_LEADER, OK, REFUSED, Command, Outcome, Query, RenewLock
 from raftsim.sim.world import World
 from tests.hypothesis_profiles import scaled_examples
+from tests.server.harness import leader_of_three
 from tests.sim.scenes import followers
 
 TTL_S, DELAY_S = 10.0, 20.0
@@ -240,3 +244,87 @@ def test_lock_is_mutually_exclusive_under_faults() -> None:
     check()
     assert reached["handovers"] >= 3
     assert reached["leader changes"] >= 3
+
+
+class ManualLocks:
+    """A leader's lock timers, which the test runs at exact times. Proposed releases never commit."""
+
+    def __init__(self) -> None:
+        self._station = leader_of_three()
+        self._machine = standard_machine()
+        self._indexes = count(1)
+        self._proposed: list[object] = []
+        self.raft = self._station.node.raft
+        self._expiry = LockExpiry(
+            self.raft,
+            leasing(self._machine),
+            self._machine,
+            self._station,
+            lambda request, _: self._proposed.append(request),
+        )
+
+    def acquire(self, *paths: str, now: float) -> None:
+        for path in paths:
+            command = acquire_command("default", path, None, 0, "one", int(TTL_S * 1e9), int(DELAY_S * 1e9))
+            self._machine.apply(next(self._indexes), command)
+        self.tick(now)
+
+    def release(self, *paths: str) -> None:
+        for path in paths:
+            self._machine.apply(next(self._indexes), release_command("default", path, 0, "one"))
+
+    def renew(self, now: float, id: str = "one") -> str:
+        self._station.clock.time = now
+        return str(self._expiry.renew(RenewLock("default", "job", id)).value["result"])
+
+    def tick(self, now: float) -> int:
+        """Run the timers, and return the number of proposed releases."""
+        self._proposed.clear()
+        self._expiry.tick(now)
+        return len(self._proposed)
+
+    def release_times(self, start: int, end: int) -> list[int]:
+        return [now for now in range(start, end) for _ in range(self.tick(now))]
+
+
+@pytest.mark.parametrize(
+    ("now", "id", "result"),
+    [(119.75, "one", "ok"), (120, "one", "locked"), (121, "one", "locked"), (101, "another", "locked")],
+)
+def test_only_the_holder_can_renew_and_only_within_twice_the_ttl(now: float, id: str, result: str) -> None:
+    locks = ManualLocks()
+    locks.acquire("job", now=100)
+    assert locks.renew(now, id) == result
+
+
+def test_release_follows_the_renewed_lease_and_the_delay_and_is_retried() -> None:
+    locks = ManualLocks()
+    locks.acquire("job", now=100)
+    assert locks.renew(110) == "ok"
+    assert locks.release_times(110, 161) == [150, 155, 160]
+    locks.release("job")
+    assert locks.release_times(161, 200) == []
+
+
+def test_each_lock_has_an_independent_timer() -> None:
+    locks = ManualLocks()
+    locks.acquire("first", "second", "reacquired", now=100)
+    locks.acquire("reacquired", now=102)
+    assert locks.release_times(102, 145) == [140, 140, 142]
+
+
+def test_reelected_leader_restarts_lock_timers() -> None:
+    locks = ManualLocks()
+    locks.acquire("job", now=100)
+    locks.raft.term += 1
+    assert locks.release_times(110, 155) == [150]
+
+
+@pytest.mark.parametrize("released", [0, 3, 4 * MAX_RELEASES_PER_TURN])
+def test_each_turn_releases_a_limited_number_of_held_locks(released: int) -> None:
+    locks = ManualLocks()
+    paths = [f"job/{number}" for number in range(released + MAX_RELEASES_PER_TURN + 1)]
+    locks.acquire(*paths, now=100)
+    assert locks.tick(120) == 0
+    locks.release(*paths[:released])
+    assert [locks.tick(140) for _ in range(3)] == [MAX_RELEASES_PER_TURN, 1, 0]

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE, VOTER
 from raftsim.raft.config import Change, Server, initial, of, simple
 from raftsim.raft.log import CONFIG, Entry
 from raftsim.raft.messages import Append
 from raftsim.raft.roles import FOLLOWER
 from raftsim.raft.settings import Settings
-from raftsim.server.membership_requests import removal
+from raftsim.server.membership_requests import join_changes, membership_changes, removal
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import (
     INVALID,
@@ -319,6 +319,44 @@ def test_change_that_waits_too_long_is_refused() -> None:
     station.sync()
     acknowledge(station)
     assert station.node.raft.config.members() == ("a", "b")
+
+
+THREE_HOSTS = initial([Server("a", "host:1"), Server("b", "host:2"), Server("c", "host:3")])
+
+
+@pytest.mark.parametrize(
+    ("address", "result"),
+    [
+        ("host:2", [Change(REMOVE, "b", "host:2")]),
+        ("host:0", Outcome(REFUSED, reason=NOT_FOUND, detail={"address": "host:0"})),
+    ],
+)
+def test_change_can_identify_a_server_by_address(address: str, result: list[Change] | Outcome) -> None:
+    assert membership_changes(THREE_HOSTS, ChangeMembership(((REMOVE, "", address),)), lambda _: False) == result
+
+
+@pytest.mark.parametrize(
+    ("join", "moved", "changes"),
+    [
+        (Join("b", "host:2"), False, []),
+        (Join("b", "host:1"), False, [Change(MOVE, "b", "host:1")]),
+        (Join("b", "host:4"), False, [Change(MOVE, "b", "host:4")]),
+        (Join("d", "host:2"), False, [Change(REMOVE, "b"), Change(LEARNER, "d", "host:2")]),
+        (Join("d", "host:2"), True, [Change(LEARNER, "d", "host:2")]),
+    ],
+)
+def test_join_adds_moves_or_replaces_a_member(join: Join, moved: bool, changes: list[Change]) -> None:
+    assert join_changes(THREE_HOSTS, join, lambda _: moved) == changes
+
+
+@pytest.mark.parametrize("later_writes", [0, 1])
+def test_membership_is_reported_as_committed_from_its_own_index(later_writes: int) -> None:
+    station = leader_of_three()
+    station.ask(ADD_NON_VOTER, *[Command(b"x")] * later_writes)
+    station.sync()
+    acknowledge(station)
+    (outcome,) = station.ask(ReadMembership(stale=True))
+    assert (outcome.value["index"], outcome.value["committed"]) == (3, True)
 
 
 # joint changes

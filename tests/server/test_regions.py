@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from raftsim.server.regions import FORGET_S, MAX_SERVERS, SILENCE_S, Regions, RegionServer
+import pytest
+
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.regions import FORGET_S, MAX_SERVERS, SILENCE_S, Regions, RegionServer, region_conflict
 
 
 def server(region: str, number: int = 1) -> RegionServer:
@@ -43,3 +46,33 @@ def test_server_ignores_own_record_from_previous_region() -> None:
     regions = Regions(now)
     assert not regions.merge([server("a"), before], 0)
     assert regions.advertised(0) == (now, server("a"))
+
+
+def test_timeouts_count_from_the_last_contact() -> None:
+    regions = Regions(server("b"))
+    assert not regions.merge([server("a")], 100)
+    assert regions.alive(100 + SILENCE_S) == [server("a")]
+    assert regions.addresses(100 + FORGET_S) == ["a:1"]
+    assert regions.addresses(101 + FORGET_S) == []
+
+
+@pytest.mark.parametrize(
+    ("name", "region", "own_region"),
+    [
+        ("n1.east", "", "east"),
+        ("n1.example.east", "", "east"),
+        ("n1", "", "east"),
+        ("n1.west", "east", "east"),
+        ("n1.west", "west", ""),
+    ],
+)
+def test_same_or_unknown_region_is_not_a_conflict(name: str, region: str, own_region: str) -> None:
+    assert region_conflict(PeerInfo("id", name, "n1:1", 3), region, own_region) == ""
+
+
+@pytest.mark.parametrize(
+    ("name", "region", "shown"),
+    [("n1.west", "", "n1"), ("n1.example.west", "west", "n1.example"), ("", "west", "id"), ("n\n", "west", "'n\\n")],
+)
+def test_region_conflict_identifies_the_server(name: str, region: str, shown: str) -> None:
+    assert region_conflict(PeerInfo("id", name, "n1:1", 3), region, "east").startswith(f"{shown} is in region west,")

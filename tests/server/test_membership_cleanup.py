@@ -1,0 +1,38 @@
+"""Tests that the leader removes members that have left and updates the addresses of members that have moved."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from raftsim.raft.change_ops import MOVE
+from raftsim.server.membership_cleanup import MembershipCleanup
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.requests import REFUSED, ChangeMembership, ForceLeave, Outcome, RemovePeer, Request
+from tests.server.harness import depose, leader_of_three
+
+
+def test_changes_are_requested_one_at_a_time_and_only_by_the_leader() -> None:
+    station = leader_of_three()
+    node = station.node
+    pending: list[tuple[Request, Callable[[Outcome], None]]] = []
+    cleanup = MembershipCleanup(node.raft, node.failure_detector, lambda request, done: pending.append((request, done)))
+
+    def refused_requests() -> list[Request]:
+        cleanup.tick(station.now())
+        cleanup.tick(station.now())
+        requests = [request for request, _ in pending]
+        for _, done in pending:
+            done(Outcome(REFUSED))
+        pending.clear()
+        return requests
+
+    assert refused_requests() == []
+    node.peer_seen(PeerInfo("c", "c.global", "new:1", 3))
+    assert refused_requests() == [ChangeMembership(((MOVE, "c", "new:1"),))]
+    node.link_refused("c")
+    assert refused_requests() == []
+    station.ask(ForceLeave("c.global"))
+    assert refused_requests() == [RemovePeer(id="c")]
+    depose(station)
+    node.link_refused("c")
+    assert refused_requests() == []
