@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from math import inf
 from random import Random
 from statistics import median
+from typing import Any
 
 import pytest
 
@@ -21,8 +23,9 @@ from raftsim.raft.messages import (
     VoteReply,
 )
 from raftsim.server.faults.delays import Delay, Exponential, LongTail, Normal, Uniform
-from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.faults.link_model import HEADER_BYTES, LinkModel, NetworkModel, effects_of, size_of, zoned
 from raftsim.server.faults.message_match import KINDS, Match, index_of, kind_of
+from raftsim.server.peer_messages import Packet
 from tests.raft.harness import command
 
 
@@ -56,7 +59,7 @@ def test_invalid_long_tail_is_rejected(middle: float, worst: float) -> None:
         LongTail(middle, worst)
 
 
-@pytest.mark.parametrize("model", [{"bytes_per_s": 0}, {"queue_bytes": -1}])
+@pytest.mark.parametrize("model", [{"bytes_per_s": 0}, {"bytes_per_s": -1}, {"queue_bytes": 0}, {"queue_bytes": -1}])
 def test_bandwidth_and_queue_must_be_positive(model: dict[str, int]) -> None:
     with pytest.raises(ValueError, match="must be positive"):
         NetworkModel(**model)  # type: ignore[arg-type]
@@ -99,3 +102,86 @@ def test_message_kinds_and_indexes() -> None:
 def test_match_fields(match: Match, fits: bool) -> None:
     assert match.fits(Append(2, "a", "b", 5, 1, [command(1, 6)])) is fits
     assert not Match(index=lambda _: True).fits(TimeoutNow(2, "a", "b"))
+
+
+LINK = ("a", "b")
+CONSTANT = Uniform(0.5, 0.5)
+
+
+def packet(wire_bytes: int = 128) -> Packet:
+    return Packet("a", "b", 1, "data", wire_bytes - HEADER_BYTES, "")
+
+
+def test_long_tail_with_p99_at_median_is_constant() -> None:
+    assert LongTail(0.2, 0.2).draw(Random(1)) == 0.2
+
+
+@pytest.mark.parametrize("delay", [Uniform(2, 3), Normal(3, 5, 2), Exponential(3, 2)])
+def test_delay_is_bounded_by_minimum(delay: Delay) -> None:
+    rng = Random(1)
+    assert 2 <= min(delay.draw(rng) for _ in range(200)) < 2.1
+
+
+@pytest.mark.parametrize("probability", [0, 0.25, 1])
+@pytest.mark.parametrize(("fault", "outcome"), [("loss", ["loss"]), ("duplicate", [10.5, 10.5])])
+def test_loss_and_duplication_rates(fault: str, outcome: list[Any], probability: float) -> None:
+    changes: dict[str, Any] = {fault: probability}
+    links, network = LinkModel(Random(1)), NetworkModel(CONSTANT, **changes)
+    outcomes = [links.send(LINK, network, packet(), 10) for _ in range(1000)]
+    assert outcomes.count(outcome) == pytest.approx(1000 * probability, rel=0.2)
+    assert outcomes.count(outcome) + outcomes.count([10.5]) == 1000
+
+
+@pytest.mark.parametrize(("fifo", "arrival"), [(False, 11.5), (True, 15)])
+def test_fifo_prevents_reordering(fifo: bool, arrival: float) -> None:
+    links = LinkModel(Random(1))
+    assert links.send(LINK, NetworkModel(Uniform(5, 5), fifo=fifo), packet(), 10) == [15]
+    assert links.send(LINK, NetworkModel(CONSTANT, fifo=fifo), packet(), 11) == [arrival]
+
+
+def test_connection_data_is_delayed_and_ordered_per_link() -> None:
+    links = LinkModel(Random(1))
+    assert links.in_order(LINK, NetworkModel(Uniform(5, 5)), 10) == 15
+    assert links.in_order(LINK, NetworkModel(CONSTANT), 11) == 15
+    assert links.in_order(("b", "a"), NetworkModel(CONSTANT), 11) == 11.5
+
+
+def test_queue_fills_to_its_limit_and_drains() -> None:
+    links, network = LinkModel(Random(1)), NetworkModel(CONSTANT, bytes_per_s=64, queue_bytes=256)
+    assert links.send(LINK, network, packet(128), 10) == [12.5]
+    assert links.send(LINK, network, packet(129), 10) == ["queue"]
+    assert links.send(LINK, network, packet(128), 10) == [14.5]
+    assert links.send(LINK, network, packet(128), 12) == [16.5]
+    assert links.send(LINK, network, packet(128), 30) == [32.5]
+
+
+def test_only_empty_queue_accepts_oversized_message() -> None:
+    links, network = LinkModel(Random(1)), NetworkModel(CONSTANT, bytes_per_s=1, queue_bytes=1)
+    assert [links.send(LINK, network, packet(100), now) for now in (10, 109, 110)] == [[110.5], ["queue"], [210.5]]
+
+
+def test_lifting_bandwidth_limit_bypasses_queue() -> None:
+    links = LinkModel(Random(1))
+    links.send(LINK, NetworkModel(CONSTANT, bytes_per_s=1), packet(), 10)
+    assert links.send(LINK, NetworkModel(CONSTANT), packet(), 11) == [11.5]
+
+
+def test_message_size_is_header_plus_payload() -> None:
+    entry = command(1, 6)
+    assert size_of(TimeoutNow(2, "a", "b")) == HEADER_BYTES
+    assert size_of(Append(2, "a", "b", 5, 1, [entry, entry])) == HEADER_BYTES + 2 * entry.size
+    assert size_of(Install(2, "a", "b", SnapshotMeta(4, 1, of("a"), 1), 0, b"state", last=True)) == HEADER_BYTES + 5
+
+
+def test_only_active_faults_have_effects() -> None:
+    assert effects_of({"loss": 0, "duplicate": 0, "bytes_per_s": inf}) == set()
+    assert effects_of({"loss": 1, "delay": CONSTANT}) == {"loss", "sent"}
+    assert effects_of({"duplicate": 0.1, "bytes_per_s": 5}) == {"duplicate", "thin"}
+
+
+def test_zone_matrix_is_symmetric_unless_both_directions_are_given() -> None:
+    zones = {"a": "east", "b": "west", "c": "north"}
+    slow, lossy = NetworkModel(CONSTANT), NetworkModel(loss=0.5)
+    matrix = {("east", "east"): slow, ("east", "west"): slow}
+    assert zoned(zones, matrix) == {("a", "b"): slow, ("b", "a"): slow}
+    assert zoned(zones, matrix | {("west", "east"): lossy}) == {("a", "b"): slow, ("b", "a"): lossy}

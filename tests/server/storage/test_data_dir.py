@@ -9,6 +9,7 @@ import resource
 import shutil
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -18,7 +19,7 @@ from raftsim.raft.config import of
 from raftsim.raft.log import HardState, Restored, bootstrapped
 from raftsim.raft.output import Write
 from raftsim.server.storage.data_dir import DataDir
-from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.errors import LogRefused, StorageError
 from raftsim.server.storage.files import OsFile
 from tests.server.storage.helpers import forget_last_sync, model, open_dir, put, vote
 
@@ -115,6 +116,8 @@ def test_bootstrap_never_forgets_a_vote(tmp_path: Path) -> None:
     ("ids", "message"),
     [
         ({"cluster_id": "c2"}, "cluster 'c1'.*cluster 'c2'"),
+        ({"cluster_id": "c0"}, "cluster 'c1'.*cluster 'c0'"),
+        ({"server_id": "n0"}, "server 'n1'.*server 'n0'"),
         ({"server_id": "n2"}, "server 'n1'.*server 'n2'"),
     ],
 )
@@ -271,3 +274,19 @@ def test_short_write_is_completed(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     data = open_dir(tmp_path)
     data.close()
     assert data.restored == model([put(1, "x" * 50)])
+
+
+def test_started_servers_are_recorded_once_and_persisted(tmp_path: Path) -> None:
+    with closing(open_dir(tmp_path)) as data:
+        for server_id in ("n2", "n3", "n2"):
+            data.record_started(server_id)
+        assert data.identity.started == ("n2", "n3")
+    with closing(open_dir(tmp_path)) as data:
+        assert data.identity.started == ("n2", "n3")
+
+
+def test_refused_directory_cannot_be_reopened(tmp_path: Path) -> None:
+    with closing(open_dir(tmp_path)) as data:
+        assert isinstance(data.refuse("diverged"), LogRefused)
+    with pytest.raises(LogRefused, match="diverged"):
+        open_dir(tmp_path)

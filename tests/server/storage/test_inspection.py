@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 from threading import Event, Thread
 
 import pytest
 
 from raftsim.raft.log import HardState
+from raftsim.server.storage import inspection
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.identity import Identity
@@ -123,3 +125,28 @@ def test_corruption_is_reported_as_it_would_be_at_startup(tmp_path: Path) -> Non
         open_dir(tmp_path)
     assert str(inspected.value) == str(refused.value)
     assert "corrupt at offset" in str(inspected.value)
+
+
+def test_missing_snapshot_directory_is_not_created(tmp_path: Path) -> None:
+    open_dir(tmp_path).close()
+    (tmp_path / "raft" / "snapshots").rmdir()
+    with suppress(StorageError):
+        inspect(tmp_path)
+    assert not (tmp_path / "raft" / "snapshots").exists()
+
+
+def test_error_is_reported_only_if_every_attempt_fails(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    open_dir(tmp_path).close()
+    names = OsDirectory.names
+
+    def flaky_names(directory: OsDirectory) -> list[str]:
+        if failures:
+            raise failures.pop()
+        return names(directory)
+
+    monkeypatch.setattr(OsDirectory, "names", flaky_names)
+    failures = [OSError("transient")] * (inspection.ATTEMPTS - 1)
+    assert inspect(tmp_path).segments == 1
+    failures = [OSError("persistent")] * inspection.ATTEMPTS
+    with pytest.raises(StorageError, match="persistent"):
+        inspect(tmp_path)

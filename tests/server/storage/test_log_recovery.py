@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Callable
+from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 
 import msgpack
@@ -12,10 +14,14 @@ import pytest
 from raftsim.raft.log import COMMAND, Entry, HardState
 from raftsim.raft.output import Write
 from raftsim.server.storage import durable_end, frames
+from raftsim.server.storage.durable_end import End
 from raftsim.server.storage.errors import StorageError
-from raftsim.server.storage.files import OsDirectory
+from raftsim.server.storage.files import OsDirectory, publish
+from raftsim.server.storage.snapshot_file import name_of
 from raftsim.server.storage.wal import WalSettings
 from tests.server.storage.helpers import (
+    SMALL,
+    CrashDisk,
     fill,
     flat,
     forget_last_sync,
@@ -27,6 +33,7 @@ from tests.server.storage.helpers import (
     segments_in,
     vote,
 )
+from tests.server.storage.lives import meta_of
 
 BATCHES = [
     [vote(1, "a"), put(1, "one", "two")],
@@ -218,7 +225,11 @@ def test_segment_copied_over_another_is_rejected(wal: Path) -> None:
         reopened(OsDirectory(wal))
 
 
-@pytest.mark.parametrize("content", [b"", b"raft", b"SQLite format 3\0" * 20], ids=["empty", "short", "other program"])
+@pytest.mark.parametrize(
+    "content",
+    [b"", b"raft", b"raftlog", b"raftsnp\1", b"SQLite format 3\0" * 20],
+    ids=["empty", "short", "no version", "snapshot", "other program"],
+)
 def test_foreign_file_with_the_name_of_a_segment_is_rejected(wal: Path, content: bytes) -> None:
     (wal / "0000000002.wal").write_bytes(content)
     with pytest.raises(StorageError, match=r"0000000002\.wal: not a raftsim log segment"):
@@ -231,12 +242,13 @@ def test_foreign_name_is_rejected(wal: Path) -> None:
         reopened(OsDirectory(wal))
 
 
-def test_newer_format_is_rejected(wal: Path) -> None:
+@pytest.mark.parametrize("version", [0, 2])
+def test_unknown_format_is_rejected(wal: Path, version: int) -> None:
     file = wal / "0000000001.wal"
     data = bytearray(file.read_bytes())
-    data[7] = 2
+    data[7] = version
     file.write_bytes(data)
-    with pytest.raises(StorageError, match=r"0000000001\.wal: unsupported format 2"):
+    with pytest.raises(StorageError, match=rf"0000000001\.wal: unsupported format {version}"):
         reopened(OsDirectory(wal))
 
 
@@ -255,6 +267,7 @@ def test_impossible_header_is_rejected(wal: Path, header: object) -> None:
 
 def test_unfinished_files_from_a_crash_are_removed(wal: Path) -> None:
     (wal / "0000000003.wal.tmp").write_bytes(bytes(10))
+    (wal / "durable-end.tmp.tmp").write_bytes(bytes(10))
     assert reopened(OsDirectory(wal), SEGMENTS) == (model(flat(BATCHES)), [])
     assert sorted(file.name for file in wal.iterdir()) == ["0000000001.wal", "0000000002.wal", durable_end.FILE]
 
@@ -313,3 +326,53 @@ def test_older_releases_remove_the_end_marker() -> None:
     A stale marker would outlive the entries that such a release replaces.
     """
     assert durable_end.FILE.endswith(".tmp")
+
+
+def test_only_unfinished_write_sets_torn_flag(wal: Path) -> None:
+    file = wal / "0000000002.wal"
+    file.write_bytes(file.read_bytes()[:-1] + b"x")
+    for torn in (True, False):
+        with closing(open_wal(OsDirectory(wal), SEGMENTS)) as log:
+            assert log.torn is torn
+
+
+def test_loss_of_only_segment_is_detected() -> None:
+    disk = CrashDisk()
+    fill(disk, [[vote(1, "a")]], SMALL)
+    disk.wal.remove("0000000001.wal")
+    with pytest.raises(StorageError, match=r"0000000001\.wal: missing"):
+        reopened(disk, SMALL)
+
+
+def test_stale_marker_does_not_constrain_size_of_later_segment(wal: Path) -> None:
+    durable_end.write(OsDirectory(wal), End(1, 900, 1000))
+    assert reopened(OsDirectory(wal), SEGMENTS) == (model(flat(BATCHES)), [])
+
+
+def test_corruption_before_last_frame_is_detected_without_marker(wal: Path) -> None:
+    (wal / durable_end.FILE).unlink()
+    file = wal / "0000000002.wal"
+    start, _ = frames_in(OsDirectory(wal), 2)[1]
+    file.write_bytes(flipped(file.read_bytes(), start))
+    with pytest.raises(StorageError, match="later frame"):
+        reopened(OsDirectory(wal), SEGMENTS)
+
+
+@pytest.mark.parametrize("index", [1, 2, 3])
+@pytest.mark.parametrize("term", [1, 2, 3])
+def test_snapshot_is_compared_with_entry_at_its_index(index: int, term: int) -> None:
+    disk = CrashDisk()
+    with closing(open_wal(disk, SMALL)) as log:
+        log.append([vote(3, "a"), put(1, "x"), put(2, "y", term=2), put(3, "z", term=3)])
+        log.snapshots.save(meta_of(index, term), [b"state"])
+    matches = index == term
+    restored, _ = reopened(disk, SMALL)
+    assert (restored.base_index, len(restored.entries)) == ((0, 3) if matches else (index, 0))
+    assert restored.hard == HardState(3, "a")
+
+    publish(disk.snapshots, name_of(term, index), b"corrupt")
+    if matches:
+        assert reopened(disk, SMALL)[0] == replace(restored, snapshot=None)
+    else:
+        with pytest.raises(StorageError, match="doesn't contain everything"):
+            reopened(disk, SMALL)

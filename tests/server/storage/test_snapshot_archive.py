@@ -5,6 +5,7 @@ from __future__ import annotations
 import gzip
 import io
 import json
+import tarfile
 from base64 import b64decode
 from hashlib import sha256
 
@@ -121,6 +122,7 @@ INVALID = [
     (packed([(SUMS, sums((META, b""), (STATE, b"")))]), None),
     (packed(VALID, after=bytes(1024) + b"more"), "4 unread uncompressed bytes remain"),
     (packed(VALID, after=bytes(100)), TRUNCATED),
+    (packed(VALID, after=bytes(512) + b"more"), f"{READING}archive/tar: invalid tar header"),
     (archive(described=meta(Version=9)), "Raft error when restoring snapshot: unsupported snapshot version 9"),
     (
         archive(described=meta(Size=6)),
@@ -173,3 +175,61 @@ def test_trailing_data_scan_is_bounded(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(snapshot_archive, "MAX_TRAILING_BYTES", 1 << 20)
     message = refused(packed(VALID, after=bytes(8 << 20)))
     assert message == "1048576 unread uncompressed bytes remain"
+
+
+def test_archive_timestamps_are_in_seconds() -> None:
+    data, _ = written(b"state")
+    assert int.from_bytes(data[4:8], "little") == 1_767_323_045
+    with tarfile.open(fileobj=io.BytesIO(data)) as tar:
+        assert {member.mtime for member in tar} == {1_767_323_045}
+
+
+def test_archive_ends_with_two_zero_blocks() -> None:
+    data, _ = written(b"state")
+    assert gzip.decompress(data)[6 * 512 :] == bytes(1024)  # each file has a header and one block
+
+
+def test_state_size_limit_is_inclusive() -> None:
+    assert checked(archive(b"state"), limit=5).size == 5
+    assert "larger than 4 bytes" in refused(archive(b"state"), limit=4)
+
+
+def test_legacy_state_is_read_after_large_member(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(snapshot_archive, "PIECE_BYTES", 20)
+    data = archive(b"state" * 10)
+    assert checked(data).size == 50
+    assert b"".join(snapshot_archive.archived_state(io.BytesIO(data))) == b"state" * 10
+
+
+@pytest.mark.parametrize(("kind", "size"), [(tarfile.SYMTYPE, 0), (tarfile.DIRTYPE, 0), (tarfile.REGTYPE, -1)])
+def test_irregular_member_is_rejected(kind: bytes, size: int) -> None:
+    member = tarfile.TarInfo(STATE)
+    member.type, member.size = kind, size
+    assert f'unexpected file "{STATE}"' in refused(gzip.compress(member.tobuf(tarfile.GNU_FORMAT)))
+
+
+def test_empty_member_with_legacy_file_type_is_accepted() -> None:
+    member = tarfile.TarInfo(STATE)
+    member.type = tarfile.AREGTYPE
+    described = meta(Size=0)
+    files = [(META, described), (SUMS, sums((META, described), (STATE, b"")))]
+    assert checked(packed(files, after=member.tobuf())).size == 0
+
+
+@pytest.mark.parametrize("length", [511, 512, 520, 1023])
+def test_truncated_tar_in_valid_gzip_is_rejected(length: int) -> None:
+    assert refused(gzip.compress(gzip.decompress(archive())[:length])) == TRUNCATED
+
+
+def test_read_meta_accepts_largest_metadata_without_state() -> None:
+    assert snapshot_archive.read_meta(io.BytesIO(packed([(META, GOOD.ljust(1 << 20))]))).index == 9
+
+
+@pytest.mark.parametrize(
+    "files",
+    [[], [(STATE, GOOD)], [(SUMS, GOOD)], [(META, GOOD.ljust((1 << 20) + 1))]],
+    ids=["empty", "state first", "checksums first", "too large"],
+)
+def test_read_meta_requires_valid_first_member(files: list[tuple[str, bytes]]) -> None:
+    with pytest.raises(ArchiveError, match="doesn't start with"):
+        snapshot_archive.read_meta(io.BytesIO(packed(files)))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 from threading import Thread
 
@@ -13,6 +14,7 @@ from raftsim.raft.log import HardState, Restored
 from raftsim.raft.output import Chunk, Write
 from raftsim.server.storage.errors import CorruptSnapshot, StorageError
 from raftsim.server.storage.files import OsDirectory
+from raftsim.server.storage.snapshot_file import Writer, name_of
 from raftsim.server.storage.snapshots import Snapshots
 from tests.server.storage.helpers import (
     BLOCK_BYTES,
@@ -285,3 +287,43 @@ def test_term_is_recovered_from_a_snapshot() -> None:
     wal.snapshots.save(meta_of(5, 2), [STATE])
     wal.close()
     assert open_wal(disk).restored == Restored(HardState(2), [], 5, 2, meta_of(5, 2))
+
+
+def test_startup_retains_two_newest_snapshots() -> None:
+    """A crash can leave older snapshots behind."""
+    disk = CrashDisk()
+    for index in range(1, 6):
+        with closing(Writer(disk.snapshots, name_of(1, index), meta_of(index, 1))) as writer:
+            writer.finish()
+    snapshots = Snapshots(disk.snapshots)
+    assert (snapshots.newest, snapshots.covered) == (meta_of(5, 1), 4)
+    assert snapshots.list_with_sizes() == [(meta_of(4, 1), 0), (meta_of(5, 1), 0)]
+    assert [snapshots.read_chunk(index, 0, 10) for index in (3, 4)] == [None, (b"", True)]
+    assert disk.open_files == 0
+
+
+def test_listing_skips_corrupt_older_snapshot() -> None:
+    disk = CrashDisk()
+    snapshots = Snapshots(disk.snapshots)
+    for index in (1, 2):
+        snapshots.save(meta_of(index, 1), [STATE])
+    disk.rot(f"snapshots/{name_of(1, 1)}", 0)
+    assert snapshots.list_with_sizes() == [(meta_of(2, 1), len(STATE))]
+
+
+def test_local_snapshot_does_not_interrupt_transfer() -> None:
+    disk = CrashDisk()
+    snapshots = Snapshots(disk.snapshots)
+    assert not snapshots.receive(Chunk(meta_of(9, 1), 0, b"a", last=False))
+    snapshots.save(meta_of(2, 1), [STATE])
+    assert snapshots.receive(Chunk(meta_of(9, 1), 1, b"b", last=True))
+    assert snapshots.read_chunk(9, 0, 10) == (b"ab", True)
+    assert disk.open_files == 0
+
+
+def test_abandoned_transfers_leave_no_open_files() -> None:
+    disk = CrashDisk()
+    with closing(open_wal(disk, SMALL)) as wal:
+        for index in (8, 9):
+            wal.append(chunks(meta_of(index, 1), b"a", b"b")[:1])
+    assert disk.open_files == 0

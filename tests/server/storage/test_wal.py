@@ -108,9 +108,10 @@ def test_out_of_sequence_write_never_reaches_disk(write: Write) -> None:
 
 
 @pytest.mark.parametrize("name", ["segment_bytes", "frame_bytes"])
-def test_settings_must_be_positive(name: str) -> None:
-    with pytest.raises(ValueError, match=f"{name} must be positive, got 0"):
-        WalSettings(**{name: 0})
+@pytest.mark.parametrize("value", [0, -1])
+def test_settings_must_be_positive(name: str, value: int) -> None:
+    with pytest.raises(ValueError, match=f"{name} must be positive, got {value}"):
+        WalSettings(**{name: value})
 
 
 @pytest.mark.parametrize("operation", ["write", "sync"])
@@ -263,3 +264,28 @@ def test_replacement_entries_survive_compaction_of_earlier_segment() -> None:
     assert disk.wal.names() == ["0000000002.wal", durable_end.FILE]
     expected = Restored(HardState(2), put(5, "E", "F", term=2).entries, 4, 2, meta_of(6, 2))
     assert open_wal(disk, SMALL).restored == expected
+
+
+@pytest.mark.parametrize(
+    ("snapshots", "index", "kept"),
+    [
+        ((), 3, [1, 2, 3, 4]),
+        ((2,), 3, [1, 2, 3, 4]),
+        ((2, 3), 0, [1, 2, 3, 4]),
+        ((2, 3), 1, [3, 4]),
+        ((2, 3), 2, [4]),
+        ((3, 4), 4, [4]),
+    ],
+)
+def test_compaction_durably_removes_exactly_the_covered_segments(
+    snapshots: tuple[int, ...], index: int, kept: list[int]
+) -> None:
+    """Segment 1 is empty, and segments 2 to 4 hold one entry each."""
+    disk = CrashDisk()
+    wal = open_wal(disk, SMALL)
+    wal.append([put(first, "x" * 300) for first in (1, 2, 3)])
+    for snapshot_index in snapshots:
+        wal.snapshots.save(meta_of(snapshot_index, 1), [STATE])
+    wal.compact(index)
+    disk.lose_unsynced()
+    assert [int(name[:10]) for name in disk.wal.names() if name.endswith(".wal")] == kept
