@@ -42,4 +42,4 @@ def test_header_search_range_is_half_open(start: int, end: int, found: bool) -> 
 
 
 def test_one_byte_payload_is_valid() -> None:
-    assert frames.decode_frame(frames.encode_frame(b"x", 1, 0), 1, 0) == b"x"
+    assert frames.decode_frame(frames.encode_frame(b"x", 1, 0), 1, 0) == memoryview(b"x")

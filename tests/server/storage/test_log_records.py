@@ -37,8 +37,8 @@ def test_log_restarts_only_after_two_latest_snapshots() -> None:
     position = Position()
     for index, term in ((10, 1), (20, 2), (30, 3)):
         position.offer(meta_of(index, term))
-    assert encode([with_terms(21, 4)], position.copy()) == record(21, 4, base_term=2)
-    assert encode([with_terms(31, 4)], position.copy()) == record(31, 4, base_term=3)
+    assert encode([with_terms(21, 4)], position.copy()) == record(21, 4, base_term=2).tobytes()
+    assert encode([with_terms(31, 4)], position.copy()) == record(31, 4, base_term=3).tobytes()
     for first in (11, 20, 22):
         with pytest.raises(AssertionError, match="gap"):
             position.advance(with_terms(first, 4))
