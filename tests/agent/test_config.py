@@ -13,6 +13,7 @@ import pytest
 from raftsim.agent import ConfigError
 from raftsim.agent.config import (
     AgentConfig,
+    LogFile,
     choose_ports,
     keys_needing_restart,
     load,
@@ -260,7 +261,7 @@ def test_reload_applies_only_live_keys(tmp_path: Path) -> None:
 def test_clients_get_half_of_the_open_file_limit(tmp_path: Path) -> None:
     config = load_one(tmp_path, SERVER)
     assert with_open_file_limit(config, 10_000) == config
-    assert with_open_file_limit(config, 1000).http_limits == replace(config.http_limits, max_conns=500)
+    assert with_open_file_limit(config, 1001).http_limits == replace(config.http_limits, max_conns=500)
 
 
 def test_initial_autopilot_config(tmp_path: Path) -> None:
@@ -276,3 +277,76 @@ def test_start_join_is_tried_once(tmp_path: Path) -> None:
     assert (config.retry_join, config.retry_max) == (("127.0.0.1:4647",), 1)
     with pytest.raises(ConfigError, match=r"^retry_join and start_join cannot both be defined$"):
         load_one(tmp_path, SERVER | {"server": {**server, "retry_join": ["127.0.0.2"]}})
+
+
+@pytest.mark.parametrize(
+    ("flags", "expected"),
+    [
+        ({}, None),
+        ({"ports.serf": 0}, None),
+        ({"ports.serf": 4647}, None),
+        ({"ports.serf": 4648}, ("127.0.0.1", 4648)),
+        ({"ports.serf": 1, "addresses.serf": "::1"}, ("::1", 1)),
+    ],
+)
+def test_serf_port_is_only_bound_if_it_is_a_separate_port(flags: dict[str, Any], expected: object) -> None:
+    assert load([], flags, dev=True).gossip_bind == expected
+
+
+@pytest.mark.parametrize(
+    ("flags", "warns"),
+    [
+        ({}, True),
+        ({"server.encrypt": "a" * 32}, False),
+        ({"tls.rpc": True, "tls.ca_file": "a", "tls.cert_file": "b", "tls.key_file": "c"}, False),
+    ],
+)
+def test_acls_warn_about_an_unauthenticated_rpc_port(flags: dict[str, Any], warns: bool) -> None:
+    warnings = load([], {"acl.enabled": True, **flags}, dev=True).warnings
+    assert any("RPC port" in warning for warning in warnings) is warns
+
+
+def test_repr_hides_secrets() -> None:
+    shown = repr(load([], {"raftsim.owner": "f" * 64, "server.encrypt": "a2tr" * 8}, dev=True))
+    assert "f" * 64 not in shown
+    assert "k" * 24 not in shown
+
+
+def test_prometheus_metrics_default_to_enabled_only_in_dev_mode(tmp_path: Path) -> None:
+    assert load([], {}, dev=True).prometheus_metrics
+    assert not load_one(tmp_path, SERVER).prometheus_metrics
+
+
+def test_explicit_ports_are_kept(tmp_path: Path) -> None:
+    config = load_one(tmp_path, SERVER | {"raftsim": {"servers": [{"address": "127.0.0.1:4647"}]}})
+    assert choose_ports(config) == config
+
+
+def test_dead_after_must_exceed_two_election_timeouts(tmp_path: Path) -> None:
+    def document(dead_after: str) -> object:
+        return SERVER | {"raftsim": {"election_timeout_max": "3s", "dead_after": dead_after}}
+
+    assert load_one(tmp_path, document("6001ms")).node_settings.dead_after_s == 6.001
+    for dead_after in ("1s", "6s"):
+        assert "(6 s)" in error_of(tmp_path, document(dead_after))
+
+
+@pytest.mark.parametrize(
+    ("timeout", "prefix"), [("50ms", "command line: raftsim.heartbeat_interval"), ("1m", "raftsim.dead_after")]
+)
+def test_conflict_is_never_attributed_to_a_default(timeout: str, prefix: str) -> None:
+    with pytest.raises(ConfigError, match=f"^{prefix}"):
+        load([], {"raftsim.election_timeout_min": timeout}, dev=True)
+
+
+def test_log_rotation_settings_are_applied() -> None:
+    config = load([], {"log_file": "/logs/a.log", "log_rotate_bytes": 9, "log_rotate_max_files": 2}, dev=True)
+    assert config.log_file == LogFile(Path("/logs/a.log"), max_bytes=9, max_files=2)
+
+
+def test_reload_changes_tls_files_but_does_not_enable_tls() -> None:
+    running = load([], {}, dev=True)
+    flags = {"tls.http": True, "tls.rpc": True, "tls.ca_file": "a", "tls.cert_file": "b", "tls.key_file": "c"}
+    changed = load([], flags, dev=True)
+    assert with_live_keys(running, changed).tls == TlsSettings(ca_file="a", cert_file="b", key_file="c")
+    assert keys_needing_restart(running, changed) == ("tls.http", "tls.rpc")

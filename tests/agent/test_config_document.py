@@ -42,6 +42,8 @@ def test_all_blocks_are_present() -> None:
     assert (SHOWN["TLSConfig"]["CAFile"], SHOWN["TLSConfig"]["TLSMinVersion"]) == ("ca.pem", "tls13")
     assert SHOWN["Telemetry"] == {"CollectionInterval": "1s", "PrometheusMetrics": True}
     assert (SHOWN["Server"]["RaftMultiplier"], SHOWN["Server"]["RaftProtocol"]) == (3, 2)
+    assert SHOWN["Raftsim"] is SHOWN["Server"]["Enabled"] is True
+    assert SHOWN["Server"]["ServerJoin"]["RetryInterval"] == 30_000_000_000
     assert SHOWN["Server"]["ServerJoin"]["RetryJoin"] == ["10.0.0.2:4647"]
 
 
@@ -54,3 +56,25 @@ def test_serf_address_equals_rpc_address(block: str) -> None:
 def test_effective_addresses_are_reported() -> None:
     assert SHOWN["Ports"] == {"HTTP": 4646, "RPC": 5000, "Serf": 5000}
     assert SHOWN["AdvertiseAddrs"]["RPC"] == "127.0.0.1:5000"
+
+
+def document_for(flags: dict[str, Any]) -> dict[str, Any]:
+    return document(load([], flags, dev=True))
+
+
+def test_separate_serf_port_is_advertised_on_the_rpc_host() -> None:
+    shown = document_for(
+        {"addresses.rpc": "127.0.0.2", "addresses.serf": "::1", "ports.serf": 4648, "advertise.rpc": "a:1"}
+    )
+    assert shown["BindAddr"] == "127.0.0.2"
+    assert shown["Addresses"] == {"HTTP": "127.0.0.1", "RPC": "127.0.0.2", "Serf": "::1"}
+    assert shown["AdvertiseAddrs"] == {"HTTP": "127.0.0.1:4646", "RPC": "a:1", "Serf": "a:4648"}
+    assert shown["Ports"] == {"HTTP": 4646, "RPC": 4647, "Serf": 4648}
+
+
+def test_optional_settings_are_reported_only_if_set() -> None:
+    assert (SHOWN["LogFile"], SHOWN["Server"]["DefaultSchedulerConfig"]) == ("", None)
+    shown = document_for({"log_file": "/a.log", "server.default_scheduler_config.scheduler_algorithm": "spread"})
+    assert shown["LogFile"] == "/a.log"
+    scheduler = shown["Server"]["DefaultSchedulerConfig"]
+    assert (scheduler["SchedulerAlgorithm"], scheduler["CreateIndex"], scheduler["ModifyIndex"]) == ("spread", 0, 0)

@@ -1,12 +1,13 @@
 """Tests for configuration sources: precedence, value locations, and unknown keys."""
 
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
-from raftsim.agent import ConfigError
+from raftsim.agent import ConfigError, address_templates
 from raftsim.agent.config import load
-from raftsim.agent.config_sources import read_all, read_layers, resolve
+from raftsim.agent.config_sources import check_layer, read_all, read_layers, resolve
 from tests.agent.test_config import SERVER, load_one, write
 
 
@@ -96,3 +97,83 @@ def test_all_errors_in_a_file_are_reported(tmp_path: Path) -> None:
     (layer,) = read_layers(file)
     assert [problem.partition(" ")[0] for problem in layer.problems] == [f"{file}:1:", f"{file}:3:"]
     assert {key: resolved.value for key, resolved in layer.values.items()} == {"log_level": "INFO"}
+
+
+def test_nomad_mode_defaults_to_protocol_3_unless_a_file_overrides_it(tmp_path: Path) -> None:
+    default = resolve(read_all([], {}, nomad=True)).values["server.raft_protocol"]
+    assert (default.value, default.written) == (3, 3)
+    files = [write(tmp_path / "1.json", {"server": {"raft_protocol": 2}}), write(tmp_path / "2.json", {})]
+    config = load(files, {}, dev=True, nomad=True)
+    assert (config.raft_protocol, config.sources) == (2, tuple(map(str, files)))
+
+
+def test_unknown_keys_are_warnings_only_in_nomad_mode(tmp_path: Path) -> None:
+    file = write(tmp_path / "a.json", {"first": 1, "second": 2})
+    assert len(load([file], {}, dev=True, nomad=True).warnings) == 2
+    with pytest.raises(ConfigError, match="first: unknown key"):
+        resolve(read_all([file], {}))
+
+
+def test_empty_flags_are_ignored(tmp_path: Path) -> None:
+    file = write(tmp_path / "a.json", {"region": "eu", "server": {"retry_join": ["a:1"]}})
+    config = load([file], {"region": "", "server.server_join.retry_join": ("",)}, dev=True)
+    assert (config.region, config.retry_join) == ("eu", ("a:1",))
+
+
+def test_list_flag_replaces_the_list_in_a_file(tmp_path: Path) -> None:
+    file = write(tmp_path / "a.json", {"server": {"retry_join": ["a:1"]}})
+    assert load([file], {"server.server_join.retry_join": ("b:1",)}, dev=True).retry_join == ("b:1",)
+
+
+@pytest.mark.parametrize(("key", "value"), [("server.encrypt", "a" * 32), ("raftsim.owner", "a" * 64)])
+def test_secrets_are_redacted(key: str, value: str) -> None:
+    assert resolve(read_all([], {key: value})).values[key].written == "<redacted>"
+
+
+def test_derived_election_timeout_is_shown_as_a_duration() -> None:
+    derived = resolve(read_all([], {"raftsim.election_timeout_min": "3s"})).values["raftsim.election_timeout_max"]
+    assert (derived.value, derived.written) == (6, "6000ms")
+
+
+def test_ineffective_key_does_not_warn_at_its_default() -> None:
+    assert load([], {"enable_debug": False}, dev=True).warnings == ()
+
+
+def test_template_without_a_matching_address_validates_but_does_not_load(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(address_templates, "_evaluate", Mock(side_effect=address_templates.AddressNotFound("no eth9")))
+    flags = {"bind_addr": '{{ GetInterfaceIP "eth9" }}'}
+    assert "no eth9" in resolve(read_all([], flags)).values["bind_addr"].address_error
+    with pytest.raises(ConfigError, match="bind_addr: no eth9"):
+        load([], flags, dev=True)
+
+
+def test_syntax_error_includes_the_line(tmp_path: Path) -> None:
+    with pytest.raises(ConfigError, match=r"a\.hcl:2: invalid HCL"):
+        load([write(tmp_path / "a.hcl", "a = 1\nb = = 2\n")], {}, dev=True)
+
+
+@pytest.mark.parametrize(
+    ("key", "suggestion"),
+    [
+        ("ports.htp", "ports.http"),
+        ("addresses.htp", "addresses.http"),
+        ("advertise.htp", "advertise.http"),
+        ("bootstrap_expct", "server.bootstrap_expect"),
+        ("raftsim.max_trailing_logs", "autopilot.max_trailing_logs"),
+        ("server.max_trailing_logs", "autopilot.max_trailing_logs"),
+        ("ports.nmae", ""),
+        ("xyzzy", ""),
+    ],
+)
+def test_unknown_key_suggestions(key: str, suggestion: str) -> None:
+    (problem,) = check_layer("test", {key: 1}).problems
+    assert problem.partition("did you mean ")[2].strip('"?') == suggestion
+
+
+def test_misspelled_key_in_a_partly_supported_block_warns_with_a_suggestion() -> None:
+    (warning,) = check_layer("test", {"acl": {"enabeld": True}}).warnings
+    assert '"acl.enabled"' in warning
+
+
+def test_other_blocks_do_not_set_the_scheduler_configuration() -> None:
+    assert check_layer("test", {"acl": {}, "server": {}, "tls": {}}).values == {}

@@ -7,7 +7,8 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent import ConfigError
-from raftsim.agent.config_values import format_duration, parse_duration
+from raftsim.agent.config_schema import check_value
+from raftsim.agent.config_values import expand_home, format_duration, parse_duration, show
 from raftsim.network.wire.cluster_key import ClusterKey
 from tests.agent.test_config import SERVER, error_of, load_one
 
@@ -19,7 +20,7 @@ def test_nomad_gossip_key_is_accepted(tmp_path: Path, size: int) -> None:
     assert config.key == ClusterKey(b"k" * size, verify=True)
 
 
-@pytest.mark.parametrize("encrypt", ["topsecret", "dG9wc2VjcmV0"])
+@pytest.mark.parametrize("encrypt", ["topsecret", "dG9wc2VjcmV0", "!" + "a" * 32])
 def test_invalid_key_is_not_echoed_in_the_error(tmp_path: Path, encrypt: str) -> None:
     with pytest.raises(ConfigError, match=r"server\.encrypt: .*base64") as caught:
         load_one(tmp_path, SERVER | {"server": {"enabled": True, "encrypt": encrypt}})
@@ -90,6 +91,25 @@ def test_invalid_key_is_not_echoed_in_the_error(tmp_path: Path, encrypt: str) ->
             {"raftsim": {"max_clock_drift": "1%"}},
             "raftsim.max_clock_drift: must be a number greater than 0",
         ),
+        ({"name": "a\u200bb"}, "name: must be a single word"),
+        ({"server": {"raft_protocol": 2.0}}, "must be 2 or 3"),
+        ({"server": {"raft_multiplier": 1.5}}, "cannot be 1.5"),
+        ({"server": {"retry_join": ["a"] * 26}}, "at most 25"),
+        ({"server": {"retry_join": ["exec=find"]}}, "exec= isn't supported"),
+        ({"limits": {"rpc_max_conns_per_client": "many"}}, "must be an integer"),
+        ({"tls": {"tls_min_version": "tls14"}}, "must be tls12 or tls13"),
+        ({"tls": {"tls_cipher_suites": "A, B"}}, 'unsupported TLS cipher "A"'),
+        ({"raftsim": {"max_clock_drift": -0.5}}, "greater than 0"),
+        ({"raftsim": {"owner": "a" * 63}}, "SHA-256"),
+        ({"raftsim": {"owner": 7}}, "SHA-256"),
+        ({"raftsim": {"machine": "counter"}}, "package.module:factory"),
+        ({"raftsim": {"servers": "a:1"}}, "must be a list"),
+        ({"raftsim": {"servers": ["a:1"]}}, "must be an object"),
+        ({"raftsim": {"servers": [{"address": "a:1", "id": ""}]}}, "non-empty string"),
+        ({"http_api_response_headers": ["X"]}, "must map"),
+        ({"http_api_response_headers": {"é": "a"}}, "valid header name"),
+        ({"http_api_response_headers": {"X": "é"}}, "ASCII"),
+        ({"http_api_response_headers": {"X": 1}}, "ASCII"),
         ([], "invalid JSON: expected a key, got ["),
         ("{", "invalid JSON: "),
         ("[" * 100_000, "invalid JSON: "),
@@ -169,3 +189,50 @@ def test_durations(text: str, seconds: float) -> None:
 def test_invalid_durations(text: str) -> None:
     with pytest.raises(ValueError, match="not a valid duration"):
         parse_duration(text)
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "expected"),
+    [
+        ("server.raft_multiplier", 0, 1),
+        ("raftsim.max_clock_drift", 10, 10.0),
+        ("raftsim.owner", "a" * 64, "a" * 64),
+        ("raftsim.join", "0", False),
+        ("raftsim.join", "FALSE", False),
+        ("log_level", "err", "ERROR"),
+        ("tls.tls_min_version", "tls11", "tls12"),
+        ("server.server_join.retry_interval", "2s", 2.0),
+        ("server.server_join.retry_join", ["", "a"], ("a:4647",)),
+        ("server.server_join.retry_join", ["a:1"] * 25, ("a:1",) * 25),
+        ("http_api_response_headers", {"X_a-1": ""}, {"X_a-1": ""}),
+    ],
+)
+def test_edge_values_are_accepted(key: str, value: object, expected: object) -> None:
+    assert check_value("test", key, value) == expected
+
+
+def test_response_header_count_limit() -> None:
+    headers = {f"X-{number}": "a" for number in range(32)}
+    assert check_value("test", "http_api_response_headers", headers) == headers
+    with pytest.raises(ConfigError, match="at most 32"):
+        check_value("test", "http_api_response_headers", headers | {"Y": "a"})
+
+
+@pytest.mark.parametrize(
+    ("value", "shown"),
+    [
+        ("é", '"é"'),
+        ("x" * 58, '"' + "x" * 58 + '"'),
+        ("x" * 59, '"' + "x" * 56 + "..."),
+        ("key=secret provider=aws token=secret", '"provider=aws ...'),
+        ("exec=./find secret", '"exec=./find ...'),
+    ],
+)
+def test_show_truncates_and_hides_credentials(value: str, shown: str) -> None:
+    assert show(value) == shown
+
+
+def test_existing_directory_named_tilde_is_not_expanded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "~/data").mkdir(parents=True)
+    assert expand_home("~/data") == "~/data"

@@ -145,6 +145,18 @@ def test_all_formats_are_equivalent(tmp_path: Path, extension: str) -> None:
         ("yaml", "- a\n", "must be a mapping", None),
         ("yaml", "? [a]\n: b\n", "a key must be a string", 1),
         ("yaml", "a: !!int x\n", "'x' isn't a number", 1),
+        ("yaml", "\n\n\na: !!int x\n", "isn't a number", 4),
+        ("yaml", "a: \x01\n", "unacceptable character", None),
+        ("yaml", "a: 1\n---\nb: 2\n", "YAML: found another document", 2),
+        ("yaml", "\n\n\na: b: c\n", "': ' must be quoted", 4),
+        ("yaml", "a: }\n\tb: 1\n", "expected a value", 1),
+        ("yaml", "a:\n\tb: 1\n", "tabs", 2),
+        ("yaml", "a:\n- x\n- \u201cy\u201d\n", "typographic quote", 3),
+        ("json", b"\n\n\n\xff\n", "UTF-8", 4),
+        ("hcl", "a {\n}\na = 1\n", "both a block and a value", 3),
+        ("toml", "a = [", "invalid TOML", None),
+        ("toml", "a = " + "[" * 2000, "invalid TOML", None),
+        ("toml", "\n\n\nb = \u201cx\u201d\nc = 1\n", "typographic quote", 4),
         ("toml", "a = 1\nb = \n", "invalid TOML: Invalid value", 2),
         ("toml", "a = 1\na = 2\n", "invalid TOML: Cannot overwrite a value", 2),
         (
@@ -274,3 +286,49 @@ def test_arbitrary_input_is_parsed_or_rejected(
             assert isinstance(document.values, dict)
             line_numbers = [document.line_of(key) for key in document.values]
         assert all(number is None or 1 <= number <= text.count("\n") + 1 for number in line_numbers)
+
+
+def test_file_at_the_size_limit_is_read_completely(tmp_path: Path) -> None:
+    assert read(tmp_path, "toml", "\na = 12".rjust(1 << 20, "#")).values == {"a": 12}
+
+
+def test_yaml_depth_limit_applies_to_each_branch(tmp_path: Path) -> None:
+    deepest = "[" * 19 + "]" * 19
+    assert list(read(tmp_path, "yaml", f"a: {deepest}\nb: {deepest}\n").values) == ["a", "b"]
+    with pytest.raises(Unreadable, match="20 levels") as caught:
+        read(tmp_path, "yaml", f"a: {deepest}\nb: [{deepest}]\n")
+    assert (caught.value.line, caught.value.column) == (2, 23)
+
+
+@pytest.mark.parametrize(
+    ("extension", "text", "value"),
+    [
+        ("yaml", "%YAML 1.1\n---\na: 1", 1),
+        ("yaml", "%YAML 1.2\n---\na: 1", 1),
+        ("yaml", "a: [false, -0x1f, 0o17, 0b11, 1_000]", [False, -31, 15, 3, 1000]),
+        ("yaml", "a: ['\u201cx\u201d']", ["\u201cx\u201d"]),
+        ("hcl", "a = 1\na = 2", 2),
+    ],
+)
+def test_less_common_syntax(tmp_path: Path, extension: str, text: str, value: object) -> None:
+    assert read(tmp_path, extension, text).values == {"a": value}
+
+
+def test_yaml_with_only_comments_is_empty(tmp_path: Path) -> None:
+    assert read(tmp_path, "yaml", "# \u201cnothing\u201d\n").values == {}
+
+
+@pytest.mark.parametrize("value", ['"""x"""', '["""x""", """y"""]', '["""x""", """\nb = 0"""]'])
+def test_toml_line_numbers_after_several_triple_quotes(tmp_path: Path, value: str) -> None:
+    text = f"a = {value}\nb = 1"
+    assert read(tmp_path, "toml", text).line_of("b") == len(text.splitlines())
+
+
+@pytest.mark.parametrize(
+    ("text", "position"),
+    [("a: 1\nb: * x\n", (2, 4)), ("a: 1\nb: > 5\n", (2, 4)), ("a: 1\nbb: c: d\n", (2, 6)), ("a:\n\tb: 1\n", (2, 1))],
+)
+def test_yaml_errors_include_the_column(tmp_path: Path, text: str, position: tuple[int, int]) -> None:
+    with pytest.raises(Unreadable) as caught:
+        read(tmp_path, "yaml", text)
+    assert (caught.value.line, caught.value.column) == position

@@ -128,3 +128,11 @@ def test_documented_choices_match_accepted_values() -> None:
 def test_documented_flags_match_agent_command() -> None:
     documented = {key: marked(text)[-1] for key, text in KEYS.column("Description").items() if " Flag: " in text}
     assert documented == {key: f"-{name.replace('_', '-')}" for name, key in OPTIONS.items()}
+
+
+@pytest.mark.parametrize("key", [key for key, text in KEYS.column("Value").items() if text == "`1s` to `24h`"])
+def test_timeout_range(key: str) -> None:
+    assert [check_value("test", key, value) for value in ("1s", "24h")] == [1, 86_400]
+    for value in ("999ms", "24h1ms"):
+        with pytest.raises(ConfigError):
+            check_value("test", key, value)

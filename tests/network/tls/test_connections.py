@@ -9,6 +9,7 @@ import socket
 import ssl
 from collections.abc import Callable, Coroutine
 from typing import Any, Self, cast
+from unittest.mock import Mock
 
 import pytest
 import uvloop
@@ -16,7 +17,8 @@ import uvloop
 from raftsim.network.tls import TlsError, connections
 from raftsim.network.tls.connections import TlsLayer
 from raftsim.network.tls.contexts import accepting, client_context
-from raftsim.network.tls.handshake_errors import TLS_REQUIRED
+from raftsim.network.tls.handshake_errors import CLOSED_IN_HANDSHAKE, TLS_REQUIRED
+from raftsim.network.wire.foreign_protocols import HTTP_PORT
 from tests.network.helpers import BOUND_S, eventually
 from tests.network.tls.pki import Pki
 
@@ -295,3 +297,182 @@ def test_old_tls_versions_are_rejected(run: Run, pki: Pki) -> None:
             assert "no TLS version" in complaint
 
     run(main())
+
+
+class Endpoint:
+    """A TLS layer between a mock protocol and a mock transport, so that a test controls the order of events."""
+
+    def __init__(self, context: ssl.SSLContext, **options: Any) -> None:
+        self.sent = bytearray()
+        self.received = bytearray()
+        self.protocol = Mock(asyncio.Protocol, data_received=self.received.extend)
+        self.transport = Mock(
+            asyncio.Transport, write=self.sent.extend, get_extra_info={"peername": ("::1", 7, 0, 0)}.get
+        )
+        self.transport.is_closing.return_value = False
+        self.layer = TlsLayer(self.protocol, context, **options)
+        self.layer.connection_made(self.transport)
+
+    def exchange(self, other: Endpoint) -> None:
+        """Deliver data in both directions until neither side has more to send."""
+        while self.sent or other.sent:
+            sender, receiver = (self, other) if self.sent else (other, self)
+            data = bytes(sender.sent)
+            sender.sent.clear()
+            receiver.layer.data_received(data)
+
+    def disconnect(self, error: Exception | None = None) -> Any:
+        """Close the transport, and return the error that the protocol receives."""
+        self.layer.connection_lost(error)
+        return self.protocol.connection_lost.call_args.args[0]
+
+
+def endpoints(pki: Pki, **server_options: Any) -> tuple[Endpoint, Endpoint]:
+    """Return a client and a server that haven't exchanged any data yet."""
+    client = Endpoint(client_context(ca_file=pki.file("ca")), server_name="localhost")
+    return client, Endpoint(accepting(pki.settings(), demands_certificate=False), **server_options)
+
+
+def test_close_during_handshake_sends_buffered_output_first(pki: Pki) -> None:
+    client, server = endpoints(pki)
+    client.transport.get_write_buffer_size.return_value = 13
+    client.layer.write(b"hello")
+    assert client.layer.get_write_buffer_size() == 18
+    client.layer.close()
+    assert client.layer.is_closing()
+    client.transport.close.assert_not_called()
+    client.exchange(server)
+    assert server.received == b"hello"
+    assert client.layer.get_write_buffer_size() == 13
+    client.transport.close.assert_called_once()
+    server.protocol.eof_received.assert_called_once()
+
+
+@pytest.mark.parametrize("buffered", [False, True])
+def test_local_close_during_handshake_is_not_an_error(pki: Pki, buffered: bool) -> None:
+    client, _ = endpoints(pki)
+    if buffered:
+        client.layer.write(b"hello")
+    client.layer.close()
+    assert client.transport.close.called is not buffered
+    assert client.disconnect() is None
+
+
+def test_disconnect_during_handshake_is_an_error_after_the_first_byte(pki: Pki) -> None:
+    client, server = endpoints(pki)
+    assert str(client.disconnect()) == CLOSED_IN_HANDSHAKE
+    assert server.layer.eof_received() is False
+    assert server.disconnect() is None
+
+
+def test_transport_error_after_handshake_is_passed_through(pki: Pki) -> None:
+    client, server = endpoints(pki)
+    client.exchange(server)
+    error = ConnectionResetError()
+    assert client.disconnect(error) is error
+
+
+def test_is_closing_reflects_both_layers(pki: Pki) -> None:
+    client, server = endpoints(pki)
+    assert not client.layer.is_closing()
+    client.exchange(server)
+    assert not client.layer.is_closing()
+    client.layer.abort()
+    server.transport.is_closing.return_value = True
+    assert client.layer.is_closing()
+    assert server.layer.is_closing()
+
+
+def test_peer_certificate_is_only_available_while_open(pki: Pki) -> None:
+    client, server = endpoints(pki)
+    assert client.layer.get_extra_info("peercert") is None
+    client.exchange(server)
+    assert ("DNS", "localhost") in client.layer.get_extra_info("peercert")["subjectAltName"]
+    assert client.layer.get_extra_info("peername") == ("::1", 7, 0, 0)
+    assert client.layer.get_extra_info("cipher", "default") == "default"
+    client.layer.close()
+    assert client.layer.get_extra_info("peercert") is None
+
+
+def test_aborted_connection_ignores_input_and_output(pki: Pki) -> None:
+    client, server = endpoints(pki)
+    client.exchange(server)
+    client.transport.get_write_buffer_size.return_value = 0
+    client.layer.abort()
+    client.layer.write(b"late")
+    client.layer.close()
+    assert (bytes(client.sent), client.layer.get_write_buffer_size()) == (b"", 0)
+    server.layer.write(b"late")
+    server.exchange(client)
+    assert client.received == b""
+    assert client.layer.eof_received() is False
+    assert client.disconnect() is None
+
+
+@pytest.mark.parametrize("keep_open", [False, True])
+def test_protocol_decides_whether_eof_closes_the_connection(pki: Pki, keep_open: bool) -> None:
+    client, server = endpoints(pki)
+    client.exchange(server)
+    server.protocol.eof_received.return_value = keep_open
+    assert server.layer.eof_received() is True
+    server.protocol.eof_received.assert_called_once()
+    assert server.transport.close.called is not keep_open
+    assert server.disconnect() is None
+
+
+@pytest.mark.parametrize("supported", [False, True])
+def test_write_eof_half_closes_the_transport_if_supported(pki: Pki, supported: bool) -> None:
+    client, server = endpoints(pki)
+    client.exchange(server)
+    client.transport.can_write_eof.return_value = supported
+    client.layer.write_eof()
+    client.exchange(server)
+    assert client.transport.write_eof.called is supported
+    server.protocol.eof_received.assert_called_once()
+
+
+async def test_resume_reading_delivers_all_buffered_records(pki: Pki) -> None:
+    client, server = endpoints(pki)
+    client.exchange(server)
+    server.layer.pause_reading()
+    client.layer.write(b"a")
+    client.layer.write(b"b")
+    client.exchange(server)
+    assert server.received == b""
+    server.layer.resume_reading()
+    await asyncio.sleep(0)
+    assert server.received == b"ab"
+
+
+async def test_http_response_is_only_diagnosed_during_a_client_handshake(pki: Pki) -> None:
+    complain = Mock()
+    client, server = endpoints(pki, complain=complain)
+    connected, peer = endpoints(pki)
+    connected.exchange(peer)
+    for endpoint in (client, server, connected):
+        endpoint.layer.data_received(b"HTTP/1.1 400 Bad Request\r\n")
+    assert str(client.disconnect()) == HTTP_PORT
+    assert str(server.disconnect()) == TLS_REQUIRED
+    complain.assert_called_once_with("::1:7", TLS_REQUIRED)
+    error = connected.disconnect()
+    assert isinstance(error, TlsError)
+    assert str(error) != HTTP_PORT
+
+
+async def test_rejected_peer_gets_the_reason_instead_of_buffered_output(pki: Pki) -> None:
+    client, server = endpoints(pki, objection=lambda _: "wrong name")
+    client.layer.write(b"request")
+    server.layer.write(b"secret")
+    client.exchange(server)
+    assert (bytes(client.received), bytes(server.received)) == (b"wrong name", b"")
+    server.layer.close()
+    server.transport.close.assert_called_once()
+    server.layer.eof_received()
+    assert str(server.disconnect()) == "wrong name"
+
+
+async def test_completed_handshake_cancels_the_timeout(pki: Pki) -> None:
+    client, server = endpoints(pki, handshake_s=0)
+    client.exchange(server)
+    await asyncio.sleep(0.001)
+    assert not server.layer.is_closing()

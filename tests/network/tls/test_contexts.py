@@ -18,7 +18,7 @@ from cryptography.hazmat.primitives import serialization as form
 from raftsim.agent.free_ports import free_ports
 from raftsim.client import ClientTls
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.contexts import client_context
+from raftsim.network.tls.contexts import accepting, client_context, dialing
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.tls.settings import TlsSettings
 from tests.agent.processes import Running, raftsim, running, wait_until
@@ -193,3 +193,41 @@ def test_client_ca_file_is_optional_but_must_exist() -> None:
     ClientTls()
     with pytest.raises(TlsError, match="no such file"):
         ClientTls(ca_file="/nowhere.pem")
+
+
+def test_certificate_and_key_are_required_together() -> None:
+    for cert_file, key_file in (("a.pem", ""), ("", "a-key.pem")):
+        assert "tls.http requires" in error_of(TlsSettings(http=True, cert_file=cert_file, key_file=key_file))
+        with pytest.raises(TlsError, match="Both client cert and client key"):
+            client_context(cert_file=cert_file, key_file=key_file, verify=False)
+
+
+def test_client_verification_does_not_need_a_ca_while_https_is_disabled() -> None:
+    assert TlsSettings(verify_https_client=True).missing_file() is None
+
+
+def test_compression_and_renegotiation_are_disabled(pki: Pki) -> None:
+    for context in (accepting(pki.settings(), demands_certificate=True), dialing(pki.settings())):
+        assert ssl.OP_NO_COMPRESSION in context.options
+        assert ssl.OP_NO_RENEGOTIATION in context.options
+
+
+def test_every_file_in_ca_directory_is_trusted(pki: Pki, tmp_path: Path) -> None:
+    (tmp_path / "subdirectory").mkdir()
+    with pytest.raises(TlsError, match="found 0"):
+        client_context(ca_path=str(tmp_path))
+    for count, kind in enumerate(("ca", "foreign-ca"), 1):
+        shutil.copy(pki.file(kind), tmp_path)
+        assert len(client_context(ca_path=str(tmp_path)).get_ca_certs()) == count
+    with pytest.raises(TlsError, match=r"missing: no such file or directory$"):
+        client_context(ca_path=str(tmp_path / "missing"))
+
+
+def test_ca_directory_size_limit(tmp_path: Path) -> None:
+    for number in range(1001):
+        (tmp_path / f"{number}.pem").touch()
+    with pytest.raises(TlsError, match="found 1001"):
+        client_context(ca_path=str(tmp_path))
+    (tmp_path / "0.pem").unlink()
+    with pytest.raises(TlsError, match="CA Path: Couldn't parse PEM"):
+        client_context(ca_path=str(tmp_path))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import hmac
 from dataclasses import replace
 
 import pytest
@@ -17,14 +18,17 @@ from raftsim.network.wire.cluster_key import (
     MISSING_KEY_MESSAGE,
     NO_KEY,
     REQUESTER,
+    RESPONDER,
     WRONG_KEY_MESSAGE,
     ClusterKey,
     KeyChallenge,
     KeyMismatch,
+    is_challenge,
 )
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, encode_discovery
-from raftsim.network.wire.frames import HEADER_BYTES
+from raftsim.network.wire.frames import HEADER_BYTES, frame
 from raftsim.network.wire.handshake import Hello, encode_hello
+from raftsim.network.wire.packing import pack
 from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Discovery
@@ -145,3 +149,27 @@ def test_proof_covers_the_response_contents() -> None:
 
 def test_repr_hides_secret() -> None:
     assert "kkk" not in repr(KEY)
+
+
+@pytest.mark.parametrize(
+    ("role", "encoded"),
+    [(DIALER, b"\7dialler"), (ACCEPTOR, b"\x08acceptor"), (REQUESTER, b"\5asker"), (RESPONDER, b"\x08answerer")],
+)
+def test_proof_layout_is_stable(role: str, encoded: bytes) -> None:
+    """The HMAC covers the role and each message, each preceded by its length in eight bytes."""
+    mac = hmac.digest(KEY.secret, bytes(7) + encoded + bytes(7) + b"\2hi", "sha256")
+    assert KEY.proof(role, b"hi") == frame(pack(("raftsim-proof", mac)))
+    for magic in ("raftsim-challenge", "raftsim-refusal"):
+        with pytest.raises(KeyMismatch):
+            KEY.check(pack((magic, mac)), role, b"hi")
+
+
+@pytest.mark.parametrize(
+    ("magic", "expected"), [("raftsim-challenge", True), ("raftsim", False), ("raftsim-proof", False)]
+)
+def test_challenge_is_recognized_by_its_magic(magic: str, expected: bool) -> None:
+    assert is_challenge(pack((magic, b"nonce"))) is expected
+
+
+def test_nonce_has_256_bits_if_there_is_a_key() -> None:
+    assert (len(KEY.nonce()), NO_KEY.nonce()) == (32, b"")

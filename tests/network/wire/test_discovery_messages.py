@@ -28,6 +28,7 @@ from tests.network.wire import strategies
 from tests.network.wire.corruption import with_each_field_replaced
 
 INFO = PeerInfo("n1", "n1.global", "127.0.0.1:4647", 3)
+PLAIN_INFO = (1, "n1", "n1.global", "127.0.0.1:4647", 3, "dc1", "", INFO.peer_protocol)
 addresses = st.sampled_from(["127.0.0.1:1", "[::1]:4647", "host:65535"])
 initial_servers = st.lists(
     st.tuples(st.text(min_size=1, max_size=5), addresses), max_size=3, unique_by=lambda one: one[0]
@@ -80,6 +81,7 @@ def test_requests_and_responses_are_not_interchangeable() -> None:
         DiscoveryView(INFO, first=(("a", "127.0.0.1:1"), ("a", "127.0.0.1:2"))),
         DiscoveryView(INFO, first=(("", "127.0.0.1:1"),)),
         DiscoveryView(INFO, first=(("a",),)),  # type: ignore[arg-type]
+        DiscoveryView(INFO, regional=(RegionServer("eu", "a:1", "a:2"),)),
         DiscoveryView(INFO, expect=-1),
     ],
 )
@@ -94,6 +96,10 @@ def test_malformed_messages(view: DiscoveryView) -> None:
         (("raftsim-knock", 1, "whatever"), "version 1.*version 2"),
         (("raftsim-knock", 2), "expected a discovery message"),
         (("raftsim", 1), "doesn't speak"),
+        (("raftsim", 2), "doesn't speak"),
+        (("redis", 1), "doesn't speak"),
+        (("redis", 2), "doesn't speak"),
+        (("raftsim-knock", 3), "version 3.*version 2"),
         (7, "doesn't speak"),
     ],
 )
@@ -116,3 +122,49 @@ def test_arbitrary_bytes(payload: bytes) -> None:
     assert not is_discovery_message(payload)
     with pytest.raises(ProtocolViolation):
         decode_discovery_request(payload)
+
+
+def test_wire_layout_is_stable() -> None:
+    view = DiscoveryView(
+        INFO,
+        "c",
+        expect=3,
+        met=("a:1",),
+        complete=True,
+        first=(("n2", "b:2"),),
+        regional=(RegionServer("eu", "c:3", "http://c:4"),),
+        process="p",
+        has_term=True,
+        history=History("h", 2),
+        reported_stage="stage",
+        configured_id="id",
+        started=("n3",),
+    )
+    required = (1, PLAIN_INFO, "c", 3, ("a:1",), True, (("n2", "b:2"),))
+    plain = (*required, ((1, "eu", "c:3", "http://c:4"),), "p", False, True, (1, "h", 2), "stage", "id", ("n3",))
+    assert payload_of(DiscoveryRequest(view)) == msgpack.packb(("raftsim-knock", 2, 1, plain, False, b""))
+    assert payload_of(Answer(view, "full")) == msgpack.packb(("raftsim-knock", 2, 2, plain, "full"))
+
+
+def test_fields_omitted_by_older_servers_get_defaults() -> None:
+    payload = msgpack.packb(("raftsim-knock", 2, 1, (1, PLAIN_INFO, "", 0, (), False, ()), True))
+    assert decode_discovery_request(payload) == DiscoveryRequest(DiscoveryView(INFO), joins=True)
+
+
+@pytest.mark.parametrize(
+    ("field", "items", "limit"),
+    [
+        ("met", ["a:1"] * 40, 26),
+        ("first", [(f"n{n}", "a:1") for n in range(40)], 26),
+        ("started", ["n1"] * 40, 25),
+        ("regional", [RegionServer("eu", "a:1", "http://a:2")] * 40, 33),
+    ],
+)
+def test_list_length_limits(field: str, items: list[Any], limit: int) -> None:
+    def response(count: int) -> Answer:
+        fields: dict[str, Any] = {field: tuple(items[:count])}
+        return Answer(DiscoveryView(INFO, **fields))
+
+    assert decode_answer(payload_of(response(limit))) == response(limit)
+    with pytest.raises(ProtocolViolation, match="too many"):
+        decode_answer(payload_of(response(limit + 1)))

@@ -39,6 +39,7 @@ def test_hello_identifies_the_peer() -> None:
             replace(THEIRS, cluster_id="cluster-b"),
             "'cluster-b'.*'cluster-a'",
         ),
+        (replace(THEIRS, info=replace(THEIRS.info, id="n0")), "'n2'.*'n0'"),
         (replace(THEIRS, info=MINE.info), "same ID"),
         (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "'n2'.*'n3'"),
         (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "invalid address 'nowhere'"),
@@ -72,6 +73,7 @@ def test_server_on_an_earlier_release_in_the_same_region_is_accepted() -> None:
             "10 to 11.* 9",
         ),
         (("raftsim", 5, "cluster-a", ()), "version 5.*6 to 9"),
+        (("raft", 9, 6), "doesn't speak"),
         (("redis", 1, "cluster-a"), "doesn't speak"),
         (("raftsim",), "doesn't speak"),
         (("raftsim", 7, 6, "cluster-a"), "expected a hello"),
@@ -112,3 +114,11 @@ def test_arbitrary_field_never_admits_wrong_peer(value: Any) -> None:
         except ProtocolViolation:
             continue
         assert (accepted.cluster_id, accepted.info.id) == ("cluster-a", "n2")
+
+
+def test_wire_layout_is_stable() -> None:
+    hello = replace(MINE, region="global", process="p", nonce=b"x", history=History("h", 3))
+    info = (1, "n1", "n1.global", "127.0.0.1:4647", 2, "dc1", "", 9)
+    required = ("raftsim", 9, 6, 1, "cluster-a", info)
+    assert payload_of(hello) == msgpack.packb((*required, "global", "p", b"x", (1, "h", 3)))
+    assert accept_hello(msgpack.packb(required), THEIRS) == MINE

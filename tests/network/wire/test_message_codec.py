@@ -39,8 +39,45 @@ RESTORE_STEP = (5, "n1", "n2", 1, (9, b"x"))
 CHANGE = (5, "n1", "n2", 1, (5, (("voter", "n3", ""), ("learner", "n4", "127.0.0.1:4677"), ("remove", "n5", ""))))
 TRANSFER = (5, "n1", "n2", 1, (6, None, "127.0.0.1:4657"))
 RELAY_REPLY = (6, "n2", "n1", 1, (1, "ok", {"a": b"1"}, "", None, True))
-PEER_MESSAGES = [VOTE, APPEND, REPLY, INSTALL, INSTALL_REPLY, TIMEOUT_NOW, INCARNATION_CHECK]
-LAYOUTS = [*PEER_MESSAGES, RELAY, WATCH, READ_INDEX, READ_STATUS, RESTORE_STEP, CHANGE, TRANSFER, RELAY_REPLY]
+VOTE_REPLY = (2, 7, "n2", "n1", True, False, "reason", 5)
+PING = (11, "n1", "n2")
+MEMBER = (1, (1, "n3", "n3.global", "127.0.0.1:4667", 3, "dc1", "0.4.0", 9), "leaving", 4)
+MEMBER_INFO = (12, "n1", "n2", (MEMBER,))
+COMMAND_REQUEST = (5, "n1", "n2", 1, (1, b"x"))
+READ_MEMBERSHIP = (5, "n1", "n2", 1, (3, True))
+REMOVE_PEER = (5, "n1", "n2", 1, (4, "n3", None))
+REMOVE_BY_ADDRESS = (5, "n1", "n2", 1, (5, (("remove", "", "127.0.0.1:4667"),)))
+JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667"))
+RENEW_LOCK = (5, "n1", "n2", 1, (11, "default", "a", "lock"))
+PEER_MESSAGES = [
+    VOTE,
+    VOTE_REPLY,
+    PING,
+    MEMBER_INFO,
+    APPEND,
+    REPLY,
+    INSTALL,
+    INSTALL_REPLY,
+    TIMEOUT_NOW,
+    INCARNATION_CHECK,
+]
+LAYOUTS = [
+    *PEER_MESSAGES,
+    RELAY,
+    WATCH,
+    READ_INDEX,
+    READ_STATUS,
+    RESTORE_STEP,
+    CHANGE,
+    TRANSFER,
+    RELAY_REPLY,
+    COMMAND_REQUEST,
+    READ_MEMBERSHIP,
+    REMOVE_PEER,
+    REMOVE_BY_ADDRESS,
+    JOIN,
+    RENEW_LOCK,
+]
 
 
 def payload_of(message: PeerMessage) -> bytes:
@@ -120,6 +157,9 @@ def test_every_field_is_checked(plain: tuple[Any, ...], wrong: Any) -> None:
         (CHANGE, 4, (5, (("voter", "n3", None),))),
         (CHANGE, 4, (5, (("voter", "n3"),))),
         (CHANGE, 4, (5, (({}, "n3", ""),))),
+        (CHANGE, 4, (5, (("voter", "n3", ""), ("witness", "n4", "")))),
+        *[(WATCH, 4, (2, (), True, 7, wait_s)) for wait_s in (-0.5, 1, float("inf"), float("nan"))],
+        (MEMBER_INFO, 3, (replaced(MEMBER, 2, "unknown"),)),
         (TRANSFER, 4, (6, 1, None)),
         (TRANSFER, 4, (6, None)),
         (RELAY, 4, (10, b"x")),  # unknown request
@@ -216,3 +256,10 @@ def test_maximum_term_can_be_incremented_and_encoded() -> None:
     message = Vote((1 << 63) - 1, "n1", "n2", 0, 0)
     assert decode(payload_of(message)) == message
     assert isinstance(payload_of(Vote(message.term + 1, "n1", "n2", 0, 0)), bytes)
+
+
+def test_member_list_length_limit() -> None:
+    payload = msgpack.packb(replaced(MEMBER_INFO, 3, (MEMBER,) * 1024))
+    assert payload_of(decode(payload)) == payload
+    with pytest.raises(ProtocolViolation, match="1024"):
+        decode(msgpack.packb(replaced(MEMBER_INFO, 3, (MEMBER,) * 1025)))
