@@ -1,33 +1,39 @@
-"""A client that violates the protocol only affects its own connection."""
+"""The server side of the client protocol: violations, backpressure, and responses."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from raftsim.client import Client
 from raftsim.machine.variable_commands import put_command
+from raftsim.machine.variables import Variables
+from raftsim.network.inbound_connection import Inbound, Listener
 from raftsim.network.limits import RpcLimits
 from raftsim.network.wire.client_protocol import (
     CLIENT_MAGIC,
+    Answer,
     ClientHello,
     Dismissal,
     Welcome,
     decode_answer,
     decode_hello,
+    encode_answer,
     encode_hello,
     encode_request,
 )
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.message_codec import REQUESTS
 from raftsim.network.wire.packing import pack
-from raftsim.server.requests import OK, Command, Query, RemovePeer
+from raftsim.server.requests import OK, REFUSED, TOO_LARGE, UNKNOWN, Command, Outcome, Query, RemovePeer
 from tests.client.helpers import Raw, address
 from tests.network.cluster import Cluster
 from tests.network.helpers import eventually, reserved_ports
+from tests.network.test_connection import FakeTransport, rpc_port
 
 
 @pytest.fixture
@@ -170,3 +176,127 @@ async def test_requests_from_a_disconnected_client_still_run(cluster: Cluster) -
             while await client.get("key") is None:
                 pass
     assert not cluster.failures
+
+
+READ = Query(("get", "default", "key"))
+
+
+class FakeClient(FakeTransport):
+    """A client of a server whose requests stay pending until the test completes them."""
+
+    def __init__(self, **limits: int) -> None:
+        port = rpc_port(**limits)
+        self.service = port.service = Mock(leader_address=lambda: "leader:4647")
+        self.connection = Inbound(Listener(port))
+        super().__init__(self.connection)
+        self.receive(encode_hello(ClientHello("c")))
+
+    def request(self, number: int, request: Command | Query = READ):
+        """Send a request, and return the callback that completes it."""
+        self.receive(encode_request(number, request))
+        return self.service.client_request.call_args.args[1]
+
+    def responses(self) -> list[Answer]:
+        return [decode_answer(payload) for payload in self.payloads()[1:]]
+
+
+def list_outcome() -> Outcome:
+    machine = Variables()
+    machine.apply(1, put_command("default", "x" * 100, {}, None, 1))
+    return Outcome(OK, machine.query(("list", "default", "")))
+
+
+async def test_reading_pauses_at_the_pending_request_limit() -> None:
+    client = FakeClient()
+    pending = [client.request(number) for number in range(1023)]
+    assert client.reading
+    client.request(1023)
+    assert not client.reading
+    for number in (1024, 1025):  # These requests were already in the receive buffer.
+        client.request(number)
+    for should_read in (False, False, True):
+        pending.pop()(Outcome(OK))
+        await asyncio.sleep(0)
+        assert client.reading == should_read
+
+
+async def test_reading_pauses_while_the_send_buffer_is_full() -> None:
+    client = FakeClient()
+    complete = client.request(1)
+    client.connection.pause_writing()
+    assert not client.reading
+    complete(Outcome(OK))
+    await asyncio.sleep(0)
+    assert not client.reading
+    client.connection.resume_writing()
+    assert client.reading
+
+
+async def test_reading_does_not_resume_on_a_closing_connection() -> None:
+    client = FakeClient()
+    client.connection.pause_writing()
+    client.close()
+    client.connection.resume_writing()
+    assert not client.reading
+
+
+async def test_client_is_busy_until_its_response_is_sent() -> None:
+    client = FakeClient()
+    link = client.connection.client
+    assert link is not None
+    client.request(1)(Outcome(OK))
+    assert not link.idle
+    await asyncio.sleep(0)
+    assert link.idle
+
+
+async def test_only_forwarded_responses_include_the_leader_address() -> None:
+    client = FakeClient()
+    client.request(1)(Outcome(OK))
+    client.request(2)(Outcome(OK, forwarded=True))
+    await asyncio.sleep(0)
+    assert [response.leader_address for response in client.responses()] == ["", "leader:4647"]
+
+
+@pytest.mark.parametrize("is_list", [False, True])
+async def test_only_the_first_outcome_is_sent(is_list: bool) -> None:
+    client = FakeClient()
+    complete = client.request(1)
+    complete(list_outcome() if is_list else Outcome(OK))
+    complete(Outcome(UNKNOWN))
+    await eventually(client.responses)
+    assert [response.outcome.kind for response in client.responses()] == [OK]
+
+
+@pytest.mark.parametrize(("sent", "kind"), [(READ, REFUSED), (Command(b""), UNKNOWN)])
+@pytest.mark.parametrize("excess", [0, 1])
+async def test_oversized_response_is_replaced_by_its_size(sent: Command | Query, kind, excess: int) -> None:
+    outcome = Outcome(OK, "x" * 1000)
+    size = len(encode_answer(Answer(1, outcome, "")))
+    client = FakeClient(max_frame_bytes=size - excess)
+    client.request(1, sent)(outcome)
+    await asyncio.sleep(0)
+    assert client.responses() == [Answer(1, Outcome(kind, reason=TOO_LARGE, detail=size) if excess else outcome, "")]
+
+
+async def test_oversized_list_is_rejected() -> None:
+    client = FakeClient(max_frame_bytes=100)
+    client.request(1)(list_outcome())
+    await eventually(client.responses)
+    assert [(response.outcome.kind, response.outcome.reason) for response in client.responses()] == [
+        (REFUSED, TOO_LARGE)
+    ]
+
+
+async def test_disconnect_abandons_pending_requests() -> None:
+    client = FakeClient()
+    complete_read, complete_list = client.request(1), client.request(2)
+    other_tasks = asyncio.all_tasks()
+    complete_list(list_outcome())
+    (encoding,) = asyncio.all_tasks() - other_tasks
+    client.connection.connection_lost(None)
+    client.service.clients_gone.assert_called_once_with({complete_read, complete_list})
+    complete_read(Outcome(OK))
+    await asyncio.wait([encoding])
+    assert encoding.cancelled()
+    assert client.responses() == []

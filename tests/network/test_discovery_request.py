@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 from contextlib import closing
 from dataclasses import replace
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from raftsim.network import discovery_request
+from raftsim.network import discovery_request, peer_streams
 from raftsim.network.discovery_port import DiscoveryPort
-from raftsim.network.discovery_request import ask_server
+from raftsim.network.discovery_request import addresses_of, ask_server
 from raftsim.network.listening import stop_listening
 from raftsim.network.wire.discovery_messages import (
     Answer,
@@ -147,3 +149,21 @@ async def test_dropped_query_is_only_reported_if_it_recurs(ports, caplog, droppe
     await server.wait_closed()
     assert decision == Decision("c", History("c"), None)
     assert ("without responding" in caplog.text) == is_reported
+
+
+@pytest.mark.parametrize(("port", "dialed"), [(4646, [4646]), (4648, [4648, 4647]), (4649, [4649])])
+async def test_only_the_gossip_port_has_a_fallback(monkeypatch, port: int, dialed: list[int]) -> None:
+    dial = AsyncMock(side_effect=ConnectionRefusedError)
+    monkeypatch.setattr(peer_streams, "dial", dial)
+    with pytest.raises(ConnectionRefusedError):
+        await ask_server(f"127.0.0.1:{port}", DiscoveryRequest(view_of("n9", 1)), None)
+    assert [call.args[1] for call in dial.call_args_list] == dialed
+
+
+async def test_resolved_addresses_are_sorted_deduplicated_and_limited(monkeypatch: pytest.MonkeyPatch) -> None:
+    ipv4 = [(socket.AF_INET, 0, 0, "", (f"127.0.0.{number}", 80)) for number in range(1, 100)]
+    ipv6 = (socket.AF_INET6, 0, 0, "", ("::1", 80, 0, 0))
+    monkeypatch.setattr(socket, "getaddrinfo", Mock(side_effect=[[ipv6, ipv4[1], ipv4[0], ipv4[0]], ipv4]))
+    assert await addresses_of("127.0.0.9:80") == ["127.0.0.9:80"]
+    assert await addresses_of("few.test:80") == ["127.0.0.1:80", "127.0.0.2:80", "[::1]:80"]
+    assert len(await addresses_of("many.test:80")) == 50  # 25 servers with two address families

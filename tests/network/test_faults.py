@@ -15,8 +15,10 @@ from raftsim.network.disk_faults import DiskFaults
 from raftsim.network.faults import Faults
 from raftsim.raft.messages import Vote
 from raftsim.server.faults.clock_model import ClockModel
+from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.faults.link_model import CUT, LOSS, SENT
 from raftsim.server.peer_messages import PeerMessage
+from raftsim.server.requests import OK, Outcome, RelayReply
 from raftsim.trace.events import APPLY, DELIVER, DUPLICATE
 from tests.network.helpers import eventually, vote
 
@@ -70,14 +72,6 @@ async def test_link_model_drops_duplicates_and_delays_messages() -> None:
     assert effects == {("n2", LOSS): 1, ("n2", SENT): 1, ("n3", SENT): 1, ("n3", DUPLICATE): 1}
 
 
-async def test_clogged_link_delivers_later() -> None:
-    faults, wire = Faults(), Wire()
-    faults.change({"links": {"clogs": [["n2", "n1", time.monotonic() + 0.5]]}})
-    faults.links.arrive(vote("n2", "n1"), wire)
-    assert wire.got == []
-    await eventually(lambda: wire.got)
-
-
 async def test_hold_queues_matching_messages_until_released() -> None:
     faults, wire = Faults(), Wire()
     match = {"kinds": ["vote"], "src": ["n2"], "term": ">= 2"}
@@ -113,6 +107,12 @@ async def test_hold_queues_matching_messages_until_released() -> None:
         {"disk": {"failing": {"think": "EIO"}}},
         {"clock": {"rate": 0, "set_at": 1, "shown": 1}},
         {"clock": {"rate": 1}},
+        {"links": {"cuts": {}}},
+        {"links": {"cuts": [1]}},
+        {"links": {"clogs": [["n2", "n1"]]}},
+        {"links": {"clogs": [["n2", "n1", 1, 2]]}},
+        {"holds": []},
+        {"holds": {"h": {"match": {}, "limit": 10**9 + 1}}},
         {"apply_s": -1},
         {"apply_s": 11},
     ],
@@ -173,3 +173,46 @@ async def test_fast_clock_fires_timers_early() -> None:
     clock.set(ClockModel(time.monotonic(), clock.now(), 1_000_000))
     await asyncio.wait_for(fired.wait(), 30)
     clock.stop()
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"apply_s": 10},
+        {"holds": {str(number): {"match": {}} for number in range(100)}},
+        {"holds": {"h": {"match": {}, "limit": 10**9}}},
+        {"disk": {"failing": dict.fromkeys(MUTATING, "EIO") | {"write": "ENOSPC", "open": "EROFS"}}},
+    ],
+)
+async def test_request_at_a_limit_is_accepted(changes: dict[str, Any]) -> None:
+    faults = Faults()
+    faults.change({**changes, "links": {"cuts": [["n2", "n1"]]}})
+    assert faults.links.silences("n2")
+
+
+async def test_number_of_holds_is_limited() -> None:
+    with pytest.raises(ValueError, match="too many holds"):
+        Faults().change({"holds": {str(number): {"match": {}} for number in range(101)}})
+
+
+@pytest.mark.parametrize("invalid", [{"hold": "other"}, {"verb": "keep"}, {"numbers": 1}])
+async def test_invalid_release_is_rejected(invalid: dict[str, Any]) -> None:
+    faults = Faults()
+    faults.change({"holds": {"h": {"match": {}}}})
+    with pytest.raises(ValueError, match="existing hold"):
+        faults.change({"release": {"hold": "h", "verb": "drop", "numbers": [1], **invalid}})
+
+
+async def test_report_is_empty_without_faults_or_raft_messages() -> None:
+    faults = Faults()
+    faults.acts[APPLY](None)
+    faults.acts[DELIVER](RelayReply("n2", "n1", 1, Outcome(OK)))
+    assert faults.report() == {"links": [], "holds": {}, "disk": {}, "applied_slowly": 0, "messages": 0}
+
+
+async def test_empty_clock_section_restores_the_correct_time() -> None:
+    faults = Faults()
+    faults.change({"clock": {"set_at": 0, "shown": 1000, "rate": 1}})
+    assert time.monotonic() + 1000 <= faults.clock.now() <= time.monotonic() + 1000
+    faults.change({"clock": {}})
+    assert time.monotonic() <= faults.clock.now() <= time.monotonic()

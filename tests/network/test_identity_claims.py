@@ -4,18 +4,23 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Callable
+from unittest.mock import AsyncMock
 
 import pytest
 
+from raftsim.network import identity_claims
+from raftsim.network.identity_claims import IdentityClaims
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.network.wire.handshake import Hello, encode_hello
-from raftsim.server.discovery_view import DiscoveryView
+from raftsim.raft.errors import ProtocolViolation
+from raftsim.server.discovery_view import LEADERLESS, DiscoveryView
 from raftsim.server.roster import MAX_SEEN
 from tests.network.helpers import FakeNode, eventually, info_of, vote
 from tests.network.peers import LIMITS
+from tests.network.test_clock import use_virtual_time
 
 
 class Process(FakeNode):
@@ -101,3 +106,76 @@ async def test_duplicate_cannot_replace_server_through_discovery(
     assert "two servers are running as n2.global" in conflicts[0]
     assert first.network._links["n2"].address == f"127.0.0.1:{ports[1]}"
     assert first.lost == second.lost == []
+
+
+def response_from(id: str, process: str) -> Answer:
+    return Answer(DiscoveryView(info_of(id, 5), "c", process=process))
+
+
+def claimed_by_p2(monkeypatch: pytest.MonkeyPatch, query: Callable[..., object]) -> IdentityClaims:
+    """Return claims in which process p2 at port 5 is server n2. `query` replaces `ask_server`, in virtual time."""
+    use_virtual_time(monkeypatch)
+    monkeypatch.setattr(identity_claims, "ask_server", query)
+    claims = IdentityClaims(Hello("c", info_of("n1", 1)), None, NO_KEY)
+    claims.check(info_of("n2", 5), "p2", lambda _: None)
+    return claims
+
+
+async def slow_query(*_: object) -> Answer:
+    return await asyncio.sleep(60, response_from("n2", "p2"))
+
+
+@pytest.mark.parametrize("process", ["p2", ""])
+async def test_known_or_legacy_process_is_accepted_immediately(monkeypatch, process: str) -> None:
+    results: list[str] = []
+    claimed_by_p2(monkeypatch, slow_query).check(info_of("n2", 5), process, results.append)
+    assert results == [""]
+
+
+@pytest.mark.parametrize("port", [4, 5, 6])
+async def test_conflict_reports_each_address_once(monkeypatch, port: int) -> None:
+    query, results = AsyncMock(return_value=response_from("n2", "p2")), list[str]()
+    claimed_by_p2(monkeypatch, query).check(info_of("n2", port), "p3", results.append)
+    await asyncio.sleep(1)
+    (conflict,) = results
+    assert conflict.count("127.0.0.1:5") == conflict.count(f"127.0.0.1:{port}") == 1
+    address, request, *_ = query.call_args.args
+    assert (address, request.joins, request.view.stage, request.view.coordinated) == (
+        "127.0.0.1:5",
+        False,
+        LEADERLESS,
+        True,
+    )
+
+
+@pytest.mark.parametrize(
+    "response",
+    [response_from("n2", "p1"), response_from("n3", "p2"), ConnectionRefusedError(), ProtocolViolation("no")],
+)
+async def test_new_process_is_accepted_if_the_previous_process_is_gone(monkeypatch, response) -> None:
+    results: list[str] = []
+    claimed_by_p2(monkeypatch, AsyncMock(side_effect=[response])).check(info_of("n2", 6), "p3", results.append)
+    await asyncio.sleep(1)
+    assert results == [""]
+
+
+async def test_one_of_two_successors_is_accepted_after_the_query_times_out(monkeypatch) -> None:
+    async def query(address: str, *_: object) -> Answer:
+        return await slow_query() if address == "127.0.0.1:5" else response_from("n2", "p3")
+
+    claims, results = claimed_by_p2(monkeypatch, query), list[str]()
+    claims.check(info_of("n2", 6), "p3", results.append)
+    await asyncio.sleep(0.1)
+    claims.check(info_of("n2", 7), "p4", results.append)
+    await asyncio.sleep(1.8)
+    assert results == []
+    await asyncio.sleep(0.3)
+    assert [bool(conflict) for conflict in results] == [False, True]
+
+
+async def test_stop_cancels_pending_checks(monkeypatch: pytest.MonkeyPatch) -> None:
+    claims, results = claimed_by_p2(monkeypatch, slow_query), list[str]()
+    claims.check(info_of("n2", 6), "p3", results.append)
+    await claims.stop()
+    await asyncio.sleep(100)
+    assert results == []

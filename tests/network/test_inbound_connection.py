@@ -8,17 +8,26 @@ import logging
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from random import Random
+from unittest.mock import Mock
 
 import pytest
 
-from raftsim.network.connection_warnings import MAX_LINES, REPEAT_S, WINDOW_S, ConnectionWarnings
-from raftsim.network.limits import RpcLimits
+from raftsim.network.connection_warnings import MAX_LINES
+from raftsim.network.inbound_connection import Inbound, Listener
+from raftsim.network.limits import NO_CLIENTS, RpcLimits
 from raftsim.network.listening import stop_listening
 from raftsim.network.transport import TcpNetwork
+from raftsim.network.wire import client_protocol
+from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
+from raftsim.network.wire.discovery_messages import DiscoveryRequest, encode_discovery
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.network.wire.message_codec import encode
+from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.requests import Command
 from tests.network.helpers import BOUND_S, FakeNode, eventually, info_of, vote
+from tests.network.test_clock import use_virtual_time
+from tests.network.test_connection import FakeTransport, rpc_port
 
 LIMITS = RpcLimits(linger_s=0.1, handshake_timeout_s=5.0, max_frame_bytes=10_000)
 
@@ -251,31 +260,6 @@ async def test_connection_flood_does_not_lock_out_peers(ports: list[int], caplog
     await pair.stop()
 
 
-def test_flood_of_warnings_is_summarized(caplog: pytest.LogCaptureFixture) -> None:
-    now_s = 100.0
-    complaints = ConnectionWarnings(logging.getLogger("raftsim.rpc"), lambda: now_s)
-    for _ in range(500):
-        complaints.warn("an unknown address", "why not")
-    assert len(warnings(caplog)) == MAX_LINES
-    caplog.clear()
-    now_s += WINDOW_S
-    complaints.warn("an unknown address", "again")
-    summary, warning = warnings(caplog)
-    assert f"suppressed {500 - MAX_LINES} " in summary
-    assert warning.endswith("again")
-
-
-def test_persistent_problem_is_logged_once_per_interval(caplog: pytest.LogCaptureFixture) -> None:
-    now_s = 100.0
-    complaints = ConnectionWarnings(logging.getLogger("raftsim.rpc"), lambda: now_s)
-    for port in range(5):
-        complaints.warn_persistent(f"host:{port}", "another cluster")
-    assert len(warnings(caplog)) == 1
-    now_s += REPEAT_S
-    complaints.warn_persistent("host:9", "another cluster")
-    assert len(warnings(caplog)) == 2
-
-
 async def test_connections_are_limited_per_address(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:
     """Peers also count. Each server already has the other's link, so a third connection exceeds the limit."""
     pair = Pair(ports, RpcLimits(max_inbound_per_address=2))
@@ -291,3 +275,128 @@ async def test_connections_are_limited_per_address(ports: list[int], caplog: pyt
     assert ["too many connections" in line for line in warnings(caplog)] == [True]
     await pair.check_undisturbed()
     await pair.stop()
+
+
+CLIENT_HELLO = client_protocol.encode_hello(client_protocol.ClientHello(""))
+DISCOVERY_REQUEST = encode_discovery(DiscoveryRequest(DiscoveryView(info_of("n9", 1))))
+
+
+def connect(listener: Listener, data: bytes = b"", host: str = "127.0.0.1") -> FakeTransport:
+    transport = FakeTransport(Inbound(listener), host)
+    transport.receive(data)
+    return transport
+
+
+@pytest.mark.parametrize(
+    ("data", "count"),
+    [(hello("other"), 1), (frame(b"\xc1"), 3), (b"GET / HTTP/1.1\r\n", 3), (b"\x00", 3)],
+    ids=["other cluster", "invalid", "http", "truncated"],
+)
+async def test_only_cluster_mismatch_warnings_are_deduplicated(caplog, data: bytes, count: int) -> None:
+    listener = Listener(rpc_port())
+    for _ in range(3):
+        connect(listener, data).close()
+    await asyncio.sleep(0)
+    assert ["127.0.0.1:5000" in line for line in warnings(caplog)] == [True] * count
+
+
+async def test_truncated_frame_is_not_logged_for_clients_or_local_closes(caplog) -> None:
+    listener = Listener(rpc_port())
+    connect(listener, CLIENT_HELLO + b"\x00").close()
+    connect(listener, DISCOVERY_REQUEST + b"\x00")
+    await asyncio.sleep(0)
+    connect(listener, b"\x00")
+    await listener.stop()
+    assert warnings(caplog) == []
+
+
+async def test_connection_accepted_during_shutdown_is_closed() -> None:
+    listener = Listener(rpc_port())
+    listener.abort()
+    assert connect(listener).closed
+
+
+async def test_inbound_limit_counts_peers_and_unidentified_connections() -> None:
+    listener = Listener(rpc_port(max_inbound=5))
+    greetings = [CLIENT_HELLO, hello("c", "n2"), hello("c", "n3"), hello("c", "n4"), b"", b""]
+    connections = [connect(listener, data) for data in greetings]
+    assert not any(connection.closed for connection in connections)
+    connections.append(connect(listener))
+    assert [connection for connection in connections if connection.closed] == [connections[4]]
+    connections[1].close()
+    await asyncio.sleep(0)
+    connect(listener)
+    assert not connections[5].closed
+
+
+async def test_closing_a_connection_frees_one_slot_for_its_address() -> None:
+    listener = Listener(rpc_port(max_inbound_per_address=3))
+    connections = [connect(listener) for _ in range(3)]
+    assert not connect(listener, host="127.0.0.2").closed
+    connections[0].close()
+    await asyncio.sleep(0)
+    assert [connect(listener).closed for _ in range(2)] == [False, True]
+
+
+async def test_every_redial_replaces_the_previous_connection() -> None:
+    listener = Listener(rpc_port())
+    connections = []
+    for _ in range(3):
+        connections.append(connect(listener, hello("c")))
+        await asyncio.sleep(0)
+    assert [connection.closed for connection in connections] == [True, True, False]
+
+
+async def test_least_recently_active_client_is_evicted() -> None:
+    listener = Listener(rpc_port(max_clients=2))
+    first, second = connect(listener, CLIENT_HELLO), connect(listener, CLIENT_HELLO)
+    first.receive(client_protocol.encode_request(1, Command(b"")))
+    await asyncio.sleep(0)
+    third = connect(listener, CLIENT_HELLO)
+    assert (first.closed, second.closed, third.closed) == (False, True, False)
+
+
+async def test_client_limit_of_zero_rejects_all_clients() -> None:
+    client = connect(Listener(rpc_port(max_clients=0)), CLIENT_HELLO)
+    assert client.written == client_protocol.encode_hello(client_protocol.Dismissal(NO_CLIENTS))
+    assert client.closed
+
+
+async def test_handshake_timeout_only_closes_silent_connections(monkeypatch: pytest.MonkeyPatch) -> None:
+    use_virtual_time(monkeypatch)
+    listener = Listener(rpc_port())
+    monkeypatch.setattr(listener.port.service, "knocked", Mock())  # never responds
+    silent, *others = [connect(listener, data) for data in (b"", hello("c"), CLIENT_HELLO, DISCOVERY_REQUEST)]
+    await asyncio.sleep(4.9)
+    assert not silent.closed
+    await asyncio.sleep(0.2)
+    assert silent.closed
+    assert not any(connection.closed for connection in others)
+
+
+@pytest.mark.parametrize("result", ["accepted", "duplicate", "disconnected"])
+async def test_messages_are_held_during_the_identity_check(result: str) -> None:
+    port = rpc_port()
+    check = port.check_identity = Mock()
+    deliver = port.deliver = Mock()
+    peer = connect(Listener(port), hello("c"))
+    peer.receive(frame(b"one"))
+    peer.receive(frame(b"two"))
+    assert not peer.reading
+    deliver.assert_not_called()
+    if result == "disconnected":
+        peer.close()
+    on_result = check.call_args.args[2]
+    on_result("conflict" if result == "duplicate" else "")
+    is_accepted = result == "accepted"
+    assert [call.args[1] for call in deliver.call_args_list] == ([b"one", b"two"] if is_accepted else [])
+    assert (peer.reading, peer.closed) == (is_accepted, not is_accepted)
+
+
+@pytest.mark.parametrize(("key", "nonce"), [(NO_KEY, b"nonce"), (ClusterKey(b"secret", verify=False), b"")])
+async def test_proof_is_skipped_unless_both_servers_have_a_key(key: ClusterKey, nonce: bytes) -> None:
+    port = rpc_port()
+    port.key = key
+    greeted = port.greeted = Mock()
+    connect(Listener(port), encode_hello(Hello("c", info_of("n2", 2), nonce=nonce)))
+    greeted.assert_called_once_with(info_of("n2", 2))

@@ -8,18 +8,33 @@ import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
+from raftsim.machine.base import UnreadableState
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import put_command
+from raftsim.network import live_server
 from raftsim.network.discovery_request import ask_server
 from raftsim.network.event_loop import loop_factory, run
-from raftsim.network.wire.discovery_messages import DiscoveryRequest
+from raftsim.network.faults import Faults
+from raftsim.network.live_server import LiveServer
+from raftsim.network.remote_log import LogRequest
+from raftsim.network.transport import TcpNetwork
+from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
+from raftsim.raft.config import Server, initial
+from raftsim.raft.errors import Diverged, EntriesLost, ProtocolViolation
+from raftsim.raft.log import bootstrapped
+from raftsim.raft.messages import Append
 from raftsim.raft.output import Write
 from raftsim.raft.roles import FOLLOWER
-from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.discovery_view import BOOTSTRAPPING, LEADERLESS, LED, DiscoveryView
+from raftsim.server.history import History
 from raftsim.server.operator_restore import restore_steps
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.regions import Regions, RegionServer
 from raftsim.server.requests import (
     LEADERSHIP_LOST,
     LINK_LOST,
@@ -27,14 +42,15 @@ from raftsim.server.requests import (
     REFUSED,
     STOPPED,
     UNKNOWN,
+    Join,
     Outcome,
     ReadMembership,
     RemovePeer,
 )
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
-from tests.network.cluster import SETTINGS, Cluster, read
-from tests.network.helpers import BOUND_S, eventually, info_of, reserved_ports
+from tests.network.cluster import NODE_SETTINGS, SETTINGS, Cluster, read
+from tests.network.helpers import BOUND_S, eventually, info_of, reserved_ports, vote
 
 LOOPS = [pytest.param(asyncio.new_event_loop, id="asyncio"), pytest.param(loop_factory(), id="installed")]
 
@@ -373,3 +389,173 @@ async def test_failed_join_reports_whether_it_may_have_taken_effect(
         assert STOPPED in response.refusal
     finally:
         await cluster.stop()
+
+
+class OfflineServer:
+    """Server n1 with a mock network, so that the test provides all of its input."""
+
+    def __init__(self, path: Path) -> None:
+        self.network = Mock(TcpNetwork, process="p1")
+        self.network.silences.return_value = False
+        self.network.check_identity.side_effect = lambda _peer, _process, on_result: on_result("")
+        self.data = DataDir.open(path, cluster_id="c", server_id="n1")
+        self.failures: list[str] = []
+
+    async def start(self, *, empty: bool = False, **options: Any) -> LiveServer:
+        if not empty:
+            self.data.bootstrap(bootstrapped(initial([Server(f"n{i}", f"127.0.0.1:{i}") for i in (1, 2, 3)])))
+        self.server = LiveServer(
+            info=info_of("n1", 1),
+            data=self.data,
+            listen=("127.0.0.1", 1),
+            machine=standard_machine(),
+            settings=PATIENT,
+            node_settings=NODE_SETTINGS,
+            on_failure=self.failures.append,
+            **options,
+        )
+        await self.server.start()
+        return self.server
+
+    def discover(self, view: DiscoveryView, *, joins: bool = True) -> Answer:
+        responses: list[Answer] = []
+        self.server.knocked(DiscoveryRequest(view, joins), responses.append)
+        (response,) = responses
+        return response
+
+
+@pytest.fixture
+async def offline(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[OfflineServer]:
+    offline = OfflineServer(tmp_path / "n1")
+    monkeypatch.setattr(live_server, "TcpNetwork", Mock(return_value=offline.network))
+    yield offline
+    await offline.server.stop()
+
+
+async def test_discovery_view_follows_the_first_election(offline: OfflineServer) -> None:
+    server = await offline.start()
+    assert (server.view.stage, server.view.has_term, server.view.coordinated) == (BOOTSTRAPPING, False, True)
+    server.peer_seen(info_of("n2", 2))
+    server.peer_seen(info_of("n9", 9))  # not an initial server
+    server.receive(vote("n2", "n1"))
+    assert (server.view.stage, server.view.has_term) == (LEADERLESS, True)
+    server.peer_seen(info_of("n3", 3))  # after the bootstrap
+    server.receive(Append(1, "n2", "n1", 0, 0, []))
+    assert (server.view.stage, server.view.started) == (LED, ("n2",))
+
+
+async def test_empty_server_responds_to_a_join_as_if_it_had_no_cluster(offline: OfflineServer) -> None:
+    server = await offline.start(empty=True)
+    assert server.view.stage == LEADERLESS
+    assert offline.discover(DiscoveryView(info_of("n2", 2), "c")) == Answer(replace(server.view, cluster_id=""))
+
+
+@pytest.mark.parametrize("cluster_id", ["", "c"])
+@pytest.mark.parametrize(
+    ("number", "joins", "is_added"), [(0, True, True), (4, True, True), (4, False, False), (1, True, False)]
+)
+async def test_only_another_server_that_asks_to_join_is_added(offline, cluster_id, number, joins, is_added) -> None:
+    server = await offline.start()
+    server.client_request = Mock(side_effect=lambda _request, done: done(Outcome(OK)))
+    sender = info_of(f"n{number}", 9)
+    assert offline.discover(DiscoveryView(sender, cluster_id), joins=joins) == Answer(server.view)
+    requests = [call.args[0] for call in server.client_request.call_args_list]
+    assert requests == ([Join(sender.id, sender.address)] if is_added else [])
+    assert offline.network.found.called == bool(cluster_id)
+
+
+@pytest.mark.parametrize(
+    ("view", "reason"),
+    [
+        (DiscoveryView(info_of("n4", 4), "a"), "this server belongs to 'a'"),
+        (DiscoveryView(info_of("n4", 4), "z"), "this server belongs to 'z'"),
+        (DiscoveryView(info_of("n4", 4), "c", history=History("other")), "this server has 'other'"),
+        (DiscoveryView(info_of("n4", 4), "c"), "n4.global runs a release before 0.4.0"),
+        (DiscoveryView(PeerInfo("n4", "n4.west", "127.0.0.1:4", 2)), "region west"),
+        (DiscoveryView(info_of("n4", 4)), "duplicate"),
+    ],
+)
+async def test_rejected_join_reports_the_conflict(offline: OfflineServer, view: DiscoveryView, reason: str) -> None:
+    offline.data.identity = replace(offline.data.identity, history=History("h"))
+    offline.network.check_identity.side_effect = lambda _peer, _process, on_result: on_result("duplicate")
+    await offline.start(regions=Regions(RegionServer("global", "127.0.0.1:1", "http://global")))
+    assert reason in offline.discover(view).refusal
+    offline.network.found.assert_not_called()
+
+
+async def test_server_in_another_region_is_advertised_instead_of_added(offline: OfflineServer) -> None:
+    local = RegionServer("global", "127.0.0.1:1", "http://global")
+    remote = RegionServer("west", "127.0.0.1:4", "http://west")
+    server = await offline.start(regions=Regions(local))
+    assert offline.discover(DiscoveryView(info_of("n4", 4), "other", regional=(remote,))).refusal == ""
+    assert server.view.regional == (local, remote)
+
+
+@pytest.mark.parametrize(
+    "error",
+    [StorageError("oops"), UnreadableState("oops"), Diverged("n2", 5), EntriesLost("n2", 5, 1), RuntimeError("oops")],
+)
+async def test_request_that_halts_the_server_has_an_unknown_outcome(offline, monkeypatch, error) -> None:
+    server = await offline.start()
+    monkeypatch.setattr(server._node, "request", Mock(side_effect=error))
+    outcomes: list[Outcome] = []
+    for _ in range(2):
+        server.client_request(ReadMembership(), outcomes.append)
+    assert outcomes == [Outcome(UNKNOWN, reason=STOPPED), Outcome(REFUSED, reason=STOPPED)]
+    (failure,) = offline.failures
+    assert str(error) in failure
+    assert ("internal error" in failure) == (type(error) is RuntimeError)
+
+
+async def test_protocol_violation_does_not_halt_the_server(offline: OfflineServer, monkeypatch) -> None:
+    server = await offline.start()
+    monkeypatch.setattr(server._node, "receive", Mock(side_effect=ProtocolViolation("oops")))
+    with pytest.raises(ProtocolViolation):
+        server.receive(vote("n2", "n1"))
+    assert offline.failures == []
+
+
+async def test_halted_server_ignores_input(offline: OfflineServer) -> None:
+    server = await offline.start()
+    server.identity_taken("first")
+    offline.network.reset_mock()
+    server.identity_taken("second")
+    server.receive(vote("n2", "n1"))
+    server.synced(1)
+    server.found(DiscoveryView(info_of("n2", 2), "c"))
+    assert (offline.failures, offline.network.mock_calls, server.node.term) == (["first"], [], 0)
+
+
+async def test_messages_are_flushed_after_each_turn_and_sync(offline: OfflineServer, monkeypatch) -> None:
+    server = await offline.start()
+    monkeypatch.setattr(server._node, "synced", Mock())
+    server.receive(vote("n2", "n1"))
+    await asyncio.sleep(0)
+    offline.network.flush.assert_called()
+    offline.network.flush.reset_mock()
+    server.synced(1)
+    offline.network.flush.assert_called_once()
+
+
+async def test_pings_repeat(offline: OfflineServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(live_server, "PING_INTERVAL_S", 0.001)
+    server, ping = await offline.start(), Mock()
+    monkeypatch.setattr(server._node, "ping", ping)
+    await eventually(lambda: ping.call_count >= 2)
+
+
+async def test_stop_clears_a_disk_stall_and_only_runs_once(offline: OfflineServer) -> None:
+    faults = Faults()
+    server = await offline.start(faults=faults)
+    faults.disk.stall(faults.clock.now() + BOUND_S)
+    await server.stop()
+    await server.stop()
+    faults.disk.begin("write", "a")
+    assert faults.report()["disk"] == {}
+    offline.network.stop.assert_awaited_once()
+
+
+async def test_log_request_is_rejected_without_a_log(offline: OfflineServer) -> None:
+    server = await offline.start()
+    with pytest.raises(ProtocolViolation):
+        server.open_log(LogRequest("c", "INFO", as_json=False, location=False))

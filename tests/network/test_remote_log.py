@@ -9,12 +9,24 @@ import pytest
 
 from raftsim.network import remote_log
 from raftsim.network.listening import stop_listening
-from raftsim.network.remote_log import LOG_MAGIC, LogRequest, encode_log_request, follow_log
+from raftsim.network.remote_log import (
+    LOG_MAGIC,
+    STREAM_START,
+    LogLink,
+    LogRequest,
+    check_stream_start,
+    decode_log_request,
+    encode_log_request,
+    follow_log,
+)
 from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.packing import pack
+from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
-from tests.network.helpers import eventually
+from tests.network.helpers import FakeTap, eventually
 from tests.network.peers import Peers
+from tests.network.test_clock import use_virtual_time
+from tests.network.test_connection import FakeTransport
 
 CLUSTER = "c"
 WANTED = LogRequest(CLUSTER, "DEBUG", as_json=True, location=False)
@@ -61,9 +73,12 @@ async def test_silent_server_times_out(ports: list[int], monkeypatch: pytest.Mon
     await server.wait_closed()
 
 
-async def test_streaming_fails_for_wrong_cluster_or_closed_port(peers: Peers, ports: list[int]) -> None:
+@pytest.mark.parametrize("cluster_id", ["another", "other"])
+async def test_streaming_fails_for_wrong_cluster_or_closed_port(
+    peers: Peers, ports: list[int], cluster_id: str
+) -> None:
     member = await peers.start("n1")
-    stranger = LogRequest("other", "INFO", as_json=False, location=False)
+    stranger = LogRequest(cluster_id, "INFO", as_json=False, location=False)
     with pytest.raises(ProtocolViolation):
         await anext(follow_log(peers.addresses["n1"], stranger, None))
     assert not member.node.taps
@@ -97,3 +112,36 @@ async def test_second_request_closes_the_connection(peers: Peers) -> None:
         assert len(FrameDecoder().feed(await reader.read())) <= 1
     writer.close()
     await eventually(lambda: member.node.taps[0].closed)
+
+
+def test_wire_format() -> None:
+    assert encode_log_request(WANTED) == frame(b"\x97\xabraftsim-log\x01\xa1c\xa5DEBUG\xc3\xc2\xc4\x00")
+    assert decode_log_request(b"\x96\xabraftsim-log\x01\xa1c\xa5DEBUG\xc3\xc2") == WANTED  # without a nonce
+    assert frame(b"\x92\xabraftsim-log\x01") == STREAM_START
+
+
+@pytest.mark.parametrize(
+    ("payload", "reason"),
+    [
+        (pack((LOG_MAGIC, 0)), "didn't start"),
+        (pack((LOG_MAGIC, 2)), "didn't start"),
+        (encode_refusal("busy")[4:], "busy"),
+    ],
+)
+def test_unexpected_first_frame_is_rejected(payload: bytes, reason: str) -> None:
+    with pytest.raises(ProtocolViolation, match=reason):
+        check_stream_start(payload)
+
+
+async def test_lines_are_held_while_the_reader_is_far_behind(monkeypatch: pytest.MonkeyPatch) -> None:
+    use_virtual_time(monkeypatch)
+    transport = FakeTransport(asyncio.Protocol())
+    link = LogLink(transport, FakeTap(WANTED, b"one\n"))
+    transport.unsent_bytes = 1 << 20
+    await asyncio.sleep(1.1)
+    assert transport.written == STREAM_START
+    transport.unsent_bytes = 10_000
+    await asyncio.sleep(0.4)
+    link.closed()
+    await asyncio.sleep(1)
+    assert transport.payloads()[1:] == [b"one\n", b""]

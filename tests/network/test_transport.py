@@ -6,6 +6,7 @@ import asyncio
 
 import pytest
 
+from raftsim.network.inbound_connection import Inbound
 from raftsim.network.limits import RpcLimits
 from raftsim.network.link_faults import LinkFaults
 from raftsim.network.wire.handshake import Hello, encode_hello
@@ -15,7 +16,9 @@ from raftsim.raft.messages import Append
 from raftsim.server.requests import OK, TOO_LARGE, UNKNOWN, Outcome, RelayReply
 from raftsim.trace.events import DELIVER, DROP
 from tests.network.helpers import BOUND_S, eventually, info_of, vote
-from tests.network.peers import Peers, connected, received
+from tests.network.peers import Member, Peers, connected, received
+from tests.network.test_connection import FakeTransport
+from tests.network.test_peer_link import FakeDialer
 
 
 async def test_three_servers_exchange_messages(peers: Peers) -> None:
@@ -215,3 +218,110 @@ async def test_blocked_peers_silently_lose_messages_in_both_directions(peers: Pe
     assert a.network.send(vote("n1", "n2", 2))
     await received(b, vote("n1", "n2", 2))
     assert a.node.lost == b.node.lost == []
+
+
+def dial_in(member: Member, id: str, port: int) -> FakeTransport:
+    """Connect to `member` as a server that advertises `port`."""
+    transport = FakeTransport(Inbound(member.network._listener))
+    transport.receive(encode_hello(Hello("c", info_of(id, port))))
+    return transport
+
+
+@pytest.fixture
+async def dialer(monkeypatch: pytest.MonkeyPatch) -> FakeDialer:
+    """Fake servers n2, n3, and n4 at ports 2, 3, and 4."""
+    dialer = FakeDialer(monkeypatch)
+    for port in (2, 3, 4):
+        dialer.serve(f"n{port}", port)
+    return dialer
+
+
+async def test_guest_link_stays_open_while_it_is_used(peers: Peers, dialer: FakeDialer) -> None:
+    host = await peers.start("n1")
+    dial_in(host, "n2", 2)
+    dial_in(host, "n3", 3)
+    await asyncio.sleep(29)
+    assert dialer.open_ports() == {2, 3}
+    assert host.network.send(vote("n1", "n2"))
+    await asyncio.sleep(2)
+    assert dialer.open_ports() == {2}
+    await asyncio.sleep(30)
+    assert not dialer.open_ports()
+
+
+async def test_only_links_to_removed_peers_expire(peers: Peers, dialer: FakeDialer) -> None:
+    host = await peers.start("n1")
+    for ports in ((2, 3, 4), (2,), (2, 3)):
+        host.network.set_peers({f"n{port}": f"127.0.0.1:{port}" for port in ports})
+    await asyncio.sleep(100)
+    assert dialer.open_ports() == {2, 3}
+    assert len(dialer.attempts) == 3
+
+
+@pytest.mark.parametrize(
+    ("state", "expected"), [("guest", {3, 4}), ("peer", {2, 3, 4}), ("redialed", {2, 4}), ("idle", {4})]
+)
+async def test_guest_eviction(peers: Peers, dialer: FakeDialer, state: str, expected: set[int]) -> None:
+    """`state` is the first guest's state when the third guest connects."""
+    host = await peers.start("n1", limits=RpcLimits(max_guests=2))
+    dial_in(host, "n2", 2)
+    dial_in(host, "n3", 3)
+    await asyncio.sleep(100 if state == "idle" else 1)
+    if state == "peer":
+        host.network.set_peers({"n2": "127.0.0.1:2"})
+    elif state == "redialed":
+        dial_in(host, "n2", 2)
+    dial_in(host, "n4", 4)
+    await asyncio.sleep(1)
+    assert dialer.open_ports() == expected
+
+
+@pytest.mark.parametrize("source", ["hello", "discovery"])
+async def test_advertised_address_is_used_until_the_configured_address_changes(peers, dialer, source: str) -> None:
+    host = await peers.start("n1")
+    for port in (2, 3, 4):
+        dialer.serve("n2", port)
+    host.network.set_peers({"n2": "127.0.0.1:2"})
+    await asyncio.sleep(1)
+    if source == "hello":
+        dial_in(host, "n2", 4)
+    else:
+        host.network.found(info_of("n2", 4), "process")
+    for configured, dialed in ((2, 4), (3, 3)):
+        host.network.set_peers({"n2": f"127.0.0.1:{configured}"})
+        await asyncio.sleep(1)
+        assert dialer.open_ports() == {dialed}
+
+
+@pytest.mark.parametrize(("src", "dst"), [("n0", "n1"), ("n3", "n1"), ("n2", "n0"), ("n2", "n3")])
+@pytest.mark.usefixtures("dialer")
+async def test_misaddressed_message_closes_the_connection(peers: Peers, src: str, dst: str) -> None:
+    host = await peers.start("n1")
+    connection = dial_in(host, "n2", 2)
+    connection.receive(encode(vote(src, dst)))
+    assert connection.closed
+    assert host.node.received == []
+
+
+async def test_partition_hides_a_peer_exit(peers: Peers, dialer: FakeDialer) -> None:
+    faults = LinkFaults()
+    faults.block(["n2"])
+    host = await peers.start("n1", faults=faults)
+    host.network.set_peers({"n2": "127.0.0.1:2", "n3": "127.0.0.1:3"})
+    await asyncio.sleep(1)
+    dialer.greetings.clear()
+    for connection in dialer.connections.values():
+        connection.close()
+    await asyncio.sleep(1)
+    assert host.node.refused == ["n3"]
+
+
+async def test_message_at_the_size_limit_is_sent(peers: Peers) -> None:
+    message = RelayReply("n1", "n2", 7, Outcome(OK, "x" * 5_000))
+    a = await peers.start("n1", knows="n2", limits=RpcLimits(max_frame_bytes=len(encode(message))))
+    assert not a.network.send(message)
+    b = await peers.start("n2", knows="n1")
+    await connected(a)
+    assert a.network.send(message)
+    await received(b, message)
+    assert a.network.dropped == 0

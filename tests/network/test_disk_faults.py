@@ -1,0 +1,74 @@
+"""Injected faults on real files."""
+
+from __future__ import annotations
+
+import time
+from contextlib import closing
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from raftsim.network import disk_faults
+from raftsim.network.faults import Faults
+
+
+@pytest.mark.parametrize(
+    ("operation", "action", "names"),
+    [
+        ("create", lambda directory: directory.create("b", 1).close(), ["a", "b"]),
+        ("write", lambda directory: directory.create("b", 1).close(), ["a", "b"]),
+        ("open", lambda directory: directory.open("a", writable=True).close(), ["a"]),
+        ("rename", lambda directory: directory.rename("a", "b"), ["b"]),
+        ("remove", lambda directory: directory.remove("a"), []),
+        ("sync", lambda directory: directory.sync(), ["a"]),
+    ],
+)
+async def test_directory_operation_fails_until_the_fault_is_cleared(tmp_path: Path, operation, action, names) -> None:
+    (tmp_path / "a").write_bytes(b"data")
+    faults = Faults()
+    directory = faults.disk.directory(tmp_path)
+    faults.change({"disk": {"failing": {operation: "EIO"}}})
+    with pytest.raises(OSError, match="Input/output error"):
+        action(directory)
+    with closing(directory.open("a")) as file:
+        assert file.read() == b"data"
+    faults.change({"disk": {}})
+    action(directory)
+    assert sorted(directory.names()) == names
+    assert faults.report()["disk"] == {"fail": 1}
+
+
+async def test_free_space_can_be_used_exactly(tmp_path: Path) -> None:
+    faults = Faults()
+    faults.change({"disk": {"room": 3000}})
+    with closing(faults.disk.directory(tmp_path).create("a", 1000)) as file:
+        file.pwrite(bytes(2000), 0)
+        assert faults.report()["disk"] == {}
+        with pytest.raises(OSError, match="No space left"):
+            file.pwrite(b"x", 0)
+
+
+@pytest.mark.parametrize(("took_s", "delay_s"), [(0.25, 0.5), (2, 0)])
+@pytest.mark.parametrize(("fields", "effects"), [({}, {}), ({"slow": 0.5}, {"slow": 1})])
+async def test_sync_is_stretched_to_its_minimum_duration(
+    monkeypatch, tmp_path, took_s, delay_s, fields, effects
+) -> None:
+    clock = Mock(monotonic=lambda: 100.0)
+    directory = Mock()
+    directory.open().sync = lambda: clock.configure_mock(monotonic=lambda: 100.0 + took_s)
+    monkeypatch.setattr(disk_faults, "time", clock)
+    monkeypatch.setattr(disk_faults, "OsDirectory", lambda _path: directory)
+    faults = Faults()
+    faults.change({"disk": {"sync": {"uniform": [0.75, 0.75]}, **fields}})
+    faults.disk.directory(tmp_path).open("a").sync()
+    clock.sleep.assert_called_once_with(delay_s)
+    assert faults.report()["disk"] == effects
+
+
+async def test_stall_lasts_until_its_deadline() -> None:
+    faults = Faults()
+    deadline = time.monotonic() + 0.02
+    faults.change({"disk": {"stalled_until": deadline}})
+    faults.disk.begin("write", "a")
+    assert time.monotonic() >= deadline
