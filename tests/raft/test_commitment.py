@@ -92,6 +92,13 @@ def test_inherited_entries_count_toward_uncommitted_limit() -> None:
     assert (cluster.raft("a").commit, cluster.raft("a").uncommitted_bytes) == (4, 0)
 
 
+def test_acknowledgment_from_earlier_term_does_not_commit() -> None:
+    host = Cluster("a", "b", "c", term=1).elect("a")
+    host.propose(b"x")
+    host.receive(ok(3))
+    assert (host.raft.term, host.raft.commit) == (2, 2)
+
+
 def test_follower_rejects_proposal_with_leader_hint() -> None:
     cluster, _ = leader_of_three()
     with pytest.raises(NotLeader) as refusal:

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE, VOTER
 from raftsim.raft.config import (
     Change,
     Config,
@@ -63,6 +63,10 @@ BAD = [
     (ABC, [Change(LEARNER, "d")], "new server 'd' has no address"),
     (ABC, [Change("promote", "a")], "unknown change type 'promote'"),
     (JOINT, [remove("c")], "can't apply a simple change"),
+    (ABC, [Change("witness", "a")], "unknown change type 'witness'"),
+    (ABC, [Change("add", "a")], "unknown change type 'add'"),
+    (ABC, [Change(MOVE, "d", "h:4")], "can't move 'd'"),
+    (ABC, [Change(MOVE, "a")], "can't move 'a'"),
 ]
 
 
@@ -120,6 +124,8 @@ BROKEN = [
     # A duplicate voter would count twice, so a minority could pass for a majority.
     replace(ABC, voters=("a", "a", "b", "c")),
     replace(JOINT, outgoing=("a", "a", "b", "c")),
+    replace(WITH_LEARNER, returning=("a",)),
+    replace(WITH_LEARNER, returning=("d", "d")),
 ]
 
 
@@ -127,6 +133,33 @@ BROKEN = [
 def test_invalid_configuration_is_never_accepted(config: Config) -> None:
     with pytest.raises(ConfigError):
         check(config)
+
+
+def test_move_changes_only_the_address() -> None:
+    before = simple(ABC, [Change(VOTER, "d", "d", incarnation=7), Change(LEARNER, "e", "e", returning=True)])
+    after = simple(before, [Change(MOVE, "d", "h:4"), Change(MOVE, "e", "h:5")])
+    assert after == replace(before, servers=(*ABC.servers, Server("d", "h:4", 7), Server("e", "h:5")))
+
+
+def test_vote_belongs_to_one_incarnation() -> None:
+    config = simple(of("a", "c"), [Change(VOTER, "b", "b", incarnation=7000)])
+    assert [config.incarnation(id) for id in "abcz"] == [0, 7000, 0, 0]
+    assert [number for number in range(6999, 7002) if config.has_vote("b", number)] == [7000]
+    assert not WITH_LEARNER.has_vote("d", 0)
+
+
+def test_incarnation_is_recorded_only_on_promotion() -> None:
+    promotion = Change(VOTER, "a", incarnation=7)
+    assert simple(ABC, [promotion]) == ABC
+    assert enter_joint(ABC, [listen("a"), promotion]).incarnation("a") == 0
+    assert simple(ABC, [Change(LEARNER, "d", "d", incarnation=7)]) == WITH_LEARNER
+
+
+@pytest.mark.parametrize("change", [add("a"), listen("a"), remove("a")])
+def test_returning_flag_lasts_until_the_servers_next_change(change: Change) -> None:
+    config = leave_joint(enter_joint(ABC, [Change(LEARNER, id, returning=True) for id in "ab"]))
+    assert config.returning == ("a", "b")
+    assert simple(config, [change]).returning == ("b",)
 
 
 # properties

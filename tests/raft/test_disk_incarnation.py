@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
+from math import inf
 from random import Random
+from typing import Any
 
 import pytest
 
@@ -14,8 +17,9 @@ from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.ops.why import status_reasons
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Change, of, simple
-from raftsim.raft.log import CONFIG, Entry, HardState, Restored
+from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.messages import Append, IncarnationCheck
+from raftsim.raft.output import DiskLost
 from raftsim.raft.raft import Raft
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel
@@ -24,6 +28,7 @@ from raftsim.server.requests import LAGGING, NOT_A_VOTER, OK, REFUSED, TIMED_OUT
 from raftsim.sim.world import World
 from raftsim.trace.events import MEMORY
 from tests.ops.why.simulated import diagnosed
+from tests.raft.harness import Host, Time, command, log_of
 from tests.sim.scenes import change, changes, follower
 
 
@@ -412,3 +417,90 @@ def test_wiped_sole_initial_server_does_not_regain_its_vote_on_restart() -> None
         server.tick(float(now))
     assert not server.founding.founder
     assert server.term == 3
+
+
+# the confirmation handshake, one message at a time
+
+
+def unconfirmed() -> Host:
+    """Set up initial server c, which starts at time 10 with incarnation 7."""
+    host = Host("c", log_of(of("a", "b", "c")), time=Time(10.0))
+    host.raft = Raft("c", replace(host.disk.restored(), incarnation=7), host.settings, Random(1), host.time.now)
+    return host
+
+
+def confirmation(src: str, *, knows: int = 7, term: int = 0) -> IncarnationCheck:
+    return IncarnationCheck(term, src, "c", 5, knows=knows, begun=term > 0, answer=True)
+
+
+def test_confirmation_is_requested_until_every_peer_has_replied() -> None:
+    host = unconfirmed()
+    host.wake()
+    assert host.take() == [IncarnationCheck(0, "c", peer, 7, knows=0, begun=False) for peer in "ab"]
+    host.receive(confirmation("a"), confirmation("b", knows=6), confirmation("b", knows=8))
+    assert (host.take(), host.disk.hard.founder) == ([], False)
+    host.time_out()
+    assert (host.time.now, host.only(IncarnationCheck).dst) == (pytest.approx(10.1), "b")
+    host.receive(confirmation("b"))
+    assert (host.disk.hard.founder, host.raft.founding.incarnation) == (True, 0)
+    assert host.raft.deadline >= host.time.now + host.settings.election_timeout_min_s
+
+
+@pytest.mark.parametrize(("peer", "term", "knows"), [("a", 0, 5), ("a", 1, 0), ("a", 2, 0), ("stranger", 0, 0)])
+def test_only_voters_are_confirmed_and_only_before_the_first_term(peer: str, term: int, knows: int) -> None:
+    host = Host("c", log_of(of("a", "b", "c")), hard=HardState(term))
+    host.receive(IncarnationCheck(0, peer, "c", 5, knows=0, begun=False))
+    assert host.take() == [IncarnationCheck(term, "c", peer, 0, knows=knows, begun=term > 0, answer=True)]
+
+
+def test_rejection_is_reported_once_and_slows_retries() -> None:
+    host = unconfirmed()
+    host.receive(confirmation("a", knows=0, term=1), confirmation("b", knows=0, term=2))
+    host.wake()
+    assert [event for event in host.events if isinstance(event, DiskLost)] == [DiskLost("a")]
+    assert (host.raft.term, host.raft.founding.deadline) == (1, 11.0)
+
+
+@pytest.mark.parametrize("peer", ["a", "stranger"])
+def test_rejection_is_ignored_after_confirmation_or_from_non_member(peer: str) -> None:
+    host = unconfirmed()
+    host.receive(confirmation("a"), confirmation(peer, knows=0, term=1))
+    assert (host.raft.term, host.raft.founding.refused) == (0, set())
+
+
+def test_server_becomes_founder_if_its_demotion_is_truncated() -> None:
+    server = replaced_founder()
+    for peer in "ab":
+        server.receive(confirmation(peer), 0.2)
+    server.tick(0.25)
+    assert (server.founding.founder, server.founding.deadline) == (False, 1.25)
+    server.receive(Append(2, "b", "c", 1, 0, [command(2, 2)]), 1.0)
+    server.tick(1.25)
+    assert server.hard.founder
+
+
+def test_promoted_incarnation_stops_the_handshake() -> None:
+    server = replaced_founder()
+    promotion = simple(server.config, [Change(VOTER, "c", incarnation=7)])
+    server.receive(Append(1, "a", "c", 2, 1, [Entry(1, CONFIG, promotion)]), 0.2)
+    server.receive(confirmation("b", knows=0, term=1), 0.2)
+    server.tick(0.25)
+    assert (server.founding.deadline, server.founding.refused) == (inf, set())
+
+
+STARTS: list[tuple[dict[str, Any], bool]] = [  # differences from a new initial server's disk -> a handshake
+    ({}, True),
+    ({"hard": HardState(3)}, True),
+    ({"entries": log_of(of("a", "b"), 1)}, True),
+    ({"incarnation": 0}, False),
+    ({"hard": HardState(founder=True)}, False),
+    ({"entries": log_of(of("b", "c"))}, False),
+    ({"entries": []}, False),
+    ({"base_index": 1, "snapshot": SnapshotMeta(1, 0, of("b"), 1)}, False),
+]
+
+
+@pytest.mark.parametrize(("differences", "handshake"), STARTS)
+def test_only_unconfirmed_initial_server_starts_the_handshake(differences: dict[str, Any], handshake: bool) -> None:
+    restored = replace(Restored(entries=log_of(of("a", "b")), incarnation=1), **differences)
+    assert (Raft("a", restored, Settings(), Random(0), 10.0).deadline == 10.0) is handshake

@@ -8,13 +8,15 @@ from __future__ import annotations
 import pytest
 
 from raftsim.raft.change_ops import LEARNER
-from raftsim.raft.config import Change, of, simple
+from raftsim.raft.config import Change, Config, enter_joint, of, simple
 from raftsim.raft.log import HardState
 from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 from raftsim.raft.output import RoleChanged
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.raft.settings import Settings
+from raftsim.raft.vote_refusals import HAS_VOTED, LOST_DISK
 from tests.raft.harness import PLAIN, Cluster, Host, log_of
+from tests.raft.members import remove
 
 THREE, FIVE = of("a", "b", "c"), of("a", "b", "c", "d", "e")
 
@@ -91,6 +93,13 @@ def test_election_timer_reset_by_message_type(message: Message, reset: bool) -> 
     assert (host.raft.deadline != before) is reset
 
 
+def test_heartbeats_are_one_interval_apart_from_the_election() -> None:
+    leader = Cluster("a", "b", "c", settings=Settings(commit_delay_s=1)).elect("a")
+    for _ in range(2):
+        assert leader.raft.deadline == pytest.approx(leader.time.now + 0.1)
+        leader.time_out()
+
+
 def test_deposed_leader_resets_election_timer() -> None:
     """Its timer predates its election. Without a reset, it would immediately campaign against the new leader."""
     cluster = Cluster("a", "b", "c", settings=PLAIN)
@@ -100,6 +109,20 @@ def test_deposed_leader_resets_election_timer() -> None:
     leader.receive(VoteReply(2, "b", "a", granted=False))
     assert leader.raft.role == FOLLOWER
     assert leader.raft.deadline >= leader.time.now + PLAIN.election_timeout_min_s
+
+
+def test_election_timeouts_span_the_configured_range() -> None:
+    host = Host("a", log_of(THREE), settings=Settings(election_timeout_min_s=3, election_timeout_max_s=10))
+    timeouts = set()
+    for _ in range(100):
+        host.time_out()
+        timeouts.add(int(host.raft.deadline - host.time.now))
+    assert timeouts == set(range(3, 10))
+
+
+@pytest.mark.parametrize("config", [of("a"), of("c"), enter_joint(of("a", "b"), [remove("a")])])
+def test_server_that_needs_another_vote_waits_on_startup(config: Config) -> None:
+    assert Host("b", log_of(config)).raft.deadline >= PLAIN.election_timeout_min_s
 
 
 # the rule of terms
@@ -205,6 +228,36 @@ def test_a_step_down_in_the_same_term_keeps_the_vote(messages: list[Message]) ->
     assert not host.only(VoteReply).granted
 
 
+def test_follower_adopts_new_term_of_same_leader() -> None:
+    host = voter()
+    host.receive(Append(1, "b", "a", 1, 0), Append(3, "b", "a", 1, 0))
+    assert (host.disk.hard.term, host.events[-1]) == (3, RoleChanged(FOLLOWER, 3, "b"))
+
+
+def test_vote_is_not_given_to_a_second_candidate_with_a_lower_id() -> None:
+    host = voter(hard=HardState(1, "c"))
+    host.receive(vote_request("b"))
+    assert host.only(VoteReply).reason == HAS_VOTED
+
+
+def test_candidate_records_rejections_from_voters_only() -> None:
+    host = candidate(FIVE)
+    host.receive(
+        VoteReply(1, "b", "a", granted=True),
+        VoteReply(1, "c", "a", granted=False, reason=HAS_VOTED),
+        VoteReply(1, "d", "a", granted=True, incarnation=7),
+        VoteReply(1, "stranger", "a", granted=False, reason=HAS_VOTED),
+    )
+    assert (host.raft.role, host.raft.refusals) == (CANDIDATE, {"c": HAS_VOTED, "d": LOST_DISK})
+
+
+def test_late_rejection_does_not_revoke_a_vote() -> None:
+    host = candidate(FIVE)
+    host.receive(VoteReply(1, "b", "a", granted=True), VoteReply(1, "b", "a", granted=False))
+    host.receive(VoteReply(1, "c", "a", granted=True))
+    assert host.raft.role == LEADER
+
+
 # counting
 
 
@@ -267,6 +320,13 @@ def test_self_vote_counts_only_when_durable() -> None:
     assert host.raft.role == CANDIDATE
     host.sync()
     assert host.raft.role == LEADER
+
+
+def test_late_sync_of_self_vote_does_not_elect_a_follower() -> None:
+    host = candidate(slow_disk=True)
+    host.receive(VoteReply(1, "b", "a", granted=True), Append(1, "c", "a", 1, 0))
+    host.sync()
+    assert (host.raft.role, host.raft.leader) == (FOLLOWER, "c")
 
 
 def test_late_sync_of_self_vote_does_not_count_in_next_term() -> None:

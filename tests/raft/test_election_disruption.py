@@ -6,9 +6,9 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.raft.config import of
+from raftsim.raft.config import Server, initial, of
 from raftsim.raft.log import HardState
-from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
+from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.raft.settings import Settings
 from raftsim.raft.vote_refusals import HEARS_LEADER
@@ -147,6 +147,28 @@ def test_rejoining_server_does_not_increase_term() -> None:
     assert (leader.raft.role, leader.raft.term, cluster.raft("c").term) == (LEADER, 1, 1)
 
 
+@pytest.mark.parametrize(("term", "role"), [(5, PRE_CANDIDATE), (6, CANDIDATE), (7, PRE_CANDIDATE)])
+def test_pre_vote_counts_only_for_the_next_term(term: int, role: str) -> None:
+    host = server(hard=HardState(5))
+    host.time_out()
+    host.receive(VoteReply(term, "b", "a", granted=True, pre=True))
+    assert host.raft.role == role
+
+
+@pytest.mark.parametrize("message", [Append(5, "c", "a", 1, 0), Vote(5, "c", "a", 1, 0)])
+def test_pre_candidate_stops_campaigning_after_following_or_voting(message: Message) -> None:
+    host = server(hard=HardState(5))
+    host.time_out()
+    host.receive(message, VoteReply(6, "b", "a", granted=True, pre=True))
+    assert (host.raft.role, host.raft.term) == (FOLLOWER, 5)
+
+
+def test_repeated_vote_does_not_clear_the_leader() -> None:
+    host = server(hard=HardState(5, "c"), settings=PRE_VOTE)
+    host.receive(Append(5, "c", "a", 1, 0), Vote(5, "c", "a", 1, 0))
+    assert (host.only(VoteReply).granted, host.raft.leader) == (True, "c")
+
+
 # stickiness
 
 
@@ -240,3 +262,58 @@ def test_partially_connected_leader_does_not_block_election() -> None:
         cluster.run()
     assert cluster.raft("a").role == LEADER or cluster.raft("c").role == LEADER
     assert old.raft.role == FOLLOWER
+
+
+def test_leader_sends_no_heartbeat_when_it_steps_down() -> None:
+    leader = Cluster("a", "b", "c").elect("a")
+    round = leader.raft.round
+    leader.time.now += 1.1
+    leader.wake()
+    assert (leader.raft.role, leader.raft.round, leader.take()) == (FOLLOWER, round, [])
+
+
+@pytest.mark.parametrize(("incarnation", "role"), [(6, FOLLOWER), (7, LEADER), (8, FOLLOWER)])
+def test_check_quorum_counts_only_the_voting_incarnation(incarnation: int, role: str) -> None:
+    cluster = Cluster("a", "b", config=initial([Server("a", "a"), Server("b", "b"), Server("c", "c", 7)]))
+    leader = cluster.elect("a")
+    for _ in range(8):
+        leader.time.now += 0.15
+        leader.wake()
+        leader.receive(AppendReply(1, "c", "a", ok=True, index=2, round=leader.raft.round, incarnation=incarnation))
+    assert leader.raft.role == role
+
+
+# hashicorp/raft's election timer
+
+OWN_TIMEOUT = Settings(own_timeout=True)
+
+
+@pytest.mark.parametrize(("silent_s", "role"), [(0.49, FOLLOWER), (0.51, PRE_CANDIDATE)])
+def test_own_timeout_checks_last_contact_when_timer_expires(silent_s: float, role: str) -> None:
+    host = server(settings=OWN_TIMEOUT)
+    deadline = host.raft.deadline
+    host.time.now = deadline - silent_s
+    host.receive(Append(1, "b", "a", 1, 0))
+    assert host.raft.deadline == deadline
+    host.time_out()
+    assert host.raft.role == role
+
+
+def test_own_timeout_rejects_votes_until_timer_expires() -> None:
+    host = server(settings=OWN_TIMEOUT)
+    host.receive(Append(1, "b", "a", 1, 0))
+    host.time.now = host.raft.deadline - 0.001
+    host.receive(Vote(2, "c", "a", 1, 0))
+    assert host.only(VoteReply).reason == HEARS_LEADER
+    host.time_out()
+    host.receive(Vote(2, "c", "a", 1, 0))
+    assert host.only(VoteReply).granted
+
+
+@pytest.mark.parametrize("pre_vote", [True, False])
+def test_own_timeout_restarts_when_a_candidate_steps_down(pre_vote: bool) -> None:
+    host = server(settings=replace(OWN_TIMEOUT, pre_vote=pre_vote))
+    host.time_out()
+    host.time.now = host.raft.deadline - 0.001
+    host.receive(Append(1, "b", "a", 1, 0))
+    assert host.raft.deadline >= host.time.now + OWN_TIMEOUT.election_timeout_min_s

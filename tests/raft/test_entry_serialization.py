@@ -9,7 +9,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from raftsim.raft.change_ops import LEARNER, VOTER
-from raftsim.raft.config import Change, Config, enter_joint, of, simple
+from raftsim.raft.config import Change, Config, Server, enter_joint, initial, of, simple
 from raftsim.raft.entry_serialization import (
     config_from_plain,
     config_to_plain,
@@ -17,9 +17,11 @@ from raftsim.raft.entry_serialization import (
     entry_to_plain,
     hard_from_plain,
     hard_to_plain,
+    meta_from_plain,
+    meta_to_plain,
 )
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, HardState
+from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, HardState, SnapshotMeta
 from tests.hypothesis_profiles import scaled_examples
 
 names = st.text(min_size=1, max_size=6)
@@ -122,3 +124,69 @@ def test_malformed_entry_is_rejected(plain: object) -> None:
 def test_malformed_hard_state_is_rejected(plain: object) -> None:
     with pytest.raises(ProtocolViolation):
         hard_from_plain(plain)
+
+
+MEMBERS = (("a", "h:1"), ("b", "h:2"))
+GROUPS = (("a",), (), ("b",), (), False)
+PLAIN_CONFIG = (*GROUPS, MEMBERS)
+
+
+def test_stored_format_is_stable() -> None:
+    config = simple(initial([Server("a", "h:1")]), [Change(LEARNER, "b", "h:2")])
+    log = [Entry(7, NOOP), Entry(7, COMMAND, b"x"), Entry(7, CONFIG, config), Entry(7, RESTORE_STEP, b"y")]
+    assert [entry_to_plain(entry) for entry in log] == [(7, 0, b""), (7, 1, b"x"), (7, 2, PLAIN_CONFIG), (7, 3, b"y")]
+    assert meta_to_plain(SnapshotMeta(9, 7, config, 3)) == (9, 7, PLAIN_CONFIG, 3)
+
+
+@pytest.mark.parametrize(
+    ("hard", "plain"),
+    [(HardState(), (0, None)), (HardState(founder=True), (0, None, True)), (HardState(7, "a"), (7, "a"))],
+)
+def test_hard_state_format_is_stable(hard: HardState, plain: object) -> None:
+    assert hard_to_plain(hard) == plain
+    assert hard_from_plain(plain) == hard
+
+
+@pytest.mark.parametrize("plain", [(-1, None, True), (1, None, False)])
+def test_malformed_founder_state_is_rejected(plain: object) -> None:
+    with pytest.raises(ProtocolViolation):
+        hard_from_plain(plain)
+
+
+@pytest.mark.parametrize("kind", [-1, COMMAND, 4, 2.0])
+def test_configuration_in_another_kind_of_entry_is_rejected(kind: float) -> None:
+    with pytest.raises(ProtocolViolation):
+        entry_from_plain((1, kind, PLAIN_CONFIG))
+
+
+@pytest.mark.parametrize("incarnation", [1, 2**48])
+def test_smallest_and_largest_incarnations_are_accepted(incarnation: int) -> None:
+    assert config_from_plain((*GROUPS, (("a", "h:1", incarnation), MEMBERS[1]))).has_vote("a", incarnation)
+
+
+MALFORMED_CONFIGS = [
+    (*PLAIN_CONFIG, ()),  # an empty list of returning members is always omitted
+    (*PLAIN_CONFIG, ("b",), ("b",)),
+    (*PLAIN_CONFIG, "b"),
+    (*PLAIN_CONFIG, (["b"],)),
+    (*GROUPS, MEMBERS[:1]),
+    *((*GROUPS, (("a", "h:1", incarnation), MEMBERS[1])) for incarnation in (-1, 0, 2**48 + 1)),
+]
+
+
+@pytest.mark.parametrize("plain", MALFORMED_CONFIGS)
+def test_malformed_configuration_is_rejected(plain: object) -> None:
+    with pytest.raises(ProtocolViolation):
+        config_from_plain(plain)
+
+
+@pytest.mark.parametrize(("index", "term", "config_index"), [(1, 0, 0), (1, 0, 1), (9, 7, 3)])
+def test_snapshot_metadata_round_trip(index: int, term: int, config_index: int) -> None:
+    meta = SnapshotMeta(index, term, of("a"), config_index)
+    assert meta_from_plain(meta_to_plain(meta)) == meta
+
+
+@pytest.mark.parametrize(("index", "term", "config_index"), [(0, 0, 0), (1, -1, 1), (1, 0, -1), (1, 0, 2)])
+def test_malformed_snapshot_metadata_is_rejected(index: int, term: int, config_index: int) -> None:
+    with pytest.raises(ProtocolViolation):
+        meta_from_plain((index, term, PLAIN_CONFIG, config_index))

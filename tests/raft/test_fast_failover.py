@@ -16,7 +16,7 @@ from raftsim.raft.config import of, simple
 from raftsim.raft.messages import Append, Vote, VoteReply
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.raft.settings import Settings
-from raftsim.raft.vote_refusals import HAS_VOTED
+from raftsim.raft.vote_refusals import HAS_NEWER_LOG, HAS_VOTED, HEARS_LEADER, KNOWS_LATER_TERM
 from tests.raft.harness import Host, log_of
 from tests.raft.members import listen, settled
 
@@ -169,6 +169,65 @@ def test_non_voter_clears_leader_without_campaigning() -> None:
     unreachable(host, "a")
     host.time_out()
     assert (host.raft.role, host.raft.leader, host.took(Vote)) == (FOLLOWER, None, [])
+
+
+RETRIES = [  # (pre-vote, reason for the rejection, seconds since the last leader contact) -> an early retry
+    (True, HEARS_LEADER, 0.49, True),
+    (True, HEARS_LEADER, 0.51, False),
+    (True, HAS_NEWER_LOG, 0.1, False),
+    (True, KNOWS_LATER_TERM, 0.1, False),
+    (False, HAS_VOTED, 0.1, True),
+    (False, HAS_NEWER_LOG, 0.1, False),
+    (False, HEARS_LEADER, 0.1, False),
+]
+
+
+@pytest.mark.parametrize(("pre", "reason", "silent_s", "early"), RETRIES)
+def test_only_transient_rejections_trigger_early_retry(pre: bool, reason: str, silent_s: float, early: bool) -> None:
+    host = following()
+    host.time.now = 10.0
+    host.receive(Append(1, "a", "b", 1, 0))
+    unreachable(host, "a")
+    host.time.now += silent_s
+    host.wake()
+    if not pre:
+        host.receive(VoteReply(2, "c", "b", granted=True, pre=True))
+    host.receive(VoteReply(host.raft.term, "c", "b", granted=False, pre=pre, reason=reason))
+    assert (host.raft.deadline < host.time.now + SETTINGS.election_timeout_min_s) is early
+
+
+def test_fast_failover_requires_pre_vote() -> None:
+    host = following(settings=Settings(pre_vote=False))
+    unreachable(host, "a")
+    assert host.raft.leader == "a"
+
+
+def test_unreachable_peer_with_lower_id_than_leader_is_ignored() -> None:
+    host = following()
+    host.receive(Append(2, "c", "b", 1, 0))
+    unreachable(host, "a")
+    assert host.raft.leader == "c"
+
+
+def test_candidate_keeps_early_retry_after_granting_pre_vote() -> None:
+    host = following("c")
+    unreachable(host, "a")
+    host.time_out()
+    host.receive(
+        VoteReply(2, "b", "c", granted=True, pre=True), VoteReply(2, "b", "c", granted=False, reason=HAS_VOTED)
+    )
+    deadline = host.raft.deadline
+    host.receive(Vote(3, "b", "c", 1, 0, pre=True))
+    assert (host.only(VoteReply).granted, host.raft.role, host.raft.deadline) == (True, CANDIDATE, deadline)
+
+
+def test_first_election_does_not_retry_early() -> None:
+    host = Host("b", log_of(THREE))
+    host.time_out()
+    host.receive(
+        VoteReply(1, "c", "b", granted=True, pre=True), VoteReply(1, "c", "b", granted=False, reason=HAS_VOTED)
+    )
+    assert host.raft.deadline >= host.time.now + SETTINGS.election_timeout_min_s
 
 
 # a follower that only lost its own link

@@ -289,6 +289,42 @@ def test_step_down_clears_transfer() -> None:
     assert not proposal_is_rejected(leader)
 
 
+def test_timeout_now_is_not_sent_to_target_wiped_during_transfer() -> None:
+    _, leader = settled("a", "b", "c")
+    leader.propose(b"x")
+    transfer(leader, "b")
+    leader.receive(AppendReply(1, "b", "a", ok=True, index=3, incarnation=7))
+    assert timeout_now_recipients(leader) == []
+
+
+def test_timeout_now_waits_for_change_that_might_need_rollback() -> None:
+    cluster, leader = settled(*"abcde")
+    change(leader, remove("e"))
+    transfer(leader, "b")
+    cluster.deliver()
+    cluster.deliver(lambda message: message.src == "b")
+    assert timeout_now_recipients(leader) == []
+    cluster.beat("a")
+    assert cluster.raft("b").role == LEADER
+
+
+@pytest.mark.parametrize(("src", "delay_s", "sent"), [("c", 0.99, ["c"]), ("c", 1.01, []), ("b", 0, []), ("d", 0, [])])
+def test_only_targets_timely_reply_triggers_timeout_now(src: str, delay_s: float, sent: list[str]) -> None:
+    _, leader = settled(*"abcd")
+    transfer(leader, "c")
+    leader.take()
+    leader.time.now += delay_s
+    leader.receive(AppendReply(1, src, "a", ok=True, index=2))
+    assert timeout_now_recipients(leader) == sent
+
+
+def test_pre_candidate_accepts_timeout_now() -> None:
+    host = Host("b", log_of(THREE), hard=HardState(3))
+    host.time_out()
+    host.receive(TimeoutNow(3, "a", "b"))
+    assert (host.raft.role, host.raft.term) == (CANDIDATE, 4)
+
+
 # the target receives a TimeoutNow and asks the others for their votes
 
 TIMEOUT_NOW_CASES = [  # (term of the TimeoutNow, id of the receiver) -> whether it starts an election

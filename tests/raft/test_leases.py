@@ -368,6 +368,7 @@ CONTRADICTIONS: list[tuple[dict[str, Any], str]] = [
     ({"fast_failover": True}, "lease_reads.*fast_failover"),
     ({"max_clock_drift": 4.0}, r"max_clock_drift 4.* 0\.1 s.*heartbeat_interval_s"),
     ({"max_clock_drift": 0.0}, "max_clock_drift must be positive, got 0"),
+    ({"max_clock_drift": 9.0}, r"max_clock_drift 9.* 0\.05 s.*heartbeat_interval_s"),
 ]
 
 

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.raft.config import of
-from raftsim.raft.log import COMMAND, CONFIG, CONFIG_SIZE, Entry, Log
+from raftsim.raft.log import COMMAND, CONFIG, CONFIG_SIZE, Entry, HardState, Log, Restored, bootstrapped
 
 
 def entries(*terms: int) -> list[Entry]:
@@ -100,6 +100,49 @@ def test_configuration_entry_counts_toward_batch_size() -> None:
     log = Log([Entry(1, CONFIG, of("a")), Entry(1, COMMAND, b"x")])
     assert len(log.batch(0, 9, CONFIG_SIZE)[0]) == 1
     assert Entry(1, CONFIG, of("a" * 1000, "b" * 1000)).size > 8000
+
+
+COUNTS = [  # entries 4 to 8 have 10 to 50 bytes; (index, max entries, max bytes) -> the number of entries
+    (8, 9, 999, 5),
+    (8, 3, 999, 3),
+    (8, 0, 999, 0),
+    (6, 9, 999, 3),
+    (8, 9, 90, 2),
+    (8, 9, 89, 1),
+    (8, 9, 49, 0),
+    (3, 9, 999, 0),
+    (1, 9, 999, 0),
+]
+
+
+@pytest.mark.parametrize(("index", "max_entries", "max_bytes", "count"), COUNTS)
+def test_count_back_respects_limits_and_base_index(index: int, max_entries: int, max_bytes: int, count: int) -> None:
+    log = Log([Entry(1, COMMAND, bytes(size)) for size in (10, 20, 30, 40, 50)], 3, 1)
+    assert log.count_back(index, max_entries, max_bytes) == count
+
+
+def test_compacted_log_keeps_its_indexes() -> None:
+    log = Log(entries(2, 3, 4, 5, 6, 7), 1001, 1)
+    log.compact(1003)
+    assert [log.term_at(index) for index in range(1001, 1009)] == [None, None, 3, 4, 5, 6, 7, None]
+    assert log.batch(1003, 3, 99) == (entries(4, 5, 6), 3)
+    assert log.agreement_hint(1007, 5) == (1005, 5)
+    assert log.agreement_hint(1007, 1) == (1003, 3)
+    assert log.agreement_hint(1002, 9) == (1002, 0)
+    log.truncate(1008)
+    log.truncate(1006)
+    assert (log.last_index, log.slice(1003, 1009)) == (1005, entries(4, 5))
+
+
+@pytest.mark.parametrize("index", [2, 3, 7])
+def test_truncation_outside_the_log_is_rejected(index: int) -> None:
+    with pytest.raises(AssertionError):
+        Log(entries(1, 1), 3, 1).truncate(index)
+
+
+def test_bootstrapped_log_has_only_the_configuration_in_term_zero() -> None:
+    expected = Restored(HardState(0), [Entry(0, CONFIG, of("a"))], base_index=0, base_term=0, incarnation=0)
+    assert bootstrapped(of("a")) == expected
 
 
 operations = st.lists(

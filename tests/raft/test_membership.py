@@ -4,16 +4,24 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.change_ops import LEARNER, VOTER
 from raftsim.raft.config import Change, enter_joint, of, simple
-from raftsim.raft.errors import CHANGE_IN_FLIGHT, INVALID_CHANGE, NO_OWN_COMMIT, NO_REPLY_YET, NotLeader
+from raftsim.raft.errors import (
+    CHANGE_IN_FLIGHT,
+    INVALID_CHANGE,
+    NO_OWN_COMMIT,
+    NO_REPLY_YET,
+    UNCONFIRMED,
+    NotLeader,
+    Rejected,
+)
 from raftsim.raft.log import CONFIG, Entry, HardState
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.raft.output import ConfigChanged, RolledBack
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import PLAIN, Cluster, Host, command, log_of, terms_of
-from tests.raft.members import add, change, listen, rejection, remove, settled
+from tests.raft.members import ANY_ROUND, add, change, listen, rejection, remove, settled
 
 THREE = of("a", "b", "c")
 FOUR = simple(THREE, [listen("d")])
@@ -61,6 +69,43 @@ def test_invalid_change_or_change_on_follower_is_rejected() -> None:
         change(cluster["b"], add("d"))
     _, alone = settled("a")
     assert rejection(alone, remove("a")) == INVALID_CHANGE
+
+
+def test_configuration_size_is_limited_to_one_mebibyte() -> None:
+    _, leader = settled("a", "b", "c")
+    address = "d" * (1 + 2**20 - FOUR.size)
+    assert rejection(leader, Change(LEARNER, "d", address + "d")) == INVALID_CHANGE
+    change(leader, Change(LEARNER, "d", address))
+    assert leader.raft.config.size == 2**20
+
+
+@pytest.mark.parametrize("removed", ["b", "c"])
+def test_voter_change_waits_for_new_quorum_to_confirm_a_round(removed: str) -> None:
+    cluster, leader = settled("a", "b", "c")
+    round = leader.raft.round + 1
+    with pytest.raises(Rejected, match=UNCONFIRMED):
+        leader.raft.change([remove(removed)], leader.time.now, round)
+    assert leader.raft.deadline == leader.time.now
+    leader.wake()
+    leader.receive(AppendReply(1, removed, "a", ok=True, index=2, round=round))
+    with pytest.raises(Rejected, match=UNCONFIRMED):
+        leader.raft.change([remove(removed)], leader.time.now, round)
+    assert leader.raft.deadline > leader.time.now  # the round has already started
+    cluster.run()
+    assert leader.raft.change([remove(removed)], leader.time.now, round) == (3, 1)
+
+
+@pytest.mark.parametrize(("wanted", "confirm"), [(listen("d"), True), (remove("c"), False)])
+def test_confirmation_is_skipped_for_non_voters_or_if_disabled(wanted: Change, confirm: bool) -> None:
+    _, leader = settled("a", "b", "c", settings=Settings(confirm_changes=confirm))
+    assert leader.raft.change([wanted], leader.time.now, leader.raft.round + 1) == (3, 1)
+
+
+def test_follower_is_responsive_for_one_election_timeout() -> None:
+    _, leader = settled("a", "b", "c", settings=Settings().scaled(3))
+    with pytest.raises(Rejected, match=NO_REPLY_YET):
+        leader.raft.change([remove("c")], leader.time.now + 3.01, ANY_ROUND)
+    assert leader.raft.change([remove("c")], leader.time.now + 2.99, ANY_ROUND) == (3, 1)
 
 
 # configurations count when they are appended
@@ -277,6 +322,42 @@ def test_a_leader_without_check_quorum_rolls_a_change_back_only_once() -> None:
     assert [event for event in leader.events if isinstance(event, RolledBack)] == [RolledBack(index, index + 1, ("c",))]
 
 
+@pytest.mark.parametrize("voters", range(3, 9))
+def test_removal_is_rolled_back_only_from_an_odd_number_of_voters(voters: int) -> None:
+    _, leader = settled(*"abcdefgh"[:voters])
+    change(leader, remove("b"))
+    leader.time.now += 1.1
+    leader.wake()
+    assert leader.raft.config.is_voter("b") is (voters in (3, 5, 7))
+
+
+@pytest.mark.parametrize("ids", ["abc", "abcd"])
+def test_adding_a_non_voter_is_not_rolled_back(ids: str) -> None:
+    _, leader = settled(*ids)
+    change(leader, listen("e"))
+    leader.time.now += 1.1
+    leader.wake()
+    assert (leader.raft.role, leader.raft.config.learners) == (FOLLOWER, ("e",))
+
+
+def test_leaving_joint_configuration_is_not_rolled_back() -> None:
+    _, leader = settled(*"abcde")
+    index = change(leader, remove("d"), remove("e"))
+    leader.receive(*(AppendReply(1, id, "a", ok=True, index=index) for id in "bc"))
+    leader.time.now += 1.1
+    leader.wake()
+    assert (leader.raft.role, leader.raft.config) == (FOLLOWER, THREE)
+
+
+def test_leader_with_stalled_disk_replicates_rollback_before_stepping_down() -> None:
+    cluster, leader = settled("a", "b", "c")
+    leader.slow_disk = True
+    index = change(leader, remove("b"))
+    assert beats(cluster, leader) == (False, THREE.voters, ())
+    assert RolledBack(index, index + 1, ("a",)) in leader.events
+    assert cluster.raft("c").config == THREE
+
+
 def test_leader_without_quorum_rejects_change() -> None:
     cluster, leader = settled("a", "b", "c", settings=Settings(check_quorum=False))
     cluster.down = {"b", "c"}
@@ -292,6 +373,16 @@ def test_wiped_voter_does_not_count_toward_rollback_quorum() -> None:
         leader.time_out()
         leader.receive(AppendReply(1, "b", "a", ok=True, index=index, round=leader.raft.round, incarnation=7))
     assert beats(cluster, leader) == (False, THREE.voters, ())
+
+
+def test_rollback_is_sent_only_to_followers_with_an_open_window() -> None:
+    _, leader = settled("a", "b", "c", settings=Settings(max_inflight_appends=1))
+    index = change(leader, remove("b"))
+    leader.receive(AppendReply(1, "b", "a", ok=True, index=index))
+    leader.take()
+    leader.time.now += 1.1
+    leader.wake()
+    assert [(sent.dst, sent.entries) for sent in leader.took(Append)] == [("b", [Entry(1, CONFIG, THREE)])]
 
 
 def test_rollback_requires_commit_in_current_term() -> None:
@@ -351,3 +442,55 @@ def test_change_is_rejected_during_joint_consensus() -> None:
     assert rejection(host, listen("f")) == CHANGE_IN_FLIGHT
     host.receive(AppendReply(2, "d", "a", ok=True, index=4))
     assert rejection(host, add("a")) != CHANGE_IN_FLIGHT
+
+
+def test_joint_configuration_without_auto_leave_stays_in_effect() -> None:
+    joint = enter_joint(THREE, [remove("c")], auto_leave=False)
+    _, leader = settled("a", "b", "c", config=joint)
+    assert (leader.raft.config, leader.raft.ready, leader.raft.open_to_change) == (joint, True, False)
+    assert rejection(leader, listen("d")) == CHANGE_IN_FLIGHT
+
+
+# wiped voters
+
+
+def heartbeat(leader: Host, **incarnations: int) -> None:
+    """Run a round 0.15 s from now, in which these incarnations acknowledge the whole log."""
+    leader.time.now += 0.15
+    leader.wake()
+    index, round = leader.raft.log.last_index, leader.raft.round
+    for id, incarnation in incarnations.items():
+        leader.receive(AppendReply(1, id, "a", ok=True, index=index, round=round, incarnation=incarnation))
+
+
+@pytest.mark.parametrize("incarnation", [6, 8])
+def test_wiped_voter_is_demoted_after_grace_period_and_then_promoted(incarnation: int) -> None:
+    _, leader = settled("a", "b", config=simple(of("a", "b"), [Change(VOTER, "c", "c", incarnation=7)]))
+    heartbeat(leader, b=0, c=7)
+    returning = []
+    for _ in range(11):
+        heartbeat(leader, b=0, c=incarnation)
+        returning.append(leader.raft.config.returning)
+    # The grace period takes seven rounds, and each change takes another round to confirm.
+    assert returning == [()] * 8 + [("c",)] * 2 + [()]
+    assert leader.raft.config.has_vote("c", incarnation)
+
+
+def test_two_wiped_voters_both_regain_their_votes() -> None:
+    """Both changes wait for confirmation concurrently, so the second is never starved by the first."""
+    _, leader = settled(*"abcde")
+    for _ in range(8):
+        heartbeat(leader, b=7, c=8, d=0, e=0)
+    assert [leader.raft.progress[id].change_round for id in "bcd"] == [leader.raft.round, leader.raft.round, 0]
+    for _ in range(8):
+        heartbeat(leader, b=7, c=8, d=0, e=0)
+    assert leader.raft.config.has_vote("b", 7)
+    assert leader.raft.config.has_vote("c", 8)
+
+
+def test_new_incarnation_resets_progress() -> None:
+    _, leader = settled("a", "b", "c")
+    leader.propose(b"x")
+    leader.receive(AppendReply(1, "c", "a", ok=False, index=0, incarnation=7))
+    progress = leader.raft.progress["c"]
+    assert (progress.match, progress.next, progress.lost_disk) == (0, 4, True)

@@ -79,6 +79,17 @@ def test_non_voter_that_stops_responding_cannot_be_promoted() -> None:
     change(leader, add("d"))
 
 
+@pytest.mark.parametrize(("count", "lag"), [(0, "0 entries"), (1, "1 entry"), (5, "5 entries")])
+def test_rejected_promotion_reports_lag(count: int, lag: str) -> None:
+    cluster, leader = joined()
+    cluster.run()
+    leader.propose(*[b"x"] * count)
+    leader.time.now += 3
+    detail = rejected(leader, add("d")).detail
+    assert f" {lag} " in detail
+    assert " 3.000 s" in detail
+
+
 def test_delayed_replies_do_not_count_as_catching_up() -> None:
     """Two delayed replies that arrive together must not be treated as a short catch-up round."""
     cluster, leader = joined()

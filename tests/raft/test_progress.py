@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from raftsim.raft.config import of
 from raftsim.raft.end_of_turn import has_output
+from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
-from raftsim.raft.progress import PROBE, REPLICATE, SNAPSHOT, Progress
+from raftsim.raft.progress import PROBE, REPLICATE, SNAPSHOT, CatchUp, Progress
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host, terms_of
@@ -247,6 +249,37 @@ def test_batches_respect_limits_and_oversized_entry_is_sent_alone() -> None:
     assert to("b", host) == [(2, 2), (4, 1), (5, 1), (6, 1)]
 
 
+def test_discarded_window_frees_its_whole_capacity() -> None:
+    progress = Progress(1, 0.0)
+    for round in (1, 2):
+        progress.matched(0, round)
+        progress.sent(1, 10)
+        assert [progress.may_send(9, max_bytes) for max_bytes in (9, 10, 11)] == [False, False, True]
+        assert progress.refused(1, 0, round, round + 1)
+
+
+@pytest.mark.parametrize(("index", "state"), [(4, SNAPSHOT), (5, REPLICATE), (6, REPLICATE)])
+def test_snapshot_state_lasts_until_follower_reaches_its_index(index: int, state: str) -> None:
+    progress = Progress(4, 0.0)
+    progress.begin_snapshot(SnapshotMeta(5, 1, of("a"), 1))
+    assert not progress.refused(3, 0, 0, 1)
+    assert (progress.state, progress.next) == (SNAPSHOT, 4)
+    progress.matched(index, 0)
+    assert (progress.state, progress.next) == (state, index + 1)
+
+
+def test_rejection_above_the_probe_is_ignored() -> None:
+    progress = Progress(10, 0.0)
+    assert not progress.refused(12, 3, 0, 1)
+    assert progress.next == 10
+
+
+def test_catch_up_expires_when_the_next_round_takes_too_long() -> None:
+    catch_up = CatchUp(goal=5, began=10.0)
+    catch_up.matched(6, 9, now=11.0, limit_s=2.0)
+    assert [catch_up.keeps_up(now, 2.0) for now in (12.9, 13.1, 23.0)] == [True, False, False]
+
+
 # a follower that refuses an index which it has acknowledged
 
 
@@ -319,3 +352,14 @@ def test_legacy_follower_is_notified_of_data_loss_once_per_round() -> None:
         return delivered
 
     assert [messages_of_a_round() for _ in range(4)] == [4, 6, 6, 6]
+
+
+@pytest.mark.parametrize(("index", "lost"), [(0, False), (1, True), (5, True), (6, False)])
+def test_data_loss_requires_second_rejection_of_acknowledged_index(index: int, lost: bool) -> None:
+    progress = Progress(1, 0.0)
+    progress.matched(5, 0)
+    for round in (3, 3, 2):
+        assert not progress.has_lost_entries(index, round, next_round=4)
+    assert progress.has_lost_entries(index, 6, next_round=7) is lost
+    progress.begin_snapshot(SnapshotMeta(9, 1, of("a"), 1))
+    assert not progress.has_lost_entries(index, 7, next_round=8)

@@ -6,6 +6,7 @@ time. The clusters have three or four servers, with and without the additions of
 
 from __future__ import annotations
 
+import pickle
 from contextlib import suppress
 from random import Random
 
@@ -102,3 +103,30 @@ def test_committed_entries_survive_random_schedules(seed: int, servers: str, set
     heal(cluster)
     checker.check()
     assert checker.committed == cluster.raft("a").log.slice(0, cluster.raft("a").log.last_index)
+
+
+def test_cluster_works_with_decoded_messages_and_large_terms() -> None:
+    """Unlike in the other tests, equal IDs, terms, and indexes are distinct objects, as they are on a real network."""
+    ids = ("n1", "n2", "n3")
+    cluster = Cluster(*ids, logs=dict.fromkeys(ids, (1000,) * 300), term=1000)
+
+    def heartbeats(leader: str) -> None:
+        for _ in range(3):
+            cluster[leader].time_out()
+            for _ in range(20):
+                cluster.net = pickle.loads(pickle.dumps(cluster.collect()))
+                cluster.deliver()
+
+    cluster.down = {"n3"}
+    heartbeats("n1")
+    cluster["n1"].propose(b"x")
+    heartbeats("n1")
+    cluster["n1"].snapshot()
+    cluster["n1"].chunk_bytes = 1000
+    cluster.down.clear()
+    heartbeats("n1")
+    cluster.raft("n1").transfer("n3", cluster.time.now)
+    cluster["n1"].turn()
+    heartbeats("n3")
+    for host in cluster.hosts.values():
+        assert (host.raft.leader, host.raft.term, host.raft.commit, host.state[-1]) == ("n3", 1002, 304, b"x")

@@ -165,3 +165,26 @@ def test_follower_rejects_read_with_leader_hint() -> None:
     with pytest.raises(NotLeader) as refusal:
         cluster.raft("b").read(7)
     assert refusal.value.leader == "a"
+
+
+def test_late_reply_dates_last_contact_to_within_a_second() -> None:
+    """The last contact must never be later than the start of the round that the follower replied to."""
+    _, host = leading()
+    start_times = {}
+    for _ in range(60):
+        host.time.now += 0.15
+        host.wake()
+        start_times[host.raft.round] = host.time.now
+        host.receive(reply(host.raft.round, "c"))
+    for round, start_time in start_times.items():
+        host.receive(reply(round))
+        is_recent = host.time.now - start_time < host.settings.election_timeout_max_s
+        assert 0 <= start_time - host.raft.progress["b"].contact <= (0 if is_recent else 1)
+
+
+def test_reordered_reply_does_not_move_last_contact_backward() -> None:
+    _, host = leading()
+    host.time_out()
+    host.time_out()
+    host.receive(reply(host.raft.round), reply(host.raft.round - 1))
+    assert host.raft.progress["b"].contact == host.time.now

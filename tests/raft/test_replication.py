@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from random import Random
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.raft.config import of
-from raftsim.raft.errors import ProtocolViolation
-from raftsim.raft.log import Entry, HardState
+from raftsim.raft.errors import Diverged, EntriesLost, ProtocolViolation
+from raftsim.raft.log import Entry, HardState, Restored
 from raftsim.raft.messages import Append, AppendReply, Message, Vote
+from raftsim.raft.raft import Raft
 from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host, command, log_of, terms_of
@@ -189,6 +191,8 @@ HOSTILE: list[Message] = [
     Append(1, "b", "b", 1, 0),  # from the receiver itself
     append(2, 1, 0, 3),  # an entry of a later term than its leader's
     append(2, 1, 0, 2, 1),  # terms fall
+    append(2, 2, 1, 0),  # the term is lower than the previous entry's
+    Append(1, "c", "a", 1, 0),
 ]
 
 
@@ -199,6 +203,48 @@ def test_invalid_message_is_a_violation_and_leaves_the_log_unchanged(message: Me
         host.receive(message)
     host.turn()
     assert (terms_of(host.raft), host.raft.role, host.took(AppendReply)) == ([0, 1], FOLLOWER, [])
+
+
+@pytest.mark.parametrize(
+    "message",
+    [
+        append(5, 4, 2),
+        append(5, 4, 4),
+        append(5, 3, 1),
+        append(5, 2, 1, 2, 4, 4),
+        append(5, 1, 0, 1, 1),
+        append(5, 3, 2, 4, 4),
+    ],
+)
+def test_conflict_with_committed_entry_stops_the_follower(message: Append) -> None:
+    host = follower()
+    host.receive(append(3, 1, 0, 1, 2, 3, commit=4))
+    with pytest.raises(Diverged):
+        host.receive(message)
+    assert (host.raft.term, terms_of(host.raft)) == (3, [0, 1, 2, 3])
+
+
+def test_compacted_entry_conflicts_only_with_a_term_above_the_snapshots() -> None:
+    host = follower()
+    host.receive(append(3, 1, 0, 1, 2, 3, commit=4))
+    host.snapshot()
+    host.receive(append(5, 3, 2), append(5, 3, 3))
+    with pytest.raises(Diverged):
+        host.receive(append(5, 3, 4))
+
+
+def test_data_loss_notice_stops_only_the_incarnation_that_lost_entries() -> None:
+    raft = Raft("b", Restored(incarnation=7), Settings(), Random(0), 0.0)
+    for other in (None, 0, 8):
+        raft.receive(Append(1, "a", "b", 5, 1, lost_by=other), 0.0)
+    with pytest.raises(EntriesLost):
+        raft.receive(Append(1, "a", "b", 5, 1, lost_by=7), 0.0)
+
+
+def test_rejection_of_stale_append_has_no_index_or_round() -> None:
+    host = follower(hard=HardState(5))
+    host.receive(append(3, 1, 0))
+    assert host.take() == [AppendReply(5, "b", "a", ok=False, index=0, round=0)]
 
 
 def test_second_leader_in_the_same_term_is_a_violation() -> None:

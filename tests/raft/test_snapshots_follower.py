@@ -319,6 +319,41 @@ def test_entries_received_during_install_are_written_after_snapshot() -> None:
     assert (host.raft.log.base_index, terms_of(host.raft)) == (5, [2])
 
 
+def test_snapshot_at_commit_index_replaces_older_snapshot_without_restore() -> None:
+    host = follower(1, 1, 2, 2, commit=2, slow_disk=True)
+    host.snapshot()
+    host.receive(whole(), Append(2, "a", "b", 5, 2, commit=5))
+    host.sync()
+    assert (host.raft.snapshot, host.restored) == (META, [])
+
+
+def test_entries_from_a_later_term_than_the_snapshot_are_discarded() -> None:
+    host = follower(2, 2, 2)
+    host.receive(whole(SnapshotMeta(3, 1, THREE, 1), term=3))
+    assert (host.raft.log.last_index, host.raft.log.last_term) == (3, 1)
+
+
+@pytest.mark.parametrize(("last_index", "written"), [(4, []), (5, []), (7, [(6, 2)])])
+def test_entries_covered_by_snapshot_are_not_written(last_index: int, written: list[tuple[int, int]]) -> None:
+    host = follower(slow_disk=True)
+    host.receive(whole())
+    entries = [command(2, index) for index in range(2, last_index + 1)]
+    host.raft.receive(Append(2, "a", "b", 1, 0, entries), host.time.now)
+    host.sync_one()
+    assert [(write.first_index, len(write.entries)) for write in host.unsynced] == written
+
+
+def test_install_waits_for_its_own_write() -> None:
+    host = follower(slow_disk=True)
+    host.receive(chunk(0, size=8))
+    host.receive(chunk(8))
+    host.receive(chunk(8))
+    host.sync_one()
+    assert (answers(host), host.restored) == ([(8, False)], [])
+    host.sync_one()
+    assert (answers(host), host.restored) == ([(9, True), (9, True)], [META])
+
+
 # the configuration
 
 
@@ -343,13 +378,14 @@ def test_snapshot_replaces_conflicting_uncommitted_configuration() -> None:
     assert host.events[-2:] == [ConfigChanged(3, FOUR), Committed(5, FOLLOWER, 2)]
 
 
-def test_configuration_after_matching_snapshot_is_kept() -> None:
+@pytest.mark.parametrize("index", [2, 3])
+def test_configuration_after_matching_snapshot_is_kept(index: int) -> None:
     later = simple(FOUR, [add("d")])
     entries = [*log_of(THREE), Entry(1, CONFIG, FOUR), command(1, 3), Entry(1, CONFIG, later)]
     host = Host("b", entries, hard=HardState(2))
     host.turn()
     host.events.clear()
-    host.receive(whole(SnapshotMeta(3, 1, FOUR, 2)))
+    host.receive(whole(SnapshotMeta(index, 1, FOUR, 2)))
     assert (host.raft.configs, host.raft.config) == ([(2, FOUR), (4, later)], later)
     assert not any(isinstance(event, ConfigChanged) for event in host.events)
     host.receive(Append(3, "a", "b", 3, 1, [command(3, 4)], 0, 4))

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply
+from raftsim.raft.output import ChunkRequest
 from raftsim.raft.progress import REPLICATE, SNAPSHOT
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
@@ -101,6 +102,32 @@ def test_a_lost_chunk_is_sent_again_after_an_election_timeout() -> None:
     pass_time(cluster, SETTINGS.election_timeout_min_s * 0.7)
     assert [message.offset for message in cluster.net if isinstance(message, Install)] == [0]
     assert_converges(cluster, leader)
+
+
+def test_lost_chunk_is_resent_from_its_offset_without_waiting_for_a_heartbeat() -> None:
+    leader = in_transfer()
+    leader.receive(InstallReply(1, "c", "a", 6, 4, done=False))
+    assert offsets(leader) == [4]
+    leader.time.now += SETTINGS.election_timeout_min_s - 0.01
+    leader.turn()
+    assert leader.take() == []
+    leader.time.now += 0.02
+    leader.turn()
+    assert offsets(leader) == [4]
+
+
+def test_chunk_read_before_transfer_restarted_is_dropped() -> None:
+    leader = in_transfer()
+    leader.raft.chunk(ChunkRequest("c", 6, 4), b"two|", last=False, now=leader.time.now)
+    leader.turn()
+    assert offsets(leader) == []
+
+
+def test_late_chunk_reply_does_not_resume_completed_transfer() -> None:
+    leader = in_transfer()
+    leader.slow_reads = True
+    leader.receive(InstallReply(1, "c", "a", 6, 0, done=True), InstallReply(1, "c", "a", 6, 4, done=False))
+    assert leader.wanted == []
 
 
 def test_returning_follower_receives_only_newest_snapshot() -> None:

@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import FrozenInstanceError, fields
+from typing import Any
 
 import pytest
 
-from raftsim.raft.config import of
+from raftsim.raft.config import Config, of
+from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.errors import NotLeader
-from raftsim.raft.log import HardState
+from raftsim.raft.log import HardState, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from tests.raft.harness import PLAIN, Cluster, Host, command, log_of, terms_of
+from tests.raft.members import ANY_ROUND, remove
 
 THREE = of("a", "b", "c")
 
@@ -128,3 +132,51 @@ def test_state_machine_is_rebuilt_after_restart(snapshot: bool) -> None:
     cluster.run()
     cluster.beat("a")
     assert follower.state == leader.state == [b"x", b"y", b"z"]
+
+
+@pytest.mark.parametrize("role", [following, pre_candidate, candidate])
+def test_only_the_leader_accepts_requests(role: Callable[[], Host]) -> None:
+    raft = role().raft
+    assert not raft.ready
+    assert not raft.open_to_change
+    with pytest.raises(NotLeader):
+        raft.propose(b"x")
+    with pytest.raises(NotLeader):
+        raft.read(7)
+    with pytest.raises(NotLeader):
+        raft.transfer("b", 1.0)
+    with pytest.raises(NotLeader):
+        raft.change([remove("b")], 1.0, ANY_ROUND)
+
+
+def test_empty_server_has_no_configuration_or_output() -> None:
+    raft = Host("a", []).raft
+    assert (raft.config_index, raft.config, raft.uncommitted_bytes) == (0, Config(), 0)
+    assert not has_output(raft)
+
+
+@pytest.mark.parametrize(("term", "vote"), [(1, "a"), (2, "b"), (2, None)])
+def test_term_cannot_decrease_and_vote_cannot_change(term: int, vote: str | None) -> None:
+    with pytest.raises(AssertionError):
+        candidate().raft.set_hard(term, vote)
+
+
+@pytest.mark.parametrize("index", [3, 4, 6])
+def test_append_cannot_replace_committed_entries_or_leave_a_gap(index: int) -> None:
+    with pytest.raises(AssertionError):
+        following().raft.append(index, [command(2, index)])
+
+
+@pytest.mark.parametrize("index", [3, 5])
+def test_commit_index_cannot_decrease_or_pass_the_log(index: int) -> None:
+    with pytest.raises(AssertionError):
+        following().raft.commit_to(index)
+
+
+@pytest.mark.parametrize(
+    "value", [THREE, THREE.servers[0], remove("a"), HardState(), SnapshotMeta(1, 0, THREE, 1), PLAIN]
+)
+def test_shared_values_are_immutable(value: Any) -> None:
+    """Simulated servers and their disks share these objects without copying them."""
+    with pytest.raises(FrozenInstanceError):
+        setattr(value, fields(value)[0].name, None)

@@ -9,10 +9,12 @@ import pytest
 from raftsim.http.http_server import HttpServer
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import (
+    BUSY,
     INVALID,
     LAGGING,
     NO_LEADER,
     NOT_FOUND,
+    STOPPED,
     ChangeMembership,
     ReadMembership,
 )
@@ -104,6 +106,35 @@ MEMBERS_CASES = [
         refused(NOT_FOUND, {"address": B}),
         body({"op": "voter", "address": B}),
         3,
+    ),
+    Case(PUT, 200, asks=asks(*[(REMOVE, A, A)] * 25), send=body(*[{"op": "remove", "id": A}] * 25)),
+    Case(PUT, 200, asks=asks((REMOVE, "n4", "n4")), send=body({"op": "remove", "address": "n4"})),
+    Case(
+        PUT,
+        400,
+        "change 2: invalid address 'n4': expected host:port",
+        TEXT,
+        send=body({"op": "voter", "id": A}, {"op": "non-voter", "address": "n4"}),
+    ),
+    Case(
+        PUT,
+        400,
+        "change 1: with raft_protocol 2, a server's ID must match its address",
+        TEXT,
+        send=body({"op": "voter", "id": B, "address": A}),
+    ),
+    Case(
+        PUT, 400, 'change 1: specify the server with "id" or "address"', TEXT, send=body({"op": "voter", "address": 7})
+    ),
+    Case(PUT, 500, "raft is already shutdown", REFUSED, ADDS, refused(STOPPED), ADD),
+    Case(
+        PUT,
+        429,
+        "server is busy, nothing was changed: the max_x limit was reached",
+        REFUSED,
+        ADDS,
+        refused(BUSY, "max_x"),
+        ADD,
     ),
 ]
 

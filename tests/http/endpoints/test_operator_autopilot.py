@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict
+import json
+from dataclasses import asdict, replace
 from typing import Any
 
 import pytest
@@ -72,6 +73,7 @@ CONFIGURATIONS = [
     Case(GET, 500, "No cluster leader", REFUSED, READ, refused(NO_LEADER)),
     Case(f"{GET}/", 404, ""),
     Case("GET /v1/operator/autopilot", 404, ""),
+    *(Case(f"{method} {CONFIGURATION}", 404, "Invalid method", TEXT) for method in ("DELETE", "POST", "TRACE")),
 ]
 
 CHANGES = [
@@ -116,6 +118,40 @@ CHANGES = [
             ('{"LastContactThreshold": "1s-"}', 'time: unknown unit "s-" in duration "1s-"'),
             ('{"LastContactThreshold": ".s"}', 'time: invalid duration ".s"'),
             ('{"LastContactThreshold": "9999999999h"}', 'time: invalid duration "9999999999h"'),
+        ]
+    ),
+    *(
+        Case(
+            PUT,
+            200,
+            "true",
+            JSON,
+            sets(replace(ZERO, max_trailing_logs=count)),
+            DONE,
+            f'{{"MaxTrailingLogs": {count}}}',
+        )
+        for count in (0, 2**64 - 2048)  # the largest uint64 that a float represents exactly
+    ),
+    *(
+        Case(
+            PUT,
+            400,
+            f"Error parsing autopilot config: {UNMARSHAL} {value} into Go struct field .{key} of type {type}",
+            TEXT,
+            send=f'{{"{key}": {number}}}',
+        )
+        for key, type, number, value in [
+            ("MaxTrailingLogs", "uint64", 2**64, "number 1.84467e+19"),
+            ("MinQuorum", "uint", 10**20, "number 1e+20"),
+            ("CleanupDeadServers", "bool", 1, "number"),
+        ]
+    ),
+    *(
+        Case(PUT, 200, "true", {**JSON, "X-Raftsim-Note": NO_EFFECT}, sets(wanted), DONE, f'{{"{key}": true}}')
+        for key, wanted in [
+            ("EnableRedundancyZones", replace(ZERO, enable_redundancy_zones=True)),
+            ("DisableUpgradeMigration", replace(ZERO, disable_upgrade_migration=True)),
+            ("EnableCustomUpgrades", replace(ZERO, enable_custom_upgrades=True)),
         ]
     ),
 ]
@@ -217,3 +253,19 @@ async def test_health_is_retried_if_new_leader_has_no_report(
     reply = await exchange(server.port, f"GET {HEALTH}")
     assert (reply.status, reply.body) == ("HTTP/1.1 429 Too Many Requests", EMPTY.encode())
     assert agent.asked == [ASKS, Query(("autopilot",)), ASKS]
+
+
+async def test_health_rounds_stable_since_but_not_last_contact(server: HttpServer, agent: FakeAgent) -> None:
+    follower = {**SECOND, "last_contact_s": 2.5, "stable_since_ns": 1_767_323_044_499_999_999}
+    agent.outcome = health(healthy=True, tolerance=0, servers=[follower], voters=[])
+    [report] = json.loads((await exchange(server.port, f"GET {HEALTH}")).body)["Servers"]
+    assert (report["LastContact"], report["StableSince"]) == ("2.5s", "2026-01-02T03:04:04Z")
+
+
+@pytest.mark.parametrize(("outcome", "content_type"), [(ALONE, "application/json"), (UNHEALTHY, None)])
+async def test_compressed_health_has_content_type_only_if_healthy(
+    server: HttpServer, agent: FakeAgent, outcome: Any, content_type: str | None
+) -> None:
+    agent.outcome = outcome
+    reply = await exchange(server.port, f"GET {HEALTH}", headers=["Accept-Encoding: gzip"])
+    assert (reply.headers["Content-Encoding"], reply.headers.get("Content-Type")) == ("gzip", content_type)

@@ -101,6 +101,8 @@ RAFT = [
         RemovePeer(id=""),
         refused(NOT_FOUND, {"id": ""}),
     ),
+    Case(f"DELETE {CONFIG}", 405),
+    Case(f"DELETE {PEER}?id=a&address=b", 400, "Must specify only one of ?id or ?address", TEXT),
 ]
 
 
@@ -155,3 +157,9 @@ async def test_pretty_configuration(server: HttpServer, agent: FakeAgent) -> Non
         '            "Leader": true,\n            "Node": "n1.global",\n'
         '            "RaftProtocol": 2,\n            "Voter": true\n        }\n    ]\n}\n'
     )
+
+
+async def test_go_client_gets_raft_protocol_as_a_string(server: HttpServer, agent: FakeAgent) -> None:
+    agent.outcome = MEMBERS
+    reply = await exchange(server.port, f"GET {CONFIG}", headers=["User-Agent: Go-http-client/1.1"])
+    assert reply.body.decode() == config('"2"', '"2"')

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import io
 import os
 import sys
 import threading
@@ -113,6 +114,7 @@ CASES = [
     Case(f"PUT {PATH}", 500, f"{FAILED}failed to decompress snapshot: EOF", TEXT, ReadMembership()),
     Case(f"POST {PATH}", 500, f"{FAILED}{NO_GZIP}", TEXT, ReadMembership(), send="no gzip"),
     Case(f"PUT {PATH}", 500, "No cluster leader", REFUSED, ReadMembership(), refused(NO_LEADER), send="no gzip"),
+    Case(f"PUT {PATH}?min_index=4503599627370496", 500, f"{FAILED}{NO_GZIP}", TEXT, ReadMembership(), send="no gzip"),
 ]
 
 
@@ -161,16 +163,15 @@ async def test_restore_continues_above_the_archives_index(
     await client.close()
 
 
-@pytest.mark.parametrize("same_history", [False, True])
+@pytest.mark.parametrize(("history_id", "same_history"), [("h", True), ("earlier", False), ("recovered", False)])
 async def test_restore_recognizes_an_archive_from_its_own_history(
-    server: HttpServer, agent: FakeAgent, same_history: bool
+    server: HttpServer, agent: FakeAgent, history_id: str, same_history: bool
 ) -> None:
     agent.outcome = state(b"state")
     client = await start_request(server, GET)
     await client.reply()
     saved = await rest(client)
-    if not same_history:
-        agent.history_id = "recovered"
+    agent.history_id = history_id
     agent.outcome = accepted()
     client.send(sized(saved))
     assert (await client.reply()).status == "HTTP/1.1 200 OK"
@@ -234,6 +235,20 @@ async def test_unknown_outcome_is_reported(server: HttpServer, agent: FakeAgent)
     reply = await client.reply()
     assert UNKNOWN.items() <= reply.headers.items()
     await client.close()
+
+
+async def test_read_error_during_download_aborts_the_response(
+    server: HttpServer, agent: FakeAgent, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    class Unreadable(io.BytesIO):
+        def read(self, _size: int | None = -1, /) -> bytes:
+            raise OSError("read failed")
+
+    monkeypatch.setattr(background_work, "TemporaryFile", Unreadable)
+    agent.outcome = state(b"state")
+    client = await start_request(server, GET)
+    assert (await client.reply()).status == "HTTP/1.1 200 OK"
+    assert await client.closed() == b""
 
 
 # interruptions

@@ -41,6 +41,21 @@ FORMS = [
     ("?address=::1:1", f'{BRACKETS} "::1:1", IPv6 addresses must be surrounded by square brackets'),
     ("?address=[1.2.3.4]:1", f'{BRACKETS} "[1.2.3.4]:1", square brackets can only be used with IPv6 addresses'),
     ("?address=foo:1", 'address must be in IP:port format: ParseAddr("foo"): unable to parse IP'),
+    ("", "must specify id or address"),
+    ("?id=a&address=b", "must specify either id or address"),
+    ("?id=", "id must be non-empty"),
+    *((f"?id={id}", "id must be a uuid: uuid string is wrong length") for id in (TARGET[1:], TARGET + "5")),
+    (f"?id={TARGET.replace('-', '!')}", "id must be a uuid: uuid is improperly formatted"),
+    ("?address=1.2.3.4", "address must be in IP:port format: not an ip:port"),
+    ("?address=:1", "address must be in IP:port format: no IP"),
+    ("?address=1.2.3.4:", "address must be in IP:port format: no port"),
+    *(
+        (
+            f"?address=1.2.3.4:{port}",
+            f'address must be in IP:port format: invalid port "{port}" parsing "1.2.3.4:{port}"',
+        )
+        for port in ("65536", "65537", "-1", "http")
+    ),
 ]
 TRANSFERS = [
     *(Case(f"PUT {TRANSFER}{query}", 400, text, TEXT, dialect=3) for query, text in FORMS),
@@ -84,6 +99,14 @@ TRANSFERS = [
         REFUSED,
         TWO_ID,
         refused(TRANSFERRING, forwarded=True),
+    ),
+    Case(
+        f"PUT {TRANSFER}?address=[::1]:65535",
+        200,
+        transferred(OTHER, "false"),
+        JSON,
+        TransferLeadership(address="[::1]:65535"),
+        GIVEN,
     ),
 ]
 
