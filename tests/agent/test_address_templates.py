@@ -9,6 +9,7 @@ import pytest
 
 from raftsim.agent import address_templates, config_values
 from raftsim.agent.address_templates import expand_templates
+from raftsim.base import system
 
 
 @pytest.mark.linux
@@ -108,3 +109,103 @@ def test_interface_filters(template: str, address: str, monkeypatch: pytest.Monk
 
 def test_text_without_templates_is_unchanged() -> None:
     assert expand_templates("n1.example:4647") == "n1.example:4647"
+
+
+@pytest.fixture
+def fake_host(monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
+    """Replace the kernel's interfaces. The default one is eth0, and tun0 has no IPv4 address."""
+    interfaces = {
+        "lo": ("127.0.0.1", 0x49),
+        "tun0": None,
+        "down0": ("10.2.0.5", 0x02),
+        "eth0": ("10.1.0.5", 0x43),
+        "link0": ("169.254.7.7", 0x43),
+        "cast0": ("224.0.0.9", 0x43),
+        "enx00e04c680001": ("10.0.0.5", 0x43),
+    }
+
+    def ioctl(_, request: int, ifreq: bytes) -> bytes:
+        assert len(ifreq) >= 40
+        if not (interface := interfaces.get(ifreq[:16].rstrip(b"\0").decode())):
+            raise OSError(19, "No such device")
+        address, flags = interface
+        value = bytes(4) + socket.inet_aton(address) if request == system.SIOCGIFADDR else bytes([flags])
+        return ifreq[:16] + value.ljust(24, b"\0")
+
+    monkeypatch.setattr(socket, "socket", Probe)
+    monkeypatch.setattr(Probe, "own", "10.1.0.5")
+    monkeypatch.setattr(socket, "if_nameindex", lambda: list(enumerate(interfaces)))
+    monkeypatch.setattr(system.fcntl, "ioctl", ioctl)
+    monkeypatch.setattr(address_templates, "_IPV6_TABLE", tmp_path / "missing")
+
+
+@pytest.mark.usefixtures("fake_host")
+@pytest.mark.parametrize(
+    ("pipeline", "addresses"),
+    [
+        ("GetAllInterfaces | limit 3", "10.1.0.5,127.0.0.1,10.2.0.5"),
+        ("GetDefaultInterfaces", "10.1.0.5"),
+        ("GetPrivateInterfaces | include `type` `IP`", "10.1.0.5,10.0.0.5"),
+        ("GetAllInterfaces | exclude `flags` `up`", "10.2.0.5"),
+        ("GetAllInterfaces | exclude `flags` `forwardable`", "127.0.0.1,169.254.7.7,224.0.0.9"),
+        ("GetAllInterfaces | limit 2 | exclude `address` `^10`", "127.0.0.1"),
+        ("GetAllInterfaces | include `network` `10.2.3.4/16`", "10.2.0.5"),
+    ],
+)
+def test_interfaces_are_read_from_the_kernel(pipeline: str, addresses: str) -> None:
+    assert expand_templates("{{" + pipeline + " | join `address` `,` }}") == addresses
+
+
+@pytest.mark.usefixtures("fake_host")
+@pytest.mark.parametrize(
+    "pipeline",
+    [
+        "",
+        "GetPrivateIP `eth0`",
+        "GetPrivateIP | attr `address`",
+        "GetPrivateIP | ?",
+        "GetPublicIP `eth0`",
+        "GetPublicIP | attr `address`",
+        "GetInterfaceIP ``",
+        "GetInterfaceIP `lo` `eth0`",
+        "GetInterfaceIP `lo` | attr `address`",
+        "GetUnknownIP",
+        "GetUnknownIP `lo`",
+        "GetAllInterfaces",
+        "GetAllInterfaces `lo`",
+        "GetAllInterfaces `lo` | attr `address`",
+        "GetAllInterfaces | attr",
+        "GetAllInterfaces | attr `name`",
+        "GetAllInterfaces | attr `address` `,`",
+        "GetAllInterfaces | join `address`",
+        "GetAllInterfaces | limit | attr `address`",
+        "GetAllInterfaces | limit 1 2 | attr `address`",
+        "GetAllInterfaces | limit `one` | attr `address`",
+        "GetAllInterfaces | offset 1 | attr `address`",
+        "GetAllInterfaces | include 1 | attr `address`",
+        "GetAllInterfaces | sort `name` `lo` | attr `address`",
+        "GetAllInterfaces | include `name` | attr `address`",
+        "GetAllInterfaces | include `name` `lo` `eth0` | attr `address`",
+        "GetAllInterfaces | include `size` `8` | attr `address`",
+        "GetAllInterfaces | limit 0 | include `flags` `up|fast` | attr `address`",
+    ],
+)
+def test_unsupported_pipeline_is_rejected_on_any_host(pipeline: str) -> None:
+    with pytest.raises(ValueError, match="unsupported template"):
+        expand_templates("{{" + pipeline + "}}", anywhere=True)
+
+
+@pytest.mark.usefixtures("fake_host")
+@pytest.mark.parametrize(
+    "template",
+    [
+        "{{ GetPublicIP }}",
+        "{{ GetInterfaceIP `tun0` }}",
+        "{{ GetAllInterfaces | include `type` `IPv6` | attr `address` }}",
+        "{{ GetAllInterfaces | include `flags` `up|loopback|forwardable` | attr `address` }}",
+    ],
+)
+def test_missing_address_has_a_placeholder_only_on_request(template: str) -> None:
+    with pytest.raises(address_templates.AddressNotFound):
+        expand_templates(template)
+    assert expand_templates(template, anywhere=True) == "192.0.2.1"

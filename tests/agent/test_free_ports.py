@@ -30,3 +30,12 @@ def test_reserved_port_is_exclusive_but_bindable(host: str) -> None:
 def test_free_ports_fails_for_non_local_address() -> None:
     with pytest.raises(OSError, match=r"no free port found on 192\.0\.2\.1"):
         free_ports("192.0.2.1", 1)
+
+
+def test_resolution_error_is_not_treated_as_a_busy_port(monkeypatch: pytest.MonkeyPatch) -> None:
+    def bind(*_):
+        raise socket.gaierror
+
+    monkeypatch.setattr(socket.socket, "bind", bind)
+    with pytest.raises(socket.gaierror):
+        free_ports("typo", 1)

@@ -7,7 +7,7 @@ import shutil
 import signal
 import uuid
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -259,3 +259,60 @@ def test_cloned_server_stops_but_a_restarted_or_moved_one_does_not(tmp_path: Pat
         wait_until(lambda: f"127.0.0.1:{ports[1]}" in machines.addresses(1))
         assert all(agent.process.poll() is None for agent in agents.values())
         assert "two servers" not in agents[2].output + agents[3].output
+
+
+@pytest.mark.parametrize(("has_data", "discovered"), [(True, False), (False, True)])
+def test_unlisted_server_needs_both_data_and_a_cluster_file(tmp_path: Path, has_data, discovered) -> None:
+    if has_data:
+        store_data(tmp_path, A)
+    if discovered:
+        write_cluster_file(tmp_path, Decision("stored", History("stored"), None), {})
+    with pytest.raises(ConfigError, match="isn't in the list"):
+        identity_of(tmp_path, {"raftsim": {"servers": [{"address": B}]}})
+
+
+def test_listed_server_can_move_in_protocol_3(tmp_path: Path) -> None:
+    document = {"server": {"raft_protocol": 3}, "raftsim": {"servers": [{"address": B, "id": ID_A, "name": "n1"}]}}
+    assert identity_of(tmp_path, document).address == B
+    moved = identity_of(tmp_path, document | {"advertise": {"rpc": C}})
+    assert (moved.id, moved.address) == (ID_A, C)
+
+
+def test_listed_server_must_advertise_its_listed_address_in_protocol_2(tmp_path: Path) -> None:
+    document = {"raftsim": {"servers": [{"address": A, "name": "n0"}, {"address": B}, {"address": C, "name": "n2"}]}}
+    assert identity_of(tmp_path, document | {"advertise": {"rpc": B}}).id == B
+    with pytest.raises(ConfigError, match=f"{A}.*{B}"):
+        identity_of(tmp_path, document | {"name": "n0", "advertise": {"rpc": B}})
+
+
+@pytest.mark.parametrize(
+    ("changes", "has_plan"),
+    [
+        ({"retry_join": (B, C)}, False),
+        ({"retry_join": (B,), "gossip_bind": ("127.0.0.1", 5648)}, False),
+        ({"retry_join": ("n2:4647",)}, False),
+        ({"retry_join": ("n2:4647",), "rpc_advertise": "n1"}, True),
+        ({"retry_join": (B,), "rpc_advertise": "n1"}, True),
+    ],
+)
+def test_join_list_that_may_contain_aliases_is_not_a_plan(tmp_path: Path, changes, has_plan) -> None:
+    config = replace(config_in(tmp_path, {}), bootstrap_expect=2, **changes)
+    _, settings = identify(config, tmp_path, read_stored_state(tmp_path))
+    assert (settings.plan is not None) == has_plan
+
+
+@pytest.mark.parametrize(("own", "other"), [(ID_A, ID_B), (ID_B, ID_A)])
+def test_another_servers_node_id_file_is_rejected(tmp_path: Path, own: str, other: str) -> None:
+    store_data(tmp_path, own)
+    (tmp_path / "node-id").write_text(other, encoding="utf-8-sig")
+    document = {"server": {"raft_protocol": 3}}
+    with pytest.raises(ConfigError, match="node-id file"):
+        owner_of(tmp_path, document)
+    with pytest.raises(ConfigError, match=f"{other}.*{own}"):
+        identity_of(tmp_path, document | {"raftsim": {"servers": [{"address": A, "id": own}]}})
+
+
+def test_duplicate_listed_id_is_rejected(tmp_path: Path) -> None:
+    servers = [{"address": address, "id": ID_A} for address in (A, B)]
+    with pytest.raises(ConfigError, match="duplicate id"):
+        identity_of(tmp_path, {"server": {"raft_protocol": 3}, "raftsim": {"servers": servers}})

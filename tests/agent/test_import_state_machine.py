@@ -10,7 +10,15 @@ import pytest
 
 from raftsim.agent import ConfigError
 from raftsim.agent.config_schema import check_value
-from raftsim.agent.import_state_machine import import_state_machine
+from raftsim.agent.import_state_machine import (
+    NamedMachine,
+    absolute,
+    import_state_machine,
+    is_machine_name,
+    name_of,
+    relative_to,
+    resolve_from,
+)
 from raftsim.check.violation import InvariantViolated
 from raftsim.machine.locks import acquire_command, lock_service
 from raftsim.machine.sessions import Sessions
@@ -25,7 +33,7 @@ def test_built_in_machines(path: str) -> None:
     assert isinstance(import_state_machine(path), Sessions)
 
 
-@pytest.mark.parametrize("path", ["", "locks", "a:", ":a", "a.b", "a b:c", "a:b:c", "a..b:c", "../a:b", 3])
+@pytest.mark.parametrize("path", ["", "locks", "a:", ":a", "a.b", "a b:c", "a:b:c", "a..b:c", ".py:a", "../a:b", 3])
 def test_invalid_machine_names(path: object) -> None:
     with pytest.raises(ConfigError, match=r"^file: raftsim\.machine: "):
         check_value("file", "raftsim.machine", path)
@@ -75,3 +83,71 @@ def test_foreign_command_in_the_log_stops_the_server() -> None:
     world.restart("n1")
     with pytest.raises(InvariantViolated, match=r"UnreadableState: .*index \d+ .*invalid command"):
         world.run(5.0)
+
+
+MACHINE = """
+from raftsim.machine.sessions import Sessions
+
+class Counter:
+    sample_requests = [b"1", ("2",)]
+    apply = snapshot = restore = replace = print
+    def check_command(self, command): int(command)
+    def query(self, query): int(query[0])
+
+class Wrapped(Sessions):
+    def __init__(self): super().__init__(Counter())
+
+class BadCommand(Counter): sample_requests = [b"1", b"x"]
+class BadQuery(Counter): sample_requests = [b"1", ("x",)]
+class OnlyQueries(Counter): sample_requests = [("2",)]
+class OnlyCommands(Counter): sample_requests = [b"1"]
+
+def factory(): return Counter()
+"""
+
+
+@pytest.fixture
+def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    (tmp_path / "counter_machine.py").write_text(MACHINE)
+    return tmp_path / "counter_machine.py"
+
+
+@pytest.mark.parametrize(("name", "kind"), [("Counter", "Sessions"), ("Wrapped", "Wrapped"), ("factory", "Counter")])
+def test_only_a_plain_class_from_a_file_gets_sessions(file: Path, name: str, kind: str) -> None:
+    assert type(import_state_machine(f"{file}:{name}")).__name__ == kind
+
+
+def test_file_is_cached_only_after_a_successful_import(file: Path) -> None:
+    file.write_text("raise KeyError")
+    with pytest.raises(ConfigError, match="KeyError"):
+        import_state_machine(f"{file}:factory")
+    file.write_text(MACHINE)
+    assert type(import_state_machine(f"{file}:factory")) is type(import_state_machine(f"{file}:factory"))
+    assert sys.path.count(str(file.parent)) == 1
+
+
+@pytest.mark.parametrize(
+    ("name", "why"), [("BadCommand", "ValueError"), ("BadQuery", "ValueError"), ("OnlyQueries", "no commands")]
+)
+def test_clients_need_valid_sample_commands(file: Path, name: str, why: str) -> None:
+    NamedMachine(f"{file}:OnlyCommands").check_for_clients()
+    with pytest.raises(ConfigError, match=why):
+        NamedMachine(f"{file}:{name}").check_for_clients()
+
+
+def test_paths_are_converted_but_module_names_are_not() -> None:
+    directory = Path("a/b")
+    assert is_machine_name("../m.py:M")
+    assert is_machine_name("my-dir/m.py:M")
+    assert resolve_from(directory, "../m.py:M") == "a/m.py:M"
+    assert relative_to(directory, "a/m.py:M") == "../m.py:M"
+    assert absolute("m.py:M") == f"{Path.cwd()}/m.py:M"
+    assert resolve_from(directory, "p.m:M") == relative_to(directory, "p.m:M") == absolute("p.m:M") == "p.m:M"
+
+
+def test_only_a_top_level_factory_has_a_name(file: Path) -> None:
+    assert name_of("p.m:M") == "p.m:M"
+    assert name_of(type(import_state_machine(f"{file}:factory"))) == f"{file}:Counter"
+    with pytest.raises(ConfigError, match="top level"):
+        name_of(lambda: None)

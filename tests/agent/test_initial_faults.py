@@ -25,9 +25,22 @@ async def test_faults_and_settings_are_loaded(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     "text",
-    ["{", "[]", '{"nonsense": 1}', '{"settings": {"max_append_entries": 0}}', '{"settings": {"leader_wait_s": []}}'],
+    [
+        "{",
+        "7",
+        "[]",
+        '{"nonsense": 1}',
+        '{"settings": {"max_append_entries": 0}}',
+        '{"settings": {"leader_wait_s": []}}',
+    ],
 )
 async def test_invalid_file_error_includes_filename(text: str, tmp_path: Path) -> None:
     (tmp_path / FAULTS).write_text(text)
+    with pytest.raises(ConfigError, match=FAULTS):
+        read_initial_faults(tmp_path, Settings(), NodeSettings())
+
+
+async def test_unreadable_faults_file_is_an_error(tmp_path: Path) -> None:
+    (tmp_path / "faults.json").mkdir()
     with pytest.raises(ConfigError, match=FAULTS):
         read_initial_faults(tmp_path, Settings(), NodeSettings())

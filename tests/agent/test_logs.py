@@ -8,10 +8,13 @@ import logging
 import re
 import threading
 from collections.abc import Iterator
+from contextlib import closing
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
+from raftsim.agent.config import LogFile
 from raftsim.agent.log_followers import MAX_WAITING_BYTES, LogFollower
 from raftsim.agent.logs import Logs
 from raftsim.agent.observers import combined
@@ -186,3 +189,65 @@ def test_role_leader_and_configuration_changes_are_logged() -> None:
         "autopilot removed c: it was last heard 60.0 s ago",
         "rolling back a membership change that has no quorum: change-index=9 rollback-index=10 missing-voters=b,c",
     ]
+
+
+def test_joint_configuration_lists_outgoing_voters(logs: Logs) -> None:
+    tap = follow(logs, "INFO")
+    EventLog().acts[events.CONFIG](ConfigChanged(7, Config(voters=("a",), outgoing=("a", "b"))))
+    assert tap.take().endswith(b"voters=a outgoing=a,b\n")
+
+
+def test_return_to_an_earlier_role_is_logged(logs: Logs) -> None:
+    tap, log = follow(logs, "INFO"), EventLog(LOGGER)
+    for role in ("leader", "follower"):
+        log.acts[events.ROLE](RoleChanged(role, 1, None))
+    assert b"raftsim.x: entering follower state" in tap.take()
+
+
+def test_follower_buffer_holds_exactly_its_limit(logs: Logs) -> None:
+    tap = follow(logs, "INFO")
+    for _ in range(2):
+        for line in (b"x" * (MAX_WAITING_BYTES - 2), b"y", b"z", b"!"):
+            tap.put(line)
+        assert tap.take().lstrip(b"x") == b"yz[WARN] Monitor dropped 1 logs during monitor request\n"
+
+
+def test_exceptions_are_included_in_both_formats(logs: Logs) -> None:
+    plain, as_json = follow(logs, "INFO"), follow(logs, "INFO", as_json=True)
+    LOGGER.critical("failed", exc_info=ValueError("cause"))
+    assert plain.take().endswith(b"[ERROR] raftsim.x: failed\nValueError: cause\n")
+    assert json.loads(as_json.take())["error"] == "ValueError: cause"
+
+
+def test_trace_includes_everything_and_off_nothing(logs: Logs) -> None:
+    trace, off = follow(logs, "TRACE"), follow(logs, "OFF")
+    LOGGER.log(5, "one")
+    LOGGER.critical("two")
+    assert ends(trace.take().decode()) == ["[TRACE] raftsim.x: one", "[ERROR] raftsim.x: two"]
+    assert off.take() == b""
+
+
+def test_close_flushes_held_lines_and_stops_logging(written: io.StringIO, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(logging.getLogger(), "handlers", [logging.StreamHandler(written)])
+    logs = Logs("INFO", as_json=False, stream=written)
+    LOGGER.critical("held")
+    assert not written.getvalue()
+    logs.close()
+    LOGGER.info("too late")
+    assert ends(written.getvalue()) == ["[ERROR] raftsim.x: held"]
+
+
+@pytest.mark.parametrize(("max_files", "kept"), [(1, ["d", "c"]), (0, ["d", "c", "b", "a"])])
+def test_log_file_rotation(tmp_path, written: io.StringIO, max_files: int, kept: list[str]) -> None:
+    file = LogFile(tmp_path / "var" / "log" / "agent.log", 60, max_files)
+    for message in "abcd":
+        with closing(Logs("INFO", as_json=False, file=file, stream=written)):
+            LOGGER.info(message)
+    assert [path.read_text().split()[-1] for path in sorted(file.path.parent.iterdir())] == kept
+
+
+@pytest.mark.parametrize(("error", "reported"), [(BrokenPipeError, False), (TypeError, True)])
+def test_only_write_errors_are_silent(capsys: pytest.CaptureFixture[str], error, reported) -> None:
+    with closing(Logs("INFO", as_json=False, stream=Mock(write=Mock(side_effect=error)))):
+        LOGGER.info("line")
+    assert bool(capsys.readouterr().err) == reported

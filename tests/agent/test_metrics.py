@@ -187,3 +187,43 @@ def test_untracked_events_are_ignored(leader: MeteredServer) -> None:
     leader.observe(APPLY, (1, entries(COMMAND)[0]))
     assert leader.view()["counted"] == before
     assert set(before) == set(COUNTERS)
+
+
+@pytest.mark.parametrize(
+    ("samples", "mean", "deviation"), [((1.0, 2.0), 1.5, 0.5**0.5), ((0.7,) * 5, 0.7, 0), ((1, 1, 1, 5), 2, 2)]
+)
+def test_mean_and_sample_deviation(samples, mean, deviation) -> None:
+    values = Aggregate()
+    for value in samples:
+        values.add(value)
+    assert (values.view()["Mean"], values.view()["Stddev"]) == pytest.approx((mean, deviation), abs=1e-6)
+
+
+@pytest.mark.parametrize(("now", "began_s", "names"), [(1025.0, 1010, ["x"]), (1035.0, 1020, []), (1005.0, 990, [])])
+def test_values_are_reported_only_in_the_next_interval(now, began_s, names) -> None:
+    intervals = Intervals(1013.0)
+    intervals.add("x", 1, 1014.0)
+    start, values = intervals.latest(now)
+    assert (start, list(values)) == (began_s, names)
+
+
+@pytest.mark.parametrize(("elapsed_s", "used_s", "total"), [(4, 1, (2, 0.5)), (2, 3, (2, 2.0)), (0, 1, None)])
+def test_saturation_is_the_share_of_elapsed_time(leader: MeteredServer, elapsed_s, used_s, total) -> None:
+    for _ in range(2):
+        leader.clock.time += elapsed_s
+        leader.used += used_s
+        leader.metrics.collect(status_of(followers=[]))
+    assert leader.view()["sampled"].get("raft.thread.main.saturation") == total
+
+
+def test_commit_time_needs_the_whole_write_to_commit_under_one_leader(leader: MeteredServer) -> None:
+    assert leader.view()["gauges"]["raft.leader.dispatchNumLogs"] == 0
+    leader.observe(WRITE, Write(1, None, 7, entries(NOOP, NOOP, NOOP)))
+    leader.observe(WRITE, Write(2, None))
+    leader.observe(COMMIT, Committed(8, LEADER, 3))
+    leader.observe(ROLE, RoleChanged(FOLLOWER, 4, "b"))
+    leader.observe(COMMIT, Committed(9, FOLLOWER, 4))
+    view = leader.view()
+    assert view["sampled"] == {}
+    assert view["counters"]["raft.apply"]["Count"] == 0
+    assert view["gauges"]["raft.leader.dispatchNumLogs"] == 3

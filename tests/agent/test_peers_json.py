@@ -163,6 +163,7 @@ def test_peers_json_is_applied_only_once(tmp_path: Path) -> None:
     file = write_peers(tmp_path, [A])
     assert recover_as(tmp_path)
     assert not file.exists()
+    assert complete_interrupted_recovery(tmp_path) == []
     assert recover_as(tmp_path) == []
     assert sorted(place.name for place in (tmp_path / "raft").iterdir()) == [
         "LOCK",
@@ -352,6 +353,7 @@ INVALID_IN_2 = {
     f'["{A}",\n  {B}]': "line 2, column 8: invalid JSON",
     f'["{A}"': "line 1, column 18: invalid JSON",
     '["\udcff"]': "line 1: invalid UTF-8",
+    '\n[\n\n"\udcff"\n]': "line 4: invalid UTF-8",
     "[" * 100_000: "nested too deeply",
     "{}": "expected a list of servers",
     "[]": "is empty",
@@ -368,6 +370,7 @@ INVALID_IN_2 = {
 }
 INVALID_IN_3 = {
     json.dumps([A]): ("server 1: with raft_protocol 3"),
+    json.dumps([{"id": ID_A}]): "server 1: id and address must be strings",
     json.dumps([{"address": A}]): "server 1: id and address must be strings",
     json.dumps([{"id": ID_A, "address": A, "non_voter": 1}]): ("non_voter must be true"),
     json.dumps([{"id": A, "address": A}]): f"server 1: id '{A}' isn't a UUID",
@@ -436,3 +439,15 @@ def test_peers_info_is_written_once_and_its_examples_are_valid(tmp_path: Path) -
     file.write_text("kept")
     write_peers_info(tmp_path)
     assert file.read_text() == "kept"
+
+
+def test_file_at_the_size_and_server_limits_is_accepted(tmp_path: Path) -> None:
+    file = tmp_path / PEERS_JSON
+    file.write_text(json.dumps([f"127.0.0.1:{port}" for port in range(1, 26)]).rjust(1 << 20))
+    assert len(read_peers(file, 2).voters) == 25
+
+
+def test_misplaced_file_is_found_with_a_separate_server_directory(tmp_path: Path) -> None:
+    (tmp_path / PEERS_JSON).touch()
+    with pytest.raises(ConfigError, match="wrong directory"):
+        reject_misplaced(tmp_path, tmp_path / "disk")

@@ -8,10 +8,11 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId
+from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
 from tests.agent.processes import wait_until
 from tests.capabilities import require_command
 
@@ -73,6 +74,7 @@ def test_process_is_running_until_last_thread_exits() -> None:
 def test_reused_pid_is_not_signaled(child: subprocess.Popen[bytes]) -> None:
     process = identify(child)
     former = ProcessId(process.pid, process.started - 1)
+    assert ProcessId(process.pid, process.started + 1).state() == DEAD
     assert former.state() == DEAD
     assert not former.signal(signal.SIGKILL)
     assert former.wait(0.0)
@@ -132,3 +134,20 @@ def test_process_from_an_earlier_boot_is_dead(monkeypatch: pytest.MonkeyPatch) -
     without_boot_id = ProcessId.parse(f"{stored.pid} {stored.started}\n")
     assert without_boot_id is not None
     assert without_boot_id.state() == RUNNING
+
+
+@pytest.mark.parametrize(
+    ("ready_at", "result", "sleeps"), [(100, True, []), (103, True, [2, 2]), (106, False, [2, 2, 0.5])]
+)
+def test_polling_stops_at_the_deadline(monkeypatch: pytest.MonkeyPatch, ready_at, result, sleeps) -> None:
+    slept = []
+    clock = SimpleNamespace(monotonic=lambda: 100 + sum(slept), sleep=slept.append)
+    monkeypatch.setattr("raftsim.agent.process.time", clock)
+    assert poll_until(lambda: clock.monotonic() >= ready_at, 4.5, 2) is result
+    assert slept == sleeps
+
+
+def test_pid_file_format_has_an_optional_boot_id() -> None:
+    texts = ["12 34", f"12 34 {'a' * 36}"]
+    assert [str(ProcessId.parse(text)) for text in texts] == texts
+    assert {ProcessId.parse(text) for text in texts} == {ProcessId(12, 34)}

@@ -34,6 +34,7 @@ def warnings_for(monkeypatch):
     [
         (0.6, 1, "0.5", ["2"]),
         (1.4, 2, "1", ["3"]),
+        (4.9, 1, "0.5", ["10"]),
         (5.1, 1, "0.5", []),
     ],
 )
@@ -51,3 +52,17 @@ def test_idle_time_and_the_previous_sync_do_not_count(warnings_for):
 def test_warnings_are_rate_limited(warnings_for):
     slow_syncs = [event for seq in range(int(REPEAT_S) + 1) for event in ((seq, WRITE, seq), (seq + 0.75, SYNCED, seq))]
     assert len(warnings_for(*slow_syncs)) == 2
+
+
+def test_queued_write_is_timed_from_the_previous_sync(warnings_for):
+    [warning] = warnings_for((50, WRITE, 1), (50.1, WRITE, 2), (50.4, SYNCED, 1), (50.9, WRITE, 3), (51.1, SYNCED, 3))
+    assert "0.70 s" in warning
+
+
+def test_sync_without_a_write_is_not_slow(warnings_for):
+    assert warnings_for((50, SYNCED, 0), (60, SYNCED, 0)) == []
+
+
+@pytest.mark.parametrize(("gap_s", "count"), [(9.9, 1), (10.1, 2)])
+def test_warning_repeats_after_ten_seconds(warnings_for, gap_s, count):
+    assert len(warnings_for((50, WRITE, 1), (51, SYNCED, 1), (52, WRITE, 2), (51 + gap_s, SYNCED, 2))) == count

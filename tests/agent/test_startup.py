@@ -43,6 +43,8 @@ CASES = {
         StoredState(cluster_file=ClusterFile("c", (), SEEDED.recorded())),
         Startup(Action.JOIN),
     ),
+    "alone, after bootstrapping": (ALONE, StoredState(cluster_file=DISCOVERED), Startup(Action.BOOTSTRAP)),
+    "two listed": (replace(LISTED, plan=of(A, B), expect=2), EMPTY, Startup(Action.SEARCH)),
     "listed": (LISTED, EMPTY, Startup(Action.SEARCH)),
     "listed, with a cluster ID": (replace(LISTED, cluster_id="c"), EMPTY, Startup(Action.SEARCH)),
     "listed, with further servers": (replace(LISTED, retry_join=(D,)), EMPTY, Startup(Action.SEARCH, (D,))),
@@ -53,6 +55,9 @@ CASES = {
     "same plan": (LISTED, PLANNED, Startup(Action.RESUME)),
     "same plan, identity lost": (LISTED, replace(PLANNED, cluster_id=""), Startup(Action.SEARCH)),
     "plan without settings": (BootstrapSettings(A), PLANNED, Startup(Action.RESUME)),
+    "same plan and cluster ID": (replace(LISTED, cluster_id="c"), PLANNED, Startup(Action.RESUME)),
+    "plan with only bootstrap_expect": (BootstrapSettings(A, expect=3), PLANNED, Startup(Action.SEARCH)),
+    "plan with only retry_join": (BootstrapSettings(A, retry_join=(B,)), PLANNED, Startup(Action.SEARCH, (B,))),
     "other plan": (replace(LISTED, plan=of(A, B, D)), PLANNED, Startup(Action.SEARCH)),
     "other cluster ID": (replace(LISTED, cluster_id="d"), PLANNED, Startup(Action.SEARCH)),
     "plan replaced by discovery": (SEEDED, PLANNED, Startup(Action.SEARCH, (B,))),
@@ -172,3 +177,7 @@ def test_initial_servers_record_each_other_before_the_first_election(tmp_path) -
         wait_until(lambda: len(machines.peers(1)) == 2)
     first, second = (stored_identity(tmp_path / name / "server") for name in ("n1", "n2"))
     assert (first.started, second.started) == ((second.server_id,), (first.server_id,))
+
+
+def test_only_recovering_and_resuming_keep_the_log() -> None:
+    assert {action for action in Action if Startup(action).keeps_log} == {Action.RECOVER, Action.RESUME}

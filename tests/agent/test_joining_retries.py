@@ -1,0 +1,194 @@
+"""When a member joins, retries, and rejoins, with scripted responses and a manual clock."""
+
+import asyncio
+from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import AsyncMock, Mock
+
+import pytest
+
+from raftsim.agent import contacts, joining
+from raftsim.agent.config import load
+from raftsim.agent.joining import Joining
+from raftsim.network.wire.discovery_messages import Answer
+from raftsim.server.discovery_view import DiscoveryView
+from raftsim.server.history import History
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.regions import Regions, RegionServer
+from raftsim.server.requests import OK, REFUSED, UNKNOWN, Join, Outcome
+
+A, OWN, B, C = (f"127.0.0.{number}:4647" for number in (1, 2, 3, 4))
+START = 1000.0
+
+
+def view_of(address, region="global", cluster_id="c"):
+    info = PeerInfo(f"id-{address}", f"n.{region}", address, 3)
+    return DiscoveryView(info, cluster_id, regional=(RegionServer(region, address, ""),))
+
+
+class Member:
+    """The member at OWN. `joins` and `pings` hold the elapsed time and the address of each request that it sent."""
+
+    def __init__(self):
+        self.now = START
+        self.responses, self.hostnames = {}, {}
+        self.joins, self.pings, self.failures = [], [], []
+        self.live = Mock(view=view_of(OWN), call=AsyncMock())
+        self.live.node = SimpleNamespace(
+            id=view_of(OWN).info.id,
+            unresolved={},
+            lacks_leader=False,
+            status=lambda **_: {"why": {"waits_for": None}},
+            members=lambda: [{"id": view_of(address).info.id, "address": address} for address in (A, OWN, B)],
+        )
+        self.regions = Regions(view_of(OWN).regional[0])
+
+    def create(self, *retry_join, retry_max=0):
+        config = replace(load([], {}, dev=True), retry_join=retry_join, retry_max=retry_max, retry_interval_s=2)
+        self.joining = Joining(config, self.live, self.regions, None, self.failures.append)
+        return self.joining
+
+    async def ask_server(self, address, request, *_):
+        (self.joins if request.joins else self.pings).append((self.now - START, address))
+        if address not in self.responses:
+            raise ConnectionRefusedError
+        return self.responses[address]
+
+    async def addresses_of(self, address):
+        if addresses := self.hostnames.get(address, [address]):
+            return addresses
+        raise OSError("unknown name")
+
+    async def run(self, seconds):
+        for step in (0, *[0.5] * (2 * seconds)):
+            self.now += step
+            for _ in range(30):  # lets every task run until it sleeps again
+                await asyncio.sleep(0)
+
+
+@pytest.fixture
+async def member(monkeypatch):
+    member = Member()
+    monkeypatch.setattr(asyncio.get_running_loop(), "time", lambda: member.now)
+    monkeypatch.setattr(joining, "time", SimpleNamespace(monotonic=lambda: member.now))
+    monkeypatch.setattr(joining, "ask_server", member.ask_server)
+    monkeypatch.setattr(contacts, "addresses_of", member.addresses_of)
+    yield member
+    await member.joining.cancel()
+
+
+@pytest.mark.parametrize(("retry_max", "times", "count"), [(1, [0], "1 attempt"), (3, [0, 2, 4], "3 attempts")])
+async def test_server_fails_after_retry_max_attempts(member, caplog, retry_max, times, count):
+    member.create(OWN, A, retry_max=retry_max).start()
+    await member.run(8)
+    assert member.joins == [(time, A) for time in times]
+    [failure] = member.failures
+    assert failure.endswith(count)
+    assert caplog.text.count("connection refused") == retry_max
+
+
+@pytest.mark.parametrize(("retry_max", "is_initial"), [(0, False), (1, True)])
+async def test_retries_are_unlimited_without_retry_max_or_for_an_initial_server(member, retry_max, is_initial):
+    member.create(retry_max=retry_max).start([A], is_initial=is_initial)
+    await member.run(4)
+    assert (member.joins, member.failures) == ([(0, A), (2, A), (4, A)], [])
+
+
+async def test_one_response_is_enough_but_unresolved_names_are_logged(member, caplog):
+    member.responses[B] = Answer(view_of(B))
+    member.hostnames["typo:4647"] = []
+    member.create(A, B, "typo:4647", retry_max=1).start()
+    await member.run(4)
+    assert (member.joins, member.failures) == ([(0, A), (0, B)], [])
+    assert "typo:4647" in caplog.text
+
+
+async def test_server_without_a_leader_rejoins_regardless_of_retry_max(member):
+    member.responses[A] = Answer(view_of(A))
+    member.create(A, retry_max=1).start()
+    await member.run(2)
+    member.responses.clear()
+    member.live.node.lacks_leader = True
+    await member.run(3)
+    assert (member.joins, member.failures) == ([(0, A), (3, A), (5, A)], [])
+
+
+@pytest.mark.parametrize(("pause_s", "joins"), [(3.9, 1), (4.1, 2)])
+async def test_server_rejoins_after_a_pause_long_enough_to_look_like_a_failure(member, pause_s, joins):
+    member.responses[A] = Answer(view_of(A))
+    member.create(A).start()
+    await member.run(2)
+    member.now += pause_s
+    await member.run(2)
+    assert len(member.joins) == joins
+
+
+async def test_join_once_retries_but_never_rejoins(member):
+    member.live.node.lacks_leader = True
+    member.create(retry_max=1).join_once([A])
+    await member.run(1)
+    member.responses[A] = Answer(view_of(A))
+    await member.run(6)
+    assert (member.joins, member.failures) == ([(0, A), (2, A)], [])
+
+
+@pytest.mark.parametrize("view", [view_of(OWN), view_of(A, "eu")], ids=["itself", "other region"])
+async def test_address_outside_the_cluster_is_not_retried_and_does_not_count_as_joined(member, view):
+    member.responses[A] = Answer(view)
+    member.create(A, B).start()
+    await member.run(2)
+    assert member.joins == [(0, A), (0, B), (2, B)]
+    member.live.found.assert_not_called()
+
+
+@pytest.mark.parametrize(("addresses", "failures"), [([OWN, A], 0), ([OWN, A, B], 1)])
+async def test_own_hostname_may_have_one_unreachable_address(member, addresses, failures):
+    member.responses[OWN] = Answer(view_of(OWN))
+    member.hostnames["host:4647"] = addresses
+    member.create("host:4647", retry_max=1).start()
+    await member.run(1)
+    assert len(member.failures) == failures
+
+
+@pytest.mark.parametrize("address", [A, B])
+async def test_member_of_the_same_cluster_is_recorded(member, address):
+    member.responses[address] = Answer(view_of(address))
+    assert await member.create().contact(address) == ""
+    member.live.found.assert_called_once_with(view_of(address))
+    member.live.call.assert_not_called()
+
+
+@pytest.mark.parametrize(
+    ("response", "reason"),
+    [
+        (Answer(view_of(A), "no leader"), "no leader"),
+        (Answer(view_of(A, cluster_id="other")), "'other'"),
+        (Answer(replace(view_of(A), history=History("forked"))), "'forked'"),
+        (Answer(replace(view_of(A, "eu"), regional=())), "region eu"),
+    ],
+)
+async def test_conflict_is_reported(member, response, reason):
+    member.responses[A] = response
+    assert reason in await member.create().contact(A)
+    member.live.found.assert_not_called()
+
+
+@pytest.mark.parametrize(("kind", "reason"), [(OK, ""), (REFUSED, "can't add"), (UNKNOWN, "may have been added")])
+async def test_server_without_a_cluster_is_added(member, kind, reason):
+    member.responses[A] = Answer(view_of(A, cluster_id=""))
+    member.live.call.return_value = Outcome(kind)
+    error = await member.create().contact(A)
+    member.live.call.assert_called_once_with(Join(view_of(A).info.id, A))
+    assert reason in error
+    assert (error == "") == member.live.peer_seen.called == (kind == OK)
+
+
+async def test_other_regions_and_peers_are_pinged_once_another_region_is_known(member):
+    member.create().start()
+    await member.run(6)
+    member.responses[C] = Answer(view_of(C, "eu"))
+    await member.joining.contact(C)
+    await member.run(9)
+    assert sorted(member.pings) == [(time, address) for time in (10, 15) for address in (A, B, C)]
+    await member.run(20)
+    assert [server.address for server in member.regions.alive(member.now)] == [C]

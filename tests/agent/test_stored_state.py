@@ -1,0 +1,73 @@
+"""A log is discarded only if it has never held data, and in an order that survives a crash."""
+
+from contextlib import closing
+
+import pytest
+
+from raftsim.agent import stored_state
+from raftsim.agent.startup import StoredState
+from raftsim.agent.stored_state import discard_unused_log, read_stored_state
+from raftsim.raft.config import of
+from raftsim.raft.log import SnapshotMeta, bootstrapped
+from raftsim.server.storage.data_dir import DataDir
+from raftsim.server.storage.files import OsDirectory
+
+PLAN = of("a", "b")
+
+
+def open_data(path):
+    return closing(DataDir.open(path, cluster_id="c", server_id="a"))
+
+
+@pytest.fixture
+def planned(tmp_path):
+    """Provide a server directory whose log holds only the initial configuration."""
+    with open_data(tmp_path) as data:
+        data.bootstrap(bootstrapped(PLAN))
+    return tmp_path
+
+
+def test_empty_log_has_no_plan_and_no_data(tmp_path):
+    with open_data(tmp_path):
+        assert read_stored_state(tmp_path) == StoredState("c")
+
+
+def test_snapshot_sets_has_data(planned):
+    with open_data(planned) as data:
+        data.save_snapshot(SnapshotMeta(1, 0, PLAN, 1), [b"state"])
+    assert read_stored_state(planned).has_data
+
+
+def test_second_segment_sets_has_data_even_without_an_identity(planned, monkeypatch):
+    (planned / "raft" / "identity.json").unlink()
+    monkeypatch.setattr(stored_state, "segment_numbers", lambda _: [1, 2])
+    assert read_stored_state(planned).has_data
+
+
+def test_unreadable_log_sets_has_data(planned, monkeypatch):
+    def deny(_):
+        raise PermissionError
+
+    monkeypatch.setattr(stored_state, "segment_numbers", deny)
+    assert read_stored_state(planned).has_data
+
+
+def test_log_never_looks_lost_while_it_is_discarded(planned, monkeypatch):
+    wal = planned / "raft" / "wal"
+    (wal / "next.tmp").touch()
+    files = len(list(wal.iterdir()))
+    steps = []
+
+    def sync(_):
+        steps.append((read_stored_state(planned).has_data, any(wal.glob("*.wal"))))
+
+    monkeypatch.setattr(OsDirectory, "sync", sync)
+    discard_unused_log(planned)
+    assert steps == [(False, True)] * files + [(False, False)]
+
+
+def test_interrupted_discard_can_be_repeated(planned):
+    (planned / "raft" / "identity.json").unlink()
+    for _ in range(2):
+        discard_unused_log(planned)
+        assert read_stored_state(planned) == StoredState()
