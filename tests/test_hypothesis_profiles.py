@@ -49,15 +49,23 @@ def test_thorough_tries_more_examples_and_varies_them(generate_examples):
     assert generate_examples("--hypothesis-profile=thorough") != examples
 
 
-def test_no_property_overrides_the_profile():
+@pytest.fixture(scope="module")
+def syntax_nodes():
+    """Return the path and each syntax node of every test file that uses Hypothesis."""
     sources = {path: path.read_text(encoding="utf-8") for path in TESTS.rglob("test_*.py")}
-    overrides = [
-        f"{path}:{node.lineno}"
-        for path, source in sources.items()
-        if "hypothesis" in source
-        for node in ast.walk(ast.parse(source))
-        if isinstance(node, ast.keyword)
-        and node.arg in {"derandomize", "max_examples"}
-        and isinstance(node.value, ast.Constant)
-    ]
-    assert overrides == []
+    trees = {path: ast.parse(source) for path, source in sources.items() if "hypothesis" in source}
+    return [(path, node) for path, tree in trees.items() for node in ast.walk(tree)]
+
+
+def test_no_property_overrides_the_profile(syntax_nodes):
+    for path, node in syntax_nodes:
+        if isinstance(node, ast.keyword) and node.arg in {"derandomize", "max_examples"}:
+            assert not isinstance(node.value, ast.Constant), f"{path}:{node.lineno}"
+
+
+def test_nested_properties_are_marked_for_the_thorough_session(syntax_nodes):
+    for path, node in syntax_nodes:
+        if isinstance(node, ast.FunctionDef) and node.name.startswith("test_"):
+            names = {child.id for line in node.body for child in ast.walk(line) if isinstance(child, ast.Name)}
+            if names & {"given", "run_state_machine_as_test"}:
+                assert "pytest.mark.hypothesis" in map(ast.unparse, node.decorator_list), f"{path}:{node.lineno}"

@@ -221,6 +221,7 @@ OUTAGES = st.tuples(
 )
 
 
+@pytest.mark.hypothesis
 def test_lock_is_mutually_exclusive_under_faults() -> None:
     reached: Counter[str] = Counter()
 
