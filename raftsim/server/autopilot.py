@@ -90,8 +90,8 @@ class Autopilot:
             self._start_next_change()
 
     def _may_promote(self, id: str) -> bool:
-        info = self._seen.get(id)
-        if info is None:  # a server whose name is unknown could be any of the permanent non-voters
+        info = self._seen.get(self._raft.config.address(id) or "")
+        if info is None or info.id != id:  # a server whose name is unknown could be any of the permanent non-voters
             return not self._settings.permanent_non_voters
         return info.name.rpartition(".")[0] not in self._settings.permanent_non_voters
 

@@ -383,3 +383,15 @@ def test_campaigning_server_has_no_status() -> None:
     station = World("a", "b", "c")["a"]
     station.wait(station.deadline)
     assert station.node.autopilot.view() is None
+
+
+@pytest.mark.parametrize(
+    ("seen_id", "name", "promoted"), [("d", "ordinary", True), ("d", "permanent", False), ("old", "ordinary", False)]
+)
+def test_promotion_uses_the_name_seen_with_the_same_address_and_id(seen_id: str, name: str, *, promoted: bool) -> None:
+    station = leader_of_three(autopilot=True, permanent_non_voters=("permanent",))
+    station.ask(ChangeMembership(((LEARNER, "d", "host:4"),)))
+    station.node.peer_seen(PeerInfo(seen_id, f"{name}.global", "host:4", 3))
+    for _ in range(8):
+        run_next_check(station, "d")
+    assert ("d" in station.node.raft.config.voters) == promoted
