@@ -178,7 +178,7 @@ def _unpacked(frame: bytes, size: int) -> list[Any]:
     try:
         rows = list(unpacker)
     except (ValueError, msgpack.UnpackException) as error:
-        raise ValueError(f"invalid ACL state: {error or type(error).__name__}") from None
+        raise ValueError(f"invalid ACL state: {str(error) or type(error).__name__}") from None
     if unpacker.tell() != size:
         raise ValueError("invalid ACL state: an object is truncated")
     return rows

@@ -138,7 +138,7 @@ class _Reader:
                 for value in self._unpacker:  # Iteration stops at an incomplete object.
                     return value
             except (ValueError, msgpack.UnpackException) as error:
-                raise ValueError(f"invalid {_KIND} state: {error or type(error).__name__}") from None
+                raise ValueError(f"invalid {_KIND} state: {str(error) or type(error).__name__}") from None
             piece = next(self._pieces, None)
             if piece is None:
                 raise ValueError(f"truncated {_KIND} state")

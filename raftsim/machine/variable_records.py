@@ -168,7 +168,7 @@ def _unpack_objects(state: Iterable[bytes]) -> Iterator[Any]:
         # remain.
         rest = unpacker.read_bytes(fed - unpacker.tell())
     except (ValueError, msgpack.UnpackException) as error:
-        raise ValueError(f"invalid or truncated state: {error or type(error).__name__}") from None
+        raise ValueError(f"invalid or truncated state: {str(error) or type(error).__name__}") from None
     if rest:
         raise ValueError("truncated state")
 

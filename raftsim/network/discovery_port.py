@@ -187,7 +187,7 @@ class DiscoveryPort:
             self._assembly.rejections[address] = str(error)
             return f"{address}: {error}"
         except OSError as error:
-            _logger.debug("can't query %s: %s", address, error or type(error).__name__)
+            _logger.debug("can't query %s: %s", address, str(error) or type(error).__name__)
             self._update(partial(self._assembly.unreachable, address))
         self._assembly.rejections.pop(address, None)
         return ""
@@ -230,7 +230,7 @@ class DiscoveryPort:
             self._warnings.warn(f"{host}:{port}", foreign.at_rpc_port(self._api_url))
             writer.write(foreign.response(self._api_url))
         except (OSError, ProtocolViolation) as error:
-            _logger.debug("rejected an unidentified connection: %s", error or type(error).__name__)
+            _logger.debug("rejected an unidentified connection: %s", str(error) or type(error).__name__)
         finally:
             writer.transport.abort()
 

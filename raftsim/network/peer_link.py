@@ -134,7 +134,7 @@ class Link:
                 self._port.warnings.warn(f"{self.peer_id!r} at {self.address}", str(error))
                 self._on_rejected(self.peer_id, error)
             except (OSError, ValueError) as error:
-                logger.debug("can't reach %r at %s: %s", self.peer_id, self.address, error or type(error).__name__)
+                logger.debug("can't reach %r at %s: %s", self.peer_id, self.address, str(error) or type(error).__name__)
                 if self._was_up and isinstance(error, ConnectionRefusedError):
                     self._was_up = False
                     self._on_refused(self.peer_id)

@@ -87,3 +87,8 @@ def test_records_are_processed_in_slices(count: int, pauses: int) -> None:
     processed: list[int] = []
     assert len(list(in_slices(processed.append, range(count)))) == pauses
     assert processed == list(range(count))
+
+
+def test_msgpack_error_without_a_message_is_reported_by_type() -> None:
+    with pytest.raises(ValueError, match=r"state: \w"):
+        at_once(unpack_table([frame(tail=b"\xc1")]))

@@ -56,3 +56,8 @@ def test_full_table_is_packed_in_parts_and_restored() -> None:
     assert round_trip(rows, Limits(sessions=40)) == rows
     with pytest.raises(ValueError, match="within the limits"):
         round_trip(rows, Limits(sessions=39))
+
+
+def test_msgpack_error_without_a_message_is_reported_by_type() -> None:
+    with pytest.raises(ValueError, match=r"state: \w"):
+        at_once(unpack_table(pieces_of([b"\xc1"]), Limits()))

@@ -271,3 +271,8 @@ def test_counting_variables_reads_only_the_header() -> None:
 
 def test_incomplete_object_after_the_last_variable_is_rejected() -> None:
     assert_rejected([packed(HEADER, FIRST, SECOND), b"\xa5ab"])
+
+
+def test_msgpack_error_without_a_message_is_reported_by_type() -> None:
+    with pytest.raises(ValueError, match=r"state: \w"):
+        restored([b"\xc1"])

@@ -226,7 +226,7 @@ async def test_idle_connections_are_limited_and_time_out(search: Search) -> None
         (b"GET / HTTP/1.1\r\n", "WARNING", ["127.0.0.1:5000", "http://east"]),
         (request_from(UNDECIDED), "WARNING", ["127.0.0.1:5000", "server.encrypt"]),
         (frame(b"\xc1"), "DEBUG", ["invalid msgpack"]),
-        (b"", "DEBUG", ["unidentified"]),
+        (b"", "DEBUG", ["unidentified", "TimeoutError"]),
     ],
     ids=["http", "no key", "invalid", "silent"],
 )
@@ -241,3 +241,11 @@ async def test_rejected_connection_is_logged(search: Search, caplog, data: bytes
     (record,) = caplog.records
     assert record.levelname == level
     assert all(fragment in record.getMessage() for fragment in fragments)
+
+
+async def test_query_timeout_is_logged(search: Search, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("DEBUG", "raftsim.rpc")
+    search.responses[LISTED] = None
+    await search.start()
+    await asyncio.sleep(6)
+    assert f"{LISTED}: TimeoutError" in caplog.text

@@ -206,3 +206,13 @@ async def test_send_limit_counts_queued_and_unsent_bytes(monkeypatch: pytest.Mon
         for _ in range(2):
             assert [link.send(bytes(size)) for size in (71, 30, 41, 40, 1)] == [False, True, False, True, False]
             link.flush()
+
+
+async def test_error_without_a_message_is_logged_by_type(
+    monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    caplog.set_level("DEBUG", "raftsim.rpc")
+    FakeDialer(monkeypatch)
+    async with link_to_n2():
+        await asyncio.sleep(1)
+    assert "ConnectionRefusedError" in caplog.text
