@@ -175,11 +175,15 @@ def _unpacked(frame: bytes, size: int) -> list[Any]:
         raise ValueError("truncated ACL state")
     unpacker = msgpack.Unpacker(use_list=False, max_buffer_size=_MAX_FRAME_BYTES)
     unpacker.feed(frame)
+    rows = []
+    end = 0  # after the loop, tell() would also count the fields of an incomplete record
     try:
-        rows = list(unpacker)
+        for row in unpacker:
+            rows.append(row)
+            end = unpacker.tell()
     except (ValueError, msgpack.UnpackException) as error:
         raise ValueError(f"invalid ACL state: {str(error) or type(error).__name__}") from None
-    if unpacker.tell() != size:
+    if end != size:
         raise ValueError("invalid ACL state: an object is truncated")
     return rows
 

@@ -117,13 +117,20 @@ def _unpack(state: Iterable[bytes]) -> Slices[tuple[int, dict[str, Lock]]]:
     """Unpack the last index and the locks, one part per slice. Raises ValueError if `state` is invalid."""
     unpacker = msgpack.Unpacker(use_list=False)
     objects: list[object] = []
+    size = 0
+    end = 0  # the offset after the last complete record
     for part in state:
+        size += len(part)
         unpacker.feed(part)
         try:
-            objects.extend(unpacker)
+            for record in unpacker:
+                objects.append(record)
+                end = unpacker.tell()
         except (ValueError, msgpack.exceptions.UnpackException):
             raise ValueError("invalid lock service state") from None
         yield
+    if end != size:
+        raise ValueError("invalid lock service state: a record is truncated")
     match objects:
         case [(kind, format, int(index), int(count)), *rows] if (kind, format) == _HEADER and count == len(rows):
             return index, {name: Lock(owner, token) for name, owner, token in map(_row, rows)}

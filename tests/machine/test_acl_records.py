@@ -92,3 +92,8 @@ def test_records_are_processed_in_slices(count: int, pauses: int) -> None:
 def test_msgpack_error_without_a_message_is_reported_by_type() -> None:
     with pytest.raises(ValueError, match=r"state: \w"):
         at_once(unpack_table([frame(tail=b"\xc1")]))
+
+
+def test_record_truncated_between_fields_is_rejected() -> None:
+    with pytest.raises(ValueError, match="truncated"):
+        at_once(unpack_table([frame(HEADER, POLICY, tail=b"\x9b\xa1a")]))
