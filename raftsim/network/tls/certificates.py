@@ -219,11 +219,13 @@ def describe_ca(pem: bytes) -> list[tuple[str, str]]:
 def describe_certificate(pem: bytes) -> list[tuple[str, str]]:
     """Return the rows that describe any certificate. Raises TlsError."""
     certificate = read_certificate(pem)
-    names = _extension(certificate, x509.SubjectAlternativeName) or x509.SubjectAlternativeName([])
+    names = _extension(certificate, x509.SubjectAlternativeName)
+    dns_names = names.get_values_for_type(x509.DNSName) if names else []
+    ips = names.get_values_for_type(x509.IPAddress) if names else []
     return [
         *_common(certificate),
-        ("DNS Names", _listed(names.get_values_for_type(x509.DNSName))),
-        ("IP Addresses", _listed([str(ip) for ip in names.get_values_for_type(x509.IPAddress)])),
+        ("DNS Names", _listed(dns_names)),
+        ("IP Addresses", _listed([str(ip) for ip in ips])),
     ]
 
 

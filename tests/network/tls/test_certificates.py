@@ -17,6 +17,7 @@ from raftsim.network.tls.certificates import (
     Names,
     create_ca,
     create_certificate,
+    describe_certificate,
     names_of,
     read_certificate,
 )
@@ -142,3 +143,8 @@ def test_external_ca_key_identifier_is_optional_and_preserved() -> None:
     signed_by(ca).verify_directly_issued_by(read_certificate(ca.certificate))
     leaf = signed_by(external_ca(constraints, x509.SubjectKeyIdentifier(b"custom")))
     assert extension_of(leaf, x509.AuthorityKeyIdentifier).key_identifier == b"custom"
+
+
+def test_certificate_without_alternative_names_is_described() -> None:
+    rows = dict(describe_certificate(external_ca().certificate))
+    assert (rows["DNS Names"], rows["IP Addresses"]) == ("[]", "[]")
