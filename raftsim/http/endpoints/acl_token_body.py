@@ -134,7 +134,7 @@ def _ttl(body: Mapping[str, Any]) -> int:
     ttl = body.get("expirationttl") or 0
     if isinstance(ttl, str):
         ttl = duration_ns(ttl)
-    if not isinstance(ttl, int | float) or ttl != int(ttl):
+    if not isinstance(ttl, int | float) or not float(ttl).is_integer():
         raise HttpError(400, f"json: cannot unmarshal {kind(ttl)} into Go struct field {_TOKEN_TYPE}.ExpirationTTL")
     if ttl < 0:
         raise invalid("token", f"token expiration TTL '{duration(int(ttl))}' should not be negative")

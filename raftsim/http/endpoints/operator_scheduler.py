@@ -67,7 +67,7 @@ def _scheduler_config(body: Mapping[str, Any]) -> SchedulerConfig:
     preemption = _field(body, "PreemptionConfig", "object") or {}
     preemption = {name.lower(): value for name, value in preemption.items()}
     limit = _field(body, _LIMIT, "number") or 0
-    if limit != int(limit) or abs(limit) >= 1 << 63:
+    if abs(limit) >= 1 << 63 or limit != int(limit):
         raise HttpError(400, f"json: cannot unmarshal {kind(limit)} into Go struct field .{_LIMIT} of type int")
     return SchedulerConfig(
         algorithm=_field(body, "SchedulerAlgorithm", "string") or ALGORITHMS[0],

@@ -133,6 +133,10 @@ def test_token_tracks_policy_changes_and_stops_working_when_deleted(server: AclS
             invalid("expiration time cannot be more than 24h0m0s in the future"),
         ),
         ({"Type": "management", "ExpirationTTL": "5"}, 'time: missing unit in duration "5"'),
+        (
+            {"Type": "management", "ExpirationTTL": 10**999},
+            "json: cannot unmarshal number into Go struct field structs.ACLToken.ExpirationTTL",
+        ),
         ({"Type": "management", "ExpirationTTL": -1}, invalid("token expiration TTL '-1ns' should not be negative")),
         ({"Type": "management", "ExpirationTime": "soon"}, 'parsing time "soon": not a valid RFC 3339 timestamp'),
         ({"Type": "management", "AccessorID": NOBODY}, f"cannot find token {NOBODY}"),

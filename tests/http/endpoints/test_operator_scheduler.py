@@ -53,7 +53,7 @@ INVALID = [
     ({"SchedulerAlgorithm": True}, ".SchedulerAlgorithm of type string"),
     ({"PauseEvalBroker": "true"}, ".PauseEvalBroker of type bool"),
     ([], "Error parsing scheduler config"),
-    *(({LIMIT: limit}, f".{LIMIT} of type int") for limit in (1.5, -1.5, 2**63, -(2**64))),
+    *(({LIMIT: limit}, f".{LIMIT} of type int") for limit in (1.5, -1.5, 2**63, -(2**64), 10**999)),
 ]
 
 

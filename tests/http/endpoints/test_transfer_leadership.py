@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from urllib.parse import quote
+
 import pytest
 
 from raftsim.http.http_server import HttpServer
@@ -14,7 +16,7 @@ from raftsim.server.requests import (
     TransferLeadership,
 )
 from tests.http.contract import JSON, REFUSED, TEXT, UNKNOWN, Case, check, names
-from tests.http.fakes import FakeAgent, ok, refused, unknown
+from tests.http.fakes import FakeAgent, exchange, ok, refused, unknown
 
 BRACKETS = "address must be in IP:port format: invalid ip:port"
 TRANSFER = "/v1/operator/raft/transfer-leadership"
@@ -114,3 +116,18 @@ TRANSFERS = [
 @pytest.mark.parametrize("case", TRANSFERS, ids=names)
 async def test_transfer(server: HttpServer, agent: FakeAgent, case: Case) -> None:
     await check(server, agent, case)
+
+
+@pytest.mark.parametrize(
+    ("query", "error"),
+    [
+        ("id=" + quote("éééééééé-éééé-€€€a"), b"improperly formatted"),
+        ("address=127.0.0.1:" + "1" * 4400, b"invalid port"),
+    ],
+    ids=["multibyte ID", "huge port"],
+)
+async def test_malformed_target_is_rejected(server: HttpServer, agent: FakeAgent, query: str, error: bytes) -> None:
+    agent.raft_protocol = 3
+    reply = await exchange(server.port, f"PUT {TRANSFER}?{query}")
+    assert reply.status == "HTTP/1.1 400 Bad Request"
+    assert error in reply.body
