@@ -83,7 +83,8 @@ def describe(snapshot: SnapshotMeta, size: int, wall_ns: int, history_id: str) -
 
 
 def _encoded(document: dict[str, Any]) -> bytes:
-    return json.dumps(document, separators=(",", ":"), ensure_ascii=False).encode() + b"\n"
+    # UTF-8 can't encode a lone surrogate, but its backslash escape is valid JSON.
+    return json.dumps(document, separators=(",", ":"), ensure_ascii=False).encode(errors="backslashreplace") + b"\n"
 
 
 def _peers(config: Config) -> bytes:

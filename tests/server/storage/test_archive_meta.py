@@ -47,3 +47,8 @@ def test_empty_file_is_reported_as_eof() -> None:
 def test_resizing_upgrades_version_and_keeps_other_fields() -> None:
     found = parse_meta('{"Version": 1, "Size": 5, "Region": "zürich"}'.encode())
     assert found.with_size(8).decode() == '{"Version":2,"Size":8,"Region":"zürich"}\n'
+
+
+def test_resizing_preserves_a_lone_surrogate() -> None:
+    resized = parse_meta(rb'{"ID":"\ud800"}').with_size(1)
+    assert resized == rb'{"ID":"\ud800","Version":2,"Size":1}' + b"\n"
