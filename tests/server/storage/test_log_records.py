@@ -94,3 +94,9 @@ def test_replay_compares_term_with_last_entry() -> None:
 def test_restart_just_past_snapshot_is_rejected() -> None:
     with pytest.raises(NotCovered, match="index 6"):
         replay(record(7, 2, base_term=2), Restored(snapshot=meta_of(5, 2)))
+
+
+def test_replay_truncates_compacted_log() -> None:
+    restored = Restored(HardState(), with_terms(6, 2, 2, 2).entries, 5, 2, meta_of(5, 2))
+    replay(record(7, 3), restored)
+    assert [entry.term for entry in restored.entries] == [2, 3]
