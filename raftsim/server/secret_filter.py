@@ -50,14 +50,19 @@ class SecretFilter:
             case "Outcome":
                 detail = None if fields["reason"] == INVALID else fields["detail"]
                 return {**fields, "value": self._result(fields["value"]), "detail": detail}
-            case "Query" if fields["query"][0] not in _READS:
-                return {**fields, "query": fields["query"][:1]}
+            case "Query":
+                return {**fields, "query": self._query(fields["query"])}
             case "RenewLock":
                 return {**fields, "id": self._code(fields["namespace"], fields["path"], fields["id"])}
         return {
             name: self._command(part) if name == "data" and isinstance(part, str) else self(part)
             for name, part in fields.items()
         }
+
+    def _query(self, query: list[Any]) -> list[Any]:
+        """Return a query's name, and the scalar arguments of a variable read. Clients can send any shape."""
+        kept = query if query and query[0] in _READS else query[:1]
+        return [None if isinstance(part, dict | list) else part for part in kept]
 
     def _code(self, *parts: str) -> str:
         return blake2b(repr(parts).encode("utf-8", "surrogatepass"), key=self._key, digest_size=_CODE_BYTES).hexdigest()
@@ -116,6 +121,6 @@ class SecretFilter:
         if not isinstance(variable, dict) or not all(name in variable for name in _METADATA):
             return None
         filtered = {name: variable[name] for name in _METADATA}
-        if "Items" in variable:
+        if isinstance(variable.get("Items"), dict):
             filtered["Items"] = self._items(variable["Namespace"], variable["Path"], variable["Items"])
         return filtered

@@ -18,6 +18,7 @@ from raftsim.raft.log import COMMAND, Entry
 from raftsim.server.requests import (
     BUSY,
     INVALID,
+    OK,
     REFUSED,
     UNREACHABLE,
     Command,
@@ -159,3 +160,17 @@ def test_unrecognized_command_keeps_only_its_length(data: bytes) -> None:
 
 def test_hashes_depend_on_the_key() -> None:
     assert SecretFilter(b"other key")(plain(Command(PUT))) != show(plain(Command(PUT)))
+
+
+@pytest.mark.parametrize(
+    ("query", "filtered"),
+    [((), []), (("get", {"data": VALUE}), ["get", None]), (("list", [{"type": "Outcome"}]), ["list", None])],
+)
+def test_malformed_query_is_filtered(query: tuple[Any, ...], filtered: list[Any]) -> None:
+    assert show(plain(Query(query)))["query"] == filtered
+
+
+def test_custom_result_that_resembles_a_variable_is_filtered() -> None:
+    metadata = dict.fromkeys((*TIMES, "Namespace", "Path"), 1)
+    outcome = Outcome(OK, {"variable": {**metadata, "Items": VALUE}})
+    assert show(plain(outcome))["value"] == {"variable": metadata}
