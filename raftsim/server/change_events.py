@@ -110,7 +110,7 @@ class Subscriber:
         self._wake = wake
 
     def take(self) -> list[Batch]:
-        """Return the next matching batches (at most AT_ONCE), keeping only the changes that match the filter.
+        """Return the next matching batches (at most BATCHES_PER_READ), keeping only the changes that match the filter.
 
         A batch that matches in full isn't copied, so all subscribers share the same object. Raises Gap if changes were
         missed.
