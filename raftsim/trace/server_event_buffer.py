@@ -117,7 +117,11 @@ class ServerEventBuffer:
         self._last_event_at = now
         self.last += 1
         cause = self._causes(self.last, Event(self._turn, self._node, kind, subject))
-        line = compact(self._record(self._turn, self.last, kind, subject, cause))
+        try:
+            line = compact(self._record(self._turn, self.last, kind, subject, cause))
+        except RecursionError:  # a client sent deeply nested data, which must not stop the server
+            self._forget()
+            return
         self._ring.append((self.last, line))
         self._bytes += len(line)
         while len(self._ring) > MAX_RECORDS or self._bytes > MAX_BYTES:

@@ -11,7 +11,7 @@ import pytest
 from raftsim.raft.log import NOOP, Entry
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.raft.output import Committed, RoleChanged
-from raftsim.server.requests import Command, Relay
+from raftsim.server.requests import Command, Query, Relay
 from raftsim.trace import server_event_buffer
 from raftsim.trace.events import COMMIT, DELIVER, REQUEST, ROLE, SEND, SYNCED
 from raftsim.trace.server_event_buffer import EventsMissed, ServerEventBuffer
@@ -137,3 +137,16 @@ def test_idle_server_skips_heartbeats_unless_a_client_wants_them(buffer: ServerE
     assert recorded() == 0
     buffer.follow(lambda: None)
     assert recorded() == 2
+
+
+def test_deeply_nested_query_is_reported_as_a_gap(buffer: ServerEventBuffer) -> None:
+    query: tuple[object, ...] = ()
+    for _ in range(10_000):
+        query = (query,)
+    buffer.follow(ignore_wakeup)
+    before = buffer.last
+    buffer.acts[REQUEST]((1, Query(query)))
+    commit(buffer, 7)
+    assert indexes(buffer, buffer.last - 1) == [7]
+    with pytest.raises(EventsMissed):
+        buffer.since(before)
