@@ -122,6 +122,7 @@ class ServerEventBuffer:
         except RecursionError:  # a client sent deeply nested data, which must not stop the server
             self._forget()
             return
+        line = line.encode(errors="replace").decode()  # lone surrogates can't be streamed as UTF-8
         self._ring.append((self.last, line))
         self._bytes += len(line)
         while len(self._ring) > MAX_RECORDS or self._bytes > MAX_BYTES:

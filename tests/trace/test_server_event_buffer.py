@@ -150,3 +150,10 @@ def test_deeply_nested_query_is_reported_as_a_gap(buffer: ServerEventBuffer) -> 
     assert indexes(buffer, buffer.last - 1) == [7]
     with pytest.raises(EventsMissed):
         buffer.since(before)
+
+
+def test_lone_surrogate_is_replaced(buffer: ServerEventBuffer) -> None:
+    buffer.follow(ignore_wakeup)
+    buffer.acts[REQUEST]((1, Query(("get", "é\ud800"))))
+    ((_, line),) = buffer.since(buffer.last - 1)
+    assert json.loads(line)["fields"][1]["query"] == ["get", "é?"]
