@@ -2,8 +2,7 @@
 
 The marker is written after every sync of the log, but isn't synced itself. It therefore never points to a frame that
 wasn't durable. If only the process crashes, it points to the last durable frame. The operating system flushes it within
-seconds, so after power loss it may point to an earlier frame. It's synced when a new segment is started and when the
-log is closed.
+seconds, so after power loss it may point to an earlier frame. It's synced when a new segment is started.
 
 If the log has been marked as permanently unusable, the file also stores the reason.
 
