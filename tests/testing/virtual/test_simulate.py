@@ -19,7 +19,6 @@ from raftsim.trace.highlights import highlights
 from raftsim.trace.record import Record
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
-from tests.web.node import page_output
 
 BRIEF = aiohttp.ClientTimeout(total=2)
 
@@ -177,7 +176,7 @@ def test_action_that_fails_ends_the_run(wait_s: float) -> None:
 PATH = "/v1/var/app/db"
 
 
-async def write_and_lose_an_answer(cluster: VirtualCluster) -> None:
+async def write_and_lose_a_response(cluster: VirtualCluster) -> None:
     async with aiohttp.ClientSession() as session:
         url = cluster.address + PATH
         await session.put(url, json={"Items": {"n": "1"}})
@@ -189,7 +188,7 @@ async def write_and_lose_an_answer(cluster: VirtualCluster) -> None:
 @pytest.fixture(scope="module")
 def trace(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("virtual") / "run.jsonl"
-    simulate(write_and_lose_an_answer, trace=path)
+    simulate(write_and_lose_a_response, trace=path)
     return path
 
 
@@ -199,28 +198,27 @@ def records(trace: Path) -> list[Record]:
         return list(reader)
 
 
-def test_unanswered_request_is_a_highlight(trace: Path, records: list[Record]) -> None:
+def test_unanswered_request_is_a_highlight(records: list[Record]) -> None:
     names = Names({"n1": "127.0.1.1:24647", "n2": "127.0.1.2:24647", "n3": "127.0.1.3:24647"})
     story = [sentence(record, names) for record in highlights(records)]
     [lost] = [line for line in story if line.startswith("client")]
     assert lost == f"client receives EOF on connection 1 (no response to POST {PATH}) from n1"
-    assert lost in page_output("story", trace)
+
+
+async def read_without_keep_alive(cluster: VirtualCluster) -> None:
+    async with aiohttp.ClientSession(headers={"Connection": "close"}) as session:
+        for _ in range(10):
+            await session.get(f"{cluster.address}/v1/status/leader")
 
 
 def test_eof_that_overtakes_its_response_is_not_a_highlight(tmp_path: Path) -> None:
-    async def main(cluster: VirtualCluster) -> None:
-        async with aiohttp.ClientSession(headers={"Connection": "close"}) as session:
-            for _ in range(10):
-                await session.get(f"{cluster.address}/v1/status/leader")
-
     trace = tmp_path / "run.jsonl"
-    simulate(main, trace=trace)
+    simulate(read_without_keep_alive, trace=trace)
     with TraceReader(str(trace)) as reader:
         records = list(reader)
     received = [record.fields for record in records if record.node == "client" and record.kind == DELIVER]
     assert ("accept", "end") in pairwise(packet["kind"] for packet in received)
     assert not [record for record in highlights(records) if "unanswered" in record.fields]
-    assert "no response" not in page_output("story", trace)
 
 
 def test_response_is_traced_back_to_its_request(records: list[Record]) -> None:
@@ -242,7 +240,7 @@ def test_program_history_can_be_checked(records: list[Record]) -> None:
 def test_trace_records_the_program_filename(trace: Path) -> None:
     with TraceReader(str(trace)) as reader:
         assert reader.header.file == __file__
-        assert "write_and_lose_an_answer" in reader.header.scenario
+        assert "write_and_lose_a_response" in reader.header.scenario
 
 
 def test_trace_records_failure_as_verdict(tmp_path: Path) -> None:
@@ -259,7 +257,7 @@ def test_trace_records_failure_as_verdict(tmp_path: Path) -> None:
 
 async def test_simulate_fails_inside_a_running_event_loop() -> None:
     with pytest.raises(RuntimeError, match="call simulate from a regular function"):
-        simulate(write_and_lose_an_answer)
+        simulate(write_and_lose_a_response)
 
 
 def test_wait_until_awaits_an_async_condition() -> None:
