@@ -258,3 +258,22 @@ async def test_live_view_is_empty_until_its_file_is_readable(start, tmp_path):
     assert agent.live_view == ""
     file.write_text("http://ui")
     assert agent.live_view == "http://ui"
+
+
+async def test_gossip_port_opens_before_the_operator_api(start, monkeypatch):
+    opened = []
+    start_api = agent_module.HttpServer.start
+
+    async def record_api_start(server):
+        opened.append("API")
+        await start_api(server)
+
+    monkeypatch.setattr(agent_module.HttpServer, "start", record_api_start)
+    monkeypatch.setattr(agent_module.GossipPort, "start", AsyncMock(side_effect=lambda: opened.append("gossip")))
+    await start(gossip_bind=("127.0.0.1", 0))
+    assert opened == ["gossip", "API"]
+
+
+async def test_operator_api_wins_a_port_conflict_with_gossip(start, config, caplog):
+    await start(gossip_bind=config.http_bind)
+    assert "ports.serf" in caplog.text
