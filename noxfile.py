@@ -55,7 +55,7 @@ def tests(session: nox.Session) -> None:
 
 @nox.session
 def quick_start(session: nox.Session) -> None:
-    """Run the README's first command in a fresh clone, which builds and installs the wheel."""
+    """Run the README's first command in a clone of the last commit, which builds and installs the wheel."""
     install_project(session, "test")
     test = "tests/docs/test_first_command.py::test_quick_start_launches_a_cluster[pip]"
     run_pytest(session, "-n0", "-m", "downloads", test)

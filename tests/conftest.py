@@ -14,7 +14,8 @@ import pytest
 from raftsim.base import system
 
 # Rewriting covers the helper modules, so their assertions also show the values that they compared.
-pytest.register_assert_rewrite(*(f"tests.{path.parent.name}" for path in Path(__file__).parent.glob("*/__init__.py")))
+_PACKAGES = {f"tests.{path.parent.name}" for path in Path(__file__).parent.glob("*/__init__.py")}
+pytest.register_assert_rewrite(*(_PACKAGES - sys.modules.keys()))  # A -p option may have imported one already.
 
 pytest_plugins = ["tests.hypothesis_profiles", "tests.prerequisites"]
 

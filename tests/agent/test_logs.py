@@ -33,7 +33,8 @@ def own_logger() -> Iterator[None]:
     logger = logging.getLogger("raftsim")
     before = (logger.handlers, logger.level, logger.propagate)
     yield
-    logger.handlers, logger.level, logger.propagate = before
+    logger.handlers, level, logger.propagate = before
+    logger.setLevel(level)
 
 
 @pytest.fixture

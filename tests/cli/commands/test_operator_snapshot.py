@@ -36,7 +36,7 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path
 
 
-@pytest.mark.parametrize("digest", [DIGEST, DIGEST_512])
+@pytest.mark.parametrize("digest", [DIGEST, DIGEST_512], ids=["sha-256", "sha-512"])
 def test_save(stub: Stub, here: Path, digest: str) -> None:
     (here / "it.snap.tmp").touch(0o644)  # left by a command that was killed
     stub.on("GET", PATH, SAVED, Digest=digest)

@@ -10,7 +10,7 @@ from playwright.async_api import expect
 
 from raftsim.testing import simulate
 from raftsim.web.page_server import PageServer
-from tests.testing.virtual.test_simulate import write_and_lose_an_answer
+from tests.testing.virtual.test_simulate import write_and_lose_a_response
 from tests.web.browser.look import assert_accessible
 from tests.web.browser.visit import Visit
 
@@ -18,7 +18,7 @@ from tests.web.browser.visit import Visit
 @pytest.fixture(scope="module")
 def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     path = tmp_path_factory.mktemp("clients") / "run.jsonl"
-    simulate(write_and_lose_an_answer, trace=path)
+    simulate(write_and_lose_a_response, trace=path)
     with PageServer(0, Path(path)) as server:
         yield server.url
 
