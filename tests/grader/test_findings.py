@@ -139,7 +139,13 @@ def test_dask_cluster_reports_the_same_findings(tmp_path, capsys) -> None:
     assert main(arguments) == 1
     expected = json.loads(capsys.readouterr().out)
     with distributed.LocalCluster(
-        n_workers=1, threads_per_worker=1, processes=False, dashboard_address=None, host="127.0.0.1", protocol="tcp"
+        n_workers=1,
+        threads_per_worker=1,
+        processes=False,
+        dashboard_address="127.0.0.1:0",
+        scheduler_kwargs={"dashboard": False},
+        host="127.0.0.1",
+        protocol="tcp",
     ) as cluster:
         assert main([*arguments, f"-executor={cluster.scheduler_address.replace('tcp://', 'dask://')}"]) == 1
     assert json.loads(capsys.readouterr().out) == expected

@@ -49,7 +49,13 @@ def test_dask_cluster_matches_a_single_process() -> None:
     distributed = pytest.importorskip("distributed", reason="dask.distributed is not installed")
     with (
         distributed.LocalCluster(
-            n_workers=1, threads_per_worker=1, processes=False, dashboard_address=None, host="127.0.0.1", protocol="tcp"
+            n_workers=1,
+            threads_per_worker=1,
+            processes=False,
+            dashboard_address="127.0.0.1:0",
+            scheduler_kwargs={"dashboard": False},
+            host="127.0.0.1",
+            protocol="tcp",
         ) as cluster,
         create_executor(cluster.scheduler_address.replace("tcp://", "dask://")) as executor,
     ):
