@@ -13,13 +13,13 @@ import inspect
 import os
 import sys
 from collections.abc import Callable
+from dataclasses import dataclass
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from types import ModuleType
 from typing import Final
 
 from raftsim.agent import ConfigError
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Machine, sample_requests
 from raftsim.machine.sessions import Sessions
 

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from dataclasses import field
+from dataclasses import dataclass, field
 from math import isinf
 from typing import Any, ClassVar
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check.expected_state import LEADER, ExpectedServer, ExpectedState, Invariant
 from raftsim.check.violation import HELD
 

@@ -7,10 +7,8 @@ only tested for equality. They're never displayed, stored, or sorted.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any
-
-from raftsim.base.lazy_dataclass import dataclass
 
 Hard = tuple[int, str | None]  # (term, vote)
 

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from typing import Final
-
-from raftsim.base.lazy_dataclass import dataclass
 
 HELD: Final = ""  # the event exercised the invariant without violating it
 _MESSAGE: Final = re.compile(r"invariant ([^,]+), (?:at ([0-9]{1,12}\.[0-9]+) s: )?(.*)", re.DOTALL)

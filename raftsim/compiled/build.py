@@ -29,7 +29,6 @@ _FLOAT_FUNCTIONS: Final = {
     "sim/virtual_time.py": ("from bisect import", f"from {PACKAGE}.compiled.float_bisect import"),
     "bughunt/swarm/swarm_run.py": ("\nfrom raftsim", f"\nfrom {PACKAGE}.compiled.float_repr import repr\nfrom raftsim"),
 }
-_LAZY_DATACLASS: Final = f"from {PACKAGE}.base.lazy_dataclass import dataclass"  # mypyc needs the standard decorator
 _QUICK: Final = ("-O1",)
 # Without these passes, which do little for generated code, GCC's -O2 builds almost as quickly as its -O1.
 _SLOW_GCC_PASSES: Final = (
@@ -131,7 +130,6 @@ def _copy_sources(work_dir: Path) -> None:
         copy.parent.mkdir(parents=True, exist_ok=True)
         source = (SOURCES / path).read_text(encoding="utf-8")
         if path in compiled:
-            source = source.replace(_LAZY_DATACLASS, "from dataclasses import dataclass", 1)
             source = with_class_marks(path, with_written_inits(source))
         if path in _FLOAT_FUNCTIONS:
             source = source.replace(*_FLOAT_FUNCTIONS[path], 1)

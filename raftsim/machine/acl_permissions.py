@@ -16,10 +16,9 @@ was meant to.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.acl_policy import DENY, KEYRING_READ, LICENSE_READ, LIST, READ, WRITE, Rules
 
 _STAR: Final = "*"

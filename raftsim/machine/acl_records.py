@@ -12,13 +12,12 @@ from __future__ import annotations
 
 import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import astuple, field
+from dataclasses import astuple, dataclass, field
 from itertools import chain
 from typing import Any, Final, TypeVar
 
 import msgpack
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.acl_policy import Rules, is_rules
 from raftsim.machine.base import Slices, take_bytes
 

@@ -10,10 +10,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.acl_commands import is_uuid, put_policy_command
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import Policy

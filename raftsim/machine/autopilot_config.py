@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Machine
 from raftsim.machine.replicated_config import ConfigKind, ReplicatedConfig
 from raftsim.machine.scheduler_config import SCHEDULER

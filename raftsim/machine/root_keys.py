@@ -11,10 +11,9 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, replace
+from dataclasses import asdict, dataclass, replace
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.acl_roles import policy_name, put_object_command
 
 MAX_ROOT_KEYS: Final = 128

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.replicated_config import ConfigKind
 
 ALGORITHMS: Final = ("binpack", "spread")

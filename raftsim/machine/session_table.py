@@ -11,12 +11,11 @@ such index is stored with _USED_FLAG added, so that those releases can still res
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final
 
 import msgpack
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Slices
 from raftsim.machine.packing import pack
 

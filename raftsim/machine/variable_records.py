@@ -9,12 +9,11 @@ identical bytes.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import astuple
+from dataclasses import astuple, dataclass
 from typing import Any, Final
 
 import msgpack
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Lease, Slices
 from raftsim.machine.packing import pack
 

@@ -9,10 +9,9 @@ from __future__ import annotations
 import re
 import shlex
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Operation, Procedure
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER

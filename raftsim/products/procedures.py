@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final, Literal
-
-from raftsim.base.lazy_dataclass import dataclass
 
 ON_SERVER: Final = "on {name}: "  # starts an instruction that must be carried out on that server
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from math import ceil, inf
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check import Operation
 from raftsim.report.report_model import Client, Latency, WriteStall
 

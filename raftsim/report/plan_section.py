@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.base.lazy_dataclass import dataclass
+from dataclasses import dataclass
+
 from raftsim.report.html import Html, tag
 from raftsim.report.html_document import kind, sign
 from raftsim.report.widgets import table

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.report.report_model import Election, Span
 from raftsim.trace import events
 from raftsim.trace.record import Record

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from collections import OrderedDict, deque
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.report.report_model import Mark, Message, Scene
 from raftsim.trace import events
 from raftsim.trace.highlights import INCIDENTS

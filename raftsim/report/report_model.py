@@ -6,11 +6,10 @@ Times are in seconds since the start of the run. `to_s` is None for anything tha
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import field, fields, is_dataclass
+from dataclasses import dataclass, field, fields, is_dataclass
 from typing import Any
 
 from raftsim import __version__
-from raftsim.base.lazy_dataclass import dataclass
 
 SCHEMA = "raftsim.report/1"
 _INTERNAL = {"internal": True}  # marks a field that report.json omits

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from itertools import groupby
 from math import inf
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.report.formatting import count, duration_text, span_text
 from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED
 from raftsim.report.read_roles import LEADER

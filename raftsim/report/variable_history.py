@@ -10,9 +10,9 @@ A complete trace records every applied entry. In such a trace, a version that no
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check import Operation
 from raftsim.report.client_waits import OK, REFUSED, UNKNOWN
 from raftsim.trace.command_text import unwrap_command

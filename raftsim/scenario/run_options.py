@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from math import inf
 from random import SystemRandom
 from typing import TYPE_CHECKING, Final
-
-from raftsim.base.lazy_dataclass import dataclass
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario

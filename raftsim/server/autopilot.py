@@ -17,10 +17,10 @@ use it.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot
 from raftsim.raft.change_ops import REMOVE, VOTER
 from raftsim.raft.config import Config

@@ -11,10 +11,9 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Change
 
 ANY: Final = "*"

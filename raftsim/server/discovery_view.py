@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.config import Config
 from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo

@@ -11,9 +11,9 @@ only the cluster ID, so their servers and data belong to the history with that I
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.config import Config
 from raftsim.raft.log import HardState
 from raftsim.server.cluster_id import cluster_conflict, printable, short_digest

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.base.lazy_dataclass import dataclass
+from dataclasses import dataclass
+
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
 from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
 

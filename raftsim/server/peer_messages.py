@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.messages import Message
 from raftsim.server.requests import Relay, RelayReply
 

@@ -8,9 +8,9 @@ server that hasn't responded for SILENCE_S is no longer listed, so all servers e
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.server.peer_messages import PeerInfo
 
 MAX_SERVERS: Final = 32  # maximum number of servers from other regions to remember and send

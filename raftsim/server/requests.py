@@ -10,9 +10,9 @@ The server never guesses. Reasons are data, which http/ and cli/ turn into messa
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from typing import Any, Final, Literal
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import SnapshotMeta
 
 OK: Final = "ok"

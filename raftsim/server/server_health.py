@@ -6,7 +6,8 @@ replication, where a server's last contact and match index are at most one heart
 
 from __future__ import annotations
 
-from raftsim.base.lazy_dataclass import dataclass
+from dataclasses import dataclass
+
 from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.raft.raft import Raft
 

@@ -13,12 +13,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import field
+from dataclasses import dataclass, field
 from math import inf, log
 from random import Random
 from typing import Final, Protocol
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check import Operation
 from raftsim.machine import sessions
 from raftsim.machine.session_table import Limits

@@ -12,13 +12,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from functools import partial
 from hashlib import blake2b
 from math import inf
 from random import Random
 from typing import Final, Literal, Protocol
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.config import Config
 from raftsim.raft.log import HardState, Restored, SnapshotMeta
 from raftsim.raft.output import ChunkRequest, Write

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Protocol
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import Write
 from raftsim.server.storage.errors import StorageError

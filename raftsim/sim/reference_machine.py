@@ -7,9 +7,9 @@ result, then either a snapshot lost part of its state, or `apply` depends on som
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Lease, Listener, Machine, Slices, at_once, lease_keeping, leasing, report_changes
 from raftsim.server.requests import OK, Command
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text

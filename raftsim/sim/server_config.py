@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Listener, Machine
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings

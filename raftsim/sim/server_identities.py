@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from random import Random
 from uuid import UUID
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import INCARNATIONS
 from raftsim.server.peer_messages import PEER_PROTOCOL, PeerInfo
 

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from bisect import bisect
 from collections.abc import Iterable
+from dataclasses import dataclass
 from itertools import accumulate
 from random import Random
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check import SOME, Operation
 from raftsim.machine.variable_commands import delete_command
 from raftsim.machine.variables import put_command

@@ -14,10 +14,9 @@ from __future__ import annotations
 
 from collections import OrderedDict, deque
 from collections.abc import Callable
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.trace import events
 from raftsim.trace.events import Event
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from itertools import zip_longest
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.trace.event_json import plain
 from raftsim.trace.events import Event
 from raftsim.trace.record import Record

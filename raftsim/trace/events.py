@@ -12,9 +12,8 @@ A received snapshot replaces the server's log at the SYNCED event for the WRITE 
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Any, Final
-
-from raftsim.base.lazy_dataclass import dataclass
 
 # Emitted by server/. The subject classes are defined in raft/ and server/requests.py.
 WRITE: Final = "write"  # Write: submitted to the disk, and already part of the in-memory log

@@ -18,14 +18,13 @@ import zlib
 from codecs import getincrementaldecoder
 from collections.abc import Iterator, Mapping
 from contextlib import AbstractContextManager, ExitStack, contextmanager
-from dataclasses import field
+from dataclasses import dataclass, field
 from io import BufferedReader, BufferedWriter, RawIOBase
 from operator import itemgetter
 from sys import float_info
 from types import MappingProxyType
 from typing import IO, TYPE_CHECKING, Any, Final, NoReturn, cast
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.base.text_files import UTF16
 from raftsim.trace.causes import Causes
 from raftsim.trace.digest import Digest

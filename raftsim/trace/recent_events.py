@@ -8,10 +8,9 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.trace.event_json import compact
 from raftsim.trace.file import Ending, Header
 

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Any
-
-from raftsim.base.lazy_dataclass import dataclass
 
 
 @dataclass(slots=True)  # a frozen dataclass takes five times as long to create

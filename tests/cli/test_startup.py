@@ -89,23 +89,6 @@ def test_plain_run_loads_no_code_for_traces_reports_or_histories() -> None:
     }
 
 
-def test_plain_run_uses_lazy_dataclasses() -> None:
-    code = """
-import sys, dataclasses
-from raftsim.cli.main import main
-main(["run", "leader-crash", "-seed=1"])
-for name, module in list(sys.modules.items()):
-    if name.startswith("raftsim.") and getattr(module, "dataclass", None) is dataclasses.dataclass:
-        print(name, file=sys.stderr)
-"""
-    done = subprocess.run(
-        [sys.executable, "-c", code], capture_output=True, text=True, env=environment(), timeout=TIMEOUT_S, check=True
-    )
-    # The protocol imports nothing from other packages (see raft/test_purity.py).
-    eager = [name for name in done.stderr.split() if not name.startswith("raftsim.raft.")]
-    assert eager == [], "these modules should use raftsim.base.lazy_dataclass"
-
-
 def test_local_clusters_load_no_server_modules() -> None:
     code = "import sys, raftsim.local_cluster.cluster; print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=TIMEOUT_S, check=True)

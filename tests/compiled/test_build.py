@@ -64,12 +64,6 @@ def test_corrupt_build_is_reported_and_ignored(tmp_path: Path) -> None:
     assert "'nocc' not found" in again.stderr
 
 
-def test_compiled_sources_use_the_standard_dataclass_decorator(tmp_path: Path) -> None:
-    building._copy_sources(tmp_path)
-    for path in modules.compiled_files():
-        assert "lazy_dataclass" not in (tmp_path / modules.PACKAGE / path).read_text(encoding="utf-8"), path
-
-
 def test_clang_is_not_detected_as_gcc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Clang calls itself gcc on some systems."""
     found = {}

@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any, Final
-
-from raftsim.base.lazy_dataclass import dataclass
 
 MAX_DEPTH: Final = 20
 

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check.client_history.models import Fact, Model, Value
 from raftsim.check.client_history.operation import Operation, checked, shown
 from raftsim.check.violation import Violation

@@ -11,9 +11,9 @@ operation reads several keys atomically, which ties those keys together. There a
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check.client_history.models import Effect, Fact, Model, Value
 from raftsim.check.client_history.operation import Operation
 

@@ -7,10 +7,9 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final, Literal
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check.client_history import claimed_order, state_sweep, zones
 from raftsim.check.client_history.depth_first_search import Search
 from raftsim.check.client_history.evidence import Evidence

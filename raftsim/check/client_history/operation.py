@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from typing import Any
-
-from raftsim.base.lazy_dataclass import dataclass
 
 _SILENT = frozenset({"write", "put", "delete"})
 

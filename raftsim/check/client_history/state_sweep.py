@@ -16,9 +16,9 @@ simplify.py).
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check.client_history.independent_histories import Partition, State, Step
 from raftsim.check.client_history.models import Fact
 from raftsim.check.client_history.simplify import readers_by_fact

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final, Literal
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check.client_history.models import Value
 from raftsim.check.client_history.operation import Operation, shown
 

@@ -11,8 +11,8 @@ other zone lies inside a forward zone.
 from __future__ import annotations
 
 from bisect import bisect_left
+from dataclasses import dataclass
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check.client_history.independent_histories import NEVER, Partition
 from raftsim.check.client_history.models import Value
 from raftsim.check.client_history.simplify import UNREAD, unique_facts

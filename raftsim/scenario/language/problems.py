@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from dataclasses import dataclass
 from difflib import get_close_matches
-
-from raftsim.base.lazy_dataclass import dataclass
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from math import isclose
 from typing import Any
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.scenario.language.yaml_fields import Field, Notes
 
 

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import endpoint
 from raftsim.products.facts import RAFTSIM

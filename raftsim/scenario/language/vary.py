@@ -8,10 +8,10 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy
+from dataclasses import dataclass
 from random import Random
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.scenario.language.bound_names import NAME
 from raftsim.scenario.language.problems import did_you_mean
 from raftsim.scenario.language.read_scenario import CHOICE_KEYS

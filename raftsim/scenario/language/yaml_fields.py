@@ -9,11 +9,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
+from dataclasses import dataclass
 from math import isfinite
 from typing import Any, TypeVar
 
 from raftsim.agent.formats.yaml import yaml_scalar
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.scenario.language.problems import FieldError, Problem, did_you_mean
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 

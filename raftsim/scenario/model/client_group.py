@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from random import Random
 from typing import Final, Protocol
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.sim.clients import Choose, Load
 from raftsim.sim.workload import Mix
 

@@ -7,9 +7,9 @@ number of elections. A numeric clause without `node` applies to the leader.
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Any, Protocol, runtime_checkable
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.roles import FOLLOWER, PRE_CANDIDATE
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Any, Final
 from urllib.parse import parse_qs, unquote
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import InvalidRequest
 from raftsim.machine.variable_commands import ACQUIRE, PUT_LOCKED, check_command, decode_command
 from raftsim.scenario.model.operator_calls import Call

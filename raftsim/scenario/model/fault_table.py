@@ -8,13 +8,12 @@ or server from the remaining rows.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from dataclasses import field
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import product
 from math import prod
 from typing import Any, Literal
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.scenario.model.target import EffectCount, Pairs, Target
 from raftsim.server.faults.link_model import CUT, SENT, effects_of
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterable
+from dataclasses import dataclass
 from typing import Final, Literal
 from urllib.parse import quote
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import OK, REFUSED, UNKNOWN
 

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
 from raftsim.products.facts import RAFTSIM, Product

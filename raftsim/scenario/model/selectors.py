@@ -6,8 +6,8 @@ A selector is resolved when its step runs, because leadership can change during 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.scenario.model.observed_state import ObservedState
 
 

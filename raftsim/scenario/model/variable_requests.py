@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.variables import put_command
 from raftsim.server.requests import Command, Query
 from raftsim.sim.sample_requests import Samples

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.change_ops import LEARNER, REMOVE
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault, Kind

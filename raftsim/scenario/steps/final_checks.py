@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from math import inf
 from typing import Final
 
 from raftsim import check
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
 from raftsim.scenario.model.direct_writes import value_of

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final
 from urllib.parse import quote
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.products.facts import Membership
 from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.direct_writes import is_new, write_in_call

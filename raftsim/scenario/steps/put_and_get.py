@@ -11,9 +11,9 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
 from math import inf
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.scenario.model.direct_writes import DirectWrite, written_value
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable

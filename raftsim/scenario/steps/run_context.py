@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterable
+from dataclasses import dataclass
 from functools import partial
 from math import inf
 from random import Random
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.roles import FOLLOWER, LEADER

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.base.lazy_dataclass import dataclass
+from dataclasses import dataclass
+
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault
 from raftsim.scenario.model.scenario_model import Scenario, Step

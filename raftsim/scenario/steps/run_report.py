@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import asdict, field
+from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.check import Judgement, Operation
 from raftsim.check.violation import Violation
 

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from dataclasses import dataclass
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.steps.run_context import RunContext
 

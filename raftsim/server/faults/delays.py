@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from math import exp, log
 from random import Random
 from typing import Final
-
-from raftsim.base.lazy_dataclass import dataclass
 
 Z99: Final = 2.3263478740408408  # the 99th percentile of the standard normal distribution
 

@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import dataclass
 from math import inf
 from random import Random
 from typing import Any, Final, Literal
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.messages import (
     Append,
     Install,

@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.acl_records import Table
 from raftsim.machine.acl_records import pack_table as pack_access
 from raftsim.machine.acl_records import unpack_table as unpack_access

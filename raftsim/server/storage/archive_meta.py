@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import json
 from base64 import b64encode
+from dataclasses import dataclass
 from typing import Any, Final
 
 import msgpack
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.variable_records import MAX_UINT64
 from raftsim.raft.config import Config
 from raftsim.raft.log import SnapshotMeta

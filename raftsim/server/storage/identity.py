@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict
+from dataclasses import asdict, dataclass
 from typing import Any, Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import INCARNATIONS
 from raftsim.server.history import History, Recovery
 from raftsim.server.storage import files

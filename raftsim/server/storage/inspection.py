@@ -7,10 +7,10 @@ is reported only if it persists over several attempts.
 from __future__ import annotations
 
 from contextlib import suppress
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
 from raftsim.server.storage.errors import StorageError, as_storage_error

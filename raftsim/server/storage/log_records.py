@@ -11,12 +11,11 @@ snapshot's last entry has that term, and earlier entries in the file are no long
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import field
+from dataclasses import dataclass, field
 from typing import Final
 
 import msgpack
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.packing import pack
 from raftsim.raft.entry_serialization import entry_from_plain, entry_to_plain, hard_from_plain, hard_to_plain
 from raftsim.raft.errors import ProtocolViolation

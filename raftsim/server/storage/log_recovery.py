@@ -31,9 +31,8 @@ Snapshots are handled by the following rules, which rely only on the data on dis
 
 from __future__ import annotations
 
-from dataclasses import field, replace
+from dataclasses import dataclass, field, replace
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.log import Restored
 from raftsim.server.storage import durable_end
 from raftsim.server.storage.durable_end import End

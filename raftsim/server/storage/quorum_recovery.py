@@ -35,11 +35,10 @@ import secrets
 import shutil
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, Entry, Restored
 from raftsim.raft.output import Write

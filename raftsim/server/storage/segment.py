@@ -11,11 +11,11 @@ only once it's complete, so a crash never leaves a segment without a header.
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from typing import Final
 
 import msgpack
 
-from raftsim.base.lazy_dataclass import dataclass
 from raftsim.machine.packing import pack
 from raftsim.raft.entry_serialization import hard_from_plain, hard_to_plain
 from raftsim.raft.errors import ProtocolViolation
