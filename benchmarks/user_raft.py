@@ -16,9 +16,9 @@ from pathlib import Path
 from benchmarks.options import count, parser, run
 from benchmarks.report import Row, progress, publish
 from benchmarks.systems import BenchmarkError
-from raftsim.grader.implementation import Implementation
-from raftsim.grader.run import Options, Run
-from raftsim.grader.sweep_subject import UserRaft
+from raftsim.grader.loading.implementation import Implementation
+from raftsim.grader.results.sweep_subject import UserRaft
+from raftsim.grader.simulating.run import Options, Run
 from tests.grader.javascript import javascript_program
 from tests.grader.planted_bugs import MY_RAFT
 

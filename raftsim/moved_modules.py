@@ -19,6 +19,9 @@ MOVED: Final[dict[str, str]] = {  # old name: new name
     "raftsim.cli.runs.compiled_worker": "raftsim.cli.compiled_form",
     "raftsim.experiments.swarm.final_repair": "raftsim.bughunt.swarm.final_repair",
     "raftsim.experiments.swarm.swarm_run": "raftsim.bughunt.swarm.swarm_run",
+    "raftsim.grader.client_commands": "raftsim.grader.loading.client_commands",
+    "raftsim.grader.contract": "raftsim.grader.loading.contract",
+    "raftsim.grader.message_forms": "raftsim.grader.loading.message_forms",
     "raftsim.node.requests": "raftsim.server.requests",
     "raftsim.swarm.run": "raftsim.bughunt.swarm.swarm_run",
 }

@@ -14,12 +14,12 @@ from raftsim.cli.printing import findings_output, grader_output
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.signals import interruptible
-from raftsim.grader import failure_page
 from raftsim.grader.findings.directories import findings_directory
 from raftsim.grader.findings.investigation import MAX_FINDINGS, Finding, Investigation
 from raftsim.grader.findings.sweep import Sweep
 from raftsim.grader.findings.sweep_report import SweepReport
-from raftsim.grader.sweep_subject import UserRaft
+from raftsim.grader.results import failure_page
+from raftsim.grader.results.sweep_subject import UserRaft
 
 PASS: Final = 0
 VIOLATED: Final = 1

@@ -31,9 +31,17 @@ from raftsim.check.client_history import client_guarantees
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
 from raftsim.check.expected_state import Limits
 from raftsim.cli.main import main
-from raftsim.grader.rules import CATCH_UP, CHANGES_COMPLETE, LAB_CHECKS, RULES, SAYS, SERVICE, TRANSFERS_COMPLETE
-from raftsim.grader.run import Options
-from raftsim.grader.sweep_subject import UserRaft
+from raftsim.grader.invariants.rules import (
+    CATCH_UP,
+    CHANGES_COMPLETE,
+    LAB_CHECKS,
+    RULES,
+    SAYS,
+    SERVICE,
+    TRANSFERS_COMPLETE,
+)
+from raftsim.grader.results.sweep_subject import UserRaft
+from raftsim.grader.simulating.run import Options
 from raftsim.server.requests import REFUSED, Outcome
 from raftsim.sim.clients import Clients
 from raftsim.sim.simulation import Simulation
@@ -302,7 +310,7 @@ def test_history_in_grader_trace_is_checked(capsys):
         ("sweep", "check"),
         ("swarm", "bughunt.swarm.swarm_run"),
         ("judge", "report.requests"),
-        ("test", "grader.run"),
+        ("test", "grader.simulating.run"),
     ],
 )
 def test_undecided_history_is_not_reported_as_linearizable(name, module, monkeypatch, capsys):
@@ -375,9 +383,13 @@ def test_swarm_that_does_not_recover_fails(rule, monkeypatch, capsys):
 def test_every_client_guarantee_is_listed():
     names = re.findall(r'^\w+: Final = "(.+)"', getsource(client_guarantees), re.MULTILINE)
     assert {*names} == HISTORY_RULES.keys()
-    optional = {"configuration safety", CHANGES_COMPLETE, TRANSFERS_COMPLETE}  # tests/grader/test_features.py has these
-    optional |= {"applied configuration safety"}  # tests/grader/test_applied_membership.py
-    optional |= {"commit index rises", "match index rises"}  # tests/grader/test_monotonic_indexes.py
+    optional = {
+        "configuration safety",
+        CHANGES_COMPLETE,
+        TRANSFERS_COMPLETE,
+    }  # tests/grader/simulating/test_features.py has these
+    optional |= {"applied configuration safety"}  # tests/grader/invariants/test_applied_membership.py
+    optional |= {"commit index rises", "match index rises"}  # tests/grader/simulating/test_monotonic_indexes.py
     assert SAYS.keys() == {*GRADER_INVARIANTS, *HISTORY_RULES, SERVICE, CATCH_UP, LAB_CHECKS, *optional}
 
 

@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.cli.commands.replay import DIFFERENT, SAME
 from raftsim.cli.main import main
-from raftsim.grader.client_commands import READ
+from raftsim.grader.loading.client_commands import READ
 from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.credentials import GOSSIP_KEY
 from raftsim.server.storage import durable_end

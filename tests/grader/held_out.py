@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
-from raftsim.grader.implementation import Implementation
-from raftsim.grader.run import Options
-from raftsim.grader.sweep_subject import UserRaft
+from raftsim.grader.loading.implementation import Implementation
+from raftsim.grader.results.sweep_subject import UserRaft
+from raftsim.grader.simulating.run import Options
 
 HELD_OUT: Final = {
     "ticking_raft.py": {

@@ -7,9 +7,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-from raftsim.grader.implementation import Implementation, implementation
-from raftsim.grader.rules import MESSAGES
-from raftsim.grader.run import Options, Run
+from raftsim.grader.invariants.rules import MESSAGES
+from raftsim.grader.loading.implementation import Implementation, implementation
+from raftsim.grader.simulating.run import Options, Run
 from tests.grader.planted_bugs import BUGS, MY_RAFT
 
 SEEDS: Final = 300

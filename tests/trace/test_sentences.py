@@ -9,8 +9,8 @@ from typing import Final, get_args
 import msgpack
 import pytest
 
-from raftsim.grader import message_forms
-from raftsim.grader.message_forms import CustomMessage
+from raftsim.grader.loading import message_forms
+from raftsim.grader.loading.message_forms import CustomMessage
 from raftsim.machine import locks, variable_commands
 from raftsim.machine.acl_commands import bootstrap_command
 from raftsim.machine.autopilot_config import AUTOPILOT

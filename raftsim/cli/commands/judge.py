@@ -17,9 +17,9 @@ from raftsim.check.history_files.jepsen_reader import ORDERS, PAIRS
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.results import verdict_line
 from raftsim.cli.printing.terminal import Style, show, styled
-from raftsim.grader.check_file import check_file
-from raftsim.grader.check_history import Doubt
-from raftsim.grader.check_trace import LACKS_LIMITS, Rules
+from raftsim.judge.check_file import check_file
+from raftsim.judge.check_history import Doubt
+from raftsim.judge.check_trace import LACKS_LIMITS, Rules
 from raftsim.report.client_results import NO_VALUE
 from raftsim.report.linearizability_section import plain_verdict
 from raftsim.report.report_model import Clients

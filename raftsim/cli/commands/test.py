@@ -171,12 +171,12 @@ def test(
     """
     from raftsim.cli.findings_sweep import FindingsSweep
     from raftsim.cli.printing import grader_output
-    from raftsim.grader import failure_page
-    from raftsim.grader.grading import grade
-    from raftsim.grader.implementation import BadImplementation
     from raftsim.grader.lab import build
-    from raftsim.grader.run import MIXED, Options
-    from raftsim.grader.sweep_subject import UserRaft
+    from raftsim.grader.loading.implementation import BadImplementation
+    from raftsim.grader.results import failure_page
+    from raftsim.grader.results.grading import grade
+    from raftsim.grader.results.sweep_subject import UserRaft
+    from raftsim.grader.simulating.run import MIXED, Options
 
     context = click.get_current_context()
     if [file, program, lab, library].count(None) != 3 or (new and not file):

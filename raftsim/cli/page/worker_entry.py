@@ -31,7 +31,7 @@ class OwnRaft:
     """
 
     def __init__(self, on_progress: Send) -> None:
-        from raftsim.grader.browser_editor import grade_source
+        from raftsim.grader.results.browser_editor import grade_source
 
         self._check = grade_source
         self._on_progress = on_progress

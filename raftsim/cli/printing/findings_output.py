@@ -14,7 +14,7 @@ from raftsim.grader.findings.investigation import MAX_FINDINGS, Details, Finding
 from raftsim.grader.findings.issue_text import NO_MATCH, describe_symptom, listed_seeds
 from raftsim.grader.findings.sweep_report import SweepReport
 from raftsim.grader.findings.symptoms import Kind, Symptom
-from raftsim.grader.rules import SAYS
+from raftsim.grader.invariants.rules import SAYS
 from raftsim.trace.sentences import printable
 
 LISTED_SEEDS: Final = 8

@@ -12,14 +12,14 @@ from raftsim.check.violation import Violation
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import Style, styled, wrapped
-from raftsim.grader.clues import Clue
-from raftsim.grader.failure_page import ReportedRun
-from raftsim.grader.feature_declaration import describe_settings
-from raftsim.grader.grading import GraderResult
-from raftsim.grader.next_steps import Missing, NextStep, next_step
-from raftsim.grader.rules import LAB_CHECKS, SAYS
-from raftsim.grader.run import ELECTIONS, REPLICATION
-from raftsim.grader.shortest_run import Recorded
+from raftsim.grader.invariants.rules import LAB_CHECKS, SAYS
+from raftsim.grader.loading.feature_declaration import describe_settings
+from raftsim.grader.results.clues import Clue
+from raftsim.grader.results.failure_page import ReportedRun
+from raftsim.grader.results.grading import GraderResult
+from raftsim.grader.results.next_steps import Missing, NextStep, next_step
+from raftsim.grader.results.shortest_run import Recorded
+from raftsim.grader.simulating.run import ELECTIONS, REPLICATION
 from raftsim.trace.sentences import printable
 
 # The part to suggest for an implementation that lacks something, with its name in the MIT lab.

@@ -11,16 +11,16 @@ from typing import Final
 
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.check.violation import Violation
-from raftsim.grader import failure_page
-from raftsim.grader.failure_page import ReportedRun
 from raftsim.grader.findings.shrinking import Shrinker
 from raftsim.grader.findings.sweep import Group
 from raftsim.grader.findings.symptoms import Observation, observe
-from raftsim.grader.grading import GraderResult
-from raftsim.grader.implementation import BadImplementation
-from raftsim.grader.rules import LAB_CHECKS
-from raftsim.grader.run import Run
-from raftsim.grader.sweep_subject import UserRaft
+from raftsim.grader.invariants.rules import LAB_CHECKS
+from raftsim.grader.loading.implementation import BadImplementation
+from raftsim.grader.results import failure_page
+from raftsim.grader.results.failure_page import ReportedRun
+from raftsim.grader.results.grading import GraderResult
+from raftsim.grader.results.sweep_subject import UserRaft
+from raftsim.grader.simulating.run import Run
 
 MAX_FINDINGS: Final = 30  # number of groups that get a report
 MAX_SHRUNK: Final = 12  # number of groups whose run is shrunk

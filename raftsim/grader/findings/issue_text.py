@@ -10,13 +10,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from raftsim import __version__
-from raftsim.grader.feature_declaration import describe_settings
 from raftsim.grader.findings.investigation import Details, Finding
 from raftsim.grader.findings.server_logs import REPEATS, without_loops
 from raftsim.grader.findings.stack_traces import from_crash_on
 from raftsim.grader.findings.symptoms import Kind, Symptom
-from raftsim.grader.rules import SAYS
-from raftsim.grader.sweep_subject import UserRaft
+from raftsim.grader.invariants.rules import SAYS
+from raftsim.grader.loading.feature_declaration import describe_settings
+from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.trace.sentences import printable
 
 # The characters in each code block. Together they stay below GitHub's limit of 65,536 characters for an issue.

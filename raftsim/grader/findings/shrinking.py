@@ -13,11 +13,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from raftsim.grader.faults import Plan
 from raftsim.grader.findings.symptoms import LIVENESS_INVARIANTS, Observation, Symptom, observe
-from raftsim.grader.run import Ending, Run
-from raftsim.grader.shortest_run import Search
-from raftsim.grader.sweep_subject import UserRaft
+from raftsim.grader.results.shortest_run import Search
+from raftsim.grader.results.sweep_subject import UserRaft
+from raftsim.grader.simulating.faults import Plan
+from raftsim.grader.simulating.run import Ending, Run
 
 # Calls into the implementation for shrinking one run. A time limit would make the result depend on the machine.
 MAX_SHRINK_CALLS: Final = 40_000

@@ -13,9 +13,9 @@ from raftsim.bughunt.sweep.subjects import EXCEPTION
 from raftsim.bughunt.sweep.sweep_job import open_executor
 from raftsim.grader.findings import isolated_executor
 from raftsim.grader.findings.symptoms import Symptom, described_symptom, observe
-from raftsim.grader.implementation import BadImplementation
-from raftsim.grader.run import Run
-from raftsim.grader.sweep_subject import UserRaft
+from raftsim.grader.loading.implementation import BadImplementation
+from raftsim.grader.results.sweep_subject import UserRaft
+from raftsim.grader.simulating.run import Run
 
 _UNLOADABLE: Final = "unloadable"  # the verdict from a worker that can't load the implementation
 

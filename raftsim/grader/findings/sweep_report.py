@@ -9,9 +9,9 @@ from typing import Any
 from raftsim.grader.findings.investigation import Details, Finding
 from raftsim.grader.findings.issue_text import issue_text
 from raftsim.grader.findings.sweep import Sweep
-from raftsim.grader.grading import GraderResult
-from raftsim.grader.rules import SAYS
-from raftsim.grader.run import Run
+from raftsim.grader.invariants.rules import SAYS
+from raftsim.grader.results.grading import GraderResult
+from raftsim.grader.simulating.run import Run
 
 
 class SweepReport:

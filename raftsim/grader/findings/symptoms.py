@@ -12,11 +12,11 @@ from raftsim.check.server_errors import NoException
 from raftsim.check.violation import Violation
 from raftsim.grader.findings.server_logs import LogLine, ServerLogs, pattern_of, repeating_lines
 from raftsim.grader.findings.stack_traces import Stack, read_crash, read_stacks
+from raftsim.grader.invariants.rules import LIVENESS, OPERATION_LIVENESS
 from raftsim.grader.libraries.known_issues import matching_issues
 from raftsim.grader.libraries.pinned import PinnedLibrary
-from raftsim.grader.liveness import RECOVERY_DEADLINE
-from raftsim.grader.rules import LIVENESS, OPERATION_LIVENESS
-from raftsim.grader.run import Ending, Run
+from raftsim.grader.simulating.liveness import RECOVERY_DEADLINE
+from raftsim.grader.simulating.run import Ending, Run
 
 LIVENESS_INVARIANTS: Final = (*LIVENESS, *OPERATION_LIVENESS.values())
 MAX_SIGNATURE_LENGTH: Final = 200

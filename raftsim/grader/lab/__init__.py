@@ -6,7 +6,6 @@
 - `go_build.py`: builds the program
 - `server_process.py`: runs the program as one server in the simulator
 - `checks.py`: runs the program as a whole cluster, under the same conditions and limits as the lab's tests
-- `check_recording.py`: turns a failed check into a trace and clues
 """
 
 from raftsim.grader.lab.go_build import build

@@ -15,7 +15,6 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from raftsim.base import system
-from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.lab import hooks
 from raftsim.grader.lab.layout import Layout, code_of, find_layout, package_name, read_package
 from raftsim.grader.lab.toolchain import (
@@ -28,6 +27,7 @@ from raftsim.grader.lab.toolchain import (
     unsupported_go,
     write_overlay,
 )
+from raftsim.grader.loading.implementation import BadImplementation
 
 Files = dict[Path, bytes | None]  # replacements for files, where None excludes a file from the build
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from raftsim.grader.implementation import BadImplementation
+from raftsim.grader.loading.implementation import BadImplementation
 
 LAB_PACKAGES: Final = ("labrpc", "labgob", "tester1", "raftapi")
 

@@ -9,8 +9,8 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Final, NamedTuple
 
-from raftsim.grader.call_limit import CALL_S
-from raftsim.grader.program_process import Process, ProgramFailed
+from raftsim.grader.loading.call_limit import CALL_S
+from raftsim.grader.loading.program_process import Process, ProgramFailed
 
 MAX_FRAMES: Final = 12  # maximum number of stack frames to show for a crash
 

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Final
 
-from raftsim.grader.implementation import BadImplementation
+from raftsim.grader.loading.implementation import BadImplementation
 
 GO: Final = (1, 25)
 GO_VERSION: Final = ".".join(map(str, GO))

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from raftsim.base import system
-from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.libraries.pinned import PinnedLibrary
+from raftsim.grader.loading.implementation import BadImplementation
 from raftsim.local_cluster.state_dir import state_dir, unwritable
 
 MAX_BUILDS: Final = 32

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
-from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.libraries.catalog import GoAdapter, PythonAdapter, libraries
 from raftsim.grader.libraries.pinned import PinnedLibrary
+from raftsim.grader.loading.implementation import BadImplementation
 
 _MODULE: Final = re.compile(r'^\s*module\s+"?([^\s"]+)', re.MULTILINE)
 

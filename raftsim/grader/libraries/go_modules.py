@@ -9,13 +9,13 @@ import textwrap
 from pathlib import Path
 from typing import Any, Final
 
-from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.lab import toolchain
 from raftsim.grader.libraries.build_cache import scratch_directory
 from raftsim.grader.libraries.catalog import GoAdapter, GoModule, Library
 from raftsim.grader.libraries.forks import source_files
 from raftsim.grader.libraries.pinned import PinnedLibrary, ToolUnavailable
 from raftsim.grader.libraries.versions import LATEST, release_order
+from raftsim.grader.loading.implementation import BadImplementation
 
 PROGRAM: Final = "server"
 MAX_ERROR_LINES: Final = 20

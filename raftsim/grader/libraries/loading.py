@@ -10,14 +10,14 @@ from functools import partial
 from importlib import import_module, invalidate_caches
 from pathlib import Path
 
-from raftsim.grader.implementation import CLASS, BadImplementation, Implementation, implementation
 from raftsim.grader.libraries import go_modules, python_packages
 from raftsim.grader.libraries.build_cache import Build, cached_build
 from raftsim.grader.libraries.catalog import GoAdapter, PythonAdapter
 from raftsim.grader.libraries.forks import digest_of, pin_fork
 from raftsim.grader.libraries.go_server import GoroutineServer, PlainServer
 from raftsim.grader.libraries.pinned import PinnedLibrary
-from raftsim.grader.program import Programs
+from raftsim.grader.loading.implementation import CLASS, BadImplementation, Implementation, implementation
+from raftsim.grader.loading.program import Programs
 
 
 def build_library(pinned: PinnedLibrary) -> Build:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.libraries.catalog import Library, find_library
+from raftsim.grader.loading.implementation import BadImplementation
 
 
 class ToolUnavailable(BadImplementation):

@@ -8,13 +8,13 @@ from collections.abc import Callable
 from typing import Final
 
 from raftsim.base import system
-from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.libraries import go_modules, python_packages
 from raftsim.grader.libraries.build_cache import cached_versions, scratch_directory
 from raftsim.grader.libraries.catalog import GoAdapter, Library, find_library, libraries
 from raftsim.grader.libraries.forks import pin_fork
 from raftsim.grader.libraries.pinned import PinnedLibrary, ToolUnavailable
 from raftsim.grader.libraries.versions import LATEST, release_order
+from raftsim.grader.loading.implementation import BadImplementation
 
 _VERSION: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._+-]{0,99}")
 _COMMIT: Final = re.compile(r"[0-9a-f]{7,40}")

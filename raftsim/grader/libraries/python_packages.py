@@ -14,11 +14,11 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
 
-from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.libraries.catalog import PythonAdapter
 from raftsim.grader.libraries.forks import python_package, source_files
 from raftsim.grader.libraries.pinned import PinnedLibrary, ToolUnavailable
 from raftsim.grader.libraries.versions import LATEST
+from raftsim.grader.loading.implementation import BadImplementation
 
 _QUOTED_LINES: Final = 3
 # When pip can't reach its index, it may report only that the project has no versions.

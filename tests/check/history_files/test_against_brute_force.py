@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from raftsim.check import OK, VIOLATED
 from raftsim.check.history_files.history import Reading
-from raftsim.grader.check_history import check_history
+from raftsim.judge.check_history import check_history
 from tests.hypothesis_profiles import scaled_examples
 
 # Keys and values are JSON text, which is also EDN, so that 1, 1.0, and true stay distinct in Python.

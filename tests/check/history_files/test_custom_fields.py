@@ -5,7 +5,7 @@ import pytest
 from raftsim.check import OK, VIOLATED
 from raftsim.check.history_files.custom_fields import MAX_CUSTOM_FIELDS
 from raftsim.check.history_files.history import Reading
-from raftsim.grader.check_history import check_history
+from raftsim.judge.check_history import check_history
 from tests.check.history_files.test_read_history import op, verdict
 
 VERSIONED = """\

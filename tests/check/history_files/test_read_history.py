@@ -13,7 +13,7 @@ from raftsim.check.client_history import appends
 from raftsim.check.history_files import forms
 from raftsim.check.history_files.edn_parser import edn_values
 from raftsim.check.history_files.history import BadHistory, Reading
-from raftsim.grader.check_history import check_history
+from raftsim.judge.check_history import check_history
 
 
 def op(function: str, invoked: str, completed: str = "", *, more: str = "", kind: str = "ok") -> str:
@@ -195,7 +195,7 @@ def test_exceeding_a_limit_never_passes(monkeypatch: pytest.MonkeyPatch) -> None
     text = op("append", '"a"') * 3
     monkeypatch.setattr(appends, "MAX_SEARCH_STEPS", 1)
     assert verdict(text) == UNKNOWN
-    monkeypatch.setattr("raftsim.grader.check_history.MAX_CHECKED_OPERATIONS", 2)
+    monkeypatch.setattr("raftsim.judge.check_history.MAX_CHECKED_OPERATIONS", 2)
     assert verdict(text) == verdict(porcupine(PUT, {}) * 3) == ""
     monkeypatch.setattr(forms, "MAX_VALUES", 10)
     assert "the history has more than" in verdict(text)

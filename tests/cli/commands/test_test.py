@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.grader.browser_editor import grade_source
+from raftsim.grader.results.browser_editor import grade_source
 from raftsim.trace.file import TraceReader
 from tests.forked import command
 from tests.grader import boss

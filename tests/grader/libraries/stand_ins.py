@@ -12,7 +12,7 @@ from raftsim.grader.libraries import catalog, forks, pinning, python_packages
 from raftsim.grader.libraries.catalog import GoAdapter, GoModule, Library, PythonAdapter
 from raftsim.grader.libraries.known_issues import KnownIssue, Symptom
 from raftsim.grader.libraries.versions import Versions
-from raftsim.grader.trial_runs import load_and_probe
+from raftsim.grader.simulating.trial_runs import load_and_probe
 
 # A one-server Raft. Both of its bugs raise the same exception, and only the log tells them apart.
 TOY_RAFT = """

@@ -10,11 +10,11 @@ import sys
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.grader.implementation import BadImplementation
 from raftsim.grader.libraries import build_cache
 from raftsim.grader.libraries.go_modules import PROGRAM
 from raftsim.grader.libraries.loading import build_library, load_library
 from raftsim.grader.libraries.pinning import pin
+from raftsim.grader.loading.implementation import BadImplementation
 from tests.grader.libraries.stand_ins import TOY_RAFT, write_files
 
 pytestmark = pytest.mark.usefixtures("tools")

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
+from raftsim.grader.invariants.rules import SAYS
 from raftsim.grader.libraries.catalog import GoAdapter, find_library, libraries
 from raftsim.grader.libraries.known_issues import Symptom
 from raftsim.grader.libraries.versions import Versions, release_order
-from raftsim.grader.rules import SAYS
 
 each_library = pytest.mark.parametrize("library", libraries(), ids=lambda library: library.name)
 

@@ -11,8 +11,8 @@ import pytest
 from raftsim.grader.libraries.loading import load_library
 from raftsim.grader.libraries.pinned import ToolUnavailable
 from raftsim.grader.libraries.pinning import pin
-from raftsim.grader.liveness import current_leader
-from raftsim.grader.run import Run
+from raftsim.grader.simulating.liveness import current_leader
+from raftsim.grader.simulating.run import Run
 from raftsim.scenario.language.load import parse
 from raftsim.sim.world import World
 

@@ -8,13 +8,13 @@ from dataclasses import replace
 import pytest
 
 from raftsim.grader.findings.symptoms import observe
+from raftsim.grader.invariants.rules import MESSAGES
 from raftsim.grader.libraries.etcd_raft.library import LIBRARY
 from raftsim.grader.libraries.known_issues import matching_issues
 from raftsim.grader.libraries.loading import load_library
 from raftsim.grader.libraries.pinned import ToolUnavailable
 from raftsim.grader.libraries.pinning import pin
-from raftsim.grader.rules import MESSAGES
-from raftsim.grader.run import Run
+from raftsim.grader.simulating.run import Run
 
 STALE_READ = """\
 n2 answered a read from its state at index 61, but the write at index 63 was visible to clients

@@ -10,14 +10,14 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.grader.invariants.rules import MESSAGES
 from raftsim.grader.lab.toolchain import run_go
 from raftsim.grader.libraries.hashicorp_raft.library import LIBRARY
 from raftsim.grader.libraries.known_issues import matching_issues
 from raftsim.grader.libraries.loading import load_library
 from raftsim.grader.libraries.pinned import ToolUnavailable
 from raftsim.grader.libraries.pinning import pin
-from raftsim.grader.rules import MESSAGES
-from raftsim.grader.run import Run
+from raftsim.grader.simulating.run import Run
 from tests.grader.libraries.stand_ins import write_files
 
 REJECTS = "n1 is the leader but didn't accept a command\nn1 [DEBUG] leadership transfer in progress\n"

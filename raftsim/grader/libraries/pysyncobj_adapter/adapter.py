@@ -6,12 +6,12 @@ import json
 import sys
 from typing import Any, Final
 
-from raftsim.grader.contract import Node
 from raftsim.grader.libraries.pysyncobj_adapter.durable_state import JOURNAL_FILE, SNAPSHOT_FILE, DurableState
 from raftsim.grader.libraries.pysyncobj_adapter.figure_2 import INDEX_SHIFT, describe, term_and_command
 from raftsim.grader.libraries.pysyncobj_adapter.peer_links import PeerLinks
 from raftsim.grader.libraries.pysyncobj_adapter.replica import Replica, replicated_class
 from raftsim.grader.libraries.pysyncobj_adapter.sandbox import Machine, load_library
+from raftsim.grader.loading.contract import Node
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
 
 ROLES: Final = (FOLLOWER, CANDIDATE, LEADER)  # indexed by the library's state

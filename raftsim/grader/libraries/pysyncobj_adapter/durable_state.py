@@ -6,8 +6,8 @@ import pickle
 from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from raftsim.grader.contract import Node
 from raftsim.grader.libraries.pysyncobj_adapter.memory_files import MemoryFiles
+from raftsim.grader.loading.contract import Node
 
 JOURNAL_FILE: Final = "journal"
 METADATA_FILE: Final = f"{JOURNAL_FILE}.meta"

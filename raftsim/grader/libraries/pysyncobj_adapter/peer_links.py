@@ -11,9 +11,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final
 
-from raftsim.grader.contract import Node
 from raftsim.grader.libraries.pysyncobj_adapter.sandbox import load_library
-from raftsim.grader.message_forms import HIDDEN
+from raftsim.grader.loading.contract import Node
+from raftsim.grader.loading.message_forms import HIDDEN
 
 RESET: Final = "connection_reset"  # tells a peer that its session is over
 

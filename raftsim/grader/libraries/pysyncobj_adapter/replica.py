@@ -8,11 +8,11 @@ from collections.abc import Callable
 from functools import cache
 from typing import Any, Final
 
-from raftsim.grader.client_commands import KeyValueStore
-from raftsim.grader.contract import Node
 from raftsim.grader.libraries.pysyncobj_adapter.durable_state import DurableState
 from raftsim.grader.libraries.pysyncobj_adapter.figure_2 import INDEX_SHIFT
 from raftsim.grader.libraries.pysyncobj_adapter.sandbox import load_library
+from raftsim.grader.loading.client_commands import KeyValueStore
+from raftsim.grader.loading.contract import Node
 
 PICKLE_PROTOCOL: Final = 4  # fixed, because a snapshot's size determines the number of messages
 

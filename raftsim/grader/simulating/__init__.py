@@ -1,0 +1,12 @@
+"""Simulates one seed of a user's Raft implementation.
+
+- `run.py`: the phases of a run
+- `trial_runs.py`: probes a newly loaded implementation with fault-free runs
+- `faults.py`: the faults, which `fault_schedules.py` draws, and `fault_injector.py` and `stale_messages.py` inject
+- `link_faults.py`: describes a change to several links as one step
+- `liveness.py`: checks that the cluster recovers after the faults
+- `message_storms.py`: ends a run early if the servers keep exchanging messages without making progress
+- `host.py`: a simulated machine that runs the implementation, with shared state in `cluster.py`
+- `state_events.py`: turns the implementation's state changes into trace events
+- `features/`: what an implementation can opt in to, such as membership changes, reads, and ordered connections
+"""

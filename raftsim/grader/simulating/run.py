@@ -1,0 +1,353 @@
+"""A single run of an implementation, fully determined by its seed.
+
+In the first phase, faults are injected while clients send requests. Then all faults are cleared, and the cluster must
+recover, as `liveness.py` describes. Finally, the client history must be linearizable.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import redirect_stdout
+from dataclasses import dataclass, field, replace
+from io import StringIO
+from random import Random
+from typing import Any, Final, TextIO
+
+from raftsim.check import UNKNOWN, VIOLATED, Map, linearizable
+from raftsim.check.all_checkers import Checkers
+from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, violated_guarantees
+from raftsim.check.violation import InvariantViolated, Violation
+from raftsim.grader.invariants import rules
+from raftsim.grader.invariants.lab_commits import with_lab_commits
+from raftsim.grader.invariants.rules import invariants
+from raftsim.grader.loading import contract
+from raftsim.grader.loading.client_commands import ClientCommands
+from raftsim.grader.loading.feature_declaration import (
+    CONNECTIONS,
+    CRASHLESS,
+    MEMBERSHIP,
+    NEEDED_FACTS,
+    OPERATIONS,
+    Declaration,
+)
+from raftsim.grader.loading.implementation import Implementation
+from raftsim.grader.simulating.cluster import Livelock, SourceLocator, UserCluster
+from raftsim.grader.simulating.fault_injector import Burst
+from raftsim.grader.simulating.fault_schedules import draw
+from raftsim.grader.simulating.faults import BASELINE_LATE, FAULT_PHASE, MEDIAN_DELAY, Plan
+from raftsim.grader.simulating.features.configurations import SPARE_SERVERS, MembershipCommands
+from raftsim.grader.simulating.features.connections import Connections
+from raftsim.grader.simulating.features.feature_host import FeatureHost
+from raftsim.grader.simulating.features.feature_liveness import FeatureRecovery
+from raftsim.grader.simulating.features.operations import FeatureInjector, with_features
+from raftsim.grader.simulating.host import UserHost
+from raftsim.grader.simulating.liveness import ATTEMPT_TIMEOUT, Recovery, current_leader
+from raftsim.grader.simulating.stale_messages import StaleMessages
+from raftsim.raft.config import Server, initial
+from raftsim.server.faults.delays import LongTail
+from raftsim.server.faults.link_model import NetworkModel
+from raftsim.server.peer_messages import PeerInfo
+from raftsim.server.requests import REFUSED, Command, Outcome, Query
+from raftsim.sim.clients import Clients, Load
+from raftsim.sim.server_config import Observer
+from raftsim.sim.simulation import Simulation
+from raftsim.sim.workload import ITEM, NAMESPACE, Mix
+
+CLIENTS: Final = 2
+# How long to wait for the first election, as a multiple of the first timer. If there's no election by then, the first
+# timer is used as the election timeout.
+FIRST_ELECTION: Final = 1000.0
+LAB_TIMEOUT_S: Final = 0.3  # minimum election timeout for the MIT lab, where a server may campaign as soon as it starts
+# The following durations are in election timeouts.
+CLIENT_DEADLINE: Final = 16.0  # how long a client waits before giving up
+
+ELECTIONS: Final = "elections"  # no commands and no crashes
+REPLICATION: Final = "replication"  # no crashes
+PERSISTENCE: Final = "persistence"  # no snapshots
+SNAPSHOTS: Final = "snapshots"
+MIXED: Final = 0  # a special server count: consecutive seeds alternate between three and five servers
+CRASHLESS_SHARE: Final = 1 / 3  # of the runs of an implementation that declares `crashless`
+SNAPSHOT_ENTRIES: Final = (4, 12)  # possible numbers of entries between snapshots
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """The user's options. `only` is the part to test, such as ELECTIONS, or "" to test everything."""
+
+    servers: int = 3
+    only: str = ""
+
+    def names(self, seed: int) -> tuple[str, ...]:
+        """Return the server names for this seed's run."""
+        count = (3, 5)[seed % 2] if self.servers == MIXED else self.servers
+        return tuple(f"n{number + 1}" for number in range(count))
+
+    @property
+    def crashes(self) -> bool:
+        """Whether servers can crash, in which case the implementation must save its persistent state."""
+        return self.only not in (ELECTIONS, REPLICATION)
+
+    def tested(self, user: Implementation) -> Implementation:
+        """Return the implementation without the declared features that these runs can't test."""
+        unusable = {feature for feature, facts in NEEDED_FACTS.items() if not user.facts.issuperset(facts)}
+        return replace(user, facts=user.facts - (OPERATIONS if self.only else unusable))
+
+    def spares(self, user: Implementation, seed: int) -> tuple[str, ...]:
+        """Return the names of the servers that start outside the configuration."""
+        count = SPARE_SERVERS if MEMBERSHIP in self.tested(user).facts else 0
+        return tuple(f"n{len(self.names(seed)) + number + 1}" for number in range(count))
+
+
+@dataclass(frozen=True, slots=True)
+class Ending:
+    """The outcome of a run.
+
+    `violation` is None if every invariant held. `judged` names the invariants that the run exercised. `plan` includes
+    only the faults that started before the violation. `undecided` explains why the linearizability check was
+    inconclusive, or is "" if it wasn't. After a liveness failure, `stacks` maps each server that reported stuck threads
+    to their stacks.
+    """
+
+    violation: Violation | None
+    plan: Plan
+    judged: frozenset[str]
+    tracebacks: Sequence[str]
+    calls: int
+    events: int
+    virtual_s: float
+    undecided: str
+    bursts: Sequence[Burst] = ()
+    stacks: Mapping[str, str] = field(default_factory=dict)
+
+
+class Run:
+    """The run for one seed. Each instance can be run only once.
+
+    If `plan` is given, it overrides the plan generated from the seed. `places` finds the location in the user's code
+    that caused each event.
+    """
+
+    def __init__(
+        self,
+        user: Implementation,
+        seed: int,
+        options: Options = Options(),
+        plan: Plan | None = None,
+        observers: Iterable[Observer] = (),
+        places: SourceLocator | None = None,
+    ) -> None:
+        user = options.tested(user)
+        spares = options.spares(user, seed)
+        names = (*options.names(seed), *spares)
+        crashes = options.crashes and not _is_crashless(user, seed)
+        self.plan = plan or with_features(
+            draw(Random(f"{seed}/faults"), names, crashes=crashes, is_lab=user.is_lab), seed, names, user.facts
+        )
+        run_seed = seed + (self.plan.variant << 64)  # seeds everything except the faults
+        checked = invariants(user.facts)
+        self.judges = Checkers(invariants=with_lab_commits(checked) if user.is_lab else checked)
+        self.world: Simulation[UserHost] = Simulation(
+            names, seed=run_seed, network=None, judges=self.judges, strict=True, observers=observers
+        )
+        members = initial(Server(name, name) for name in options.names(seed))
+        world = self.world
+        self.cluster = UserCluster(
+            user=user,
+            members=members,
+            seed=str(run_seed),
+            timeline=world.timeline,
+            network=world.network,
+            listeners=world.listeners,
+            places=places or SourceLocator(),
+            persists=crashes,
+            lazy_snapshots=self.plan.lazy_snapshots,
+            is_impatient=self.plan.is_impatient,
+            spares=spares,
+            settings=user.declaration.draw_settings(seed),
+            commands=MembershipCommands(names) if MEMBERSHIP in user.facts else ClientCommands(),
+        )
+        if contract.SNAPSHOT in user.facts and options.only in ("", SNAPSHOTS):
+            intervals = SNAPSHOT_ENTRIES if options.only == SNAPSHOTS else (0, *SNAPSHOT_ENTRIES)
+            self.cluster.snapshot_entries = Random(f"{seed}/snapshots").choice(intervals)
+        hosts: Any = world.hosts
+        self._connections = Connections(self.cluster, hosts) if CONNECTIONS in user.facts else None
+        for name in names:
+            world.place(self._new_host(name))
+        self._seed = run_seed
+        self._options = options
+        self._final_checks: frozenset[str] = frozenset()  # the invariants that were checked at the end of the run
+        self._injector = FeatureInjector(world, self.cluster, sends_commands=options.only != ELECTIONS)
+        self._undecided = ""
+        self.is_livelocked = False
+
+    def _new_host(self, name: str) -> UserHost:
+        info = PeerInfo(name, name, name, 3)
+        if self.cluster.user.declaration == Declaration():
+            return UserHost(info, name, self.cluster)
+        return FeatureHost(info, name, self.cluster, self._connections, self.judges)
+
+    def play(self, output: TextIO | None = None) -> Ending:
+        """Run the simulation. Anything that the user's code prints goes to `output`, or is discarded if that's None."""
+        violation = None
+        try:
+            with redirect_stdout(output or _NullOutput()), self.cluster.limit:
+                self._play()
+        except InvariantViolated as error:
+            violation = error.violation
+        except Livelock as livelock:
+            self.is_livelocked = True
+            violation = self._service_violation(str(livelock)).violation
+        return Ending(
+            violation=violation,
+            plan=replace(self.plan, faults=tuple(self._injector.started)),
+            bursts=self._injector.bursts,
+            judged=frozenset(self.judges.first_checked) | self._final_checks,
+            tracebacks=self.cluster.tracebacks,
+            calls=self.cluster.calls,
+            events=self.world.events,
+            virtual_s=self.world.now,
+            undecided=self._undecided,
+            stacks=self._stuck_threads(violation),
+        )
+
+    def _stuck_threads(self, violation: Violation | None) -> dict[str, str]:
+        if violation is None or violation.invariant not in (*rules.LIVENESS, *rules.OPERATION_LIVENESS.values()):
+            return {}
+        with redirect_stdout(_NullOutput()):
+            return {name: stacks for name, host in self.world.hosts.items() if (stacks := host.stacks())}
+
+    def _play(self) -> None:
+        world = self.world
+        for name in world.names:
+            world.start(name)
+        world.run(0)
+        timers = [host.first_timer_s for host in world.hosts.values() if host.first_timer_s]
+        if not timers:
+            raise self._service_violation("no server set a timer on startup, so nothing will ever happen")
+        unit_s = self.cluster.timeout_s = self._election_timeout(max(timers))
+        only_elections = self._options.only == ELECTIONS
+        gate = _ClientGate(world)
+        clients = Clients(gate, replace(_load(unit_s), clients=0 if only_elections else CLIENTS), self._seed)
+        self._run_with_faults(unit_s)
+        clients.stop()
+        recovery = self._start_recovery()
+        if only_elections:
+            recovery.await_stable_leader()
+            self._final_checks = frozenset({rules.SERVICE})
+            return
+        gate.is_open = False  # a retry is a new command, which could hide a stuck follower
+        recovery.await_catch_up()
+        gate.is_open = True
+        world.run_until(lambda: clients.idle, 2 * CLIENT_DEADLINE * unit_s)  # all writes must precede the final reads
+        operation_checks = recovery.check_operations()
+        final = self._read_final_values(recovery, clients.load.mix)
+        recovery.await_catch_up()
+        self._check_history(clients, final)
+        self._final_checks |= operation_checks
+
+    def _start_recovery(self) -> Recovery:
+        if self._connections is not None:
+            self._connections.end_delays()
+        if self.cluster.user.facts & OPERATIONS:
+            return FeatureRecovery(self.world, self.cluster, self.judges.expected)
+        return Recovery(self.world, self.cluster)
+
+    def _run_with_faults(self, unit_s: float) -> None:
+        world = self.world
+        plan = self.plan
+        world.network.model = NetworkModel(_delay(plan.late, unit_s), plan.loss, plan.duplicate)
+        self.cluster.stall_s = plan.stall * unit_s
+        self.cluster.snapshot_s = plan.snapshot_time * unit_s
+        stale_messages = StaleMessages(world, unit_s, plan.echo, Random(f"{self._seed}/echo"))
+        self._injector.schedule(plan.faults)
+        world.run(FAULT_PHASE * unit_s)
+        world.network.model = NetworkModel(_delay(BASELINE_LATE, unit_s))
+        self.cluster.stall_s = 0.0
+        stale_messages.end()
+        self._injector.end()
+
+    def _election_timeout(self, timer_s: float) -> float:
+        """Estimate the implementation's election timeout.
+
+        This is normally its first timer. If servers use a shorter timer to poll the clock, it's the time until the
+        first election.
+        """
+        sent = self.cluster.payloads  # a single server becomes leader without sending any messages
+        elected = self.world.run_until(lambda: bool(sent or current_leader(self.world)), FIRST_ELECTION * timer_s)
+        election_s = self.world.now if elected else 0.0
+        min_s = LAB_TIMEOUT_S if self.cluster.user.is_lab else 0.0
+        return max(timer_s, election_s, min_s)
+
+    def _read_final_values(self, recovery: Recovery, mix: Mix) -> dict[str, Any]:
+        """Read the final value of every key that the clients use."""
+        final = {}
+        for key in mix.names():
+            variable = recovery.serve(Query(("get", NAMESPACE, key))).value["variable"]
+            final[key] = variable and variable["Items"][ITEM]
+        return final
+
+    def _check_history(self, clients: Clients, final: dict[str, Any]) -> None:
+        history = clients.history()
+        model = Map()
+        now = self.world.now
+        for violation in violated_guarantees(history, final, now, model):
+            raise InvariantViolated(violation)
+        result = linearizable(history, model)
+        if result.verdict == VIOLATED:
+            raise InvariantViolated(Violation(LINEARIZABILITY, now, "", str(result)))
+        self._undecided = f"{LINEARIZABILITY} is {result}" if result.verdict == UNKNOWN else ""
+        self._final_checks = frozenset(rules.LIVENESS if self._undecided else (*rules.LIVENESS, LINEARIZABILITY))
+
+    def _service_violation(self, message: str) -> InvariantViolated:
+        return InvariantViolated(Violation(rules.SERVICE, self.world.now, "", message))
+
+
+class _ClientGate:
+    """The clients' view of the cluster. While the gate is closed, requests are refused before they reach a server."""
+
+    def __init__(self, world: Simulation[UserHost]) -> None:
+        self.is_open = True
+        self.names = world.names
+        self._world = world
+
+    @property
+    def now(self) -> float:
+        return self._world.now
+
+    def after(self, delay_s: float, act: Callable[[], None]) -> None:
+        self._world.after(delay_s, act)
+
+    def submit(self, name: str, request: Command | Query, done: Callable[[Outcome], None]) -> None:
+        if self.is_open:
+            self._world.submit(name, request, done)
+        else:
+            done(Outcome(REFUSED))
+
+
+class _NullOutput(StringIO):
+    """A stream that discards everything written to it."""
+
+    def write(self, text: str) -> int:
+        return len(text)
+
+
+def _is_crashless(user: Implementation, seed: int) -> bool:
+    """Return whether this run has no crashes, so that a frequent persistence bug can't hide every other bug."""
+    return CRASHLESS in user.facts and Random(f"{seed}/crashless").random() < CRASHLESS_SHARE
+
+
+def _delay(late: float, unit_s: float) -> LongTail:
+    return LongTail(MEDIAN_DELAY * unit_s, late * unit_s)
+
+
+def _load(unit_s: float) -> Load:
+    return Load(
+        clients=CLIENTS,
+        mix=Mix(prefix="", keys=2, gets=1, puts=2, cas=0, deletes=0),
+        sessions=False,
+        think_s=unit_s,
+        travel_s=unit_s / 50,
+        answer_timeout_s=ATTEMPT_TIMEOUT * unit_s,
+        retry_s=unit_s / 2,
+        patience_s=CLIENT_DEADLINE * unit_s,
+    )

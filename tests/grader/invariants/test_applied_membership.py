@@ -1,0 +1,77 @@
+"""The checkers follow an implementation whose membership changes take effect when they're applied."""
+
+from __future__ import annotations
+
+from raftsim.grader.loading.feature_declaration import MEMBERSHIP
+from raftsim.grader.loading.implementation import implementation
+from raftsim.grader.simulating.faults import Fault, Plan
+from raftsim.grader.simulating.run import Options, Run
+from raftsim.trace import events
+from tests.grader import full_raft
+
+FEATURES = {"membership": True, "membership_on_apply": True, "settings": full_raft.Raft.raftsim_features["settings"]}
+CHANGES = Plan(tuple(Fault(MEMBERSHIP, at, 0.0, "n1", "n2", at_leader=True, fraction=0.0) for at in range(2, 24, 3)))
+
+
+class OnApply(full_raft.Raft):
+    raftsim_features = FEATURES
+
+    def find_config(self):
+        self.config_index = self.config_at(self.last_index)[0]
+        self.config = self.config_at(self.commit)[1]
+
+    def commit_up_to(self, index):
+        super().commit_up_to(index)
+        self.find_config()
+
+    def change_membership(self, changes):
+        if changes != [["remove", self.node.id]]:  # it would step down before anyone learns of the commit
+            super().change_membership(changes)
+
+
+def run(base, features, observers=()):
+    raft = type("Raft", (base,), {"raftsim_features": features})
+    return Run(implementation(raft), 0, Options(3), CHANGES, observers=observers).play()
+
+
+def test_correct_implementation_passes_and_removed_servers_stay_out() -> None:
+    seen: list = []
+    ending = run(OnApply, {**FEATURES, "permanent_removal": True}, [seen.append])
+    assert ending.violation is None
+    assert {"applied configuration safety", "commit quorum"} <= ending.judged
+    changes = [event.subject[2] for event in seen if event.kind == events.FAULT and event.subject[0] == "change"]
+    configs = {event.subject.index: event.subject.config.voters for event in seen if event.kind == events.CONFIG}
+    assert any(change.startswith("remove") for change in changes)
+    for name in ("n1", "n2", "n3", "n4", "n5"):
+        history = "".join("x" if name in configs[index] else " " for index in sorted(configs))
+        assert len(history.split()) <= 1
+
+
+def test_switching_on_append_violates_the_declaration() -> None:
+    violation = run(full_raft.Raft, FEATURES).violation
+    assert violation is not None
+    assert violation.invariant == "commit quorum"
+
+
+class SlowRemoval(full_raft.Raft):
+    """Turns the first request into a removal, which stays in the joint configuration until after the faults."""
+
+    def change_membership(self, changes):
+        if self.config_index == 0:
+            changes = [["remove", self.peers()[0]]]
+        super().change_membership(changes)
+
+    def finish_change(self):
+        if self.node.now > 15:
+            super().finish_change()
+
+
+def test_server_is_not_readded_during_permanent_removal() -> None:
+    settings = {"batch": [64], "heartbeat": [0.08], "always_joint": [True]}
+    seen: list = []
+    ending = run(SlowRemoval, {"membership": True, "permanent_removal": True, "settings": settings}, [seen.append])
+    assert ending.violation is None
+    configs = [event.subject.config for event in seen if event.kind == events.CONFIG]
+    removed = {name for config in configs for name in config.outgoing if name not in config.voters}
+    assert removed
+    assert removed.isdisjoint(configs[-1].voters)

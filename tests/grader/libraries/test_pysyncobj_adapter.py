@@ -1,0 +1,29 @@
+"""The parts of the PySyncObj adapter that work without the library."""
+
+from __future__ import annotations
+
+from random import Random
+from types import SimpleNamespace
+
+from raftsim.grader.libraries.pysyncobj_adapter.adapter import Raft
+from raftsim.grader.libraries.pysyncobj_adapter.durable_state import JOURNAL_FILE, DurableState
+from raftsim.grader.loading.contract import Node, unpacked
+from raftsim.grader.loading.feature_declaration import CONNECTIONS, declaration_of
+
+
+def test_declaration_is_valid() -> None:
+    assert CONNECTIONS in declaration_of(Raft).features
+
+
+def test_crash_after_a_truncation_loses_the_entries() -> None:
+    node = Node("n1", ("n2",), Random(0))
+    disk = DurableState(node, None)
+    journal = SimpleNamespace(add=None, deleteEntriesFrom=None, clear=lambda: disk.files.write(JOURNAL_FILE, b""))
+    disk.watch(journal)
+    disk.files.write(JOURNAL_FILE, b"entry")
+    disk.save(1, [(1, None)], ["n1", "n2"])
+    journal.clear()
+    before, after = (unpacked(output.value) for output in node.take_outputs())
+    assert (before["term"], before["vote"]) == (0, None)  # there's no metadata file
+    assert DurableState(node, before).files.read(JOURNAL_FILE) == b"entry"
+    assert DurableState(node, after).files.read(JOURNAL_FILE) == b""
