@@ -1,7 +1,5 @@
 """The HTTP client that CLI commands use.
 
-It's synchronous and has few imports, so that commands start quickly.
-
 The client reads Nomad's environment variables (NOMAD_ADDR, NOMAD_REGION, NOMAD_NAMESPACE, NOMAD_TOKEN, NOMAD_CACERT,
 and so on), which may point at a production cluster. To be safe, it only sends writes to servers that identify
 themselves as raftsim.
@@ -9,24 +7,26 @@ themselves as raftsim.
 
 from __future__ import annotations
 
+import base64
 import copy
+import hashlib
 import json
 import os
 import re
+import ssl
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from http import HTTPStatus
-from typing import TYPE_CHECKING, Any, BinaryIO, NamedTuple
+from http.client import HTTPException, HTTPResponse, IncompleteRead, InvalidURL
+from typing import Any, BinaryIO, NamedTuple
 from urllib.parse import quote, unquote, urlencode
 
-from raftsim.api_client.connectors import TlsOptions
-from raftsim.api_client.http_connection import HttpConnection, HttpError, HttpResponse, IncompleteRead, TimeLimit
-from raftsim.api_client.server_address import parse_address, split_login
+from raftsim.api_client.basic_auth import auth_header, split_login
+from raftsim.api_client.connection import Connection, body_chunks
+from raftsim.api_client.deadline import Deadline
+from raftsim.api_client.server_address import parse_address
+from raftsim.api_client.tls_options import TlsOptions, explain_tls_error
 from raftsim.base.errors import Failure, NoServer
-
-if TYPE_CHECKING:
-    import hashlib
-
 
 TIMEOUT_S = 30.0  # a healthy server responds sooner than this (within 5 s, even with no leader)
 # Applies to each part of a snapshot transfer. Servers write the snapshot to disk before they respond.
@@ -117,21 +117,21 @@ class Client:
         self.namespace = namespace
         self.tls = tls
         self.timeout_s = TIMEOUT_S
-        self._connector, self._host, path, self._origin, self._proxy_headers = parse_address(self.address, tls)
-        self._base = self._origin + path
+        self._server = parse_address(self.address, tls)
+        self._base = self._server.origin + self._server.path
         self.common = {"region": region, "namespace": namespace}  # sent with every request, unless empty
         if not is_header_value(token):
             raise Failure(
                 "Error initializing client: the token contains a character that isn't allowed in an HTTP header"
             )
         login = unquote(self.login) or os.environ.get("NOMAD_HTTP_AUTH", "").strip("\r\n")
-        self.headers = {**_authorization(login), **({TOKEN: token} if token else {})}
+        self.headers = {**auth_header(login), **({TOKEN: token} if token else {})}
         self._allow_real_nomad = allow_real_nomad
 
     def without_nomad(self, headers: Mapping[str, str]) -> Client:
         """Return a copy of this client that sends `headers` instead of the Nomad token, credentials, and region."""
         client = copy.copy(self)
-        client.headers = {**_authorization(unquote(self.login)), **headers}
+        client.headers = {**auth_header(unquote(self.login)), **headers}
         client.common = {}
         return client
 
@@ -158,7 +158,10 @@ class Client:
         with self._connected() as connection:
             response = connection.request(method, self._target(path, query), self.headers, body)
             return Response(
-                response.status, _body(response), response.header("Raftsim") == "1", response.header("Location")
+                response.status,
+                _body(response),
+                response.getheader("Raftsim") == "1",
+                response.getheader("Location", ""),
             )
 
     def read(self, path: str, **query: str) -> Any:
@@ -174,14 +177,14 @@ class Client:
         """GET `path` and return the decoded JSON body and the next page's token, which is "" on the last page."""
         with self._connected() as connection:
             response = self._request(connection, "GET", path, query)
-            return self._decoded(response), response.header("X-Nomad-Nexttoken")
+            return self._decoded(response), response.getheader("X-Nomad-Nexttoken", "")
 
     def stream(self, path: str, **query: str) -> Iterator[str]:
         """GET `path` and yield the body as ASCII chunks as they arrive. The timeout restarts after each chunk."""
         with self._connected() as connection:
-            for chunk in self._start_get(connection, path, query).pieces():
+            for chunk in body_chunks(self._start_get(connection, path, query)):
                 yield chunk.decode("ascii", "replace")
-                connection.limit.restart()
+                connection.deadline.restart()
 
     def download(self, path: str, **query: str) -> Iterator[bytes]:
         """GET `path` and yield the body in chunks as they arrive.
@@ -190,19 +193,19 @@ class Client:
         """
         with self._connected(TRANSFER_TIMEOUT_S) as connection:
             response = self._start_get(connection, path, query)
-            digest, expected = _digest(response.header("Digest"))
+            digest, expected = _digest(response.getheader("Digest", ""))
             part_bytes = 0
-            for chunk in response.pieces():
+            for chunk in body_chunks(response):
                 digest.update(chunk)
                 yield chunk
                 part_bytes += len(chunk)
                 if part_bytes >= TRANSFER_PART_BYTES:
                     part_bytes = 0
-                    connection.limit.restart()
+                    connection.deadline.restart()
             if digest.digest() != expected:
                 raise ApiError("mismatch checksum")
 
-    def _start_get(self, connection: HttpConnection, path: str, query: Mapping[str, str]) -> HttpResponse:
+    def _start_get(self, connection: Connection, path: str, query: Mapping[str, str]) -> HTTPResponse:
         response = self._request(connection, "GET", path, query)
         if response.status != HTTPStatus.OK:
             raise _unexpected(response.status, _body(response))
@@ -231,7 +234,7 @@ class Client:
         body: bytes,
         *,
         reads: bool,
-        on_head: Callable[[HttpResponse], None],
+        on_head: Callable[[HTTPResponse], None],
     ) -> Iterator[bytes]:
         """Send a request unmodified, and yield the response body in chunks regardless of the status code.
 
@@ -243,36 +246,34 @@ class Client:
                 self._require_raftsim(connection)
             response = connection.request(method, self._base + target, {**self.headers, **headers}, body)
             on_head(response)
-            for chunk in response.pieces():
+            for chunk in body_chunks(response):
                 yield chunk
-                connection.limit.restart()
+                connection.deadline.restart()
 
     @contextmanager
-    def _connected(self, timeout_s: float = 0.0) -> Iterator[HttpConnection]:
+    def _connected(self, timeout_s: float = 0.0) -> Iterator[Connection]:
         timeout_s = timeout_s or self.timeout_s
-        connection = HttpConnection(self._connector.connect, self._host, TimeLimit(timeout_s), self._proxy_headers)
         try:
-            yield connection
+            with closing(Connection(self._server, Deadline(timeout_s))) as connection:
+                yield connection
         except TimeoutError as error:
             message = f"no response from {self.address} within {timeout_s:g} s"
             raise Unreachable(message, self.address, timed_out=True) from error
+        except ssl.SSLError as error:  # A server responded, so it isn't unreachable.
+            reason, hint = explain_tls_error(error)
+            raise ApiError(f"can't reach {self.address}: {reason}", hint=hint) from error
         except OSError as error:
-            reason, hint = self._connector.explain(error)
-            message = f"can't reach {self.address}: {reason}"
-            if hint or type(error).__module__ == "ssl":  # A server responded, but the TLS handshake failed.
-                raise ApiError(message, hint=hint) from error
+            message = f"can't reach {self.address}: {error.strerror or error}"
             hint = _NOT_RUNNING if isinstance(error, ConnectionRefusedError) else ""
             raise Unreachable(message, self.address, hint=hint) from error
-        except ValueError as error:  # control characters, or a hostname that can't be encoded
+        except (ValueError, InvalidURL) as error:  # control characters, or a hostname that can't be encoded
             raise ApiError(f"can't send the request: {error}") from error
         except IncompleteRead as error:
             raise ApiError(f"lost the connection to {self.address}") from error
-        except HttpError as error:
+        except HTTPException as error:
             raise ApiError(f"{self.address} sent an invalid HTTP response: {error!r}") from error
-        finally:
-            connection.close()
 
-    def _require_raftsim(self, connection: HttpConnection) -> None:
+    def _require_raftsim(self, connection: Connection) -> None:
         """Raise Failure unless the server is raftsim.
 
         The probe uses the same connection as the write, so both reach the same server.
@@ -281,19 +282,19 @@ class Client:
             return
         response = connection.request("GET", self._base + _PROBE, {})
         _body(response)
-        if response.header("Raftsim") != "1":
+        if response.getheader("Raftsim") != "1":
             raise Failure(
                 f"Refusing: {self.address} is not a raftsim server. Use the nomad CLI, or pass -allow-real-nomad."
             )
 
-    def _successful(self, response: HttpResponse) -> str:
+    def _successful(self, response: HTTPResponse) -> str:
         """Return the response body. Raises ApiError unless the status is 2xx."""
         text = _body(response)
         if response.status // 100 != HTTPStatus.OK // 100:
             raise _unexpected(response.status, text)
         return text
 
-    def _decoded(self, response: HttpResponse) -> Any:
+    def _decoded(self, response: HTTPResponse) -> Any:
         text = self._successful(response)
         try:
             return json.loads(text) if text else None
@@ -302,19 +303,19 @@ class Client:
 
     def _request(
         self,
-        connection: HttpConnection,
+        connection: Connection,
         method: str,
         path: str,
         query: Mapping[str, str | list[str]],
         document: object = None,
-    ) -> HttpResponse:
+    ) -> HTTPResponse:
         body = b"" if document is None else json.dumps(document, ensure_ascii=False).encode()
         response = connection.request(method, self._target(path, query), self.headers, body)
-        location = response.header("Location")
+        location = response.getheader("Location", "")
         # The server redirects to normalize a path, such as a//b to a/b.
         if response.status == HTTPStatus.TEMPORARY_REDIRECT and location.startswith("/"):
             _body(response)
-            response = connection.request(method, self._origin + location, self.headers, body)
+            response = connection.request(method, self._server.origin + location, self.headers, body)
         return response
 
     def _target(self, path: str, query: Mapping[str, str | list[str]]) -> str:
@@ -324,9 +325,6 @@ class Client:
 
 def _digest(header: str) -> tuple[hashlib._Hash, bytes]:
     """Parse a Digest header into a new hash object and the expected digest. Raises ApiError."""
-    import base64
-    import hashlib
-
     name, _, text = header.partition("=")
     if not text:
         raise ApiError("invalid digest format")
@@ -372,19 +370,9 @@ def is_header_value(text: str) -> bool:
     return all(char == "\t" or (char.isprintable() and char <= "\xff") or char == "\xa0" for char in text)
 
 
-def _authorization(login: str) -> dict[str, str]:
-    """Return the basic authentication header for `user:password` or `user`."""
-    if not login:
-        return {}
-    import base64
-
-    login = login if ":" in login else f"{login}:"
-    return {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}
-
-
-def _body(response: HttpResponse) -> str:
+def _body(response: HTTPResponse) -> str:
     body = bytearray()
-    for chunk in response.pieces():
+    for chunk in body_chunks(response):
         body += chunk
         if len(body) > MAX_ANSWER_BYTES:
             raise ApiError(f"the response is larger than {MAX_ANSWER_BYTES} bytes")

@@ -52,7 +52,7 @@ class Lock:
         while True:
             sent_at = time.monotonic()
             try:
-                response = record(self._ask("lock-acquire", self._lock_request))
+                response = record(self._request("lock-acquire", self._lock_request))
             except ApiError as error:
                 if error.status == HTTPStatus.CONFLICT:
                     if not waits:
@@ -80,7 +80,7 @@ class Lock:
         while not self.ended.wait(delay_s):
             sent_at = time.monotonic()
             try:
-                self._ask("lock-renew", {"ID": self.id})
+                self._request("lock-renew", {"ID": self.id})
             except (ApiError, Failure) as error:
                 if isinstance(error, ApiError) and error.status in _FINAL:
                     self.lost = str(error)
@@ -92,7 +92,7 @@ class Lock:
 
     def release(self) -> None:
         """Release the lock. Raises ApiError."""
-        self._ask("lock-release", {"ID": self.id})
+        self._request("lock-release", {"ID": self.id})
 
-    def _ask(self, operation: str, lock: dict[str, str]) -> Any:
+    def _request(self, operation: str, lock: dict[str, str]) -> Any:
         return self._client.write("PUT", f"/v1/var/{self._path}", {"Lock": lock}, **{operation: "true"})

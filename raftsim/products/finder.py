@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from raftsim.api_client.connectors import TlsOptions
+from raftsim.api_client.tls_options import TlsOptions
 
 TRUE: Final = ("1", "t", "true")
 FALSE: Final = ("0", "f", "false")

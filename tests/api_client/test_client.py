@@ -12,10 +12,10 @@ from types import SimpleNamespace
 import pytest
 
 from raftsim.api_client import client as api_client
-from raftsim.api_client import http_connection, log_stream
+from raftsim.api_client import deadline, log_stream
 from raftsim.api_client.client import ApiError, Client
 from raftsim.cli.main import main
-from tests.api_client.test_http_connection import OK
+from tests.api_client.test_connection import OK
 from tests.cli.stub import Stub
 from tests.cli.terminal import COMMAND, TIMEOUT_S, environment, run, run_on_terminal
 from tests.network.helpers import reserved_ports
@@ -156,7 +156,7 @@ def test_slow_snapshot_transfer_continues_while_it_makes_progress(
 ) -> None:
     """Each part takes two thirds of the time limit."""
     now = 0.0
-    monkeypatch.setattr(http_connection, "time", SimpleNamespace(monotonic=lambda: now))
+    monkeypatch.setattr(deadline, "time", SimpleNamespace(monotonic=lambda: now))
     parts = [bytes(part)] * 5
     digest = base64.b64encode(hashlib.sha256(b"".join(parts)).digest()).decode()
     head = OK + f"Digest: sha-256={digest}\r\nContent-Length: {5 * part}\r\n\r\n".encode()

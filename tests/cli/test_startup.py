@@ -51,9 +51,9 @@ def test_client_commands_load_nothing_heavy(stub: Stub, args: list[str]) -> None
     stub.on("GET", "/v1/raftsim/status", status())
     stub.on("GET", "/v1/agent/monitor", "{}")
     modules = imported(*args, NOMAD_ADDR=stub.address)
-    assert "raftsim.api_client.http_connection" in modules
+    assert "raftsim.api_client.connection" in modules
     assert not heavy(modules)
-    assert not modules & {"http.client", "email", "ssl", "cryptography", "rich"}
+    assert not modules & {"cryptography", "rich"}
 
 
 def test_nomad_compatible_commands_do_not_import_terminal_layout(stub: Stub) -> None:

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from typing import Any
 
 from raftsim.api_client.client import Client, reported
-from raftsim.api_client.connectors import TlsOptions
 from raftsim.api_client.server_address import DEFAULT_ADDRESS
+from raftsim.api_client.tls_options import TlsOptions
 from raftsim.cli.arguments.go_style_options import F, option
 
 

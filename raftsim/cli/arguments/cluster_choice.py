@@ -9,7 +9,7 @@ import click
 from click.core import ParameterSource
 
 from raftsim.api_client.client import Client
-from raftsim.api_client.connectors import TlsOptions
+from raftsim.api_client.tls_options import TlsOptions
 from raftsim.cli.printing.terminal import show
 from raftsim.products.find_cluster import GivenOptions, find_cluster
 from raftsim.products.servers import Servers

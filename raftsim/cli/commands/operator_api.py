@@ -7,14 +7,14 @@ import re
 import stat
 import sys
 from collections.abc import Mapping, Sequence
+from http.client import HTTPResponse
 from typing import Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
 import click
 
+from raftsim.api_client.basic_auth import split_login
 from raftsim.api_client.client import TOKEN, Client, is_header_value
-from raftsim.api_client.http_connection import HttpResponse
-from raftsim.api_client.server_address import split_login
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, option
@@ -80,7 +80,7 @@ def api(
         print(curl_command(client, method, target, headers, with_body=body is not None))
         return
 
-    def on_head(response: HttpResponse) -> None:
+    def on_head(response: HTTPResponse) -> None:
         if verbose:
             _show_headers(method, target, {**client.headers, **headers}, response)
 
@@ -135,9 +135,9 @@ def _body() -> bytes | None:
     return body
 
 
-def _show_headers(method: str, target: str, headers: Mapping[str, str], response: HttpResponse) -> None:
+def _show_headers(method: str, target: str, headers: Mapping[str, str], response: HTTPResponse) -> None:
     lines = [f"> {method} {target} HTTP/1.1"]
     lines += [f"> {name}: {'<redacted>' if name in _SECRET_HEADERS else value}" for name, value in headers.items()]
     lines += ["", f"< HTTP/1.1 {response.status} {response.reason}"]
-    lines += [f"< {name}: {value}" for name, value in response.headers]
+    lines += [f"< {name}: {value}" for name, value in response.getheaders()]
     print("\n".join([*lines, ""]), file=sys.stderr)

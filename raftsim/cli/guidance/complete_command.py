@@ -127,7 +127,7 @@ def _without_credentials(name: str, value: str) -> str:
 
 
 def _without_login(url: str) -> str:
-    from raftsim.api_client.server_address import split_login
+    from raftsim.api_client.basic_auth import split_login
 
     return split_login(url)[0]
 

@@ -14,8 +14,8 @@ from typing import Final
 from urllib.parse import urlsplit
 
 from raftsim.api_client.client import TOKEN, Client
-from raftsim.api_client.connectors import TlsOptions
 from raftsim.api_client.server_address import UNIX
+from raftsim.api_client.tls_options import TlsOptions
 
 _LOGIN_FROM_ADDRESS: Final = r"""$(printf %s "$NOMAD_ADDR" | sed 's|.*//\(.*\)@.*|\1|')"""
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.api_client.connectors import TlsOptions
+from raftsim.api_client.tls_options import TlsOptions
 from raftsim.products.consul.endpoints import DATACENTERS
 from raftsim.products.finder import FALSE, TRUE, Finder, variable
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.api_client.connectors import TlsOptions
+from raftsim.api_client.tls_options import TlsOptions
 from raftsim.products.etcd.endpoints import VERSION
 from raftsim.products.finder import Finder
 

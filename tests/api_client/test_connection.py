@@ -68,6 +68,14 @@ def test_write_reuses_the_connection_unless_the_server_closes_it(connections: Se
     assert change.endswith('\r\nContent-Length: 11\r\n\r\n{"a": "ö"}'.encode())
 
 
+def test_write_without_a_response_is_not_resent() -> None:
+    with scripted([PROBE, b""], [DONE]) as (address, requests):
+        with pytest.raises(ApiError, match="without response"):
+            Client(address).write("PUT", "/v1/x", {})
+        assert Client(address).read("/v1/x") is True
+    assert [request.split()[0] for request in requests] == [b"GET", b"PUT", b"GET"]
+
+
 def test_write_without_a_document_has_an_empty_body() -> None:
     with scripted([PROBE, DONE]) as (address, requests):
         Client(address).write("PUT", "/v1/x")
@@ -89,10 +97,7 @@ def test_redirect_repeats_the_request() -> None:
         (OK + b"Content-Length: 9\r\n\r\n[1]", "lost the connection"),
         (OK + b"Transfer-Encoding: chunked\r\n\r\n3\r\n[1]\r\n", "lost the connection"),
         (OK + b"Content-Le", "lost the connection"),
-        (
-            OK + b"Transfer-Encoding: chunked\r\n\r\nx\r\n",
-            "invalid HTTP.*chunk size 'x'",
-        ),
+        (OK + b"Transfer-Encoding: chunked\r\n\r\nx\r\n", "lost the connection"),
         (b"SSH-2.0-x\r\n", "invalid HTTP.*SSH-2.0-x"),
         (OK + b"A: b\r\n" * 101 + b"\r\n", "invalid HTTP.*100 headers"),
         (OK + b"A: " + b"b" * (64 << 10), "invalid HTTP.*65536 bytes"),
@@ -130,7 +135,8 @@ def test_upload_from_a_pipe_is_sent_in_chunks() -> None:
         sink.write(b"state")
     with scripted([PROBE, DONE]) as (address, requests), open(ours, "rb") as source:
         Client(address).upload("PUT", "/v1/operator/snapshot", source)
-    assert requests[1].endswith(b"\r\nTransfer-Encoding: chunked\r\n\r\n5\r\nstate\r\n0\r\n\r\n")
+    assert b"\r\nTransfer-Encoding: chunked\r\n" in requests[1]
+    assert requests[1].endswith(b"\r\n\r\n5\r\nstate\r\n0\r\n\r\n")
 
 
 def test_early_upload_rejection_reports_the_reason() -> None:

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import base64
-import socket
 
 import pytest
 
-from raftsim.api_client.client import Client
-from raftsim.api_client.http_proxy import HttpProxy, ProxyError, proxy_for
+from raftsim.api_client.client import Client, Unreachable
+from raftsim.api_client.proxy_variables import HttpProxy, proxy_for
 from raftsim.base.errors import Failure
 from raftsim.cli.main import main
+from tests.api_client.test_client import dripping
 from tests.cli.scripted_server import scripted
 from tests.cli.stub import Stub
 from tests.network.helpers import reserved_ports
@@ -46,21 +46,22 @@ def test_local_server_is_contacted_directly(stub: Stub, monkeypatch: pytest.Monk
         assert Client(stub.address).read("/v1/status/leader") == "a"
 
 
-def test_connect_tunnel() -> None:
-    ours, theirs = socket.socketpair()
-    with ours, theirs:
-        theirs.sendall(b"HTTP/1.1 200 Connection established\r\nVia: me\r\n\r\nhello")
-        HttpProxy("p", 1, LOGIN).tunnel(ours, "::1", 4646)
-        assert ours.recv(9) == b"hello"
-        head, login = theirs.recv(999).split(b"\r\nProxy-Authorization: ")
-        assert head == b"CONNECT [::1]:4646 HTTP/1.1\r\nHost: [::1]:4646"
-        assert login == f"{LOGIN['Proxy-Authorization']}\r\n\r\n".encode()
-        theirs.sendall(b"HTTP/1.1 403 Forbidden\r\n\r\n")
-        with pytest.raises(ProxyError, match=r"p:1 .*403 Forbidden"):
-            HttpProxy("p", 1).tunnel(ours, "a", 1)
-        theirs.shutdown(socket.SHUT_WR)
-        with pytest.raises(ProxyError, match="p:1 closed"):
-            HttpProxy("p", 1).tunnel(ours, "a", 1)
+@pytest.mark.parametrize("server", ["nomad.invalid:4646", "[fd00::1]:4646"])
+def test_tunnel_request_has_only_the_proxy_credentials(server: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    with scripted([b""]) as (address, requests):
+        monkeypatch.setenv("HTTPS_PROXY", address.replace("//", "//me:p%40ss@"))
+        with pytest.raises(Unreachable, match=r"proxy .* closed connection"):
+            Client(f"https://{server}", token="secret").read("/v1/x")
+    request_line, *headers = requests[0].decode().strip().split("\r\n")
+    assert request_line.startswith(f"CONNECT {server} HTTP/1.")
+    assert dict(header.split(": ") for header in headers) == {"Host": server, **LOGIN}
+
+
+def test_tunnel_times_out_even_if_bytes_trickle_in(monkeypatch: pytest.MonkeyPatch) -> None:
+    with dripping(b"HTTP/1.1 200 O", b"K") as address:
+        monkeypatch.setenv("HTTPS_PROXY", address)
+        with pytest.raises(Unreachable, match=r"within 0\.2 s"):
+            Client("https://nomad.invalid:4646").within(0.2).read("/v1/x")
 
 
 def test_errors_include_proxy_address(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
@@ -68,7 +69,7 @@ def test_errors_include_proxy_address(monkeypatch: pytest.MonkeyPatch, capsys: p
         monkeypatch.setenv("HTTPS_PROXY", address)
         assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1
     where = address.removeprefix("http://")
-    assert f"proxy {where} rejected the connection: 407 Proxy Authentication Required" in capsys.readouterr().err
+    assert f"proxy {where}: Tunnel connection failed: 407 Proxy Authentication Required" in capsys.readouterr().err
     assert main(["server", "members", "-address=https://nomad.invalid:4646"]) == 1
     assert f"proxy {where}: Connection refused" in capsys.readouterr().err
     monkeypatch.setenv("HTTPS_PROXY", "socks5://127.0.0.1:1080")
@@ -91,13 +92,15 @@ def test_errors_include_proxy_address(monkeypatch: pytest.MonkeyPatch, capsys: p
     ],
 )
 def test_no_proxy_follows_go_rules(exceptions: str, direct: set[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(*PROXY)
     monkeypatch.setenv("NO_PROXY", exceptions)
     servers = ["a.example.com:1", "example.com:2", "10.1.2.3:1", "[fd00::1]:1"]
     split = [(server.rpartition(":")[0].strip("[]"), int(server.rpartition(":")[2])) for server in servers]
-    assert {server for server, place in zip(servers, split, strict=True) if not proxy_for(*place, *PROXY)} == direct
+    assert {server for server, place in zip(servers, split, strict=True) if not proxy_for("http", *place)} == direct
 
 
 @pytest.mark.parametrize("host", ["127.9.9.9", "localhost", "::1"])
-def test_local_addresses_bypass_the_proxy(host: str) -> None:
-    assert proxy_for(host, 1, *PROXY) is None
-    assert proxy_for("example.com", 1, *PROXY) == HttpProxy("proxy", 3128)
+def test_local_addresses_bypass_the_proxy(host: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(*PROXY)
+    assert proxy_for("http", host, 1) is None
+    assert proxy_for("http", "example.com", 1) == HttpProxy("proxy", 3128)
