@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from raftsim.testing.strategies import TestedCluster as TestedCluster
     from raftsim.testing.strategies import clusters as clusters
     from raftsim.testing.strategies import faults as faults
+    from raftsim.testing.virtual.failure import SimulationStalled as SimulationStalled
     from raftsim.testing.virtual.failure import StandsStill as StandsStill
     from raftsim.testing.virtual.isolation import OutsideSimulation as OutsideSimulation
     from raftsim.testing.virtual.isolation import SimulationWarning as SimulationWarning
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
 _LAZY_IMPORTS: Final = {
     "OutsideSimulation": "virtual.isolation",
     "SimulationWarning": "virtual.isolation",
+    "SimulationStalled": "virtual.failure",
     "StandsStill": "virtual.failure",
     "TestedCluster": "strategies",
     "VirtualCluster": "virtual.virtual_cluster",

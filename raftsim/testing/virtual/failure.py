@@ -8,8 +8,11 @@ from contextlib import contextmanager
 from typing import NoReturn
 
 
-class StandsStill(RuntimeError):
+class SimulationStalled(RuntimeError):
     """Raised when a program in virtual time doesn't finish."""
+
+
+StandsStill = SimulationStalled  # the public name in earlier releases
 
 
 class Stop(SystemExit):

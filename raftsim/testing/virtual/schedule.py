@@ -20,7 +20,7 @@ from raftsim.testing.virtual.cache_timers import expire_cache_entries
 from raftsim.testing.virtual.call_stacks import coroutine_location, thread_location
 from raftsim.testing.virtual.cpython_internals import open_transports, outside_running_loop, unbind_from_closed_loop
 from raftsim.testing.virtual.event_loop import Simulation, VirtualLoop
-from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
+from raftsim.testing.virtual.failure import Failure, SimulationStalled, Stop
 from raftsim.testing.virtual.forced_unwinding import ForcedUnwinding
 from raftsim.testing.virtual.isolation import simulated
 from raftsim.testing.virtual.sockets import Network
@@ -211,23 +211,23 @@ class Schedule:
         turns.add(self._simulation.now)
         if turns.count > MAX_BUSY_TURNS:
             turns.count = 0
-            self._give_up(StandsStill("the program is stuck in a busy loop. Await something that takes time."))
+            self._give_up(SimulationStalled("the program is stuck in a busy loop. Await something that takes time."))
         return turns.count > _FREE_TURNS
 
-    def _give_up(self, error: StandsStill) -> NoReturn:
+    def _give_up(self, error: SimulationStalled) -> NoReturn:
         if not self._is_closing:  # A task that ignores its cancellation doesn't fail the run.
             self._failure.record(error)
         self._failure.must_stop = True
         raise Stop
 
-    def _limit_error(self) -> StandsStill:
+    def _limit_error(self) -> SimulationStalled:
         if blocking_call := thread_location(threading.get_ident()):
             loop_locations = [f"{blocking_call}, in a call that blocks the event loop"]
         else:
             tasks = sorted(asyncio.all_tasks(self.program), key=hash)  # The main task comes first.
             loop_locations = [coroutine_location(task.get_coro()) for task in tasks]
         locations = "; ".join([*_first_distinct(loop_locations), *_first_distinct(self.threads.locations())])
-        error = StandsStill(
+        error = SimulationStalled(
             f"the program didn't finish within {self._limit_s:g} s of virtual time. It's waiting at {locations}"
         )
         if outsiders := _first_distinct(self.threads.outsiders()):

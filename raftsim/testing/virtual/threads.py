@@ -26,7 +26,7 @@ from raftsim.testing.virtual.cpython_internals import (
     raise_in_thread,
     start_as_daemon,
 )
-from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
+from raftsim.testing.virtual.failure import Failure, SimulationStalled, Stop
 from raftsim.testing.virtual.isolation import note_outside_thread, simulated, warn
 
 MAX_STALL_S: Final = 10.0  # real time that one thread can keep the simulation from running
@@ -195,7 +195,7 @@ class Threads:
         for scheduled in ready:
             is_still_ready = scheduled.waits.is_over(self.now())  # An earlier thread may have taken the same lock.
             if is_still_ready and (stall := self._run(scheduled)):
-                self._failure.record_interruption(StandsStill(stall))
+                self._failure.record_interruption(SimulationStalled(stall))
                 raise Stop
         return bool(ready)
 

@@ -20,7 +20,7 @@ from typing import Final
 from raftsim.testing.virtual import locks, replacements, stand_ins, threads
 from raftsim.testing.virtual.call_stacks import is_at_breakpoint, thread_frames
 from raftsim.testing.virtual.cpython_internals import raise_in_thread
-from raftsim.testing.virtual.failure import Failure, StandsStill, Stop
+from raftsim.testing.virtual.failure import Failure, SimulationStalled, Stop
 from raftsim.testing.virtual.isolation import simulated
 
 CLEANUP_S: Final = 3.0  # real time for an interrupted program to clean up before it's interrupted again
@@ -110,7 +110,7 @@ class Watchdog:
                 message = f"the program didn't finish within {self._limit_s:g} s of real time"
             else:
                 continue
-            self._failure.record_interruption(StandsStill(message))
+            self._failure.record_interruption(SimulationStalled(message))
             self._stop_program()
             return
 

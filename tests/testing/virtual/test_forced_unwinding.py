@@ -11,7 +11,7 @@ from contextlib import suppress
 
 import pytest
 
-from raftsim.testing import StandsStill, VirtualCluster, simulate
+from raftsim.testing import SimulationStalled, VirtualCluster, simulate
 
 ATTEMPTS = 5000  # A real retry loop has no limit, but a failing test must not hang.
 
@@ -44,7 +44,7 @@ def test_retry_loop_cannot_swallow_the_time_limit(retry: Callable[[list[None]], 
 
     attempts: list[None] = []
     trace_function = sys.gettrace()
-    with pytest.raises(StandsStill, match="didn't finish within 3 s"):
+    with pytest.raises(SimulationStalled, match="didn't finish within 3 s"):
         simulate(main, limit_s=3)
     assert len(attempts) < ATTEMPTS
     assert sys.gettrace() is trace_function
@@ -63,6 +63,6 @@ def test_interrupted_loop_leaves_no_exception_context_behind() -> None:
         asyncio.get_running_loop().call_soon(poll)
         await asyncio.sleep(9)
 
-    with pytest.raises(StandsStill):
+    with pytest.raises(SimulationStalled):
         simulate(main, limit_s=3)
     assert sys.exception() is None

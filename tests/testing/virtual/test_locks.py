@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.testing import StandsStill, VirtualCluster, simulate
+from raftsim.testing import SimulationStalled, VirtualCluster, simulate
 from raftsim.testing.virtual.call_stacks import thread_frames
 
 
@@ -98,7 +98,9 @@ def test_lock_that_is_never_released_fails_with_its_location(on_thread: bool, mo
         return await asyncio.to_thread(acquire) if on_thread else acquire()
 
     monkeypatch.setattr("raftsim.testing.virtual.locks.OUTSIDE_HOLDER_S", 0.01)
-    with pytest.raises(StandsStill, match=f"test_locks.py:{acquire.__code__.co_firstlineno + 1}.*waiting for a lock"):
+    with pytest.raises(
+        SimulationStalled, match=f"test_locks.py:{acquire.__code__.co_firstlineno + 1}.*waiting for a lock"
+    ):
         simulate(main, limit_s=5)
 
 

@@ -30,7 +30,7 @@ import requests
 from aiohttp import web
 from aiohttp.test_utils import TestServer
 
-from raftsim.testing import OutsideSimulation, StandsStill, VirtualCluster, simulate
+from raftsim.testing import OutsideSimulation, SimulationStalled, VirtualCluster, simulate
 
 pytestmark = pytest.mark.integration
 
@@ -196,7 +196,7 @@ def test_waiting_for_a_thread_from_an_earlier_run_is_explained() -> None:
         is_done.wait()
 
     simulate(main)
-    with pytest.raises(StandsStill, match="they aren't part of it: A worker"):
+    with pytest.raises(SimulationStalled, match="they aren't part of it: A worker"):
         simulate(main, limit_s=5)
 
 

@@ -32,7 +32,7 @@ import pytest
 import uvloop
 
 from raftsim.base.system import IS_LINUX
-from raftsim.testing import OutsideSimulation, SimulationWarning, StandsStill, VirtualCluster, simulate
+from raftsim.testing import OutsideSimulation, SimulationStalled, SimulationWarning, VirtualCluster, simulate
 from raftsim.testing.virtual.isolation import simulated
 from tests.prerequisites import not_applicable
 
@@ -457,6 +457,6 @@ def test_hung_program_is_diagnosed(
         await act()
 
     monkeypatch.setattr("raftsim.testing.virtual.schedule.MAX_BUSY_TURNS", 1100)
-    with pytest.raises(StandsStill) as failure:
+    with pytest.raises(SimulationStalled) as failure:
         simulate(main, limit_s=50)
     assert re.search(message, str(failure.value))

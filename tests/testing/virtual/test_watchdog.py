@@ -14,7 +14,7 @@ from contextlib import suppress
 
 import pytest
 
-from raftsim.testing import StandsStill, VirtualCluster, simulate
+from raftsim.testing import SimulationStalled, StandsStill, VirtualCluster, simulate
 
 pytestmark = pytest.mark.integration
 
@@ -160,7 +160,7 @@ def test_retry_loop_cannot_swallow_the_virtual_limit() -> None:
             with suppress(Exception):
                 time.sleep(1)
 
-    with pytest.raises(StandsStill, match="within 10 s of virtual time"):
+    with pytest.raises(SimulationStalled, match="within 10 s of virtual time"):
         run_in("test", retry)
 
 
@@ -173,7 +173,9 @@ def test_call_that_blocks_in_real_time_fails_with_its_location(place: str) -> No
         os.read(reader, 1)
 
     try:
-        with pytest.raises(StandsStill, match=f"of real time at .*test_watchdog.py:{read.__code__.co_firstlineno + 1}"):
+        with pytest.raises(
+            SimulationStalled, match=f"of real time at .*test_watchdog.py:{read.__code__.co_firstlineno + 1}"
+        ):
             run_in(place, read)
     finally:
         os.close(writer)
@@ -213,3 +215,7 @@ def test_breakpoint_is_not_a_stall(place: str) -> None:
 
     run_in(place, work)
     assert "(Pdb) 'frozen'" in output.getvalue()
+
+
+def test_stands_still_is_an_alias() -> None:
+    assert StandsStill is SimulationStalled
