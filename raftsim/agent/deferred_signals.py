@@ -13,12 +13,15 @@ from raftsim.base import system
 T = TypeVar("T")
 
 
-class _Interrupted(BaseException):
-    """Raised to abort the function that `during` is running."""
+class Interrupted(BaseException):
+    """Raised to leave a `DeferredSignals` block after a signal has arrived."""
 
 
 class DeferredSignals:
     """A context manager that defers signals until its block exits, and then delivers them normally.
+
+    An exception from a signal handler isn't safe at every point. Python discards it inside a finalizer or a weakref
+    callback, and it can leave a lock held during an import or while a thread is starting.
 
     Signals aren't deferred while `during` is running a function, so they interrupt that function immediately. Only the
     main thread receives signals, so this class does nothing in other threads.
@@ -42,14 +45,21 @@ class DeferredSignals:
             signal.signal(number, handler)
         if self._pending is not None:
             signal.raise_signal(self._pending)
-        return kind is _Interrupted
+        return kind is Interrupted
+
+    def check(self) -> None:
+        """Raise Interrupted if a signal has arrived."""
+        if self._pending is not None:
+            raise Interrupted
 
     def during(self, function: Callable[[], T]) -> T:
-        """Call `function` and return its result, allowing a signal to interrupt it."""
+        """Call `function` and return its result, allowing a signal to interrupt it.
+
+        Python may discard the interruption, so a function that runs indefinitely must also call `check` periodically.
+        """
         try:
             self._interruptible = True
-            if self._pending is not None:
-                raise _Interrupted
+            self.check()
             return function()
         finally:
             self._interruptible = False
@@ -58,4 +68,4 @@ class DeferredSignals:
         self._pending = self._pending or number
         if self._interruptible:
             self._interruptible = False  # a second signal must not interrupt the cleanup
-            raise _Interrupted
+            raise Interrupted

@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from threading import Event
 from typing import Final, NoReturn
 
+from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.base import system
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_status import NodeStatus
@@ -24,13 +25,20 @@ def watch_changes(cluster: LocalCluster, events: MergedEvents, first: Sequence[N
     return StatusChanges(cluster, first, None if cluster.plan.spec.program else events.take_roles)
 
 
-def supervise(cluster: LocalCluster, watcher: StatusChanges, news: Event, report: Callable[[Change], None]) -> NoReturn:
+def supervise(
+    cluster: LocalCluster,
+    watcher: StatusChanges,
+    news: Event,
+    report: Callable[[Change], None],
+    signals: DeferredSignals,
+) -> NoReturn:
     """Report each status change and serve the requests of `raftsim cluster`, until interrupted.
 
     The caller sets `news` when a server has a new event, which triggers an immediate poll of a quiet cluster.
     """
     last_active_s = time.monotonic()
     while True:
+        signals.check()
         has_news = news.is_set()
         if has_news:
             news.clear()

@@ -23,15 +23,25 @@ REAL = (sys.executable, "-m", "raftsim")
 
 def raftsim(*args: str, env: dict[str, str] | None = None) -> subprocess.CompletedProcess[str]:
     """Run one command until it exits."""
-    return subprocess.run(
-        [*forked.command(), *args],
-        env=os.environ | (env or {}),
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        timeout=PATIENCE_S,
-        check=False,
-    )
+    return run_to_exit([*forked.command(), *args], env=env)
+
+
+def run_to_exit(command: Sequence[str], env: dict[str, str] | None = None) -> subprocess.CompletedProcess[str]:
+    """Run any program until it exits."""
+    try:
+        return subprocess.run(
+            command,
+            env=os.environ | (env or {}),
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=PATIENCE_S,
+            check=False,
+        )
+    except subprocess.TimeoutExpired as error:
+        output = (error.stdout or b"") + (error.stderr or b"")
+        error.add_note(f"Output so far:\n{output.decode(errors='replace')}")
+        raise
 
 
 class Running:
@@ -61,8 +71,9 @@ class Running:
 
     def wait_for(self, text: str) -> str:
         """Wait for the first line that contains `text`, and return it."""
-        wait_until(lambda: text in self.output or self.process.poll() is not None)
-        wait_until(lambda: text in self.output or not self._reader.is_alive())
+        with self._output_on_timeout():
+            wait_until(lambda: text in self.output or self.process.poll() is not None)
+            wait_until(lambda: text in self.output or not self._reader.is_alive())
         found = [line for line in self.lines if text in line]
         assert found, f"{text!r} is not in:\n{self.output}"
         return found[0]
@@ -73,9 +84,18 @@ class Running:
         return self.wait()
 
     def wait(self) -> int:
-        code = self.process.wait(PATIENCE_S)
+        with self._output_on_timeout():
+            code = self.process.wait(PATIENCE_S)
         self._reader.join(PATIENCE_S)
         return code
+
+    @contextmanager
+    def _output_on_timeout(self) -> Iterator[None]:
+        try:
+            yield
+        except (AssertionError, subprocess.TimeoutExpired) as error:
+            error.add_note(f"Output so far:\n{self.output}")
+            raise
 
 
 @contextmanager

@@ -65,7 +65,12 @@ def test_nomad_compatible_commands_do_not_import_terminal_layout(stub: Stub) -> 
 def test_help_loads_no_command() -> None:
     modules = imported("-help")
     assert "raftsim.cli.arguments.go_style_options" in modules
-    assert not modules & {"raftsim.api_client.client", "raftsim.local_cluster", "raftsim.scenario", "raftsim.agent"}
+    assert not modules & {
+        "raftsim.api_client.client",
+        "raftsim.local_cluster",
+        "raftsim.scenario",
+        "raftsim.agent.main",
+    }
 
 
 def test_command_does_not_import_sibling_commands(stub: Stub) -> None:

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, NoReturn, TypeVar
 
 import click
 
+from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.cli.printing.help_text import commands, examples, join, option_lines, prose, summary
 from raftsim.cli.printing.terminal import COLOR_FLAGS, set_color_flag
 
@@ -280,7 +281,8 @@ class GoGroup(_Go, click.Group):
         if name not in self.lazy:
             return super().get_command(ctx, name)
         module, _, attribute = self.lazy[name].target.partition(":")
-        command = getattr(importlib.import_module(module), attribute)
+        with DeferredSignals():  # Python can lose a Ctrl-C that interrupts an import.
+            command = getattr(importlib.import_module(module), attribute)
         assert isinstance(command, click.Command), name
         return command
 

@@ -8,6 +8,7 @@ from pathlib import Path
 from secrets import randbelow
 from typing import TYPE_CHECKING
 
+from raftsim.agent.deferred_signals import DeferredSignals, Interrupted
 from raftsim.base.errors import Failure
 from raftsim.cli.page.demo_page import print_stopping, protocol_line, serve_page
 from raftsim.cli.printing.cluster_output import LIST_PEERS, show_next_steps
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     from raftsim.scenario.steps.run_report import Report
 
 
-def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None) -> None:
+def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None, signals: DeferredSignals) -> None:
     """Simulate the scenario in `file`, or else the cluster in `spec`, until Ctrl-C.
 
     Raises Failure or ClusterError if the simulation can't start.
@@ -40,7 +41,8 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None) -> N
 
     seed = randbelow(1 << 32) if seed is None else seed
     if file:
-        scenario = resolve_vary(load_all([file], live=False, machine=spec.machine)[0], seed)
+        loaded = signals.during(lambda: load_all([file], live=False, machine=spec.machine))
+        scenario = resolve_vary(loaded[0], seed)
         plan = make_plan(replace(spec, nodes=scenario.cluster.nodes), Path())
     elif spec.nodes > MAX_NODES:
         raise Failure(f"a simulated cluster must have 1 to {MAX_NODES} servers, got {spec.nodes}")
@@ -71,10 +73,10 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None) -> N
         ):
             _show_banner(history.present.target, ports, scenario, seed, ui_url)
             while True:
-                ports.serve(history.turn())
+                ports.serve(signals.during(history.turn))
     except OSError as error:
         raise Failure(error.strerror or str(error)) from None
-    except KeyboardInterrupt:
+    except Interrupted:
         print_stopping()
 
 

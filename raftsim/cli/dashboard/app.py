@@ -7,6 +7,7 @@ from typing import Final, NoReturn
 from rich.console import Console
 from rich.text import Text
 
+from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.cli.dashboard.action_runner import ActionRunner
 from raftsim.cli.dashboard.actions import Actions
 from raftsim.cli.dashboard.advice import next_step
@@ -25,11 +26,12 @@ from raftsim.scenario.live.on_product import product_of
 _FRAME_S: Final = 0.05
 
 
-def run_dashboard(cluster: LocalCluster, events: MergedEvents, ui_url: str) -> NoReturn:
+def run_dashboard(cluster: LocalCluster, events: MergedEvents, ui_url: str, signals: DeferredSignals) -> NoReturn:
     """Show the dashboard. Raises KeyboardInterrupt when the user quits, after restoring the terminal."""
     console = rich_console()
     drawn: tuple[Frame, Size] | None = None
     with ClusterFeed(cluster, events) as feed, FullScreen() as screen:
+        signals.check()  # From here on, the screen receives the signals.
         dashboard = _Dashboard(cluster, feed, ui_url)
         while True:
             for key in screen.read_keys(_FRAME_S):

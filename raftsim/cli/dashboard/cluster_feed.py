@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterator
 from itertools import takewhile
 from typing import Final, NamedTuple, Self
 
-from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.cli.dashboard.cluster_view import ClusterView, build_view
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import ServerFaults, server_changes, server_faults
@@ -56,9 +55,8 @@ class ClusterFeed:
 
     def __enter__(self) -> Self:
         # A restart can take many seconds, so it must not share a thread with the polling.
-        with DeferredSignals():
-            self.in_background(self._poll)
-            self.in_background(self._serve_requests)
+        self.in_background(self._poll)
+        self.in_background(self._serve_requests)
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from raftsim.cli.page.play_tour import play
@@ -27,17 +27,12 @@ def serve_page(
     The UI shows the events from `feed`. Its buttons use `runner` to run steps, `clock` to pause time, and `past` to
     rewind. `link` is called with the read-only URL, which has no token.
     """
-    from raftsim.agent.deferred_signals import DeferredSignals
     from raftsim.cli.page.background_commands import BackgroundCommands
     from raftsim.web.page_server import PageServer
 
     # Searches operate on the steps that users ran through the runner.
     search = BackgroundCommands() if runner else None
-    server = PageServer(0, feed=feed, runner=runner, tour=play, clock=clock, past=past, search=search)
-    with ExitStack() as stack:
-        # A signal that arrives while a thread is starting can leave one of Python's locks held.
-        with DeferredSignals():
-            stack.enter_context(server)
+    with PageServer(0, feed=feed, runner=runner, tour=play, clock=clock, past=past, search=search) as server:
         link(server.url.partition("#")[0])
         yield server.url
 
@@ -52,6 +47,3 @@ def protocol_line(raft_protocol: int) -> str:
 def print_stopping() -> None:
     """Tell the user that the demo is stopping after Ctrl-C."""
     print("==> Stopping...", flush=True)
-    # If KeyboardInterrupt is raised inside exec(), which dataclasses use, CPython sets a flag that makes it kill itself
-    # with SIGINT on exit.
-    eval("0")  # Clear that flag.

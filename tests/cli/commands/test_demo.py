@@ -5,6 +5,7 @@ import os
 import re
 import signal
 import socket
+import sys
 from functools import partial
 from pathlib import Path
 
@@ -123,6 +124,49 @@ def test_interrupt_during_startup_cleans_up(home: Path, trigger: str, number: si
         assert demo.end(number) == 0
     assert demo.lines[-1] == "==> Stopping..."
     assert not list((home / "clusters").iterdir())
+
+
+# Sends SIGINT from a finalizer when the trigger is printed or imported. Python discards exceptions there, as it does in
+# the weakref callback that follows every import.
+CTRL_C_IN_FINALIZER = """
+import signal, sys
+from raftsim.cli.main import main
+
+class CtrlC:
+    def __del__(self):
+        signal.raise_signal(signal.SIGINT)
+
+def watch(text):
+    if triggers and triggers[0] in text:
+        triggers.clear()
+        CtrlC()
+    return text
+
+triggers = [sys.argv.pop(1)]
+write = sys.stdout.write
+sys.stdout.write = lambda text: write(watch(text))
+sys.addaudithook(lambda event, args: event == "import" and watch(args[0]))
+signal.signal(signal.SIGINT, signal.default_int_handler)
+sys.exit(main())
+"""
+
+
+@pytest.mark.parametrize(
+    ("trigger", "option", "code"),
+    [
+        ("raftsim.cli.page.demo_page", "-rpc-port=0", 130),
+        ("Leader elected", "-rpc-port=0", 0),
+        pytest.param("Starting raftsim demo", "-rpc-port=0", 0, marks=pytest.mark.integration),
+        pytest.param("Ctrl-C to stop", "-rpc-port=0", 0, marks=pytest.mark.integration),
+        pytest.param("Starting raftsim demo", "-time=virtual", 0, marks=pytest.mark.integration),
+    ],
+)
+def test_ctrl_c_inside_a_finalizer_stops_the_demo(home: Path, trigger: str, option: str, code: int) -> None:
+    args = ("demo", "-nodes=1", "-http-port=0", option)
+    result = processes.run_to_exit([sys.executable, "-c", CTRL_C_IN_FINALIZER, trigger, *args])
+    assert result.returncode == code, result.stderr
+    assert result.stdout.splitlines()[-1:] == ([] if code else ["==> Stopping..."])
+    assert not list(home.glob("clusters/*"))
 
 
 @pytest.mark.integration
