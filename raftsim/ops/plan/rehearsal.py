@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
-from functools import partial
-from typing import Final, TypeVar
+from typing import Final
 
-from raftsim.ops.plan.checkpoint import Undo, checkpoint
 from raftsim.ops.plan.further_failures import Failure, further_failures, lost_zones
 from raftsim.ops.plan.plan import ELECTIONS, WAITING
 from raftsim.scenario.language.load import parse, resolve_vary
@@ -26,9 +24,6 @@ from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import Report
 from raftsim.server.requests import OK
-
-T = TypeVar("T")
-
 
 RETRY_DELAY_S: Final = 0.05  # between write attempts
 
@@ -91,11 +86,11 @@ def rehearse(text: str, seed: int, part: int, parts: int) -> list[Moment]:
     simulation = _Simulation(scenario, seed, part, parts)
     moments: list[Moment] = []
     try:
-        simulation.begin()
+        simulation.start()
     except Ended as end:
         return [simulation.unmet(end)]
     with suppress(Ended):  # without quorum there's no leader, which the first state shows
-        simulation.take(scenario.steps[0])
+        simulation.execute(scenario.steps[0])
     last, waited = simulation.moment(), False
     for step, leader in zip(scenario.steps[1:-1:2], scenario.steps[2::2], strict=True):
         waits = step.verb in WAITING
@@ -104,9 +99,9 @@ def rehearse(text: str, seed: int, part: int, parts: int) -> list[Moment]:
             if moments[-1].stops:
                 return moments
         try:
-            simulation.take(leader)
+            simulation.execute(leader)
             term = simulation.term()
-            simulation.take(step)
+            simulation.execute(step)
         except Ended as end:
             return [*moments, last.then(simulation.unmet(end)) if waits else Moment(refused=end.problem)]
         if not waits:
@@ -117,43 +112,36 @@ def rehearse(text: str, seed: int, part: int, parts: int) -> list[Moment]:
 
 
 class _Simulation:
-    """A simulated cluster that can try out failures and then return to its current state."""
+    """A simulated cluster that follows the plan. Writes and further failures are tried on replays of it."""
 
     def __init__(self, scenario: Scenario, seed: int, part: int, parts: int) -> None:
         self._target = SimTarget(scenario, seed, digested=False)
         self._context = RunContext(self._target, Report(scenario.name, "", seed), lambda _: None)
-        self._past: list[scenario_model.Step] = []
-        self._undo: Undo | None = None  # restores the current state
+        self._steps: list[scenario_model.Step] = []
         self._scenario = scenario
         self._part = part
         self._parts = parts
         self._limit_s = ELECTIONS * scenario.cluster.settings.election_timeout_min_s
         self._rest_s = 2 * scenario.cluster.settings.heartbeat_interval_s
 
-    def begin(self) -> None:
+    def start(self) -> None:
         run_until_complete(run_phases.begin(self._context, self._scenario))
 
-    def take(self, step: scenario_model.Step) -> None:
-        """Run a step for good. Raises Ended."""
-        self._past.append(step)
-        self._undo = None
+    def execute(self, step: scenario_model.Step) -> None:
+        """Run one of the plan's steps. Raises Ended."""
+        self._steps.append(step)
         run_until_complete(run_phases.take(self._context, step))
 
-    def _try(self, future: Callable[[_Simulation], T]) -> T:
-        """Run `future` and undo it. Without a checkpoint, a new cluster repeats all steps, which is much slower."""
-        self._undo = self._undo or checkpoint(self._context)
-        if self._undo:
-            result = future(self)
-            for restore, arguments in self._undo:
-                restore(*arguments)
-            return result
+    def _replay(self) -> _Simulation:
+        """Return a new simulation in the same state, by repeating every step with the same seed."""
         copy = _Simulation(self._scenario, self._context.report.seed, self._part, self._parts)
         with suppress(Ended):
-            copy.begin()
-        for step in self._past:
+            copy.start()
+        for step in self._steps:
             with suppress(Ended):
-                copy.take(step)
-        return future(copy)
+                copy.execute(step)
+        assert copy._target.events() == self._target.events(), "the replay diverged from the original run"
+        return copy
 
     def term(self) -> int:
         """Return the leader's term, or 0 if there's no leader."""
@@ -163,7 +151,7 @@ class _Simulation:
 
     def moment(self) -> Moment:
         """Describe the current state. No further failure is tried if writes stop without one."""
-        planned, members = self._try(_Simulation._as_planned)
+        planned, members = self._replay()._as_planned()
         if planned.pause_s is None:
             return Moment(members, (planned,))
         view = self._context.view()
@@ -180,14 +168,14 @@ class _Simulation:
         """Try the failures in this part, up to the first that stops writes."""
         for failure in failures:
             if failure.number % self._parts == self._part:
-                attempt = self._try(partial(_Simulation._with_failure, failure=failure))
+                attempt = self._replay()._with_failure(failure)
                 yield attempt
                 if attempt.pause_s is None:
                     return
 
     def unmet(self, end: Ended) -> Moment:
         """Describe the current state after one of the plan's checks or waits has failed."""
-        planned, members = self._try(_Simulation._as_planned)
+        planned, members = self._replay()._as_planned()
         return Moment(members, (planned,), unmet="" if planned.pause_s is None else end.problem)
 
     def _as_planned(self) -> tuple[WriteAttempt, Members]:

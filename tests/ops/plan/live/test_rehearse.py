@@ -156,7 +156,7 @@ def test_command_without_its_stated_effect_fails_the_rehearsal(monkeypatch, comm
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
 def test_interrupt_leaves_no_process_or_file(tmp_path, number):
     head = model("raftsim", 4)
-    command = [*COMMAND, "plan", write_model(tmp_path, head), "-do=add n5; wait 10m", "-on=raftsim", *QUICK]
+    command = [*COMMAND, "plan", write_model(tmp_path, head), "-do=add n5; wait 1m", "-on=raftsim", *QUICK]
     pid_files = "raftsim-plan-*/cluster/*/pid"
     with subprocess.Popen(command, env=environment(TMPDIR=str(tmp_path)), stderr=subprocess.PIPE) as process:
         try:
