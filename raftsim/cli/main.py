@@ -12,12 +12,10 @@ The standard exit codes are listed below. Individual commands may define others.
 
 from __future__ import annotations
 
-import gc
 import os
 import sys
 from collections.abc import Sequence
 
-from raftsim.cli.startup_gc import postpone_first_collection
 from raftsim.cli.text_encoding import configure_stdout, restart_if_undecodable
 
 _VERSION_FLAGS = ("-v", "-version", "--version")
@@ -31,7 +29,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     args = list(sys.argv[1:] if argv is None else argv)
     if argv is None:
         restart_if_undecodable(args)
-        postpone_first_collection()
     configure_stdout()
     try:
         try:
@@ -40,9 +37,6 @@ def main(argv: Sequence[str] | None = None) -> int:
             return _run(args)
         finally:
             _finish_output()
-            if argv is None:
-                # Skip garbage collection at interpreter exit. It accounts for about 10% of a command's run time.
-                gc.freeze()
     except BrokenPipeError:
         return 141
     except OSError as error:  # Errors such as a full disk or a read-only directory aren't bugs.
@@ -68,11 +62,6 @@ def _complete() -> int:
 def _run(args: list[str]) -> int:
     if args[:1] and args[0] in _VERSION_FLAGS:
         args = ["version", *args[1:]]
-    if args == ["version"]:  # Avoid importing click, which takes longer to load than Python itself.
-        from raftsim.cli.compiled_form import print_version
-
-        print_version()
-        return 0
     from raftsim.cli.command_tree import run_command
 
     return run_command(args)

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import gc
 import os
 import zlib
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, cast
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
@@ -22,7 +20,6 @@ if TYPE_CHECKING:
 _HEAD_BYTES: Final = 1 << 16
 _HEAD_LINES: Final = 100
 _BAR_WIDTH: Final = 20  # width of the progress bar, in characters
-_ALLOCATIONS_PER_COLLECTION: Final = 200_000
 
 
 def _read_head(path: str) -> bytes:
@@ -71,18 +68,6 @@ def reject_log(path: str) -> None:
         raise Failure(f"{path} is a server log. To analyze it, run: raftsim explain {path}", code=BAD_INPUT)
 
 
-@contextmanager
-def _rare_garbage_collection() -> Iterator[None]:
-    """Avoid rescanning the catalogs and events, which stay in use. That would take a quarter of the analysis."""
-    thresholds = gc.get_threshold()
-    gc.set_threshold(_ALLOCATIONS_PER_COLLECTION)
-    try:
-        yield
-    finally:
-        gc.set_threshold(*thresholds)
-
-
-@_rare_garbage_collection()
 def explain_logs(paths: Sequence[str], *, anonymous: bool = False, product: str = "") -> tuple[Logs, list[Conclusion]]:
     """Read and analyze server logs.
 
