@@ -22,6 +22,8 @@ IS_LINUX: Final = sys.platform == "linux"
 IS_WINDOWS: Final = sys.platform == "win32"
 # The command for a child interpreter, which must encode filenames as this process does (cli/text_encoding.py).
 PYTHON: Final = (sys.executable, "-X", "utf8") if sys._xoptions.get("utf8") is True else (sys.executable,)
+# -P avoids importing a queue.py or random.py from the working directory.
+RUN_MODULE: Final = (*PYTHON, "-P", "-m")
 NEEDS_UNIX: Final = "this feature requires Linux or macOS; on Windows, run raftsim in WSL 2"
 NO_SERVERS: Final = "live servers require Linux or macOS; on Windows, run raftsim in WSL 2"
 
@@ -30,13 +32,13 @@ if sys.platform == "win32" or sys.platform == "emscripten":  # emscripten is Pyt
     resource: Any
 
     def __getattr__(name: str) -> Any:
-        is_unix_only = name.isupper() or name in {"fcntl", "resource", "fork", "pread", "pwrite", "poll"}
+        is_unix_only = name.isupper() or name in {"fcntl", "resource", "pread", "pwrite", "poll"}
         raise OSError(errno.ENOSYS, NEEDS_UNIX) if is_unix_only else AttributeError(name)
 
 else:
     import fcntl
     import resource
-    from os import WNOHANG, fork, pread, pwrite, set_blocking, setsid
+    from os import pread, pwrite, set_blocking
     from select import poll
     from signal import (
         ITIMER_REAL,
@@ -51,7 +53,7 @@ else:
         SIGUSR1,
         setitimer,
     )
-    from socket import AF_UNIX, recv_fds, send_fds
+    from socket import AF_UNIX
 
     TERMINATION_SIGNALS: tuple[int, ...] = (SIGINT, SIGTERM, SIGHUP)
 

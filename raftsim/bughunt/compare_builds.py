@@ -11,7 +11,7 @@ from tempfile import TemporaryDirectory
 from typing import Final
 
 from raftsim.base.errors import Failure
-from raftsim.local_cluster.server_starters import RUN_MODULE
+from raftsim.base.system import RUN_MODULE
 
 COMPARED: Final = ("leader-crash", "power-cut", "delayed-append", "snapshot-interrupted")  # scenario names
 

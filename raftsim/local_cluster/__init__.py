@@ -2,7 +2,7 @@
 
 - `cluster.py`: creates, starts, and stops a cluster, and injects faults
 - `cluster_spec.py` and `choose_cluster_id.py`: node names, IDs, ports, and directories
-- `local_node.py` and `server_starters.py`: one node's files and process
+- `local_node.py`: one node's files and process
 - `product_node.py` and `relay.py`: a node that runs another product's server, and the relay that injects link faults
 - `credentials.py` and `certificates.py`: tokens, keys, and TLS
 - `cluster_status.py`, `status_changes.py`, `cluster_faults.py`: current status, status changes, and active faults

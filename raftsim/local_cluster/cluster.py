@@ -28,6 +28,7 @@ from pathlib import Path
 
 from raftsim.agent.client_environment import client_environment
 from raftsim.agent.config_values import new_gossip_key
+from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
 from raftsim.base import system
 from raftsim.local_cluster import action_log
@@ -39,11 +40,11 @@ from raftsim.local_cluster.errors import ClusterError, NoCluster
 from raftsim.local_cluster.local_node import ClusterNode, forget_link_faults
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.product_node import ProductNode
-from raftsim.local_cluster.server_starters import CAN_FORK, ForkingProcess, execute
 from raftsim.local_cluster.state_dir import state_dir_hint, unwritable
 from raftsim.machine.acl_records import digest
 
 READY_TIMEOUT_S = 30.0
+_EXTRA_TIMEOUT_PER_NODE_S = 2.0  # nodes that start together compete for the CPU
 STOP_TIMEOUT_S = 5.0
 _POLL_S = 0.05
 _NOT_UTF_8 = re.compile(r"[\udc80-\udcff]")  # surrogates that represent non-UTF-8 bytes in a filename
@@ -418,19 +419,16 @@ class LocalCluster:
         launched: list[ClusterNode] = []
         try:
             self._prepare_empty_initial_nodes(nodes)
-            with ForkingProcess() as forking:
-                start = forking.start if CAN_FORK and len(nodes) > 1 else execute
-                for node in nodes:
-                    node.launch(start)
+            for node in nodes:
+                with DeferredSignals():  # A process can't be stopped until its PID is recorded.
+                    node.launch()
                     launched.append(node)
-            deadline = time.monotonic() + READY_TIMEOUT_S
+            deadline = time.monotonic() + READY_TIMEOUT_S + _EXTRA_TIMEOUT_PER_NODE_S * (len(nodes) - 1)
             for node in launched:
                 node.await_ready(deadline)
         except BaseException as error:
             for node in launched:
                 node.abandon()
-            if isinstance(error, ChildProcessError):
-                raise ClusterError(f"can't start the servers: {nodes[0].failure()}") from None
             if isinstance(error, OSError):
                 raise ClusterError(f"can't start a server: {error}") from None
             raise

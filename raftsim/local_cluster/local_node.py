@@ -11,6 +11,7 @@ import json
 import os
 import shutil
 import signal
+import subprocess
 import time
 from collections.abc import Mapping
 from contextlib import closing, suppress
@@ -25,7 +26,6 @@ from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.server_starters import Child, Start, execute
 
 KILL_WAIT_S = 10.0
 _MAX_LOG_BYTES = 10 << 20  # size above which the log is rotated to agent.log.1 on the next start
@@ -45,7 +45,7 @@ class ClusterNode:
         self.plan = plan
         self.directory = directory
         self._tied = tied
-        self._child: Child | None = None
+        self._child: subprocess.Popen[bytes] | None = None
         self._ready = -1
         self._log_start = 0  # the log offset where the output of `_child` starts
 
@@ -137,17 +137,12 @@ class ClusterNode:
                     targets.add(os.readlink(file.path))
         return {name for name in targets if name.startswith("socket:")}
 
-    def launch(self, start: Start = execute) -> None:
+    def launch(self) -> None:
         """Start the process without waiting for it. The caller must then call `await_ready`.
 
         The server rejects cross-origin requests unless its configuration sets `same_origin` explicitly.
-
-        A server with a custom state machine runs in a fresh Python interpreter, so it gets its own hash seed.
-        Otherwise, a rehearsal wouldn't reveal that the machine depends on set iteration order.
         """
         config = (self.directory / "agent.json").read_text(errors="replace")
-        if '"machine"' in config:
-            start = execute
         log_path = self.log_path
         if log_path.exists() and log_path.stat().st_size > _MAX_LOG_BYTES:
             log_path.replace(log_path.with_suffix(".log.1"))
@@ -160,7 +155,14 @@ class ClusterNode:
         try:
             with log_path.open("ab") as log:
                 self._log_start = log.tell()
-                self._child = start(arguments, log, child_fd)
+                self._child = subprocess.Popen(
+                    [*system.RUN_MODULE, "raftsim", *arguments, f"-ready-fd={child_fd}"],
+                    stdin=subprocess.DEVNULL,
+                    stdout=log,
+                    stderr=log,
+                    pass_fds=(child_fd,),
+                    start_new_session=True,  # Ctrl-C in the terminal must not stop the nodes
+                )
         except OSError:
             os.close(ready)
             raise

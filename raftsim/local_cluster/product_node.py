@@ -25,7 +25,6 @@ from raftsim.local_cluster.cluster_spec import BACKEND_HOST, ClusterSpec, NodePl
 from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_atomically
-from raftsim.local_cluster.server_starters import Start, execute
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import LOOPBACK
 from raftsim.raft.roles import CANDIDATE, LEADER, PRE_CANDIDATE
@@ -251,7 +250,7 @@ class ProductNode(ClusterNode, ABC):
     def peers(self) -> list[ProductNode]:
         return [node for node in self._nodes() if isinstance(node, ProductNode) and node is not self]
 
-    def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - it starts another program
+    def launch(self) -> None:
         from raftsim.local_cluster.relay import Relay  # imported lazily because asyncio is slow to load
 
         # Fail if the port is in use. Otherwise, requests could go to the user's own server.

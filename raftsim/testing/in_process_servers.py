@@ -26,7 +26,6 @@ from raftsim.base import system
 from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
-from raftsim.local_cluster.server_starters import Start, execute
 from raftsim.server.storage.errors import StorageError
 
 T = TypeVar("T")
@@ -84,7 +83,7 @@ class LoopNode(ClusterNode):
     def state(self) -> str:
         return DEAD if self._agent is None else RUNNING
 
-    def launch(self, start: Start = execute) -> None:  # noqa: ARG002 - there's no process to start
+    def launch(self) -> None:
         self._starting = self._loop.submit(self._start())
 
     def await_ready(self, deadline: float) -> None:

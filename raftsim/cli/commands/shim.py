@@ -11,8 +11,8 @@ import click
 
 from raftsim import __version__
 from raftsim.base.errors import Failure
+from raftsim.base.system import RUN_MODULE
 from raftsim.cli.arguments.go_style_options import command
-from raftsim.local_cluster.server_starters import RUN_MODULE
 
 NOMAD: Final = "2.0.6-dev"  # the Nomad version whose operator API raftsim matches
 

@@ -9,9 +9,9 @@ from pathlib import Path
 
 from raftsim import __version__
 from raftsim.base import system
+from raftsim.base.system import RUN_MODULE
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.product_node import ProductNode
-from raftsim.local_cluster.server_starters import RUN_MODULE
 from raftsim.products.facts import RAFTSIM, Product
 from raftsim.products.programs import adapter_of, find_program
 from raftsim.products.registry import PRODUCTS

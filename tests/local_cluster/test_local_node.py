@@ -1,0 +1,98 @@
+"""Tests for starting server processes."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from raftsim.cli.signals import interruptible
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.errors import ClusterError
+
+pytestmark = pytest.mark.live
+
+_LACKING = {"os": ["pidfd_open", "memfd_create", "copy_file_range"], "signal": ["pidfd_send_signal"]}
+_REMOVE_FUNCTIONS = f"""
+import importlib
+for module, names in {_LACKING}.items():
+    for name in names:
+        vars(importlib.import_module(module)).pop(name, None)
+"""
+
+
+def test_ctrl_c_during_a_launch_kills_the_new_process(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    children = []
+    popen = subprocess.Popen
+
+    def interrupted_popen(*args, **options):
+        children.append(popen(*args, **options))
+        signal.raise_signal(signal.SIGINT)
+        return children[-1]
+
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
+    monkeypatch.setattr(subprocess, "Popen", interrupted_popen)
+    with interruptible(), pytest.raises(KeyboardInterrupt):
+        cluster.start()
+    assert [child.returncode for child in children] == [-signal.SIGKILL]
+
+
+def test_early_exit_is_a_one_line_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PYTHONHOME", "/nowhere")  # Python does not start
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
+    log = cluster.nodes["n1"].log_path
+    log.write_text("==> Error starting agent: this is of the last start\n")
+    with pytest.raises(ClusterError, match=r"^n1 failed to start: .*Python") as raised:
+        cluster.start()
+    assert str(raised.value).endswith(log.read_text().splitlines()[-1])
+
+
+def test_error_says_when_the_log_is_empty(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("raftsim.base.system.RUN_MODULE", ("true",))  # it may exit before the node records its PID
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(1, http_port=0, rpc_port=0))
+    with pytest.raises(ClusterError, match=r"^n1 failed to start: no log output$"):
+        cluster.start()
+
+
+def test_servers_start_with_missing_os_functions_and_shadowed_modules(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The conda and uv builds of Python lack some functions, and files in the working directory shadow modules."""
+    for name in ("queue", "random", "types", "token", "aiohttp"):
+        (tmp_path / f"{name}.py").write_text("raise RuntimeError('not the module that was meant')")
+    lacking = tmp_path / "lacking"
+    lacking.mkdir()
+    (lacking / "sitecustomize.py").write_text(_REMOVE_FUNCTIONS)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("PYTHONPATH", str(lacking))
+    for module, names in _LACKING.items():
+        for name in names:
+            monkeypatch.delattr(f"{module}.{name}", raising=False)
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
+    try:
+        assert cluster.start() == ["n1", "n2"]
+        assert cluster.pause("n1") == "n1"
+        assert cluster.kill("n1") == "n1"
+        assert cluster.restart("n1") == "n1"
+    finally:
+        cluster.destroy()
+
+
+@pytest.mark.linux
+def test_each_server_runs_in_a_separate_session(tmp_path: Path) -> None:
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(2, http_port=0, rpc_port=0), tied=True)
+    try:
+        cluster.start()
+        for node in cluster.nodes.values():
+            process = node.process()
+            assert process is not None
+            assert os.getsid(process.pid) == process.pid
+            shown = Path(f"/proc/{process.pid}/cmdline").read_text().replace("\0", " ")
+            assert shown.startswith(f"{sys.executable} -P -m raftsim agent -config={node.directory}/agent.json ")
+    finally:
+        cluster.destroy()
