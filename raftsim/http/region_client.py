@@ -1,0 +1,95 @@
+"""Send a forwarded request to a server in another region, and relay its response."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncGenerator
+from typing import Final
+
+from aiohttp import (
+    ClientConnectorError,
+    ClientError,
+    ClientResponse,
+    ClientSession,
+    ClientTimeout,
+    ConnectionTimeoutError,
+)
+from yarl import URL
+
+from raftsim.http.errors import HttpError
+from raftsim.http.outcome_errors import failure_response
+from raftsim.http.request_response import HttpRequest, HttpResponse, ResponseHead
+from raftsim.http.server_interface import OtherRegion
+from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, Outcome
+
+CONNECT_S: Final = 5.0
+# Drop headers that apply to a single connection or its encoding, and headers that each server adds itself.
+_DROPPED_REQUEST_HEADERS: Final = {
+    "accept-encoding",
+    "connection",
+    "content-length",
+    "expect",
+    "host",
+    "transfer-encoding",
+    "via",
+}
+_DROPPED_RESPONSE_HEADERS: Final = {
+    "connection",
+    "content-encoding",
+    "content-length",
+    "date",
+    "server",
+    "transfer-encoding",
+    "vary",
+    "raftsim",
+    "x-raft-commit-index",
+    "x-raft-term",
+}
+
+
+async def forward(
+    request: HttpRequest, region: OtherRegion, via: str
+) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
+    """Yield the response in the form of `BackgroundResponse.run`. `via` is appended to the request's Via header."""
+    timeout = ClientTimeout(total=None, sock_connect=CONNECT_S)
+    async with ClientSession(timeout=timeout) as session:
+        try:
+            response = await _first_response(session, request, region, via)
+            is_buffered = response.status != 200 or "Content-Length" in response.headers
+            body = await response.read() if is_buffered else b""
+        except ClientError:  # The connection was lost after the request was sent, so a write may have taken effect.
+            yield failure_response(Outcome(REFUSED if request.method == "GET" else UNKNOWN, reason=LINK_LOST))
+            return
+        async with response:
+            headers = {
+                name: value for name, value in response.headers.items() if name.lower() not in _DROPPED_RESPONSE_HEADERS
+            }
+            if is_buffered:
+                yield HttpResponse(response.status, headers, body)
+                return
+            yield ResponseHead(headers)
+            async for data in response.content.iter_any():
+                yield data
+
+
+async def _first_response(
+    session: ClientSession, request: HttpRequest, region: OtherRegion, via: str
+) -> ClientResponse:
+    """Return the response from the first server that accepts a connection. Raises HttpError if none does."""
+    headers = {name: value for name, value in request.headers.items() if name.lower() not in _DROPPED_REQUEST_HEADERS}
+    headers["Via"] = ", ".join(filter(None, (request.headers.get("via"), via)))
+    errors = []
+    for url in region.urls:
+        uses_tls = url.startswith("https:")
+        try:
+            return await session.request(
+                request.method,
+                URL(f"{url}{request.raw_path}?{request.raw_query}", encoded=True),
+                headers=headers,
+                data=request.upload.pieces() if request.upload else request.body or None,
+                allow_redirects=False,
+                ssl=region.tls() if uses_tls else True,
+                server_hostname=region.server_name if uses_tls else None,
+            )
+        except (ClientConnectorError, ConnectionTimeoutError) as error:
+            errors.append(str(error))
+    raise HttpError(500, f"rpc error: failed to get conn: {'; '.join(errors)}")
