@@ -5,6 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Final
 
+from raftsim.scenario.library import groups
+
 LECTURES: Final = "lectures"  # the name of a scenario group
 TOUR: Final = Path(__file__).parent / "tour"  # scenarios that only the web UI uses
 WRONG_DECISION_RUNS: Final = (
@@ -28,8 +30,6 @@ LOADING_RUN: Final = "leader-crash"  # plays while the browser loads the simulat
 
 def run_names() -> list[str]:
     """Return the names of all runs that the web UI can request."""
-    from raftsim.scenario.library import groups
-
     return sorted(
         {
             LOADING_RUN,

@@ -70,7 +70,7 @@ def set_class_attribute(cls: type, name: str, value: object) -> None:
     if not cls.__flags__ & _IMMUTABLE_TYPE:
         type.__setattr__(cls, name, value)
         return
-    import ctypes  # optional in CPython, so a probe reports its absence
+    import ctypes  # noqa: PLC0415 - optional in CPython, so a probe reports its absence
 
     invalidate_caches = ctypes.pythonapi.PyType_Modified
     namespace = class_namespace(cls)
@@ -205,7 +205,7 @@ def detach_workers(pool: ThreadPoolExecutor) -> dict[str, object]:
 
 def raise_in_thread(thread_id: int, error: type[BaseException]) -> None:
     """Raise an exception in another thread, as soon as that thread runs Python code."""
-    import ctypes
+    import ctypes  # noqa: PLC0415 - optional in CPython
 
     ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread_id), ctypes.py_object(error))
 

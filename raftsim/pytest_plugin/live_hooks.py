@@ -1,0 +1,68 @@
+"""The pytest plugin's support for live servers: the `raftsim_cluster` fixture and the `raftsim` marker."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Iterator
+from typing import TYPE_CHECKING, Any, Final
+
+import pytest
+
+if TYPE_CHECKING:
+    from raftsim.testing.cluster import RaftsimCluster
+    from raftsim.testing.cluster_reuse import Pool
+    from raftsim.testing.failure_report import FailureReport
+
+_MARK: Final = (
+    "raftsim(nodes=3, raft_protocol=2, autopilot=False, machine='', in_process=False, reuse=False): configure the "
+    "raftsim_cluster fixture"
+)
+_REPORT: Final[pytest.StashKey[FailureReport]] = pytest.StashKey()
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    description = (
+        "run raftsim_cluster on real nomad, consul, vault, or etcd servers (a program on the PATH, or its path)"
+    )
+    parser.addoption("--raftsim-on", default="", metavar="PRODUCT", help=description)
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    config.addinivalue_line("markers", _MARK)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
+    """Add the cluster's state to a failed test's report."""
+    report = yield
+    cluster_report = item.stash.get(_REPORT, None)
+    if call.when == "call" and report.failed and cluster_report is not None:
+        report.sections.append(("raftsim cluster", cluster_report.text()))
+    return report
+
+
+@pytest.fixture(scope="session")
+def _raftsim_pool(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pool]:
+    from raftsim.testing.cluster_reuse import Pool  # noqa: PLC0415 - see __init__.py
+
+    pool = Pool(tmp_path_factory.mktemp("raftsim"))
+    yield pool
+    pool.close()
+
+
+@pytest.fixture
+def raftsim_cluster(
+    request: pytest.FixtureRequest, _raftsim_pool: Pool, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[RaftsimCluster]:
+    """Provide three live servers with an elected leader and Nomad's operator API. See raftsim.testing.RaftsimCluster.
+
+    Each test gets either a new cluster or one that no earlier test has modified. Configure it with a marker, such as
+    `@pytest.mark.raftsim(nodes=5, raft_protocol=3)`. With `in_process=True`, the servers run inside the test process.
+    With `reuse=True`, the test gets the previous test's cluster, repaired and with its data intact.
+
+    During the test, NO_PROXY is set so that requests to the servers bypass any proxy configured in the environment.
+    """
+    from raftsim.pytest_plugin.live_clusters import cluster_for_test  # noqa: PLC0415 - see __init__.py
+
+    with cluster_for_test(request, _raftsim_pool, tmp_path_factory.getbasetemp()) as (cluster, report):
+        request.node.stash[_REPORT] = report
+        yield cluster

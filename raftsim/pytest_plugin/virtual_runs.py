@@ -1,0 +1,178 @@
+"""Runs a test in virtual time once for each seed, and explains its failures."""
+
+from __future__ import annotations
+
+import inspect
+import os
+import shlex
+from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack, redirect_stderr, redirect_stdout
+from copy import deepcopy
+from functools import partial, wraps
+from io import StringIO
+from tempfile import TemporaryDirectory
+from time import monotonic
+from traceback import walk_tb
+from typing import Any, Final
+
+import pytest
+
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.pytest_plugin.virtual_state import (
+    CLUSTER,
+    EVENTS,
+    IN_REAL_TIME,
+    PATCHES,
+    WAS_DEBUGGED,
+    resolve,
+)
+from raftsim.testing.failure_report import last_events
+from raftsim.testing.virtual.actions import ActionRecord, ineffective_actions
+from raftsim.testing.virtual.failure import SimulationStalled
+from raftsim.testing.virtual.isolation import warn
+from raftsim.testing.virtual.process_patches import patched
+from raftsim.testing.virtual.simulate import Attempt
+from raftsim.testing.virtual.virtual_cluster import VirtualCluster
+
+_OPTIONS: Final = {"seeds", "servers", "limit_s"}
+# `pytest.fail` doesn't raise an Exception, and neither does a task group that contains such a failure.
+_FAILURES: Final = (Exception, pytest.fail.Exception, BaseExceptionGroup)
+# Recording a trace slows a run down, so a replay gets this multiple of the first run's real time, plus the margin.
+_REPLAY_FACTOR: Final = 5
+_REPLAY_MARGIN_S: Final = 5.0
+
+
+def warn_about_unused_decorators(wrapper: Any, test: Callable[..., Any]) -> None:
+    """Warn about the regular functions that wrap `test`. They may start a real event loop, so they aren't called."""
+    while wrapper is not test:
+        package = getattr(wrapper, "__globals__", {}).get("__package__")
+        if package != "pytest_asyncio":
+            name = wrapper.__code__.co_qualname if hasattr(wrapper, "__code__") else type(wrapper).__name__
+            warn(f"the test ran without its decorator {name}, which isn't `async def`. Apply it inside the test.")
+        wrapper = wrapper.__wrapped__
+
+
+def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
+    seeds, options = _options(list(item.iter_markers("virtual")))
+    if (only_seed := item.config.getoption("--virtual-seed")) is not None:
+        seeds = [only_seed]
+    item.config.stash[WAS_DEBUGGED] = False
+    action_records: list[ActionRecord] = []
+    skips = []
+    with patched():
+        for index, seed in enumerate(seeds):
+            if index > 0:
+                _clear_captured_output(item.funcargs)
+            attempt = Attempt(seed, trace=item.config.getoption("--virtual-trace"), **options)
+            start_s = monotonic()
+            try:
+                action_records.append(_run_once(item, test, attempt))
+            except pytest.skip.Exception as skip:
+                skips.append(skip)
+            except _FAILURES as error:
+                _explain(error, item, seed, is_first_seed=index == 0)
+                # A replay would hang or stop at the breakpoint again, this time without a timeout or a prompt.
+                can_replay = not attempt.failure.is_interrupted and not item.config.stash[WAS_DEBUGGED]
+                if can_replay and _passes_through(str(item.path), error):
+                    real_limit_s = (monotonic() - start_s) * _REPLAY_FACTOR + _REPLAY_MARGIN_S
+                    replay = Attempt(seed, real_limit_s=real_limit_s, **options)
+                    item.stash[EVENTS] = partial(_last_events, item, test, replay, type(error))
+                raise
+    if len(skips) == len(seeds):
+        raise skips[0]
+    if skips:
+        warn(f"the test passed, but it skipped {len(skips)} of its {len(seeds)} seeds: {skips[0].msg}")
+    for label in ineffective_actions(action_records):
+        warn(
+            f"the test passed, but it always returned before the action {label} finished or injected a fault. "
+            "If the test needs that action, pass a shorter delay to after()."
+        )
+
+
+def _run_once(item: pytest.Function, test: Callable[..., Any], attempt: Attempt) -> ActionRecord:
+    """Run the test with one seed, and return what its actions did before its fixtures were torn down."""
+    names = inspect.signature(test).parameters
+
+    @wraps(test)
+    async def main(cluster: VirtualCluster) -> ActionRecord:
+        async with AsyncExitStack() as teardown:
+            arguments = await resolve(item.funcargs, {id(CLUSTER): cluster}, teardown)
+            await test(**{name: arguments[name] for name in names if name in arguments})
+            return deepcopy(attempt.action_record)
+
+    with patched(), item.stash[PATCHES].run():
+        return attempt.run(main)
+
+
+def _clear_captured_output(fixtures: dict[str, Any]) -> None:
+    """Discard the logs, warnings, and output that pytest's fixtures captured during the previous run."""
+    for fixture in fixtures.values():
+        if issubclass(type(fixture), pytest.LogCaptureFixture | pytest.WarningsRecorder):
+            fixture.clear()
+        elif issubclass(type(fixture), pytest.CaptureFixture):
+            fixture.readouterr()
+
+
+def _explain(error: BaseException, item: pytest.Function, seed: int, *, is_first_seed: bool) -> None:
+    """Add the seed and any hints to an error. Raise a shorter one if its traceback only shows simulator internals."""
+    error.add_note(f"Failed with seed {seed}. To reproduce, run: {_command(item)} --virtual-seed={seed}")
+    if not is_first_seed:
+        error.add_note("If that command passes, check whether an earlier seed left state behind.")
+    for name, scope in item.config.stash.get(IN_REAL_TIME, {}).items():
+        if name in item.fixturenames:
+            error.add_note(
+                f"The {name} fixture has {scope} scope, so it ran in real time. If it opens a connection or "
+                "starts a task, give it function scope so that it runs in the simulation."
+            )
+    if isinstance(error, RuntimeError) and error.args == ("Event loop is closed",):
+        error.add_note("Each run has its own event loop. Don't keep a loop or a task in a global between runs.")
+    if isinstance(error, SimulationStalled | ClusterError) and not _passes_through(str(item.path), error):
+        raise pytest.fail.Exception("\n".join([str(error), *error.__notes__]), pytrace=False) from None
+
+
+def _last_events(item: pytest.Function, test: Callable[..., Any], replay: Attempt, error: type[BaseException]) -> str:
+    """Return the last events of a run that failed with `error`.
+
+    This repeats the run to record a trace, which doubles the time that the test takes.
+    """
+    rerun_error: type[BaseException] | None = None
+    with TemporaryDirectory() as directory, redirect_stdout(StringIO()), redirect_stderr(StringIO()):
+        trace = replay.trace = f"{directory}/run.jsonl"
+        try:
+            _run_once(item, test, replay)
+        except (*_FAILURES, pytest.skip.Exception) as failure:
+            rerun_error = type(failure)
+        if replay.failure.is_interrupted:
+            return "The events aren't available, because a second run with this seed timed out."
+        if rerun_error is error:
+            return last_events(trace)
+    return "A second run with this seed ended differently. The test depends on something that the seed doesn't control."
+
+
+def _options(marks: Sequence[pytest.Mark]) -> tuple[Sequence[int], dict[str, Any]]:
+    """Return the markers' seeds and their keyword arguments for `simulate`. The closest marker comes first and wins.
+
+    The other markers only contribute their seeds, which a test would otherwise lose without any sign.
+    """
+    options = dict(marks[0].kwargs) if marks else {}
+    options.setdefault("seeds", next((mark.kwargs["seeds"] for mark in marks if "seeds" in mark.kwargs), 1))
+    if marks and (marks[0].args or not options.keys() <= _OPTIONS):
+        pytest.fail(
+            f"the virtual marker only accepts these keyword arguments: {', '.join(sorted(_OPTIONS))}", pytrace=False
+        )
+    seeds = options.pop("seeds")
+    seeds = range(seeds) if isinstance(seeds, int) else list(seeds)
+    if not seeds:
+        pytest.fail("the virtual marker requires at least one seed", pytrace=False)
+    return seeds, options
+
+
+def _command(item: pytest.Function) -> str:
+    """Return the command that runs this test from the directory where pytest was started."""
+    path = os.path.relpath(item.path, item.config.invocation_params.dir)
+    return f"pytest {shlex.quote('::'.join([path, *item.nodeid.split('::')[1:]]))}"
+
+
+def _passes_through(path: str, error: BaseException) -> bool:
+    """Return whether the error's traceback passes through the file at `path`."""
+    return any(frame.f_code.co_filename == path for frame, _ in walk_tb(error.__traceback__))
