@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
 from aiohttp import hdrs, web
@@ -153,8 +153,9 @@ class HttpServer:
             return b""
         per_client_limit = self._limits.max_conns_per_client
         if per_client_limit and self._per_client[connection.address] >= per_client_limit:
-            return TOO_MANY_FROM_CLIENT
-        if len(self._open) >= self._limits.max_conns:
+            if not _close_one_lingering(other for other in self._open.values() if other.address == connection.address):
+                return TOO_MANY_FROM_CLIENT
+        elif len(self._open) >= self._limits.max_conns and not _close_one_lingering(self._open.values()):
             idlest = max(self._open.values(), key=lambda other: other.idle_s)
             if not idlest.idle_s:
                 return TOO_MANY
@@ -187,3 +188,12 @@ class HttpServer:
     def _tick_and_reschedule(self) -> None:
         self.tick()
         self._timer = asyncio.get_running_loop().call_later(_TICK_S, self._tick_and_reschedule)
+
+
+def _close_one_lingering(connections: Iterable[ClientConnection]) -> bool:
+    """Make room for a new connection by closing one that its client has closed. Return False if there is none."""
+    for connection in connections:
+        if connection.is_lingering:
+            connection.transport.close()
+            return True
+    return False

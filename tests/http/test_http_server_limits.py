@@ -162,6 +162,18 @@ async def test_too_many_connections_from_one_client(agent: FakeAgent) -> None:
     await server.stop()
 
 
+@pytest.mark.parametrize("limits", [HttpLimits(max_conns_per_client=2), HttpLimits(max_conns=2)])
+async def test_closed_connections_do_not_count_against_the_limits(agent: FakeAgent, limits: HttpLimits) -> None:
+    server = HttpServer(agent, "127.0.0.1", 0, limits)
+    await server.start()
+    for _ in range(20):
+        client = await Client.connect(server.port)
+        client.send(GET)
+        assert (await client.reply()).status == "HTTP/1.1 200 OK"
+        await client.close()
+    await server.stop()
+
+
 async def refused_by(server: HttpServer) -> bytes:
     client = await Client.connect(server.port)
     return await client.closed()
