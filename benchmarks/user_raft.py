@@ -42,7 +42,7 @@ def _measure(name: str, user: Implementation, seeds: int) -> Row:
     """Run `seeds` seeds, starting at 0. Raises BenchmarkError if one violates an invariant."""
     started = time.perf_counter()
     for seed in range(seeds):
-        violation = Run(user, seed).play().violation
+        violation = Run(user, seed).simulate().violation
         if violation is not None:
             raise BenchmarkError(f"{name}, seed {seed}: {violation.sentence}")
     elapsed_s = time.perf_counter() - started

@@ -13,14 +13,10 @@
 This package doesn't import the server code. A checker that shared code with the servers would share their bugs.
 """
 
-from typing import TYPE_CHECKING, Any
-
+from raftsim.check.client_history.linearizable import Budget, linearizable
 from raftsim.check.client_history.models import SOME, Map, Register
 from raftsim.check.client_history.operation import Operation
-from raftsim.check.client_history.verdict import OK, UNKNOWN, VIOLATED, Counterexample, Judgement
-
-if TYPE_CHECKING:
-    from raftsim.check.client_history.linearizable import Budget, linearizable
+from raftsim.check.client_history.verdict import OK, UNKNOWN, VIOLATED, CheckResult, Counterexample
 
 __all__ = [
     "OK",
@@ -28,6 +24,7 @@ __all__ = [
     "UNKNOWN",
     "VIOLATED",
     "Budget",
+    "CheckResult",
     "Counterexample",
     "Judgement",
     "Map",
@@ -36,13 +33,4 @@ __all__ = [
     "linearizable",
 ]
 
-
-def __getattr__(name: str) -> Any:
-    """Import the linearizability checker on first use, because many runs have no client history to check."""
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from raftsim.check.client_history.linearizable import Budget, linearizable
-
-    exports = {"Budget": Budget, "linearizable": linearizable}
-    globals().update(exports)
-    return exports[name]
+Judgement = CheckResult  # a public alias

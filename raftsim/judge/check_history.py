@@ -70,13 +70,13 @@ def _check(history: History) -> Clients:
     appended_keys = {operation.key for operation in history.operations if operation.function == "append"}
     strings = [operation for operation in history.operations if operation.key in appended_keys]
     registers = [operation for operation in history.operations if operation.key not in appended_keys]
-    judgement = linearizable(registers, Map())
-    if judgement.verdict == VIOLATED:
-        return Clients(*summarize_result(judgement, history.times), (), ())
+    history_result = linearizable(registers, Map())
+    if history_result.verdict == VIOLATED:
+        return Clients(*summarize_result(history_result, history.times), (), ())
     verdict, illegal = check_appends(strings)
     if verdict == VIOLATED:
         return Clients(*summarize_violation(illegal, history.times), (), ())
     calls = [operation for operation in history.operations if operation.process != SETUP]
     has_succeeded = any(call.returned is not None for call in calls)
     reason = count(len(calls), "operation") if has_succeeded else "but no operation succeeded"
-    return Clients(judgement.verdict if verdict == OK else verdict, reason, (), (), ())
+    return Clients(history_result.verdict if verdict == OK else verdict, reason, (), (), ())

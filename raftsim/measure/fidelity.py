@@ -18,7 +18,7 @@ from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Converged
 from raftsim.scenario.model.scenario_model import Disks, Network, Scenario
 from raftsim.scenario.model.target import Action
-from raftsim.scenario.runner import play_live, play_simulated
+from raftsim.scenario.runner import run_live, run_simulated
 from raftsim.scenario.steps.basic_actions import Run, Until
 from raftsim.scenario.steps.run_report import PASS, Report
 from raftsim.server.faults.delays import Uniform
@@ -139,7 +139,7 @@ def _simulated(scenario: Scenario, seed: int) -> tuple[Report, int]:
         if event.kind == DELIVER and isinstance(event.subject, Message):
             messages += 1
 
-    return play_simulated(scenario, seed, lambda _: None, [count]), messages
+    return run_simulated(scenario, seed, lambda _: None, [count]), messages
 
 
 def _live(scenario: Scenario, seed: int, slack: float) -> tuple[Report, int]:
@@ -149,7 +149,7 @@ def _live(scenario: Scenario, seed: int, slack: float) -> tuple[Report, int]:
         nonlocal messages
         messages = target.messages()
 
-    return play_live(scenario, seed, slack, lambda _: None, at_end=count), messages
+    return run_live(scenario, seed, slack, lambda _: None, at_end=count), messages
 
 
 def _passed(runs: Iterable[tuple[Report, int]], failures: list[str]) -> list[Figures]:

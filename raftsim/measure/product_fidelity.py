@@ -15,7 +15,7 @@ from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLe
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, Scenario, Step
 from raftsim.scenario.model.target import Action
-from raftsim.scenario.runner import Tell, play_live, run
+from raftsim.scenario.runner import Tell, run, run_live
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.basic_actions import Until
 from raftsim.scenario.steps.final_checks import Durable
@@ -80,7 +80,7 @@ def run_both(scenario: Scenario, seed: int, slack: float) -> tuple[RunSummary, R
     model = as_simulated(comparable)
     target = SimTarget(model, seed, digested=False)
     target.slack = slack * slack_of(scenario.on)
-    return _summarize(partial(run, model, target, seed)), _summarize(partial(play_live, comparable, seed, slack))
+    return _summarize(partial(run, model, target, seed)), _summarize(partial(run_live, comparable, seed, slack))
 
 
 def _replace_converged(action: Action) -> Action:
@@ -99,7 +99,7 @@ def _summarize(play: Callable[[Tell, Look], Report]) -> RunSummary:
 
     report = play(lambda _: None, observe)
     lost = None
-    if report.judge == DURABILITY:
+    if report.failed_check == DURABILITY:
         lost = True
     elif report.verdict == PASS:
         lost = False

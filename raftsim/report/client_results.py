@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
-from raftsim.check import VIOLATED, Judgement, Map, Operation, linearizable
+from raftsim.check import VIOLATED, CheckResult, Map, Operation, linearizable
 from raftsim.check.client_history.minimal_violation import minimal_violation
 from raftsim.report import report_model
 from raftsim.report.client_waits import (
@@ -21,19 +21,21 @@ NO_VALUE: Final = "nothing"
 MAX_ILLEGAL: Final = 30  # maximum number of operations to show, starting from the last
 
 
-def clients(histories: Mapping[str, Iterable[Operation]], judgement: Judgement | None, end_s: float) -> Clients | None:
+def clients(
+    histories: Mapping[str, Iterable[Operation]], history_result: CheckResult | None, end_s: float
+) -> Clients | None:
     """Return the client results, or None if there were no clients.
 
-    `histories` holds the operations of each client group. `judgement` is the result of the linearizability check, or
-    None if the run ended before the check.
+    `histories` holds the operations of each client group. `history_result` is the result of the linearizability check,
+    or None if the run ended before the check.
     """
     calls = calls_by_client(histories)
     if not calls:
         return None
-    if judgement is None:
-        judgement = linearizable([operation for history in histories.values() for operation in history], Map())
+    if history_result is None:
+        history_result = linearizable([operation for history in histories.values() for operation in history], Map())
     return Clients(
-        *summarize_result(judgement, None),
+        *summarize_result(history_result, None),
         longest_waits(calls, end_s),
         latencies(calls),
         longest_write_stall(calls, end_s),
@@ -41,15 +43,15 @@ def clients(histories: Mapping[str, Iterable[Operation]], judgement: Judgement |
 
 
 def summarize_result(
-    judgement: Judgement, times: Mapping[float, float] | None
+    history_result: CheckResult, times: Mapping[float, float] | None
 ) -> tuple[str, str, tuple[report_model.Operation, ...]]:
     """Return the verdict, the reason, and a minimal illegal subset of the history.
 
     If given, `times` maps the history's timestamps to seconds.
     """
-    if judgement.counterexample is None:
-        return judgement.verdict, count(judgement.operations, "operation"), ()
-    return summarize_violation(minimal_violation(judgement.counterexample, Map()), times)
+    if history_result.counterexample is None:
+        return history_result.verdict, count(history_result.operations, "operation"), ()
+    return summarize_violation(minimal_violation(history_result.counterexample, Map()), times)
 
 
 def summarize_violation(

@@ -74,7 +74,8 @@ class Facts:
     word: str
     exit_code: int
     reason: str
-    judge: str
+    failed_check: str
+    judge: str = field(init=False)  # an alias of `failed_check` in report.json
     line: int = 0
     seed: int
     mutant: str = ""
@@ -85,6 +86,9 @@ class Facts:
     summary: str
     steps: tuple[Step, ...] = ()
     code: tuple[CodePlace, ...] = field(default=(), metadata=_INTERNAL)  # only set by `raftsim test`
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "judge", self.failed_check)
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ import itertools
 from heapq import heappop, heappush
 from typing import Final
 
-from raftsim.check import Judgement, Map, linearizable
+from raftsim.check import CheckResult, Map, linearizable
 from raftsim.report.client_results import summarize_result
 from raftsim.report.client_waits import TimedRequest, latencies, longest_waits, longest_write_stall
 from raftsim.report.report_model import Clients
@@ -63,13 +63,13 @@ class Requests:
                 TimedRequest(function, call.request.time, returned_s, call.ended)
             )
         timings = longest_waits(by_client, end_s), latencies(by_client), longest_write_stall(by_client, end_s)
-        judgement = self._check(decode, complete=complete and self._has_all_entries)
-        if isinstance(judgement, str):
-            return Clients("", judgement, (), *timings)
+        history_result = self._check(decode, complete=complete and self._has_all_entries)
+        if isinstance(history_result, str):
+            return Clients("", history_result, (), *timings)
         records = [record for call in self._calls for record in (call.request, call.response) if record is not None]
         times: dict[float, float] = {record.seq: record.time for record in records}
         times[BEFORE] = records[0].time
-        return Clients(*summarize_result(judgement, times), *timings)
+        return Clients(*summarize_result(history_result, times), *timings)
 
     def _start(self, record: Record) -> None:
         number = heappop(self._free) if self._free else next(self._new_clients)
@@ -82,7 +82,7 @@ class Requests:
             call.response = record
             heappush(self._free, number)
 
-    def _check(self, decode: Decode, *, complete: bool) -> Judgement | str:
+    def _check(self, decode: Decode, *, complete: bool) -> CheckResult | str:
         """Check the history, or return the reason it can't be checked."""
         if len(self._calls) > MAX_CHECKED_OPERATIONS:
             return f"not checked: more than {MAX_CHECKED_OPERATIONS:,} operations"

@@ -77,7 +77,7 @@ def _failure(failure: Mapping[str, Any], report: str | None) -> Html:
     seed = failure["first_seed"]
     return tag(
         "li",
-        tag("h3", tag("span", f"{sign(verdict)} {label}", class_=kind(verdict)), f" {failure['judge']}"),
+        tag("h3", tag("span", f"{sign(verdict)} {label}", class_=kind(verdict)), f" {failure['failed_check']}"),
         tag("p", failure["text"], class_="reason"),
         tag("p", f"{count(failure['count'], 'seed')} (lowest: {seed}):", class_="aside"),
         tag("code", failure["replay"], class_="replay"),

@@ -9,7 +9,7 @@ from raftsim import __version__
 from raftsim.agent.import_state_machine import NamedMachine, absolute
 from raftsim.scenario.language.load import PROGRAM, parse, resolve_vary
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.runner import Play, Tell, play_simulated
+from raftsim.scenario.runner import ScenarioRunner, Tell, run_simulated
 from raftsim.scenario.steps.run_context import Look
 from raftsim.scenario.steps.run_report import Report
 from raftsim.sim.server_identities import Members
@@ -22,29 +22,31 @@ LAB: Final = "-lab="  # prefix for the directory of an MIT lab solution
 LIBRARY: Final = "-library="  # prefix for a library's name and version, or the directory of a fork
 
 
-def play_traced(
+def run_traced(
     scenario: Scenario,
     seed: int,
     tell: Tell,
     path: str,
-    play: Play = play_simulated,
+    runner: ScenarioRunner = run_simulated,
     mutant: str = "",
     look: Look | None = None,
     until_s: float = inf,
 ) -> Report:
     """Run the scenario and write every event to the file at `path`. Raises OSError if writing fails.
 
-    `play` is the function that runs the scenario, with `mutant` injected if one is given. The trace doesn't record
+    `runner` is the function that runs the scenario, with `mutant` injected if one is given. The trace doesn't record
     `until_s`, so `replay` always runs to the end.
     """
     with TraceWriter(path, header_of(scenario, seed, mutant)) as trace:
-        report = play(scenario, seed, tell, [trace], look, until_s, digested=False)
+        report = runner(scenario, seed, tell, [trace], look, until_s, digested=False)
         report.digest = trace.digest.hexdigest()
         trace.end(report.verdict, report.reason, report.judged)
     return report
 
 
-def replay(path: str, play: Play = play_simulated, machine: str = "") -> tuple[Header, Report, Difference | None]:
+def replay(
+    path: str, runner: ScenarioRunner = run_simulated, machine: str = ""
+) -> tuple[Header, Report, Difference | None]:
     """Rerun a trace's scenario with the same seed, and return the header, the report, and the first difference.
 
     `machine` is the custom state machine that the trace is allowed to import, which executes its code. Raises BadTrace
@@ -67,7 +69,7 @@ def replay(path: str, play: Play = play_simulated, machine: str = "") -> tuple[H
             )
         if header_of(scenario, header.seed, header.mutant).servers != header.servers:
             raise BadTrace(f"{path}:1: error: the servers in the trace don't match its scenario")
-        report = play(scenario, header.seed, lambda _: None, [comparison])
+        report = runner(scenario, header.seed, lambda _: None, [comparison])
         comparison.finish()
     return header, report, comparison.difference
 

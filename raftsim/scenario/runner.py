@@ -7,7 +7,7 @@ from math import inf
 from time import perf_counter
 from typing import TYPE_CHECKING, Final, Protocol
 
-from raftsim.check import UNKNOWN, Judgement
+from raftsim.check import UNKNOWN, CheckResult
 from raftsim.check.violation import violation_message
 from raftsim.products.needs import Need
 from raftsim.scenario.language.load import resolve_vary
@@ -51,10 +51,12 @@ def run(
     `tell` is called with each line of progress output, and `look` is called with each observation of the cluster.
     """
     context = RunContext(target, Report(scenario.name, scenario.file, seed), tell, look, until_s)
-    return run_until_complete(play(scenario, context))
+    return run_until_complete(run_in_context(scenario, context))
 
 
-async def play(scenario: Scenario, context: RunContext, before_step: Callable[[], None] = lambda: None) -> Report:
+async def run_in_context(
+    scenario: Scenario, context: RunContext, before_step: Callable[[], None] = lambda: None
+) -> Report:
     """Run the scenario in a fresh context, and return the context's report. The context remains usable afterward."""
     report = context.report
     target = context.target
@@ -78,21 +80,21 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
         report.verdict = end.verdict
         report.problem = end.problem
         report.state = end.state
-        report.judge = end.judge
+        report.failed_check = end.failed_check
         if (
             end.verdict == VIOLATED
-            and end.judge in {EXPECTATION, LIVENESS}
+            and end.failed_check in {EXPECTATION, LIVENESS}
             and (ineffective := _ineffective_faults(context))
         ):
             # The expectation failed only because an injected fault had no effect.
             report.verdict = VACUOUS
             report.problem = f"{'; '.join(ineffective)}; then {end.problem}"
-            report.judge = ""
+            report.failed_check = ""
     except InvariantBroken as broken:
         report.verdict = VIOLATED
         report.problem = violation_message(broken.violation.invariant, broken.violation.detail)
         report.violation = broken.violation
-        report.judge = broken.violation.invariant
+        report.failed_check = broken.violation.invariant
     except TargetError as error:
         report.verdict = UNREACHABLE
         report.problem = str(error)
@@ -100,8 +102,8 @@ async def play(scenario: Scenario, context: RunContext, before_step: Callable[[]
     report.histories = {
         name: results.history() for name, results in context.server_groups.history.client_results.items()
     }
-    if target.samples is not None and report.judgement is None:  # The history checkers only support variables.
-        report.judgement = Judgement(UNKNOWN, sum(map(len, report.histories.values())))
+    if target.samples is not None and report.history_result is None:  # The history checkers only support variables.
+        report.history_result = CheckResult(UNKNOWN, sum(map(len, report.histories.values())))
     for batch in context.batches:
         batch.give_up()
         report.writes += batch.counts()
@@ -140,8 +142,8 @@ def _run_program(context: RunContext, scenario: Scenario, program: Callable[[Clu
         raise Ended(INVALID, error_text(error)) from None
 
 
-class Play(Protocol):
-    """The signature of `play_simulated`, which also applies to a copy of the package with a mutant injected."""
+class ScenarioRunner(Protocol):
+    """The signature of `run_simulated`, which also applies to a copy of the package with a mutant injected."""
 
     def __call__(
         self,
@@ -156,7 +158,7 @@ class Play(Protocol):
     ) -> Report: ...
 
 
-def play_simulated(
+def run_simulated(
     scenario: Scenario,
     seed: int,
     tell: Tell,
@@ -182,7 +184,7 @@ def play_simulated(
     return report
 
 
-def play_live(
+def run_live(
     scenario: Scenario,
     seed: int,
     slack: float,
@@ -225,7 +227,7 @@ def play_live(
 
 def _mention_stall(report: Report, stall_s: float) -> None:
     """Point out that raftsim itself may have caused a failure. A delay never excuses a lost write or a stale read."""
-    if report.judge in {EXPECTATION, LIVENESS} and stall_s >= _HARMFUL_STALL_S:
+    if report.failed_check in {EXPECTATION, LIVENESS} and stall_s >= _HARMFUL_STALL_S:
         report.problem += (
             f". raftsim's relays stalled for {stall_s:.1f} s, which can cause an election. Rerun on an idle machine"
         )

@@ -1,8 +1,8 @@
 """Read and write trace files.
 
 A trace contains the scenario and seed needed to reproduce a run, the run's events and their causes, and its result.
-Each line is a JSON object. The first line is the `Header`, the last is the `Ending`, and every line in between is a
-`Record`. A missing `Ending` reveals a truncated file.
+Each line is a JSON object. The first line is the `Header`, the last is the `Footer`, and every line in between is a
+`Record`. A missing `Footer` reveals a truncated file.
 
 A trace is written compressed if its filename ends in `.gz`. The reader detects compression from the content instead,
 because browsers decompress downloads without renaming them.
@@ -107,7 +107,7 @@ class Header:
 
 
 @dataclass(frozen=True, slots=True)
-class Ending:
+class Footer:
     """The last line of a trace.
 
     `events` is the number of records, and `digest` is the run's digest. `verdict` and `reason` are what `raftsim run`
@@ -149,7 +149,7 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
             self._file = self._open.enter_context(BufferedWriter(cast("RawIOBase", self._gzip), _BUFFER_BYTES))
         self._write(header.line())
         self._parts = PartsWriter(path, self._flush) if self._raw.seekable() else None
-        self._ending: Ending | None = None
+        self._ending: Footer | None = None
 
     def __exit__(self, *_: object) -> None:
         self._open.close()
@@ -170,7 +170,7 @@ class TraceWriter(AbstractContextManager["TraceWriter"]):
             self._parts.note(event)
 
     def end(self, verdict: str, reason: str, judged: Mapping[str, float] = MappingProxyType({})) -> None:
-        self._ending = Ending(self._seq, self.digest.hexdigest(), verdict, reason, {**judged})
+        self._ending = Footer(self._seq, self.digest.hexdigest(), verdict, reason, {**judged})
         self._write(self._ending.line())
 
     def _flush(self) -> int:
@@ -226,7 +226,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
     """
 
     header: Header
-    ending: Ending
+    ending: Footer
 
     def __init__(self, path: str, content: IO[bytes] | None = None) -> None:
         self.path = path
@@ -259,7 +259,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
             yield record
         if not _matches(document, _ENDING) or document["events"] != seq:
             self._fail(f"expected an event, or a closing line with an event count of {seq}")
-        self.ending = Ending(**{key: document[key] for key in _ENDING})
+        self.ending = Footer(**{key: document[key] for key in _ENDING})
         while trailing := self._read():
             if not trailing.isspace():
                 self._fail("unexpected data after the end of the trace")

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from raftsim.trace.event_json import compact
-from raftsim.trace.file import Ending, Header
+from raftsim.trace.file import Footer, Header
 
 RETENTION_S: Final = 300.0  # minimum retention, in cluster time; the web UI also discards older events
 MAX_BYTES: Final = 64 << 20  # total size of the encoded events
@@ -156,7 +156,7 @@ class RecentEvents:
         return [self._header.line(), *(_line(seq, None, rest) for seq, rest in enumerate(chapter.checkpoint, 1))]
 
     def _end(self, events: int, verdict: str, reason: str) -> str:
-        return Ending(events, "", verdict, reason, {**self._judged()}).line()
+        return Footer(events, "", verdict, reason, {**self._judged()}).line()
 
 
 def encode_unnumbered(time: float, node: str, kind: str, fields: Any) -> str:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any, Final, Self
 
 from raftsim.trace.event_json import compact
-from raftsim.trace.file import GZIP, Ending, TraceReader
+from raftsim.trace.file import GZIP, Footer, TraceReader
 from raftsim.trace.trace_parts import SCHEMA, Part, parts_file, tail
 
 PARTS_PER_READ: Final = 2
@@ -66,4 +66,4 @@ class TraceParts:
     def _end(self, events: int) -> str:
         """Return the closing line for a trace that ends before the run does."""
         reason = self._run["reason"] and f"later in this run: {self._run['reason']}"
-        return Ending(events, "", self._run["verdict"], reason, {}).line()
+        return Footer(events, "", self._run["verdict"], reason, {}).line()

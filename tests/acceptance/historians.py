@@ -95,7 +95,7 @@ async def work_beside(changes: asyncio.Task[Any], client: Historian) -> None:
         await client.step()
 
 
-def judge(history: Sequence[Operation], reader: Historian) -> tuple[list[str], dict[str, Any]]:
+def check_history(history: Sequence[Operation], reader: Historian) -> tuple[list[str], dict[str, Any]]:
     """Check the history. `reader` has read every key at the end.
 
     Returns the violations as sentences, and the linearizability verdicts with their CPU time and the number of lost
@@ -108,10 +108,10 @@ def judge(history: Sequence[Operation], reader: Historian) -> tuple[list[str], d
     for operation in history:
         parts[operation.key.rpartition("/")[0]].append(operation)
     for prefix, part in parts.items():
-        judgement = linearizable(part, Map())
-        told[prefix] = str(judgement)
-        if judgement.verdict != OK or judgement.order:
-            problems.append(f"{judgement} {judgement.order}")
+        history_result = linearizable(part, Map())
+        told[prefix] = str(history_result)
+        if history_result.verdict != OK or history_result.order:
+            problems.append(f"{history_result} {history_result.order}")
     told["seconds"] = round(time.process_time() - began, 1)
     final = {operation.key: operation.output for operation in reader.history}
     at = max(operation.returned or 0.0 for operation in reader.history)

@@ -15,7 +15,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.sim.workload import Mix, with_values
-from tests.acceptance.historians import IMPATIENT, PATIENT, historian, judge, until_all_succeed, work_beside
+from tests.acceptance.historians import IMPATIENT, PATIENT, check_history, historian, until_all_succeed, work_beside
 from tests.acceptance.nemesis import KINDS, Nemesis, until_converged
 
 pytestmark = [pytest.mark.integration, pytest.mark.live]
@@ -60,7 +60,7 @@ async def test_history_is_linearizable_under_faults(
     outcomes = sum((client.outcomes for client in clients), Counter[str]())
     report = {"operations": len(history), "outcomes": outcomes, "faults": nemesis.faults, "terms": nemesis.terms}
     report |= {"functions": Counter(operation.function for operation in history), "dropped": nemesis.dropped}
-    problems, verdicts = judge(history, reader)
+    problems, verdicts = check_history(history, reader)
     print(json.dumps(report | verdicts))  # noqa: T201 - the result of a soak test
     if problems:
         lines = [f"{operation} index {operation.index}\n" for operation in history]

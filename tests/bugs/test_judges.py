@@ -24,8 +24,8 @@ from raftsim.bughunt.explore.dead_ends import GOAL_LABELS, GOALS
 from raftsim.bughunt.explore.invariants import History
 from raftsim.bughunt.explore.server_transitions import ServerSummary, Step
 from raftsim.bughunt.swarm import final_repair
-from raftsim.bughunt.swarm.swarm_run import play_traced
-from raftsim.check import UNKNOWN, Judgement, Operation
+from raftsim.bughunt.swarm.swarm_run import run_traced
+from raftsim.check import UNKNOWN, CheckResult, Operation
 from raftsim.check.all_checkers import INVARIANTS, Checkers
 from raftsim.check.client_history import client_guarantees
 from raftsim.check.client_history.client_guarantees import HISTORY_RULES
@@ -317,7 +317,7 @@ def test_undecided_history_is_not_reported_as_linearizable(name, module, monkeyp
     """`test` writes each value once, so its check never has to give up. It only omits the invariant from its list."""
     Path("run.yaml").write_text(CLIENTS)
     assert name != "judge" or main(["run", "run.yaml", "-seed=1", "-trace=trace.jsonl"]) == 0
-    monkeypatch.setattr(f"raftsim.{module}.linearizable", lambda history, _: Judgement(UNKNOWN, len(history)))
+    monkeypatch.setattr(f"raftsim.{module}.linearizable", lambda history, _: CheckResult(UNKNOWN, len(history)))
     code = main(COMMANDS[name][1] + ["-json"] * (name == "test"))
     if name == "test":
         assert {SERVICE, "linearizability"} & {*json.loads(capsys.readouterr().out)["checked"]} == {SERVICE}
@@ -415,7 +415,7 @@ def record_program():
 
 
 def record_swarm():
-    play_traced(1, 2.0, "trace.jsonl")
+    run_traced(1, 2.0, "trace.jsonl")
 
 
 def record_grader_run():

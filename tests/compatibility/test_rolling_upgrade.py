@@ -24,7 +24,7 @@ import raftsim
 from raftsim.agent.free_ports import free_ports
 from raftsim.http.nomad_version import semantic_version
 from raftsim.sim.workload import Mix, with_values
-from tests.acceptance.historians import PATIENT, Historian, historian, judge, until_all_succeed, work_beside
+from tests.acceptance.historians import PATIENT, Historian, check_history, historian, until_all_succeed, work_beside
 from tests.agent.processes import PATIENCE_S, Running, wait_until
 from tests.compatibility.stored import extract
 
@@ -170,7 +170,7 @@ async def test_upgrade_under_load_loses_no_writes(commit: str, tmp_path: Path) -
         for server in servers:
             server.end(signal.SIGKILL)
     history = with_values(operation for client in (*clients, reader) for operation in client.history)
-    problems, verdicts = judge(history, reader)
+    problems, verdicts = check_history(history, reader)
     writes = [operation for operation in history if operation.function != "get"]
     answered = sorted(operation.returned for operation in writes if operation.returned is not None)
     outcomes = sum((client.outcomes for client in clients), Counter[str]())

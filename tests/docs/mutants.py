@@ -27,7 +27,7 @@ def text() -> str:
 def _entry(mutant: Mutant) -> str:
     title = mutant.title[0].upper() + mutant.title[1:]
     faults = ", ".join(FAULT_LABELS[fault] for fault in mutant.needs) or "none"
-    return f"- `{mutant.id}`: {title}. Faults: {faults}. Check: `{mutant.judge}`."
+    return f"- `{mutant.id}`: {title}. Faults: {faults}. Check: `{mutant.failed_check}`."
 
 
 if __name__ == "__main__":

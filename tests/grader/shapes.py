@@ -61,4 +61,4 @@ def harmless_because(shape: str, bug: str) -> str:
 
 
 def first_failing_seed(user: Implementation, seeds: int = SEEDS, servers: int = 3) -> int | None:
-    return next((seed for seed in range(seeds) if Run(user, seed, Options(servers)).play().violation), None)
+    return next((seed for seed in range(seeds) if Run(user, seed, Options(servers)).simulate().violation), None)

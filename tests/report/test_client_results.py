@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.check import Judgement
+from raftsim.check import CheckResult
 from raftsim.report.client_results import clients
 from tests.report.runs import STALE_READ, stale_read_results
 
@@ -27,7 +27,7 @@ def test_per_client_statistics() -> None:
 
 def test_run_without_clients() -> None:
     assert clients({}, None, 1.0) is None
-    assert clients({"app": []}, Judgement("ok", 0), 1.0) is None
+    assert clients({"app": []}, CheckResult("ok", 0), 1.0) is None
 
 
 def test_unchecked_history_is_checked_for_the_report() -> None:

@@ -19,7 +19,7 @@ from raftsim.cli.main import main
 from raftsim.scenario.language.load import load
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.library import find, groups
-from raftsim.scenario.runner import play_live, play_simulated
+from raftsim.scenario.runner import run_live, run_simulated
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import PASS, VACUOUS
 from raftsim.scenario.titles import TITLES, checksum
@@ -70,7 +70,7 @@ def test_scenario_has_metadata_and_passes(file: Path) -> None:
     assert scenario.about
     assert scenario.paper
     assert scenario.expect
-    report = play_simulated(scenario, 1, lambda _: None)
+    report = run_simulated(scenario, 1, lambda _: None)
     assert report.verdict == PASS, report.reason
 
 
@@ -110,7 +110,7 @@ def test_replay_command_reproduces_the_run(name: str, capsys: pytest.CaptureFixt
     replay = capsys.readouterr().out.splitlines()[-1].removeprefix("Replay: raftsim ")
     assert main([*shlex.split(replay), "-json"]) == 0
     repeated = json.loads(capsys.readouterr().out)
-    assert repeated["digest"] == play_simulated(load(file), repeated["seed"], lambda _: None).digest
+    assert repeated["digest"] == run_simulated(load(file), repeated["seed"], lambda _: None).digest
 
 
 @each_scenario
@@ -118,7 +118,7 @@ def test_replay_command_reproduces_the_run(name: str, capsys: pytest.CaptureFixt
 def test_scenario_passes_with_many_seeds(file: Path) -> None:
     scenario = load(str(file))
     for seed in range(SEEDS):
-        report = play_simulated(scenario, seed, lambda _: None)
+        report = run_simulated(scenario, seed, lambda _: None)
         assert report.verdict == PASS, f"seed {seed}: {report.reason}"
 
 
@@ -127,7 +127,7 @@ def test_scenario_passes_with_many_seeds(file: Path) -> None:
 def test_scenario_passes_on_live_servers(file: Path) -> None:
     scenario = load(str(file))
     lines: list[Line] = []
-    report = play_live(scenario, seed=1, slack=10.0, tell=lines.append)
+    report = run_live(scenario, seed=1, slack=10.0, tell=lines.append)
     assert report.verdict == PASS, "\n".join([report.reason, *(f"{line.time_s:.3f} {line.text}" for line in lines)])
 
 
@@ -136,7 +136,7 @@ def test_every_lecture_passes(name: str) -> None:
     """Captions are true for every seed, because the steps between them check the run."""
     assert find(name) == (LECTURES[name], name)
     for seed in range(3):
-        report = play_simulated(load(str(LECTURES[name])), seed, lambda _: None)
+        report = run_simulated(load(str(LECTURES[name])), seed, lambda _: None)
         assert report.verdict == PASS, f"seed {seed}: {report.reason}"
 
 
@@ -187,11 +187,11 @@ def test_disabled_fault_makes_the_run_vacuous(
     name: str, fault: tuple[type, str], reason: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     scenario = load(str(SCENARIOS / f"{name}.yaml"))
-    report = play_simulated(scenario, 1, no_op)
+    report = run_simulated(scenario, 1, no_op)
     assert report.verdict == PASS
     assert report.faults
     assert all(count for _, count in report.faults)
     monkeypatch.setattr(*fault, no_op)
-    report = play_simulated(scenario, 1, no_op)
+    report = run_simulated(scenario, 1, no_op)
     assert report.verdict == VACUOUS, report.reason
     assert reason in report.reason

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, player_in
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, runner_in
 from raftsim.scenario.language.load import load
 from raftsim.scenario.steps.run_report import VIOLATED
 from tests.scenario.planted import TRAPS
@@ -23,10 +23,10 @@ MUTANT_COMMENT = re.compile(r"^# With the bug: raftsim run (\S+) -mutant=(\S+)$"
 def test_scenario_detects_its_mutant(name: str, mutant: str, checker: str) -> None:
     scenario = load(str(SCENARIOS / f"{name}.yaml"))
     with closing(MutatedPackage(mutant)) as copy:
-        reports = map(player_in(copy), repeat(scenario), range(SEEDS), repeat(lambda _: None))
+        reports = map(runner_in(copy), repeat(scenario), range(SEEDS), repeat(lambda _: None))
         found = next((report for report in reports if report.verdict == VIOLATED), None)
     assert found is not None
-    assert found.judge == checker, found.reason
+    assert found.failed_check == checker, found.reason
 
 
 def test_scenario_files_list_their_mutants() -> None:

@@ -15,7 +15,7 @@ from raftsim.scenario import BadScenario, Cluster, Ended
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.model.target import TargetError
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED
 
 PROGRAM = '''\
@@ -101,7 +101,7 @@ def test_python_file_runs_as_a_scenario(tmp_path: Path, capsys: pytest.CaptureFi
     out = capsys.readouterr().out
     assert out.startswith("falling-leaders  Leaders crash one at a time  (seed 3, virtual time)\n")
     assert out.count("ok\n") >= 5
-    first, second = (play_simulated(parse(PROGRAM, str(file)), 3, lambda _: None) for _ in range(2))
+    first, second = (run_simulated(parse(PROGRAM, str(file)), 3, lambda _: None) for _ in range(2))
     assert first.verdict == PASS
     assert first.elections == 4
     assert first.digest == second.digest
@@ -119,7 +119,7 @@ def test_python_file_runs_as_a_scenario(tmp_path: Path, capsys: pytest.CaptureFi
     ],
 )  # fmt: skip
 def test_python_scenario_verdicts(change: tuple[str, str], verdict: str, line: int, reason: str) -> None:
-    report = play_simulated(parse(PROGRAM.replace(*change), "my.py"), 3, lambda _: None)
+    report = run_simulated(parse(PROGRAM.replace(*change), "my.py"), 3, lambda _: None)
     assert (report.verdict, report.line) == (verdict, line), report.reason
     assert reason in report.reason
     assert "my.py" not in report.reason  # The report stores the file separately.

@@ -11,7 +11,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.model.target import InvariantBroken, TargetError, Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable
-from raftsim.scenario.runner import play_live, play_simulated
+from raftsim.scenario.runner import run_live, run_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, PASS, UNREACHABLE, VACUOUS, VIOLATED
@@ -119,7 +119,7 @@ def test_lost_acknowledged_write_is_a_violation() -> None:
     report = runner.run(scenario, LossyTarget(scenario, 1), 1, lambda _: None)
     assert report.verdict == VIOLATED
     assert "scenario/put-1/key-1 = 1-1 was lost" in report.reason
-    assert report.judge == DURABILITY
+    assert report.failed_check == DURABILITY
 
 
 class CachingTarget(SimTarget):
@@ -157,7 +157,7 @@ class Broken(SimTarget):
 def test_invariant_violation_fails_the_run() -> None:
     scenario = parse(HEAD + "  - run: 5s\n", "x.yaml")
     report = runner.run(scenario, Broken(scenario, 1), 1, lambda _: None)
-    assert (report.verdict, report.line, report.judge) == (VIOLATED, 5, "election safety")
+    assert (report.verdict, report.line, report.failed_check) == (VIOLATED, 5, "election safety")
     assert report.reason == "invariant election safety, at 2.000000 s: two leaders in term 1"
     assert (report.detail, report.state) == ("at 2.000000 s: two leaders in term 1", "")
     assert report.violation is not None
@@ -166,7 +166,7 @@ def test_invariant_violation_fails_the_run() -> None:
 
 
 def test_report_separates_the_problem_from_the_cluster_state() -> None:
-    report = play_simulated(parse(HEAD + "  - check: {leader: none}\n", "x.yaml"), 1, lambda _: None)
+    report = run_simulated(parse(HEAD + "  - check: {leader: none}\n", "x.yaml"), 1, lambda _: None)
     assert report.violation is None
     assert report.detail == report.problem
     assert "n1" in report.state
@@ -180,14 +180,14 @@ def test_startup_failure_is_reported_as_unreachable(monkeypatch: pytest.MonkeyPa
         raise TargetError("n1 did not start: no space left on device")
 
     monkeypatch.setattr("raftsim.scenario.live.live_target.live_target", refuses)
-    report = play_live(parse(HEAD, "x.yaml"), 1, 1.0, lambda _: None)
+    report = run_live(parse(HEAD, "x.yaml"), 1, 1.0, lambda _: None)
     assert (report.verdict, report.reason) == (UNREACHABLE, "n1 did not start: no space left on device")
 
 
 def test_output_shows_the_selected_servers() -> None:
     lines: list[Line] = []
     text = HEAD + "  - isolate: leader\n    as: old\n  - until: {leader: one, not: [old]}\n    as: new\n  - heal: all\n"
-    report = play_simulated(parse(text, "x.yaml"), 7, lines.append)
+    report = run_simulated(parse(text, "x.yaml"), 7, lines.append)
     output = [line.text for line in lines]
     (old,) = {text.split()[0] for text in output if text.endswith("LEADER term 1")}
     (new,) = {text.split()[0] for text in output if text.endswith("LEADER term 2")}
@@ -213,14 +213,14 @@ def test_reproducer_passes_when_its_steps_do_not_apply() -> None:
     """Neither an empty hold nor a restart with no server down makes the run vacuous or invalid."""
     lines: list[Line] = []
     steps = "  - hold: {kind: install}\n    as: some\n  - deliver: some\n    count: 1\n  - restart: first\n"
-    report = play_simulated(parse(REPRODUCER + steps, "x.yaml"), 7, lines.append)
+    report = run_simulated(parse(REPRODUCER + steps, "x.yaml"), 7, lines.append)
     assert (report.verdict, report.reason) == (PASS, "")
     assert [line.text for line in lines if line.text.startswith("skipped: 'first' doesn't match any server")]
     assert simulate(steps).verdict == INVALID
 
 
 def test_reproducer_reports_unrelated_failures() -> None:
-    report = play_simulated(parse(REPRODUCER + "  - check: {term: '> 90'}\n", "x.yaml"), 7, lambda _: None)
+    report = run_simulated(parse(REPRODUCER + "  - check: {term: '> 90'}\n", "x.yaml"), 7, lambda _: None)
     assert report.verdict == VIOLATED
 
 
@@ -239,5 +239,5 @@ steps:
   - run: 30s
   - check: {voters: 5}
 """
-    report = play_simulated(parse(scenario, "returning-voter"), 1, lambda _: None)
+    report = run_simulated(parse(scenario, "returning-voter"), 1, lambda _: None)
     assert (report.verdict, report.reason) == ("pass", "")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.runner import play_simulated, run
+from raftsim.scenario.runner import run, run_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.verdicts import evidence
 
@@ -13,7 +13,7 @@ def scenario_of(steps, rest=""):
 
 
 def test_unverified_requests_are_reported_as_unchecked():
-    checked, unchecked = evidence(play_simulated(scenario_of("{put: 3}, {get: {count: 2, every: 1ms}}"), 1, print))
+    checked, unchecked = evidence(run_simulated(scenario_of("{put: 3}, {get: {count: 2, every: 1ms}}"), 1, print))
     assert checked == "Checked: 3 expectations"
     assert "lost writes" in unchecked
     assert "stale reads" in unchecked
@@ -21,12 +21,12 @@ def test_unverified_requests_are_reported_as_unchecked():
 
 def test_read_backs_and_expected_values_are_counted():
     scenario = scenario_of("{put: {count: 6, keys: 2}}, {put: x=1}, {get: x=1}", "expect: {acked: present}")
-    checked, _ = evidence(play_simulated(scenario, 1, print))
+    checked, _ = evidence(run_simulated(scenario, 1, print))
     assert checked.endswith("7 acknowledged writes, by reading back 3 keys; the value of 1 read")
 
 
 def test_history_counts_its_completed_reads_and_writes():
-    report = play_simulated(scenario_of("{run: 2s}, {crash: all}, {run: 1s}", "clients: [{name: a}]"), 1, print)
+    report = run_simulated(scenario_of("{run: 2s}, {crash: all}, {run: 1s}", "clients: [{name: a}]"), 1, print)
     functions = [operation.function for operation in report.histories["a"] if operation.returned is not None]
     checked, unchecked = evidence(report)
     assert checked.endswith(f"linearizability of {functions.count('get')} reads and {functions.count('put')} writes")
@@ -42,4 +42,4 @@ def test_timeout_includes_the_slack():
 
 def test_writes_discarded_by_restore_are_not_counted():
     scenario = scenario_of("{save: a}, {put: 5}, {restore: a}, {put: 2}", "expect: {acked: present}")
-    assert play_simulated(scenario, 1, print).checked.acknowledged_writes == 2
+    assert run_simulated(scenario, 1, print).checked.acknowledged_writes == 2

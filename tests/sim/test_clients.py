@@ -37,8 +37,8 @@ def check_history(world: World, clients: Clients, mix: Mix) -> list[Operation]:
         variable = world.ask(elected(world), get(key)).value["variable"]
         final[key] = variable and variable["Items"]["value"]
     history = clients.history()
-    judgement = linearizable(history, Map())
-    assert judgement.verdict == OK, str(judgement)
+    history_result = linearizable(history, Map())
+    assert history_result.verdict == OK, str(history_result)
     assert freshness(history, Map()) == []
     assert exactly_once(history, Map()) == []
     assert lost_writes(history, final, world.now, Map()) == []

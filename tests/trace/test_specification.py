@@ -10,10 +10,10 @@ from subprocess import PIPE
 import pytest
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.run_with_mutant import player, trap_file
+from raftsim.bughunt.mutants.run_with_mutant import mutant_runner, trap_file
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from tests.docs.compare import agrees
 from tests.docs.pages import DOCS, blocks
 from tests.prerequisites import not_applicable
@@ -79,7 +79,7 @@ MUTANTS = [
 
 
 def first_violation(scenario: Scenario, seed: int, directory: Path, mutant: str = "") -> int | None:
-    play_traced(scenario, seed, lambda _: None, str(directory / "trace.jsonl"), player(mutant), mutant)
+    run_traced(scenario, seed, lambda _: None, str(directory / "trace.jsonl"), mutant_runner(mutant), mutant)
     return difference(directory / "trace.jsonl", directory)
 
 

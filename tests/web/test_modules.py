@@ -10,11 +10,11 @@ from typing import Any, get_args
 
 import pytest
 
-from raftsim.bughunt.mutants.run_with_mutant import player
+from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
 from raftsim.raft.messages import Vote, VoteReply
 from raftsim.raft.output import RoleChanged
 from raftsim.scenario.language.load import load
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from raftsim.server.faults.link_model import LossReason
 from raftsim.server.requests import Command
 from raftsim.trace.active_faults import ActiveFaults
@@ -169,7 +169,7 @@ def test_active_faults(troubled: Path, tmp_path: Path) -> None:
 def test_violating_event_is_located(tmp_path: Path) -> None:
     path = tmp_path / "figure-8.jsonl"
     mutant = "commit-prior-term"
-    report = play_traced(load(str(FIGURE_8)), 1, lambda _: None, str(path), player(mutant), mutant)
+    report = run_traced(load(str(FIGURE_8)), 1, lambda _: None, str(path), mutant_runner(mutant), mutant)
     assert report.verdict == "violated"
     found = page_output("violation", path)
     event = json.loads(path.read_text().splitlines()[found["seq"]])

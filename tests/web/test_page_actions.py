@@ -15,7 +15,7 @@ import pytest
 from raftsim.cli.page import background_commands
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.scenario.language.load import load
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from raftsim.trace import trace_parts
 from raftsim.trace.file import TraceReader
 from raftsim.web.page_server import PageServer
@@ -96,7 +96,7 @@ PART = 1000  # events; the web UI stores events in chunks of this size
 def record(path: Path, monkeypatch: pytest.MonkeyPatch, long: int = 100) -> Path:
     monkeypatch.setattr(trace_parts, "LONG_EVENTS", long)
     monkeypatch.setattr(trace_parts, "PART_EVENTS", PART)
-    play_traced(load(str(SCENARIO)), 7, lambda _: None, str(path))
+    run_traced(load(str(SCENARIO)), 7, lambda _: None, str(path))
     return path
 
 
@@ -170,7 +170,7 @@ def test_part_count_is_bounded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setattr(trace_parts, "LONG_EVENTS", 1)
     monkeypatch.setattr(trace_parts, "PART_EVENTS", 10)
     trace = tmp_path / "run.jsonl"
-    play_traced(load(str(SCENARIO)), 7, lambda _: None, str(trace))
+    run_traced(load(str(SCENARIO)), 7, lambda _: None, str(trace))
     found = TraceParts.find(trace)
     assert found is not None
     places = [before for before, _ in found.overview["parts"]]

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from raftsim.trace.event_json import compact
-from raftsim.trace.file import Ending
+from raftsim.trace.file import Footer
 from raftsim.trace.state_checkpoint import StateCheckpoint
 from tests.web.node import page_output
 
@@ -51,6 +51,6 @@ def state_from_checkpoint(directory: Path, header: str, checkpoint: StateCheckpo
         for seq, (node, kind, fields) in enumerate(checkpoint.as_events(time), 1)
     ]
     trace = directory / "late.jsonl"
-    ending = Ending(len(events), "", "stopped", "", {}).line()
+    ending = Footer(len(events), "", "stopped", "", {}).line()
     trace.write_text("\n".join([header, *map(compact, events), ending]))
     return page_output("states", trace, str(len(events)))[0]

@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.cli.page.play_tour import play
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from tests.web.node import node
 
 pytestmark = pytest.mark.integration
@@ -41,7 +41,7 @@ def lessons(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
             if "name" in request:
                 file.write_bytes(play(request["name"]) or b"")
             else:
-                play_traced(parse(request["scenario"], "task.yaml"), int(request["seed"]), lambda _: None, str(file))
+                run_traced(parse(request["scenario"], "task.yaml"), int(request["seed"]), lambda _: None, str(file))
             print(json.dumps(file.read_text()), file=page.stdin, flush=True)
     return dict(request["told"])
 

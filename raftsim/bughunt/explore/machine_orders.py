@@ -16,7 +16,7 @@ from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, requ
 
 
 @dataclass(frozen=True, slots=True)
-class Orders:
+class ExplorationResult:
     """The result of exploring a state machine.
 
     `count` is the number of sequences explored. `violation` describes the mismatch after the shortest failing sequence,
@@ -28,7 +28,7 @@ class Orders:
     violation: str
 
 
-def explore_orders(factory: Callable[[], Machine], entries: int, limit: int) -> Orders:
+def explore_orders(factory: Callable[[], Machine], entries: int, limit: int) -> ExplorationResult:
     """Explore every sequence of up to `entries` commands, stopping after `limit` sequences."""
     samples = Samples(factory())
     count = 0
@@ -36,8 +36,8 @@ def explore_orders(factory: Callable[[], Machine], entries: int, limit: int) -> 
     for order in islice(orders, limit):
         count += 1
         if violation := _difference(factory, samples, order):
-            return Orders(count, complete=False, violation=violation)
-    return Orders(count, complete=next(orders, None) is None, violation="")
+            return ExplorationResult(count, complete=False, violation=violation)
+    return ExplorationResult(count, complete=next(orders, None) is None, violation="")
 
 
 def _difference(factory: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:

@@ -12,7 +12,7 @@ from raftsim.server import autopilot
 
 
 @with_trap(one_of_two_dead_servers_returns)
-@mutant("B65", "autopilot removes a server when most servers are dead", needs=("crash",), judge="convergence")
+@mutant("B65", "autopilot removes a server when most servers are dead", needs=("crash",), failed_check="convergence")
 def dead_majority_removed() -> None:
     """Autopilot removes a dead server even though most of the other servers are also dead.
 
@@ -28,7 +28,7 @@ def dead_majority_removed() -> None:
 
 
 @with_trap(servers_crash_one_at_a_time)
-@mutant("B65", "autopilot shrinks the cluster below its minimum size", needs=("crash",), judge="quorum margin")
+@mutant("B65", "autopilot shrinks the cluster below its minimum size", needs=("crash",), failed_check="quorum margin")
 def min_quorum_ignored() -> None:
     """Autopilot ignores the minimum cluster size that the operator configured.
 

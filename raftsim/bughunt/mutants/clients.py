@@ -7,7 +7,7 @@ from raftsim.raft.raft import Raft
 from raftsim.server.request_router import RequestRouter
 
 
-@mutant("B70", "client responses are matched by index alone", needs=("partition",), judge="durability")
+@mutant("B70", "client responses are matched by index alone", needs=("partition",), failed_check="durability")
 def answer_by_index() -> None:
     """A server reports success as soon as it applies any entry at the index of the client's command.
 
@@ -20,7 +20,7 @@ def answer_by_index() -> None:
     replace(RequestRouter, "role_changed", lambda _: None)
 
 
-@mutant("B71", "uncommitted entries grow without limit", needs=("partition",), judge="bounded queues")
+@mutant("B71", "uncommitted entries grow without limit", needs=("partition",), failed_check="bounded queues")
 def log_without_limit() -> None:
     """A leader keeps accepting commands even when it can't commit any of them.
 
@@ -35,7 +35,7 @@ def log_without_limit() -> None:
     )
 
 
-@mutant("B71", "a leader accepts a command too large to replicate", judge="bounded queues")
+@mutant("B71", "a leader accepts a command too large to replicate", failed_check="bounded queues")
 def command_too_large() -> None:
     """A leader accepts commands of any size.
 

@@ -28,7 +28,7 @@ from raftsim.server.storage.wal import Wal
     "B01",
     "votes and acknowledgments are sent before they're durable",
     needs=("crash", "disk stall"),
-    judge="durable before send",
+    failed_check="durable before send",
 )
 def promise_before_sync() -> None:
     """A server sends its vote while the vote is still being written to disk.
@@ -50,7 +50,7 @@ def promise_before_sync() -> None:
     "B02",
     "the term and the vote aren't written atomically",
     needs=("power cut within a write",),
-    judge="restored as written",
+    failed_check="restored as written",
 )
 def term_and_vote_apart() -> None:
     """A server writes a new term first and its vote afterward.
@@ -76,7 +76,7 @@ def term_and_vote_apart() -> None:
     "B38",
     "a leader counts its own copy before it's durable",
     needs=("disk stall", "partition"),
-    judge="commit quorum",
+    failed_check="commit quorum",
 )
 def count_own_unsynced() -> None:
     """A leader counts its own copy of an entry as soon as the entry is in memory.
@@ -89,7 +89,7 @@ def count_own_unsynced() -> None:
 
 
 @with_trap(power_loss_drops_unsynced_data)
-@mutant("B38", "log writes are never synced", needs=("power cut",), judge="restored as written")
+@mutant("B38", "log writes are never synced", needs=("power cut",), failed_check="restored as written")
 def append_without_sync() -> None:
     """A server treats entries as durable after writing them, without syncing the file.
 
@@ -101,7 +101,9 @@ def append_without_sync() -> None:
     edit(Segment, "append", ("self._file.sync()", ""))
 
 
-@mutant("B39", "a single voter applies entries before they're durable", needs=("disk stall",), judge="commit quorum")
+@mutant(
+    "B39", "a single voter applies entries before they're durable", needs=("disk stall",), failed_check="commit quorum"
+)
 def apply_before_durable() -> None:
     """A single voter commits and applies an entry, and responds to the client, before the disk write completes.
 
@@ -123,7 +125,7 @@ def apply_before_durable() -> None:
 
 
 @with_trap(sync_fails)
-@mutant("B40", "a failed sync is ignored", needs=("disk failure", "power cut"), judge="restored as written")
+@mutant("B40", "a failed sync is ignored", needs=("disk failure", "power cut"), failed_check="restored as written")
 def sync_error_swallowed() -> None:
     """A write or sync fails, and the server continues as if it had succeeded.
 
@@ -141,7 +143,7 @@ def sync_error_swallowed() -> None:
 
 
 @with_trap(sync_fails)
-@mutant("B40", "a failed sync is retried", needs=("disk failure", "power cut"), judge="restored as written")
+@mutant("B40", "a failed sync is retried", needs=("disk failure", "power cut"), failed_check="restored as written")
 def sync_tried_again() -> None:
     """A server retries a failed sync and trusts the result.
 
@@ -163,7 +165,10 @@ def sync_tried_again() -> None:
 
 
 @mutant(
-    "B41", "entries are written before their term", needs=("power cut within a write",), judge="restored as written"
+    "B41",
+    "entries are written before their term",
+    needs=("power cut within a write",),
+    failed_check="restored as written",
 )
 def entries_before_term() -> None:
     """A server writes a new term's entries before it writes the term itself.
@@ -190,7 +195,7 @@ def entries_before_term() -> None:
     "B45",
     "truncating and appending aren't atomic",
     needs=("duplicate", "power cut within a write"),
-    judge="restored as written",
+    failed_check="restored as written",
 )
 def rewrite_in_parts() -> None:
     """A follower rewrites every entry in an Append, including the entries that it already has.
@@ -220,7 +225,7 @@ def rewrite_in_parts() -> None:
 
 
 @with_trap(power_loss_after_log_rollover)
-@mutant("B38", "a new log file's directory isn't synced", needs=("power cut",), judge="convergence")
+@mutant("B38", "a new log file's directory isn't synced", needs=("power cut",), failed_check="convergence")
 def new_name_not_synced() -> None:
     """When a log file fills up, the server creates a new one and syncs the file but not its directory.
 

@@ -13,7 +13,9 @@ from raftsim.raft.raft import Raft
 from raftsim.raft.state import RaftState
 
 
-@mutant("B03", "a candidate counts replies instead of voters", needs=("duplicate", "hold"), judge="election safety")
+@mutant(
+    "B03", "a candidate counts replies instead of voters", needs=("duplicate", "hold"), failed_check="election safety"
+)
 def replies_counted() -> None:
     """A candidate counts every granted vote that arrives, without checking who sent it.
 
@@ -29,7 +31,7 @@ def replies_counted() -> None:
     )
 
 
-@mutant("B04", "votes from an earlier term are counted", needs=("hold",), judge="election safety")
+@mutant("B04", "votes from an earlier term are counted", needs=("hold",), failed_check="election safety")
 def late_grants_counted() -> None:
     """A candidate ignores the term in a vote reply.
 
@@ -41,7 +43,7 @@ def late_grants_counted() -> None:
     edit(election, "on_vote_reply", ("raft.is_current(message) and ", ""))
 
 
-@mutant("B05", "a server clears its vote when it steps down", needs=("crash", "hold"), judge="one vote per term")
+@mutant("B05", "a server clears its vote when it steps down", needs=("crash", "hold"), failed_check="one vote per term")
 def vote_forgotten() -> None:
     """A server clears its vote whenever it becomes a follower, even if the term hasn't changed.
 
@@ -60,7 +62,12 @@ def vote_forgotten() -> None:
     )
 
 
-@mutant("B06", "a repeated request from the same candidate is rejected", needs=("duplicate", "hold"), judge="liveness")
+@mutant(
+    "B06",
+    "a repeated request from the same candidate is rejected",
+    needs=("duplicate", "hold"),
+    failed_check="liveness",
+)
 def repeated_request_refused() -> None:
     """Once a server has voted, it rejects all further vote requests, even from the candidate that it voted for.
 
@@ -72,7 +79,10 @@ def repeated_request_refused() -> None:
 
 
 @mutant(
-    "B07", "votes are granted regardless of the candidate's log", needs=("crash", "partition"), judge="up-to-date votes"
+    "B07",
+    "votes are granted regardless of the candidate's log",
+    needs=("crash", "partition"),
+    failed_check="up-to-date votes",
 )
 def any_log_gets_the_vote() -> None:
     """A voter doesn't compare the candidate's log with its own.
@@ -84,7 +94,7 @@ def any_log_gets_the_vote() -> None:
     replace(Log, "is_up_to_date", lambda *_: True)
 
 
-@mutant("B07", "logs are compared by length alone", needs=("crash", "hold"), judge="up-to-date votes")
+@mutant("B07", "logs are compared by length alone", needs=("crash", "hold"), failed_check="up-to-date votes")
 def longer_log_gets_the_vote() -> None:
     """A voter compares only the index of the last entry and ignores its term.
 
@@ -100,7 +110,7 @@ def longer_log_gets_the_vote() -> None:
     )
 
 
-@mutant("B14", "a pre-vote is stored as a real vote", needs=("crash",), judge="up-to-date votes")
+@mutant("B14", "a pre-vote is stored as a real vote", needs=("crash",), failed_check="up-to-date votes")
 def pre_vote_binds() -> None:
     """A server records a granted pre-vote as its vote.
 
@@ -120,7 +130,7 @@ def pre_vote_binds() -> None:
     replace(election, "_refusal", record_pre_vote)
 
 
-@mutant("B14", "pre-votes are counted as votes", judge="voters only")
+@mutant("B14", "pre-votes are counted as votes", failed_check="voters only")
 def pre_votes_counted() -> None:
     """A candidate carries its pre-votes over into the real election.
 
@@ -135,7 +145,7 @@ def pre_votes_counted() -> None:
     )
 
 
-@mutant("B18", "a non-voter starts an election", needs=("membership",), judge="voters only")
+@mutant("B18", "a non-voter starts an election", needs=("membership",), failed_check="voters only")
 def non_voter_stands() -> None:
     """A server whose election timer expires starts an election without checking that it's a voter.
 
@@ -146,7 +156,7 @@ def non_voter_stands() -> None:
     edit(election, "on_timeout", ("if not any(", "if False and any("))
 
 
-@mutant("B31", "half of the votes is enough to win", needs=("partition",), judge="voters only")
+@mutant("B31", "half of the votes is enough to win", needs=("partition",), failed_check="voters only")
 def half_of_the_votes() -> None:
     """A candidate wins with half of the votes, rounded up.
 
@@ -158,7 +168,10 @@ def half_of_the_votes() -> None:
 
 
 @mutant(
-    "B72", "votes are requested before the term and log are durable", needs=("disk stall",), judge="durable before send"
+    "B72",
+    "votes are requested before the term and log are durable",
+    needs=("disk stall",),
+    failed_check="durable before send",
 )
 def vote_asked_before_sync() -> None:
     """A candidate requests votes while its term, its vote, and the end of its log are still being written to disk.
@@ -173,7 +186,10 @@ def vote_asked_before_sync() -> None:
 
 @with_trap(one_voter_left)
 @mutant(
-    "B68", "a single voter elects itself while a lease is active", needs=("membership", "crash"), judge="read index"
+    "B68",
+    "a single voter elects itself while a lease is active",
+    needs=("membership", "crash"),
+    failed_check="read index",
 )
 def single_voter_without_patience() -> None:
     """A server that starts up as the only voter becomes leader immediately.

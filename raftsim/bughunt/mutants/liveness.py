@@ -14,7 +14,9 @@ from raftsim.raft.pending_writes import Durable
 from raftsim.raft.raft import Raft
 
 
-@mutant("B07", "a candidate's log must match or beat both term and length", needs=("crash", "hold"), judge="liveness")
+@mutant(
+    "B07", "a candidate's log must match or beat both term and length", needs=("crash", "hold"), failed_check="liveness"
+)
 def newer_in_both_gets_the_vote() -> None:
     """A voter requires both the candidate's last term and its last index to be at least as high as its own.
 
@@ -33,7 +35,7 @@ def newer_in_both_gets_the_vote() -> None:
 
 
 @with_trap(tied_timeouts)
-@mutant("B08", "the election timeout is randomized only once", judge="liveness")
+@mutant("B08", "the election timeout is randomized only once", failed_check="liveness")
 def timeout_drawn_once() -> None:
     """A server picks its election timeout only once, at startup, with a granularity of 10 ms.
 
@@ -53,7 +55,7 @@ def timeout_drawn_once() -> None:
 
 
 @with_trap(slow_failovers)
-@mutant("B08", "fast failover retries without backing off", needs=("crash", "delay"), judge="convergence")
+@mutant("B08", "fast failover retries without backing off", needs=("crash", "delay"), failed_check="convergence")
 def failover_window_fixed() -> None:
     """After the leader's process exits, candidates retry a split vote within a short window that never grows.
 
@@ -65,7 +67,7 @@ def failover_window_fixed() -> None:
     replace(fast_failover, "count_attempt", lambda _: None)
 
 
-@mutant("B09", "any message resets the election timer", needs=("crash", "partition", "clock"), judge="liveness")
+@mutant("B09", "any message resets the election timer", needs=("crash", "partition", "clock"), failed_check="liveness")
 def timer_reset_by_anything() -> None:
     """A server resets its election timer on every request, even one that has an old term or that it rejects.
 
@@ -86,7 +88,7 @@ def timer_reset_by_anything() -> None:
     replace(replication, "on_append", with_timer_reset(replication.on_append))
 
 
-@mutant("B12", "requests from a lower term get no reply", needs=("crash", "hold"), judge="liveness")
+@mutant("B12", "requests from a lower term get no reply", needs=("crash", "hold"), failed_check="liveness")
 def lower_terms_dropped() -> None:
     """A server silently drops requests from a lower term.
 
@@ -107,7 +109,7 @@ def lower_terms_dropped() -> None:
     replace(replication, "on_append", dropping_lower_terms(replication.on_append))
 
 
-@mutant("B13", "a pre-candidate doesn't clear its old leader", needs=("crash",), judge="liveness")
+@mutant("B13", "a pre-candidate doesn't clear its old leader", needs=("crash",), failed_check="liveness")
 def leader_kept_by_pre_candidate() -> None:
     """A server that's requesting pre-votes still has its old leader on record.
 
@@ -120,7 +122,7 @@ def leader_kept_by_pre_candidate() -> None:
     replace(election, "_sticky", lambda raft, _: raft.settings.stickiness and raft.leader is not None)
 
 
-@mutant("B15", "a removed server can depose the leader", needs=("partition", "membership"), judge="expectation")
+@mutant("B15", "a removed server can depose the leader", needs=("partition", "membership"), failed_check="expectation")
 def nobody_is_loyal() -> None:
     """A server adopts the higher term from any vote request, even while it's in contact with a leader.
 
@@ -132,7 +134,7 @@ def nobody_is_loyal() -> None:
     replace(election, "_sticky", lambda *_: False)
 
 
-@mutant("B16", "a leader without a quorum doesn't step down", needs=("crash", "partition"), judge="liveness")
+@mutant("B16", "a leader without a quorum doesn't step down", needs=("crash", "partition"), failed_check="liveness")
 def leader_without_quorum_stays() -> None:
     """A leader doesn't step down when it stops hearing from a majority.
 
@@ -144,7 +146,7 @@ def leader_without_quorum_stays() -> None:
     edit(election, "resign_without_quorum", ("has_quorum(raft, raft.config, now) and not stalled", "not stalled"))
 
 
-@mutant("B17", "a leader with a hung disk doesn't step down", needs=("disk stall",), judge="liveness")
+@mutant("B17", "a leader with a hung disk doesn't step down", needs=("disk stall",), failed_check="liveness")
 def leader_with_stuck_disk_stays() -> None:
     """A leader whose disk hangs keeps sending heartbeats, because they don't require disk I/O.
 

@@ -14,7 +14,7 @@ from raftsim.machine.variables import Variables
 
 
 @with_trap(clients.variable_deleted_while_isolated)
-@mutant("B48", "a snapshot is merged into the existing state", needs=("partition",), judge="equal snapshots")
+@mutant("B48", "a snapshot is merged into the existing state", needs=("partition",), failed_check="equal snapshots")
 def state_merged() -> None:
     """A follower merges a received snapshot into its state instead of replacing the state.
 
@@ -31,7 +31,7 @@ def state_merged() -> None:
     replace(Variables, "restore", restore)
 
 
-@mutant("B48", "a snapshot includes later changes", judge="equal snapshots")
+@mutant("B48", "a snapshot includes later changes", failed_check="equal snapshots")
 def snapshot_not_frozen() -> None:
     """A server reads its live state while it writes a snapshot, instead of using a point-in-time copy.
 
@@ -43,7 +43,7 @@ def snapshot_not_frozen() -> None:
     edit(Variables, "snapshot", ("return ", "yield from "))
 
 
-@mutant("B48", "a snapshot is only partially restored", needs=("partition",), judge="equal snapshots")
+@mutant("B48", "a snapshot is only partially restored", needs=("partition",), failed_check="equal snapshots")
 def state_restored_in_part() -> None:
     """The state machine restores every variable in a snapshot except the last one.
 
@@ -62,7 +62,7 @@ def state_restored_in_part() -> None:
 
 
 @with_trap(clients.command_retried)
-@mutant("B69", "a retried command is applied twice", needs=("lost answer",), judge="exactly once")
+@mutant("B69", "a retried command is applied twice", needs=("lost answer",), failed_check="exactly once")
 def retry_applied_twice() -> None:
     """The state machine doesn't cache its responses.
 
@@ -75,7 +75,7 @@ def retry_applied_twice() -> None:
 
 
 @with_trap(clients.session_restored_from_snapshot)
-@mutant("B69", "snapshots omit client sessions", needs=("partition",), judge="equal snapshots")
+@mutant("B69", "snapshots omit client sessions", needs=("partition",), failed_check="equal snapshots")
 def sessions_not_in_snapshot() -> None:
     """A snapshot contains the state but not the client sessions.
 

@@ -33,7 +33,7 @@ def _queue_changes_only_if(condition: str) -> None:
 
 
 @with_trap(only_learners_replicate)
-@mutant("B31", "non-voters count toward the commit quorum", needs=("membership", "hold"), judge="commit quorum")
+@mutant("B31", "non-voters count toward the commit quorum", needs=("membership", "hold"), failed_check="commit quorum")
 def learners_count() -> None:
     """A leader counts the copies on all members instead of only those on voters.
 
@@ -48,7 +48,7 @@ def learners_count() -> None:
     "B54",
     "membership changes before the term's first commit",
     needs=("membership",),
-    judge="configuration safety",
+    failed_check="configuration safety",
 )
 def early_change() -> None:
     """A new leader starts a membership change before it has committed an entry in its own term.
@@ -65,7 +65,9 @@ def early_change() -> None:
 
 
 @with_trap(concurrent_removals)
-@mutant("B55", "two membership changes are in flight at once", needs=("membership",), judge="configuration safety")
+@mutant(
+    "B55", "two membership changes are in flight at once", needs=("membership",), failed_check="configuration safety"
+)
 def two_changes() -> None:
     """A leader starts a membership change before the previous one is committed.
 
@@ -84,7 +86,10 @@ def two_changes() -> None:
 
 @with_trap(only_new_voters_replicate)
 @mutant(
-    "B56", "a joint configuration commits with only the new voters", needs=("membership", "hold"), judge="commit quorum"
+    "B56",
+    "a joint configuration commits with only the new voters",
+    needs=("membership", "hold"),
+    failed_check="commit quorum",
 )
 def joint_commit_by_one_half() -> None:
     """In a joint configuration, a leader commits with a majority of only the new voters.
@@ -102,7 +107,7 @@ def joint_commit_by_one_half() -> None:
     "B56",
     "a joint configuration elects with only the new voters",
     needs=("membership", "partition", "crash"),
-    judge="voters only",
+    failed_check="voters only",
 )
 def joint_election_by_one_half() -> None:
     """In a joint configuration, a candidate wins with a majority of only the new voters.
@@ -115,7 +120,10 @@ def joint_election_by_one_half() -> None:
 
 
 @mutant(
-    "B58", "a leader counts itself when committing its own removal", needs=("membership", "clog"), judge="commit quorum"
+    "B58",
+    "a leader counts itself when committing its own removal",
+    needs=("membership", "clog"),
+    failed_check="commit quorum",
 )
 def removed_leader_counts_itself() -> None:
     """A leader counts its own copy of the entry that removes it, even though it isn't a voter in the new configuration.
@@ -129,7 +137,12 @@ def removed_leader_counts_itself() -> None:
 
 
 @with_trap(one_of_two_removes_itself)
-@mutant("B59", "a server that's being removed never campaigns", needs=("membership", "crash", "hold"), judge="liveness")
+@mutant(
+    "B59",
+    "a server that's being removed never campaigns",
+    needs=("membership", "crash", "hold"),
+    failed_check="liveness",
+)
 def leaving_server_never_stands() -> None:
     """A server whose log contains its own removal never starts an election, even if the removal is uncommitted.
 
@@ -145,7 +158,7 @@ def leaving_server_never_stands() -> None:
     "B60",
     "a configuration stays active after its entry is truncated",
     needs=("membership", "partition"),
-    judge="configuration safety",
+    failed_check="configuration safety",
 )
 def config_not_rolled_back() -> None:
     """A server keeps using a configuration after another leader has replaced its log entry.
@@ -168,7 +181,7 @@ def config_not_rolled_back() -> None:
     "B61",
     "a configuration stays active after a snapshot replaces it",
     needs=("membership", "partition", "snapshot"),
-    judge="configuration safety",
+    failed_check="configuration safety",
 )
 def config_survives_snapshot() -> None:
     """A server that installs a snapshot keeps its own configuration if that configuration has a higher index.
@@ -187,7 +200,7 @@ def config_survives_snapshot() -> None:
     "B62",
     "a snapshot stores an uncommitted configuration",
     needs=("membership", "hold", "snapshot"),
-    judge="snapshots are committed",
+    failed_check="snapshots are committed",
 )
 def snapshot_of_config_in_force() -> None:
     """A server saves its current configuration in a snapshot, even if that entry comes after the snapshot's index.
@@ -204,7 +217,7 @@ def snapshot_of_config_in_force() -> None:
     )
 
 
-@mutant("B64", "a follower is considered lost until its first reply", needs=("delay",), judge="liveness")
+@mutant("B64", "a follower is considered lost until its first reply", needs=("delay",), failed_check="liveness")
 def unheard_is_lost() -> None:
     """A new leader treats its followers as lost before they've had time to reply.
 
@@ -220,7 +233,7 @@ def unheard_is_lost() -> None:
     "B65",
     "a leader without a quorum skips the removal check",
     needs=("membership", "crash", "partition"),
-    judge="convergence",
+    failed_check="convergence",
 )
 def removal_unchecked_without_quorum() -> None:
     """A leader rejects a removal that depends on an unresponsive server, but only while the leader has a quorum.
@@ -236,7 +249,10 @@ def removal_unchecked_without_quorum() -> None:
 
 @with_trap(removal_after_unnoticed_failure)
 @mutant(
-    "B65", "a removal relies on replies from before the request", needs=("membership", "crash"), judge="convergence"
+    "B65",
+    "a removal relies on replies from before the request",
+    needs=("membership", "crash"),
+    failed_check="convergence",
 )
 def removal_unconfirmed() -> None:
     """A leader starts a removal if the remaining voters have replied recently, without sending a new heartbeat.
@@ -254,7 +270,7 @@ def removal_unconfirmed() -> None:
     "B21",
     "leadership is transferred during an uncommitted change",
     needs=("membership", "crash", "transfer"),
-    judge="convergence",
+    failed_check="convergence",
 )
 def transfer_before_rollback() -> None:
     """A leader transfers leadership while its membership change is still uncommitted.
@@ -272,7 +288,7 @@ def transfer_before_rollback() -> None:
     "B17",
     "a leader with a stalled disk doesn't roll back its change",
     needs=("membership", "crash", "disk stall"),
-    judge="convergence",
+    failed_check="convergence",
 )
 def stall_without_rollback() -> None:
     """A leader steps down because its disk has stalled, but leaves its uncommitted membership change in the log.
@@ -285,7 +301,9 @@ def stall_without_rollback() -> None:
 
 
 @with_trap(removal_repeated)
-@mutant("B60", '"not found" is based on an uncommitted configuration', needs=("membership", "crash"), judge="service")
+@mutant(
+    "B60", '"not found" is based on an uncommitted configuration', needs=("membership", "crash"), failed_check="service"
+)
 def not_found_before_commit() -> None:
     """A leader reports a peer as not found while the peer's removal is still uncommitted.
 

@@ -51,8 +51,8 @@ class Mutant:
 
     `number` is its bug number, such as "B24". `story` describes the bug and its consequences. `source` cites the
     requirement that it violates and the implementations that had it. `needs` lists the faults that are required to
-    trigger it. `judge` is the checker that reports it in its reproducer. `inject` injects it. `trap` is the reproducer
-    function, or None if the reproducer is the scenario file traps/<id>.yaml.
+    trigger it. `failed_check` is the checker that reports it in its reproducer. `inject` injects it. `trap` is the
+    reproducer function, or None if the reproducer is the scenario file traps/<id>.yaml.
     """
 
     id: str
@@ -61,7 +61,7 @@ class Mutant:
     description: str
     source: str
     needs: tuple[str, ...]
-    judge: str
+    failed_check: str
     inject: Callable[[], None]
     trap: Trap | None = None
 
@@ -72,7 +72,7 @@ def flag(id: str) -> str:
 
 
 def mutant(
-    number: str, title: str, *, judge: str, needs: tuple[str, ...] = (), source: str = ""
+    number: str, title: str, *, failed_check: str, needs: tuple[str, ...] = (), source: str = ""
 ) -> Callable[[Callable[[], None]], Mutant]:
     """Return a decorator that turns a bug-injecting function into a `Mutant`.
 
@@ -89,7 +89,7 @@ def mutant(
             description=story,
             source=source or cited,
             needs=needs,
-            judge=judge,
+            failed_check=failed_check,
             inject=plant,
         )
 

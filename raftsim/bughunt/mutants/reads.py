@@ -12,7 +12,12 @@ from raftsim.raft.settings import Settings
 
 
 @with_trap(read_after_transfer)
-@mutant("B22", "a leader keeps its lease during a leadership transfer", needs=("transfer", "hold"), judge="read index")
+@mutant(
+    "B22",
+    "a leader keeps its lease during a leadership transfer",
+    needs=("transfer", "hold"),
+    failed_check="read index",
+)
 def lease_kept_in_transfer() -> None:
     """A leader keeps serving reads from its lease after telling another server to start an election.
 
@@ -23,7 +28,7 @@ def lease_kept_in_transfer() -> None:
     edit(leases, "holds_lease", (" or raft.sent_timeout_now", ""))
 
 
-@mutant("B66", "reads are served before the term's first commit", needs=("crash", "hold"), judge="read index")
+@mutant("B66", "reads are served before the term's first commit", needs=("crash", "hold"), failed_check="read index")
 def read_before_own_commit() -> None:
     """A new leader serves reads at its current commit index, before committing an entry in its own term.
 
@@ -35,7 +40,7 @@ def read_before_own_commit() -> None:
     edit(reads, "begin_round", ("max(raft.commit, raft.term_start_index)", "raft.commit"))
 
 
-@mutant("B67", "any response confirms any read", needs=("partition", "hold"), judge="read index")
+@mutant("B67", "any response confirms any read", needs=("partition", "hold"), failed_check="read index")
 def any_answer_confirms() -> None:
     """A leader treats every response from a follower as a response to its latest heartbeat.
 
@@ -47,7 +52,7 @@ def any_answer_confirms() -> None:
     edit(reads, "record_round_reply", ("if round < 0:", "round = raft.round\n    if round < 0:"))
 
 
-@mutant("B67", "reads aren't confirmed by a quorum", needs=("partition",), judge="read index")
+@mutant("B67", "reads aren't confirmed by a quorum", needs=("partition",), failed_check="read index")
 def reads_unconfirmed() -> None:
     """A leader serves reads from its own state without checking with a majority.
 
@@ -67,7 +72,7 @@ def reads_unconfirmed() -> None:
     "B68",
     "a lease starts at the response and ignores clock drift",
     needs=("partition", "clock"),
-    judge="read index",
+    failed_check="read index",
 )
 def lease_from_the_answer() -> None:
     """A leader starts its lease when a heartbeat's response arrives, instead of when it sent the heartbeat.
@@ -89,7 +94,10 @@ def lease_from_the_answer() -> None:
 
 
 @mutant(
-    "B68", "a restarted voter ignores the lease it granted", needs=("crash", "partition", "clock"), judge="read index"
+    "B68",
+    "a restarted voter ignores the lease it granted",
+    needs=("crash", "partition", "clock"),
+    failed_check="read index",
 )
 def lease_forgotten_at_restart() -> None:
     """A restarted server votes immediately, because it has no record of its recent contact with the leader.

@@ -17,7 +17,7 @@ from raftsim.server.storage.segment import Image
 SOURCE = "Raft Figure 2 (persistent state); etcd#3504, braft#292, openraft#2002, nexus#3939"
 
 
-@mutant("B42", "mid-log corruption is treated as a torn write", needs=("bit rot",), judge="restored as written")
+@mutant("B42", "mid-log corruption is treated as a torn write", needs=("bit rot",), failed_check="restored as written")
 def damage_taken_for_torn() -> None:
     """A server treats every checksum mismatch as a write interrupted by a crash, and truncates the log there.
 
@@ -30,7 +30,7 @@ def damage_taken_for_torn() -> None:
 
 
 @with_trap(torn_write)
-@mutant("B42", "a torn write is treated as corruption", needs=("power cut within a write",), judge="convergence")
+@mutant("B42", "a torn write is treated as corruption", needs=("power cut within a write",), failed_check="convergence")
 def torn_taken_for_damage() -> None:
     """A server treats every checksum mismatch as corruption.
 
@@ -46,7 +46,7 @@ def torn_taken_for_damage() -> None:
     "B40",
     "entries read at startup are assumed to be durable",
     needs=("disk failure", "power cut"),
-    judge="restored as written",
+    failed_check="restored as written",
 )
 def page_cache_trusted() -> None:
     """A server stops after a failed sync, then restarts and treats the entries that it reads as durable.
@@ -58,7 +58,13 @@ def page_cache_trusted() -> None:
     edit(log_recovery, "settle", ("file.pwrite(image.data[image.last : image.offset], image.last)", ""))
 
 
-@mutant("B44", "a wiped server's vote counts", source=SOURCE, needs=("wipe", "partition"), judge="leader completeness")
+@mutant(
+    "B44",
+    "a wiped server's vote counts",
+    source=SOURCE,
+    needs=("wipe", "partition"),
+    failed_check="leader completeness",
+)
 def wiped_server_votes() -> None:
     """Servers identify a voter by its name alone, regardless of which disk it has.
 
@@ -72,7 +78,7 @@ def wiped_server_votes() -> None:
     "a wiped server bootstraps as if the cluster were new",
     source=SOURCE,
     needs=("wipe", "partition"),
-    judge="leader completeness",
+    failed_check="leader completeness",
 )
 def wiped_server_founds() -> None:
     """A server with an empty disk assumes that the cluster is new, without checking with the other servers.
@@ -83,7 +89,11 @@ def wiped_server_founds() -> None:
 
 
 @mutant(
-    "B44", "a wiped server's acknowledgments count", source=SOURCE, needs=("wipe", "partition"), judge="commit quorum"
+    "B44",
+    "a wiped server's acknowledgments count",
+    source=SOURCE,
+    needs=("wipe", "partition"),
+    failed_check="commit quorum",
 )
 def wiped_server_counts() -> None:
     """A leader keeps counting acknowledgments from a wiped voter, as if the voter still had all earlier entries.
@@ -94,7 +104,12 @@ def wiped_server_counts() -> None:
 
 
 @with_trap(disk_lost)
-@mutant("B44", "a leader keeps a change that depends on a lost disk", needs=("wipe", "membership"), judge="convergence")
+@mutant(
+    "B44",
+    "a leader keeps a change that depends on a lost disk",
+    needs=("wipe", "membership"),
+    failed_check="convergence",
+)
 def change_never_taken_back() -> None:
     """A leader doesn't roll back a new configuration that can't reach a majority because a disk was just lost.
 
@@ -111,7 +126,7 @@ def change_never_taken_back() -> None:
     "B44",
     "an isolated leader doesn't roll back its change",
     needs=("wipe", "membership", "partition"),
-    judge="convergence",
+    failed_check="convergence",
 )
 def rollback_needs_quorum() -> None:
     """A leader rolls back a membership change only if it can reach a quorum of the old configuration.
@@ -126,7 +141,7 @@ def rollback_needs_quorum() -> None:
 
 
 @with_trap(majority_lost)
-@mutant("B44", "a rejected demotion crashes the leader", needs=("wipe",), judge="no exception")
+@mutant("B44", "a rejected demotion crashes the leader", needs=("wipe",), failed_check="no exception")
 def refused_demotion_raises() -> None:
     """A leader doesn't handle the error when its demotion of a wiped voter is rejected.
 
@@ -139,7 +154,7 @@ def refused_demotion_raises() -> None:
 
 
 @with_trap(stale_data_returns)
-@mutant("B44", "the cluster ID depends only on addresses", needs=("stale data",), judge="service")
+@mutant("B44", "the cluster ID depends only on addresses", needs=("stale data",), failed_check="service")
 def cluster_id_from_addresses() -> None:
     """A cluster that's rebuilt on the same addresses gets the same ID as its predecessor.
 

@@ -23,7 +23,12 @@ from raftsim.server.rolling_upgrades import UpgradeGate
 SEARCH_DEPTH: Final = 4  # maximum number of entries that `probe_stops` searches backward
 
 
-@mutant("B25", "a delayed Append truncates newer entries", needs=("hold", "duplicate"), judge="committed is immutable")
+@mutant(
+    "B25",
+    "a delayed Append truncates newer entries",
+    needs=("hold", "duplicate"),
+    failed_check="committed is immutable",
+)
 def any_append_cuts() -> None:
     """A follower truncates its log at the start of every Append instead of at the first conflicting entry.
 
@@ -36,7 +41,10 @@ def any_append_cuts() -> None:
 
 
 @mutant(
-    "B26", "a follower commits beyond the verified entries", needs=("partition", "hold"), judge="state machine safety"
+    "B26",
+    "a follower commits beyond the verified entries",
+    needs=("partition", "hold"),
+    failed_check="state machine safety",
 )
 def commit_beyond_verified() -> None:
     """A follower commits up to the leader's commit index or the end of its own log, whichever comes first.
@@ -54,7 +62,7 @@ def commit_beyond_verified() -> None:
     )
 
 
-@mutant("B27", "a follower acknowledges its whole log", needs=("partition", "hold"), judge="message sanity")
+@mutant("B27", "a follower acknowledges its whole log", needs=("partition", "hold"), failed_check="message sanity")
 def ack_last_index() -> None:
     """A follower acknowledges its whole log instead of only the entries that the Append verified.
 
@@ -65,7 +73,9 @@ def ack_last_index() -> None:
     edit(replication, "_append_entries", ("index=verified", "index=raft.log.last_index"))
 
 
-@mutant("B28", "a heartbeat's commit index is applied to any log", needs=("partition",), judge="state machine safety")
+@mutant(
+    "B28", "a heartbeat's commit index is applied to any log", needs=("partition",), failed_check="state machine safety"
+)
 def heartbeat_commits() -> None:
     """A follower adopts a heartbeat's commit index without checking that its log matches the leader's.
 
@@ -83,7 +93,9 @@ def heartbeat_commits() -> None:
     replace(replication, "on_append", commit_on_heartbeat)
 
 
-@mutant("B32", "the search for the last common entry stops too early", needs=("partition", "crash"), judge="liveness")
+@mutant(
+    "B32", "the search for the last common entry stops too early", needs=("partition", "crash"), failed_check="liveness"
+)
 def probe_stops() -> None:
     """A leader searches back only a few entries for the last entry that it shares with a follower.
 
@@ -102,7 +114,7 @@ def probe_stops() -> None:
     edit(Progress, "refused", ("min(prev_index, hint + 1)", "hint + 1"))
 
 
-@mutant("B33", "a full in-flight window is never reset", needs=("drop",), judge="liveness")
+@mutant("B33", "a full in-flight window is never reset", needs=("drop",), failed_check="liveness")
 def full_window_stays_full() -> None:
     """While a follower's window is full, the leader's heartbeats don't include the index of the in-flight entries.
 
@@ -123,7 +135,7 @@ def full_window_stays_full() -> None:
     replace(replication, "_send_append", send_without_inflight_index)
 
 
-@mutant("B34", "a deposed leader's entry gets the new term", needs=("disk", "partition"), judge="log matching")
+@mutant("B34", "a deposed leader's entry gets the new term", needs=("disk", "partition"), failed_check="log matching")
 def late_stamp() -> None:
     """A leader with a busy disk defers appending a request, and doesn't read the term until it appends.
 
@@ -152,7 +164,10 @@ def late_stamp() -> None:
 
 
 @mutant(
-    "B35", "completing an old write confirms a new entry", needs=("disk", "crash", "hold"), judge="durable before send"
+    "B35",
+    "completing an old write confirms a new entry",
+    needs=("disk", "crash", "hold"),
+    failed_check="durable before send",
 )
 def stale_write_completion() -> None:
     """When a write completes, a follower treats its log as durable up to the write's last index.
@@ -180,7 +195,9 @@ def stale_write_completion() -> None:
 
 
 @with_trap(old_release_follower_loses_entries)
-@mutant("B74", "a leader reports lost entries after every rejection", needs=("disk", "power cut"), judge="liveness")
+@mutant(
+    "B74", "a leader reports lost entries after every rejection", needs=("disk", "power cut"), failed_check="liveness"
+)
 def loss_told_without_end() -> None:
     """When a follower has lost acknowledged entries, the leader notifies it after every rejected Append.
 
@@ -196,7 +213,7 @@ def loss_told_without_end() -> None:
     "B24",
     "an entry from an older term is committed by counting replicas",
     needs=("crash", "hold"),
-    judge="commit quorum",
+    failed_check="commit quorum",
 )
 def commit_prior_term() -> None:
     """A leader treats an entry from an earlier term as committed because a majority of the servers have it.
@@ -212,7 +229,7 @@ def commit_prior_term() -> None:
     "B29",
     "the latest acknowledgment wins instead of the highest",
     needs=("partition", "duplicate", "hold"),
-    judge="ordering",
+    failed_check="ordering",
 )
 def match_goes_back() -> None:
     """A leader stores the index from the latest acknowledgment, even if it's lower than an earlier one.
@@ -240,7 +257,7 @@ def match_goes_back() -> None:
     replace(commitment, "advance_commit", advance)
 
 
-@mutant("B30", "a new leader assumes that followers have its log", needs=("hold",), judge="commit quorum")
+@mutant("B30", "a new leader assumes that followers have its log", needs=("hold",), failed_check="commit quorum")
 def match_seeded() -> None:
     """A new leader assumes that every follower has its whole log until the follower reports otherwise.
 
@@ -251,7 +268,7 @@ def match_seeded() -> None:
     edit(RaftState, "lead", ("Progress(next_index, now)", "Progress(next_index, now, match=next_index)"))
 
 
-@mutant("B31", "half of the voters count as a majority", needs=("partition",), judge="commit quorum")
+@mutant("B31", "half of the voters count as a majority", needs=("partition",), failed_check="commit quorum")
 def half_is_enough() -> None:
     """A leader commits an entry once half of the voters have it.
 
@@ -264,7 +281,7 @@ def half_is_enough() -> None:
     replace(quorum, "can_be_majority", lambda *_: True)
 
 
-@mutant("B31", "the median match index is taken without sorting", needs=("partition",), judge="commit quorum")
+@mutant("B31", "the median match index is taken without sorting", needs=("partition",), failed_check="commit quorum")
 def unsorted_quorum() -> None:
     """A leader picks the middle match index without sorting the list first.
 
@@ -277,7 +294,9 @@ def unsorted_quorum() -> None:
     replace(quorum, "can_be_majority", lambda *_: True)
 
 
-@mutant("B36", "a write from an earlier term confirms a candidate's own vote", needs=("disk",), judge="voters only")
+@mutant(
+    "B36", "a write from an earlier term confirms a candidate's own vote", needs=("disk",), failed_check="voters only"
+)
 def stale_self_vote() -> None:
     """A candidate counts its own vote as soon as any disk write completes, even a write from an earlier term.
 
@@ -288,7 +307,7 @@ def stale_self_vote() -> None:
     edit(Raft, "persisted", (" and self.durable.hard == self.hard", ""))
 
 
-@mutant("B37", "a new leader doesn't append a no-op entry", needs=("crash", "hold"), judge="liveness")
+@mutant("B37", "a new leader doesn't append a no-op entry", needs=("crash", "hold"), failed_check="liveness")
 def no_opening_entry() -> None:
     """A new leader doesn't append an entry at the start of its term.
 
@@ -299,7 +318,7 @@ def no_opening_entry() -> None:
     edit(RaftState, "lead", ("self.append_own(Entry(self.term, NOOP))", "self.log.last_index"))
 
 
-@mutant("B73", "a new entry type is used before all servers support it", needs=("crash",), judge="expectation")
+@mutant("B73", "a new entry type is used before all servers support it", needs=("crash",), failed_check="expectation")
 def newest_is_enough() -> None:
     """An upgraded server appends log entries that older servers don't understand.
 

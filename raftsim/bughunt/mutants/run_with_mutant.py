@@ -25,7 +25,7 @@ from raftsim.bughunt.mutants.mutant import Mutant
 from raftsim.check.violation import InvariantViolated
 from raftsim.scenario.language.load import load
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.runner import Play, Tell, play_simulated
+from raftsim.scenario.runner import ScenarioRunner, Tell, run_simulated
 from raftsim.scenario.steps.run_report import PASS, Report
 
 NO_FAILURE: Final = ("", "")
@@ -123,27 +123,27 @@ def package(mutant: str) -> MutatedPackage:
 
 
 @lru_cache(maxsize=4)
-def player(mutant: str) -> Play:
+def mutant_runner(mutant: str) -> ScenarioRunner:
     """Return a function that runs scenarios with `mutant` injected."""
-    return player_in(package(mutant)) if mutant else play_simulated
+    return runner_in(package(mutant)) if mutant else run_simulated
 
 
-def player_in(copy: MutatedPackage) -> Play:
+def runner_in(copy: MutatedPackage) -> ScenarioRunner:
     """Return a function that runs scenarios in `copy`.
 
     The function accepts and returns objects from the real package.
     """
     parse = lru_cache(maxsize=4)(copy.module("scenario.language.load").parse)
 
-    def play(scenario: Scenario, seed: int, tell: Tell, *args: Any, **kwargs: Any) -> Report:
+    def run(scenario: Scenario, seed: int, tell: Tell, *args: Any, **kwargs: Any) -> Report:
         copied = parse(scenario.text, scenario.file)
-        run_in_copy = copy.module("scenario.runner").play_simulated
+        run_in_copy = copy.module("scenario.runner").run_simulated
         report: Report = _to_real_classes(
             run_in_copy(copied, seed, lambda line: tell(_to_real_classes(line)), *args, **kwargs)
         )
         return report
 
-    return play
+    return run
 
 
 def _to_real_classes(copied: Any) -> Any:
@@ -171,8 +171,8 @@ def run_trap(id: str, seed: int) -> tuple[str, str]:
     """
     mutant = CATALOGUE[id]
     if mutant.trap is None:
-        report = play_simulated(_trap(mutant.id), seed, lambda _: None, digested=False)
-        return NO_FAILURE if report.verdict == PASS else (report.judge or report.verdict, report.reason)
+        report = run_simulated(_trap(mutant.id), seed, lambda _: None, digested=False)
+        return NO_FAILURE if report.verdict == PASS else (report.failed_check or report.verdict, report.reason)
     try:
         mutant.trap(seed)
     except InvariantViolated as violated:
@@ -192,7 +192,7 @@ def check_trap(id: str, seeds: Sequence[int]) -> str:
 
     Returns a description of the problem, or "" if there is none.
     """
-    expected = CATALOGUE[id].judge
+    expected = CATALOGUE[id].failed_check
     for seed, (checker, _) in zip(seeds, run_trap_with_mutant(id, seeds), strict=True):
         if checker != expected:
             return f"seed {seed}: expected {expected}, got {checker or 'no failure'}"

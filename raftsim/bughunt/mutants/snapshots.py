@@ -23,7 +23,7 @@ from raftsim.server.storage.snapshot_file import Writer
 from raftsim.server.storage.snapshots import Snapshots
 
 
-@mutant("B46", "an old snapshot is installed over newer state", needs=("duplicate", "hold"), judge="ordering")
+@mutant("B46", "an old snapshot is installed over newer state", needs=("duplicate", "hold"), failed_check="ordering")
 def old_snapshot_installed() -> None:
     """A follower installs every snapshot that it receives.
 
@@ -47,7 +47,7 @@ def old_snapshot_installed() -> None:
     replace(snapshots, "install_snapshot", overwrite)
 
 
-@mutant("B47", "conflicting entries survive a snapshot install", needs=("partition",), judge="liveness")
+@mutant("B47", "conflicting entries survive a snapshot install", needs=("partition",), failed_check="liveness")
 def conflict_survives_install() -> None:
     """A follower that installs a snapshot keeps its own log as long as the log reaches the snapshot's index.
 
@@ -62,7 +62,7 @@ def conflict_survives_install() -> None:
     "B47",
     "entries that conflict with the snapshot survive a restart",
     needs=("partition", "power cut"),
-    judge="restored as written",
+    failed_check="restored as written",
 )
 def conflict_survives_restart() -> None:
     """At startup, a server loads its newest snapshot and all log entries after it, without checking for a conflict.
@@ -74,7 +74,7 @@ def conflict_survives_restart() -> None:
     edit(log_recovery, "_reconcile_with_snapshot", ("snapshot.index) != snapshot.term", "snapshot.index) is None"))
 
 
-@mutant("B49", "the log is compacted past the snapshot", needs=("partition", "slow disk"), judge="liveness")
+@mutant("B49", "the log is compacted past the snapshot", needs=("partition", "slow disk"), failed_check="liveness")
 def log_cut_beyond_snapshot() -> None:
     """After saving a snapshot, a server compacts its log up to the last applied entry instead of the snapshot's index.
 
@@ -98,7 +98,7 @@ def log_cut_beyond_snapshot() -> None:
 
 
 @with_trap(newer_snapshot_corrupted)
-@mutant("B49", "the log is compacted past the fallback snapshot", needs=("bit rot",), judge="convergence")
+@mutant("B49", "the log is compacted past the fallback snapshot", needs=("bit rot",), failed_check="convergence")
 def log_cut_for_one_snapshot() -> None:
     """A server keeps two snapshots in case one is corrupt, but compacts the log up to the newer one.
 
@@ -110,7 +110,10 @@ def log_cut_for_one_snapshot() -> None:
 
 
 @mutant(
-    "B50", "an Append for compacted entries is treated as a conflict", needs=("hold",), judge="committed is immutable"
+    "B50",
+    "an Append for compacted entries is treated as a conflict",
+    needs=("hold",),
+    failed_check="committed is immutable",
 )
 def compacted_taken_for_conflict() -> None:
     """A follower treats a delayed Append as a conflict if it starts before the follower's first remaining entry.
@@ -136,7 +139,7 @@ def compacted_taken_for_conflict() -> None:
 
 
 @with_trap(chunks_from_two_leaders)
-@mutant("B51", "chunks from two snapshots are mixed", needs=("crash", "hold"), judge="equal snapshots")
+@mutant("B51", "chunks from two snapshots are mixed", needs=("crash", "hold"), failed_check="equal snapshots")
 def chunks_mixed() -> None:
     """A follower checks only a snapshot chunk's offset, not which snapshot it belongs to.
 
@@ -158,7 +161,7 @@ def chunks_mixed() -> None:
     replace(Snapshots, "receive", receive)
 
 
-@mutant("B52", "every new snapshot restarts the snapshot transfer", needs=("slow link",), judge="liveness")
+@mutant("B52", "every new snapshot restarts the snapshot transfer", needs=("slow link",), failed_check="liveness")
 def transfer_never_finished() -> None:
     """Whenever a leader saves a newer snapshot, it stops sending the old one and starts over with the new one.
 
@@ -170,7 +173,7 @@ def transfer_never_finished() -> None:
     replace(Compaction, "_sending", lambda *_: False)
 
 
-@mutant("B53", "a lost snapshot chunk is never resent", needs=("partition",), judge="liveness")
+@mutant("B53", "a lost snapshot chunk is never resent", needs=("partition",), failed_check="liveness")
 def chunk_never_sent_again() -> None:
     """After sending a snapshot chunk, a leader waits indefinitely for the response.
 
@@ -182,7 +185,9 @@ def chunk_never_sent_again() -> None:
 
 
 @with_trap(power_loss_after_snapshot_install)
-@mutant("B38", "a received snapshot is acknowledged before it's synced", needs=("power cut",), judge="convergence")
+@mutant(
+    "B38", "a received snapshot is acknowledged before it's synced", needs=("power cut",), failed_check="convergence"
+)
 def snapshot_without_sync() -> None:
     """A follower renames a received snapshot to its final name without syncing it.
 
@@ -197,7 +202,7 @@ def snapshot_without_sync() -> None:
     "B62",
     "a snapshot stores a configuration from after its index",
     needs=("membership", "partition"),
-    judge="snapshots are committed",
+    failed_check="snapshots are committed",
 )
 def later_configuration_saved() -> None:
     """A server takes a snapshot before it has applied every entry, but saves the latest committed configuration in it.
@@ -211,7 +216,9 @@ def later_configuration_saved() -> None:
 
 
 @with_trap(no_space_for_a_snapshot)
-@mutant("B40", "a server stops when there's no space for a snapshot", needs=("disk failure",), judge="no exception")
+@mutant(
+    "B40", "a server stops when there's no space for a snapshot", needs=("disk failure",), failed_check="no exception"
+)
 def snapshot_without_space_stops() -> None:
     """A server stops if there's no disk space for a snapshot, even though its log still has space.
 

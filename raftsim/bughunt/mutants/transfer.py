@@ -16,7 +16,7 @@ from raftsim.server.membership_requests import MembershipRequests
 
 
 @with_trap(transfer_to_learner)
-@mutant("B18", "leadership is transferred to a non-voter", needs=("membership",), judge="leadership transfer")
+@mutant("B18", "leadership is transferred to a non-voter", needs=("membership",), failed_check="leadership transfer")
 def transfer_to_non_voter() -> None:
     """A leader transfers leadership to any member that an operator specifies.
 
@@ -29,7 +29,10 @@ def transfer_to_non_voter() -> None:
 
 @with_trap(write_during_transfer)
 @mutant(
-    "B20", "writes are accepted during a leadership transfer", needs=("transfer", "hold"), judge="leadership transfer"
+    "B20",
+    "writes are accepted during a leadership transfer",
+    needs=("transfer", "hold"),
+    failed_check="leadership transfer",
 )
 def writes_during_transfer() -> None:
     """A leader keeps accepting commands during a transfer, after telling the target that its log is up to date.
@@ -44,7 +47,10 @@ def writes_during_transfer() -> None:
 
 @with_trap(transfer_to_lagging_server)
 @mutant(
-    "B20", "a transfer doesn't wait for the target to catch up", needs=("transfer", "hold"), judge="leadership transfer"
+    "B20",
+    "a transfer doesn't wait for the target to catch up",
+    needs=("transfer", "hold"),
+    failed_check="leadership transfer",
 )
 def told_to_stand_too_early() -> None:
     """A leader tells the transfer target to start an election immediately, without checking the target's log.
@@ -61,7 +67,9 @@ def told_to_stand_too_early() -> None:
     )
 
 
-@mutant("B15", "every vote request claims to be a leadership transfer", needs=("clock",), judge="leadership transfer")
+@mutant(
+    "B15", "every vote request claims to be a leadership transfer", needs=("clock",), failed_check="leadership transfer"
+)
 def force_without_a_word() -> None:
     """Every vote request is marked as part of a leadership transfer.
 
@@ -74,7 +82,7 @@ def force_without_a_word() -> None:
 
 
 @with_trap(transfer_to_dead_server)
-@mutant("B21", "a leadership transfer never times out", needs=("transfer", "crash"), judge="liveness")
+@mutant("B21", "a leadership transfer never times out", needs=("transfer", "crash"), failed_check="liveness")
 def transfer_never_given_up() -> None:
     """A leader waits indefinitely for the transfer target to take over, and rejects commands in the meantime.
 
@@ -86,7 +94,12 @@ def transfer_never_given_up() -> None:
 
 
 @with_trap(transfer_to_dead_server)
-@mutant("B21", "a transfer reported as refused still happens", needs=("transfer", "hold"), judge="leadership transfer")
+@mutant(
+    "B21",
+    "a transfer reported as refused still happens",
+    needs=("transfer", "hold"),
+    failed_check="leadership transfer",
+)
 def refused_transfer_happens() -> None:
     """A leader aborts a transfer after an election timeout and reports that it had no effect.
 
@@ -103,7 +116,7 @@ def refused_transfer_happens() -> None:
     "B54",
     "a failed transfer ends the joint configuration too early",
     needs=("membership", "transfer", "partition"),
-    judge="configuration safety",
+    failed_check="configuration safety",
 )
 def joint_left_after_failed_transfer() -> None:
     """A new leader leaves a joint configuration as soon as its leadership transfer fails.

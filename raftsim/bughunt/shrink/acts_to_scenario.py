@@ -17,8 +17,8 @@ from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
 _KEYWORDS: Final = {op: keyword for keyword, op in CHANGES.items()}
 
 
-def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
-    """Return a scenario that performs the same actions at the same times, then asserts what `judge` checks."""
+def scenario_of(head: Document, acts: Sequence[Act], failed_check: str) -> Document:
+    """Return a scenario that performs the same actions at the same times, then asserts what `failed_check` checks."""
     names = [f"n{number + 1}" for number in range(head["cluster"]["nodes"])]
     steps: list[Step] = []
     now_s = 0.0
@@ -34,12 +34,12 @@ def scenario_of(head: Document, acts: Sequence[Act], judge: str) -> Document:
             count = int(put["count"] if isinstance(put, dict) else put) + 1
             new_steps = [{**new_steps[0], "put": {"count": count, "clients": count}}]
         steps += new_steps
-    if judge in (LIVENESS, DURABILITY):
+    if failed_check in (LIVENESS, DURABILITY):
         steps.append({"until": {"converged": True}, "within": duration(CONVERGE_S)})
     else:
         steps.append({"run": duration(TAIL_S)})
     document = {**head, "steps": steps}
-    if judge == DURABILITY:
+    if failed_check == DURABILITY:
         document["expect"] = [{"acked": "present"}]
     return document
 

@@ -20,7 +20,7 @@ class CandidateRunner:
         self.play: Play = target_package.module("bughunt.shrink.play_candidate").play
         self.replay: Replay = target_package.module("bughunt.shrink.swarm_replay").replay
 
-    def is_to_blame(self, judge: str, run: Callable[[CandidateRunner], Played | Replayed | None]) -> bool:
+    def is_to_blame(self, failed_check: str, run: Callable[[CandidateRunner], Played | Replayed | None]) -> bool:
         """Return whether the mutant causes this failure, meaning that `run` doesn't fail the same check without it.
 
         If there's no mutant, this returns True without running anything.
@@ -28,4 +28,4 @@ class CandidateRunner:
         if not self.mutant:
             return True
         baseline = run(CandidateRunner())
-        return baseline is None or baseline.judge != judge
+        return baseline is None or baseline.failed_check != failed_check

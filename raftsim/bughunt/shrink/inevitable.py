@@ -39,7 +39,7 @@ class Search:
         self._progress = progress
         self.runs = 1
         self.failed: RunOutcome = play(text, seed, None)
-        if not self.failed.judge:
+        if not self.failed.failed_check:
             raise DoesNotFail(f"seed {seed} doesn't cause a violation")
 
     def run(self) -> tuple[Moment, Moment] | None:

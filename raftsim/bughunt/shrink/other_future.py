@@ -26,7 +26,7 @@ GRACE_S: Final = 2.0  # extra time after the original failure during which an in
 class RunOutcome:
     """The result of a run.
 
-    - `judge` and `reason`: the violation, or empty if there was none.
+    - `failed_check` and `reason`: the violation, or empty if there was none.
     - `passed`: whether the verdict was a pass.
     - `time_s`: when the violation occurred, or when the failing assertion started.
     - `line`: that assertion's line in the scenario, or None for a check that applies at all times.
@@ -34,7 +34,7 @@ class RunOutcome:
     - `branched_at`: the number of events before the run branched, or 0 if it didn't.
     """
 
-    judge: str
+    failed_check: str
     reason: str
     passed: bool
     time_s: float
@@ -79,12 +79,12 @@ def play(text: str, seed: int, branch: Branch | None) -> RunOutcome:
     target = _Target(scenario, seed, branch.events if branch else inf, diverge)
     context = RunContext(target, Report(scenario.name, "", seed), lambda _: None)
     try:
-        report = run_until_complete(runner.play(scenario, context, target.branch_if_due))
+        report = run_until_complete(runner.run_in_context(scenario, context, target.branch_if_due))
     except _SkipSteps:
         assert branch is not None
         passed = run_until_complete(_passes_without_steps(scenario, context, branch.failed))
         return RunOutcome(
-            judge="",
+            failed_check="",
             reason="",
             passed=passed,
             time_s=target.now(),
@@ -95,7 +95,7 @@ def play(text: str, seed: int, branch: Branch | None) -> RunOutcome:
     violated = report.verdict == VIOLATED
     line, time_s = _failure_position(scenario, report, target.now())
     return RunOutcome(
-        judge=report.judge if violated else "",
+        failed_check=report.failed_check if violated else "",
         reason=report.reason if violated else "",
         passed=report.verdict == PASS,
         time_s=time_s,

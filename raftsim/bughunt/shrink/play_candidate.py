@@ -13,7 +13,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.model.conditions import NUMBERS
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import EXPECTATION, LIVENESS, VIOLATED
 
 ASSERTION_CHECKS: Final = (LIVENESS, EXPECTATION)  # the checks for the scenario's own assertions
@@ -24,7 +24,7 @@ _COUNTS: Final = re.compile(rf"\b(?:{'|'.join(NUMBERS)}|acked):")
 class Played:
     """The result of a run.
 
-    - `judge` and `reason`: the violation, or empty if there was none.
+    - `failed_check` and `reason`: the violation, or empty if there was none.
     - `step`: the index of the step in which the run ended, or None if it ended after the steps.
     - `assertion`: the text of that step, or of the expectation that failed.
     - `output`: the lines that the run printed.
@@ -32,7 +32,7 @@ class Played:
     """
 
     seed: int
-    judge: str
+    failed_check: str
     reason: str
     problem: str  # `reason` without the cluster state
     step: int | None
@@ -44,7 +44,7 @@ class Played:
     @property
     def signature(self) -> str:
         """The signature that a sweep uses to group failures. See `seed_result.signature`."""
-        return signature(self.judge, self.problem)
+        return signature(self.failed_check, self.problem)
 
 
 Play = Callable[[str, int], Played | None]  # takes scenario text and a seed, and returns None if the text is invalid
@@ -58,7 +58,7 @@ def play(text: str, seed: int) -> Played | None:
         return None
     faults = FaultMeter()
     output = []
-    report = play_simulated(
+    report = run_simulated(
         scenario,
         seed,
         lambda line: output.append(f"{line.time_s:8.3f}s  {line.text}"),
@@ -70,7 +70,7 @@ def play(text: str, seed: int) -> Played | None:
     step, assertion = _ended_in(scenario, text, report.line)
     return Played(
         seed=seed,
-        judge=report.judge if violated else "",
+        failed_check=report.failed_check if violated else "",
         reason=report.reason if violated else "",
         problem=report.problem if violated else "",
         step=step,
@@ -85,7 +85,7 @@ def is_same_failure(first: Played, other: Played) -> bool:
     """Return whether `other` is the same failure as `first`: it has the same signature and isn't easier to trigger."""
     if other.signature != first.signature or other.lease not in (None, first.lease):
         return False
-    if first.judge in ASSERTION_CHECKS:
+    if first.failed_check in ASSERTION_CHECKS:
         if other.assertion != first.assertion or not other.condition.is_as_capable_as(first.condition):
             return False
         if _COUNTS.search(first.assertion) and other.condition.requests < first.condition.requests:

@@ -31,10 +31,10 @@ def shrink_subject(
     runner = CandidateRunner(subject.mutant)
     if isinstance(subject, Swarm):
         recording = runner.record(seed, subject.storm_s, subject.machine)
-        if recording.judge == EQUAL_ANSWERS:
+        if recording.failed_check == EQUAL_ANSWERS:
             with suppress(DoesNotFail):
                 restart_shrinker = Shrinker(restart_scenario(f"swarm-{seed}", subject.machine), 0, runner, budget, show)
-                if restart_shrinker.first.judge == EQUAL_ANSWERS:
+                if restart_shrinker.first.failed_check == EQUAL_ANSWERS:
                     return restart_shrinker, _is_interrupted(restart_shrinker.run)
         storm_s = min(subject.storm_s, ceil(recording.end_s))
         record = partial(runner.record, storm_s=storm_s, machine=subject.machine)

@@ -51,9 +51,9 @@ class SwarmShrinker:
         self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, progress: OnProgress
     ) -> None:
         """Find a seed that reproduces the recorded failure. Raises DoesNotFail, NoScenario, or Spent."""
-        if not recording.judge:
+        if not recording.failed_check:
             raise DoesNotFail(f"seed {seed} doesn't cause a violation")
-        self.judge = FINAL_CHECKS.get(recording.judge, recording.judge)
+        self.failed_check = FINAL_CHECKS.get(recording.failed_check, recording.failed_check)
         self._signature = _signature(recording)
         self.seed = seed
         self._head = recording.head
@@ -71,7 +71,7 @@ class SwarmShrinker:
 
     def scenario(self) -> tuple[str, int]:
         """Return a scenario with the remaining actions, as text, and a seed with which it fails. Raises NoScenario."""
-        document = scenario_of(self._head, self.best.acts, self.judge)
+        document = scenario_of(self._head, self.best.acts, self.failed_check)
         if len(document["steps"]) > MAX_STEPS:
             raise NoScenario(
                 f"the failure takes {len(document['steps'])} steps to reproduce, but scenarios are limited to "
@@ -82,7 +82,7 @@ class SwarmShrinker:
         failing_seed = next((seed for seed in seeds if self._reproduces(text, seed)), None)
         if failing_seed is None:
             raise NoScenario(
-                f"the recorded actions fail the {self.judge!r} check when replayed, but not when run as a scenario"
+                f"the recorded actions fail the {self.failed_check!r} check when replayed, but not as a scenario"
             )
         return text, failing_seed
 
@@ -107,7 +107,7 @@ class SwarmShrinker:
             raise BudgetExhausted
         self._budget.done += 1
         self._progress(f"run {self._budget.done:,} of {self._budget.runs:,}, swarm actions: {len(acts)}")
-        return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.judge))
+        return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.failed_check))
 
     def _reproduces(self, text: str, seed: int) -> bool:
         """Return whether the scenario in `text` reproduces the same failure."""
@@ -116,15 +116,15 @@ class SwarmShrinker:
 
     def _if_same_failure(self, run: Callable[[CandidateRunner], _Result | None]) -> _Result | None:
         result = run(self._runner)
-        if result is None or result.judge != self.judge:
+        if result is None or result.failed_check != self.failed_check:
             return None
-        same = self.judge in FINAL_CHECKS.values() or result.signature == self._signature
-        return result if same and self._runner.is_to_blame(self.judge, run) else None
+        same = self.failed_check in FINAL_CHECKS.values() or result.signature == self._signature
+        return result if same and self._runner.is_to_blame(self.failed_check, run) else None
 
 
 def _signature(recording: Recording) -> str:
-    judge = FINAL_CHECKS.get(recording.judge, recording.judge)
-    return signature(judge, violation_message(judge, recording.text))
+    failed_check = FINAL_CHECKS.get(recording.failed_check, recording.failed_check)
+    return signature(failed_check, violation_message(failed_check, recording.text))
 
 
 def first_that_replays(
@@ -144,7 +144,7 @@ def first_that_replays(
         return SwarmShrinker(first, seed, runner, budget, progress)
     except NoScenario:
         for later_seed in range(seed + 1, seed + budget.runs):
-            if first.judge in OF_CLIENTS or 2 * budget.done >= budget.runs:
+            if first.failed_check in OF_CLIENTS or 2 * budget.done >= budget.runs:
                 break
             budget.done += 1
             progress(f"run {budget.done:,} of {budget.runs:,}, seed {seed} doesn't reproduce, trying seed {later_seed}")
@@ -155,6 +155,6 @@ def first_that_replays(
 
 
 def _explain_no_replay(recording: Recording) -> str:
-    if recording.judge in OF_CLIENTS:
-        return f"the failure was found by the {recording.judge!r} check, which isn't available in scenarios"
-    return f"replaying the recorded actions with {SEEDS} seeds didn't reproduce the {recording.judge!r} failure"
+    if recording.failed_check in OF_CLIENTS:
+        return f"the failure was found by the {recording.failed_check!r} check, which isn't available in scenarios"
+    return f"replaying the recorded actions with {SEEDS} seeds didn't reproduce the {recording.failed_check!r} failure"

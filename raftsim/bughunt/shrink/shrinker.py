@@ -69,10 +69,12 @@ class Shrinker:
         self._tried: set[tuple[str, int]] = set()
         text = write(document)
         played = runner.play(text, seed)
-        if played is None or not played.judge:
+        if played is None or not played.failed_check:
             raise DoesNotFail(f"seed {seed} doesn't cause a violation")
         if not self._is_to_blame(text, played):
-            raise DoesNotFail(f"seed {seed} fails the {played.judge!r} check even without the mutant {runner.mutant}")
+            raise DoesNotFail(
+                f"seed {seed} fails the {played.failed_check!r} check even without the mutant {runner.mutant}"
+            )
         self.start = document
         self.first = played
         self.best = Failure(document, played)
@@ -147,7 +149,7 @@ class Shrinker:
         return False
 
     def _is_to_blame(self, text: str, played: Played) -> bool:
-        return self._runner.is_to_blame(played.judge, lambda runner: runner.play(text, played.seed))
+        return self._runner.is_to_blame(played.failed_check, lambda runner: runner.play(text, played.seed))
 
     def _run(self, text: str, seed: int) -> Played | None:
         if self._budget.exhausted:

@@ -28,7 +28,7 @@ class Result:
 
     file: str
     text: str
-    judge: str
+    failed_check: str
     reason: str
     seed: int
     steps: int
@@ -44,7 +44,8 @@ class Result:
         return {
             "schema": "raftsim.shrink/1",
             "file": self.file,
-            "judge": self.judge,
+            "failed_check": self.failed_check,
+            "judge": self.failed_check,
             "reason": self.reason,
             "seed": self.seed,
             "mutant": self.mutant,
@@ -63,9 +64,14 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     with_mutant = f" with the mutant {mutant}" if mutant else ""
     if len(output) > OUTPUT_LINES:
         output = (*output[: OUTPUT_LINES // 2], f"{'…':>9}", *output[-OUTPUT_LINES // 2 + 1 :])
-    detail = played.reason.removeprefix(violation_message(played.judge, ""))  # avoid repeating the check's name
+    detail = played.reason.removeprefix(violation_message(played.failed_check, ""))  # avoid repeating the check's name
     separator = " " if detail.startswith("at ") else ": "
-    comment = [*wrap(f"Fails the {played.judge!r} check{with_mutant}{separator}{detail}", _WIDTH), "", *output, ""]
+    comment = [
+        *wrap(f"Fails the {played.failed_check!r} check{with_mutant}{separator}{detail}", _WIDTH),
+        "",
+        *output,
+        "",
+    ]
     if failing is not None:
         comment.append(f"{failing} of {SEEDS} seeds fail the same way (tested seeds 0 to {SEEDS - 1}).")
     comment.append(f"Replay: {_replay(file, played.seed, mutant)}")
@@ -75,7 +81,7 @@ def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     return Result(
         file=file,
         text=text,
-        judge=played.judge,
+        failed_check=played.failed_check,
         reason=played.reason,
         seed=played.seed,
         steps=len(document["steps"]),

@@ -51,14 +51,14 @@ class Act:
 class Recording:
     """A recorded swarm run.
 
-    `head` is a scenario with the run's configuration but no steps. `judge` and `text` describe the violation, and are
-    empty if there was none.
+    `head` is a scenario with the run's configuration but no steps. `failed_check` and `text` describe the violation,
+    and are empty if there was none.
     """
 
     head: Document
     acts: tuple[Act, ...]
     end_s: float
-    judge: str
+    failed_check: str
     text: str
 
 
@@ -74,8 +74,8 @@ def record(seed: int, storm_s: float, machine: str = "") -> Recording:
     if machine:
         head["machine"] = machine
     ending = run.play(storm_s)
-    judge, text = (ending.judge, ending.text) if ending.verdict == "violated" else ("", "")
-    return Recording(head, tuple(recorder.acts), ending.virtual_s, judge, text)
+    failed_check, text = (ending.failed_check, ending.text) if ending.verdict == "violated" else ("", "")
+    return Recording(head, tuple(recorder.acts), ending.virtual_s, failed_check, text)
 
 
 class _Recorder:

@@ -41,28 +41,29 @@ _ON_SERVER: Final[Mapping[str, Callable[[World, str], bool]]] = {
 class Replayed:
     """The result of a replay.
 
-    `judge` is the failed check, under the name that scenarios use, or empty if none failed. `reason` describes an
-    invariant violation in the same format as a scenario report. `acts` holds the actions that had an effect.
+    `failed_check` is the failed check, under the name that scenarios use, or empty if none failed. `reason` describes
+    an invariant violation in the same format as a scenario report. `acts` holds the actions that had an effect.
     """
 
     seed: int
-    judge: str
+    failed_check: str
     reason: str
     acts: tuple[Act, ...]
 
     @property
     def signature(self) -> str:
         """The failure's signature. See `seed_result.signature`."""
-        return signature(self.judge, self.reason)
+        return signature(self.failed_check, self.reason)
 
 
 Replay = Callable[[Document, Sequence[Act], int, str], Replayed]
 
 
-def replay(head: Document, acts: Sequence[Act], seed: int, judge: str) -> Replayed:
+def replay(head: Document, acts: Sequence[Act], seed: int, failed_check: str) -> Replayed:
     """Perform `acts` in the simulation that `head` describes.
 
-    If `judge` is an end-of-run check, all faults are cleared after the last action, and the cluster must recover.
+    If `failed_check` is an end-of-run check, all faults are cleared after the last action, and the cluster must
+    recover.
     """
     world = world_of(parse(write({**head, "steps": [{"run": "1s"}]}), ""), seed, strict=True)
     performed: list[Act] = []
@@ -72,7 +73,7 @@ def replay(head: Document, acts: Sequence[Act], seed: int, judge: str) -> Replay
             if perform(world, act):
                 performed.append(act)  # noqa: PERF401  (keep the partial list if a violation ends the loop)
         world.run(TAIL_S)
-        if judge in FINAL_CHECKS.values():
+        if failed_check in FINAL_CHECKS.values():
             performed += [act for act in repair_acts(world) if perform(world, act)]
             failed = _final_check(world)
     except InvariantViolated as error:

@@ -145,10 +145,10 @@ def serve(world: World, broken: Collection[str] = ()) -> None:
         require(world, not lost, DURABILITY, f"{name} lost acknowledged writes (count: {len(lost)}, first: {lost[:1]})")
 
 
-def require(world: World, holds: bool, judge: str, message: str) -> None:
+def require(world: World, holds: bool, failed_check: str, message: str) -> None:
     """Raise InvariantViolated unless `holds` is true."""
     if not holds:
-        raise InvariantViolated(Violation(judge, world.now, "", message))
+        raise InvariantViolated(Violation(failed_check, world.now, "", message))
 
 
 def elected(world: World) -> str:

@@ -54,7 +54,7 @@ Verdict = Literal["pass", "violated", "undecided", "unrecoverable", "blocked"]
 
 @dataclass(frozen=True, slots=True)
 class Ending:
-    """The result of a run. `judge` is the check that failed or was undecided, and `text` explains why.
+    """The result of a run. `failed_check` is the check that failed or was undecided, and `text` explains why.
 
     Two verdicts don't indicate a bug. `unrecoverable` means that the failure came after too many disks were lost to
     leave a quorum, and `text` lists those disks. `blocked` means that a membership change depends on a server that
@@ -65,7 +65,7 @@ class Ending:
     """
 
     verdict: Verdict
-    judge: str
+    failed_check: str
     text: str
     facts: Mapping[str, int]
     drawn: Mapping[str, Any]
@@ -73,6 +73,11 @@ class Ending:
     events: int
     virtual_s: float
     digest: str
+
+    @property
+    def judge(self) -> str:
+        """An alias of `failed_check`."""
+        return self.failed_check
 
 
 def play(
@@ -87,7 +92,7 @@ def play(
     return Run(seed, keep_copies=keep_copies, machine=machine).play(for_s)
 
 
-def play_traced(
+def run_traced(
     seed: int, for_s: float, path: str, mutant: str = "", machine: Callable[[], Machine] | None = None
 ) -> tuple[Ending, Violation | None]:
     """Like `play`, but also write every event to a trace at `path`, with `mutant` recorded in the header.
@@ -114,7 +119,7 @@ def play_traced(
         run = Run(seed, [trace], machine=machine)
         ending = run.play(for_s)
         violated = ending.verdict == "violated"
-        reason = violation_message(ending.judge, ending.text) if violated else ending.text
+        reason = violation_message(ending.failed_check, ending.text) if violated else ending.text
         trace.end(ending.verdict, reason, run.world.judged)
     return ending, next(iter(run.world.violations), None)
 
@@ -160,11 +165,11 @@ class Run:
 
     def play(self, for_s: float) -> Ending:
         try:
-            verdict, judge, text = self._play(for_s)
+            verdict, failed_check, text = self._play(for_s)
         except InvariantViolated as error:
             violation = error.violation
             verdict = "violated"
-            judge = violation.invariant
+            failed_check = violation.invariant
             text = violation.detail
             if quorum_loss := self.storm.losses.quorum_loss:
                 verdict = "unrecoverable"
@@ -174,7 +179,7 @@ class Run:
         self._flush()
         return Ending(
             verdict=verdict,
-            judge=judge,
+            failed_check=failed_check,
             text=text,
             facts=dict(sorted(self.storm.seen.items())),
             drawn=self._drawn(for_s),

@@ -19,7 +19,7 @@ class Case(NamedTuple):
     group: str
     name: str
     kind: str = ""
-    judge: str = ""
+    failed_check: str = ""
     message: str = ""
     text: str = ""
 
@@ -34,7 +34,7 @@ def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
     for case in cases:
         element = ET.SubElement(suite, "testcase", {"classname": case.group, "name": case.name})
         if case.kind:
-            attributes = {"type": _printable(case.judge), "message": _printable(case.message)}
+            attributes = {"type": _printable(case.failed_check), "message": _printable(case.message)}
             ET.SubElement(element, case.kind, attributes).text = _printable(case.text)
     suites = ET.Element("testsuites")
     suites.append(suite)

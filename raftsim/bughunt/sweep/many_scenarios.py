@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 
-from raftsim.bughunt.play.play_scenario import play
+from raftsim.bughunt.single_run.scenario_run import run_scenario
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.scenario_model import Scenario
@@ -14,19 +14,19 @@ from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import Report
 
 
-def play_in_parallel(
+def run_in_parallel(
     scenarios: Sequence[Scenario], options: RunOptions
 ) -> Iterator[tuple[Scenario, Report, list[Line]]]:
     """Run simulated scenarios with one process per core, and yield the results in the order of `scenarios`."""
     with processes(min(os.cpu_count() or 1, len(scenarios))) as pool:
         texts = [(scenario.text, scenario.file) for scenario in scenarios]
         seeds = [options.draw_seed(scenario) for scenario in scenarios]
-        runs = pool.map(_play_text, texts, seeds, [options] * len(scenarios))
+        runs = pool.map(_run_text, texts, seeds, [options] * len(scenarios))
         for scenario, (report, lines) in zip(scenarios, runs, strict=True):
             yield scenario, report, lines
 
 
-def _play_text(source: tuple[str, str], seed: int, options: RunOptions) -> tuple[Report, list[Line]]:
+def _run_text(source: tuple[str, str], seed: int, options: RunOptions) -> tuple[Report, list[Line]]:
     """Run one scenario in a worker process. The worker gets the text because a Scenario can't be pickled."""
     lines: list[Line] = []
-    return play(parse(*source), seed, options, lines.append), lines
+    return run_scenario(parse(*source), seed, options, lines.append), lines

@@ -68,7 +68,7 @@ def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt
     """
     package = MutatedPackage(mutant)
     play = package.module("bughunt.swarm.swarm_run").play
-    play_unmutated = MutatedPackage("").module("bughunt.swarm.swarm_run").play
+    run_unmutated = MutatedPackage("").module("bughunt.swarm.swarm_run").play
     judges: Counter[str] = Counter()
     seeds_run = 0
     first = None
@@ -76,12 +76,12 @@ def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt
     for seed in seeds:
         seeds_run += 1
         cpu_start = process_time()
-        judge = _failed_check(play, seed, storm_s)
+        failed_check = _failed_check(play, seed, storm_s)
         cpu_s += process_time() - cpu_start
-        if judge and not (mutant and _failed_check(play_unmutated, seed, storm_s)):
+        if failed_check and not (mutant and _failed_check(run_unmutated, seed, storm_s)):
             if first is None:
                 first = seed
-            judges[judge] += 1
+            judges[failed_check] += 1
         if judges.total() == wanted:
             break
     package.close()
@@ -102,7 +102,7 @@ def _failed_check(play: Callable[[int, float], Any], seed: int, storm_s: float) 
         ending = play(seed, storm_s)
     except Exception as error:  # noqa: BLE001 - an exception that escapes a run is a finding
         return f"exception {type(error).__name__}"
-    return str(ending.judge) if ending.verdict == "violated" else ""
+    return str(ending.failed_check) if ending.verdict == "violated" else ""
 
 
 def at_most(finds: int, seeds: int, probability: float) -> float:

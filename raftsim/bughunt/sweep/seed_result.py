@@ -26,14 +26,14 @@ _RUN: Final = re.compile(r"#(?:(?:, | and |-)#)+")
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """The result of one seed. `judge` and `text` explain a failure, and `facts` counts rare events.
+    """The result of one seed. `failed_check` and `text` explain a failure, and `facts` counts rare events.
 
     `drawn` holds the run's random choices, if it made any. Every field except `wall_s` is identical on every machine.
     """
 
     seed: int
     verdict: str
-    judge: str = ""
+    failed_check: str = ""
     text: str = ""
     facts: Mapping[str, int] = field(default_factory=dict)
     drawn: Mapping[str, Any] = field(default_factory=dict)
@@ -46,21 +46,21 @@ class Result:
     @property
     def signature(self) -> str:
         """The failed check and its message, without the details that vary between seeds with the same bug."""
-        return signature(self.judge, self.text if self.problem is None else self.problem)
+        return signature(self.failed_check, self.text if self.problem is None else self.problem)
 
     def plain(self) -> dict[str, Any]:
         """Return the result as JSON data."""
         values = asdict(self)
         del values["problem"]
-        return {"schema": "raftsim.seed/1", "signature": self.signature, **values}
+        return {"schema": "raftsim.seed/1", "signature": self.signature, **values, "judge": self.failed_check}
 
 
-def signature(judge: str, text: str) -> str:
-    """Return `judge: text`, masked and shortened.
+def signature(failed_check: str, text: str) -> str:
+    """Return `failed_check: text`, masked and shortened.
 
     Pass a `text` without the cluster state, which varies between runs with the same bug.
     """
-    line = f"{judge}: {masked(text)}".replace("()", "(#)").replace("(none)", "(#)")
+    line = f"{failed_check}: {masked(text)}".replace("()", "(#)").replace("(none)", "(#)")
     return line if len(line) <= _SIGNATURE_LENGTH else f"{line[: _SIGNATURE_LENGTH - 1]}…"
 
 

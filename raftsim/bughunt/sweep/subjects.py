@@ -11,7 +11,7 @@ from time import perf_counter
 from typing import Any, ClassVar, Final, Protocol
 
 from raftsim.bughunt.mutants.mutant import flag
-from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, package, player
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, mutant_runner, package
 from raftsim.bughunt.swarm.coverage import FACTS, Coverage
 from raftsim.bughunt.swarm.swarm_run import STORM_S
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, VACUOUS, Result
@@ -73,7 +73,7 @@ class Swarm:
         return Result(
             seed,
             verdict,
-            judge=ending.judge,
+            failed_check=ending.failed_check,
             text=ending.text,
             facts=ending.facts,
             drawn=ending.drawn,
@@ -126,14 +126,14 @@ class ScenarioSubject:
     def run(self, seed: int) -> Result:
         coverage = Coverage()
         scenario = _parsed(self.text, self.file)
-        report = player(self.mutant)(scenario, seed, lambda _: None, [coverage.observe])
-        judge = (report.judge or report.verdict) if report.reason else ""
+        report = mutant_runner(self.mutant)(scenario, seed, lambda _: None, [coverage.observe])
+        failed_check = (report.failed_check or report.verdict) if report.reason else ""
         if report.line and report.violation is None:
-            judge += f", line {report.line}"
+            failed_check += f", line {report.line}"
         return Result(
             seed,
             _VERDICTS.get(report.verdict, VACUOUS),
-            judge=judge,
+            failed_check=failed_check,
             text=reports.with_state(report.detail, report.state),
             problem=report.detail,
             facts=dict(sorted(coverage.seen.items())),

@@ -28,7 +28,8 @@ def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> dict[s
             {
                 "signature": name,
                 "verdict": group.verdict,
-                "judge": group.judge,
+                "failed_check": group.failed_check,
+                "judge": group.failed_check,
                 "text": group.text,
                 "count": len(group.seeds),
                 "first_seed": min(group.seeds),
@@ -55,7 +56,10 @@ def junit(subject: Subject, tally: Tally, wall_s: float) -> str:
             name, group = group_of[seed]
             kind = {FAILED: FAILURE, BLOCKED: SKIPPED}.get(group.verdict, ERROR)
             case = case._replace(
-                kind=kind, judge=group.judge, message=name, text=f"{group.text}\nReplay: {subject.replay(seed)}"
+                kind=kind,
+                failed_check=group.failed_check,
+                message=name,
+                text=f"{group.text}\nReplay: {subject.replay(seed)}",
             )
         cases.append(case)
     return document(f"raftsim sweep {subject.name}", cases, wall_s)

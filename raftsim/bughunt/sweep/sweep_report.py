@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.mutants.run_with_mutant import package
-from raftsim.bughunt.play.play_scenario import play
+from raftsim.bughunt.single_run.scenario_run import run_scenario
 from raftsim.bughunt.swarm.coverage import LABELS
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.bughunt.sweep.subjects import EXCEPTION, ScenarioSubject, Swarm, load_machine
@@ -36,23 +36,25 @@ ABOUT: Final = "The servers, settings, network, disks, clients, and faults were 
 def write_sweep_report(file: str, subject: Swarm | ScenarioSubject, result: Mapping[str, Any]) -> None:
     """Write the reports. `result` is the sweep's result in the format that `-json` prints. Raises Failure."""
     path = Path(file)
-    seeds = [failure["first_seed"] for failure in result["failures"][:REPORT_LIMIT] if failure["judge"] != EXCEPTION]
+    seeds = [
+        failure["first_seed"] for failure in result["failures"][:REPORT_LIMIT] if failure["failed_check"] != EXCEPTION
+    ]
     names = {seed: f"{path.stem}-seed-{seed}.html" for seed in seeds}
     if seeds:
         with processes(min(os.cpu_count() or 1, len(seeds))) as pool:
-            for seed, run in zip(seeds, pool.map(partial(_play_seed, subject), seeds), strict=True):
+            for seed, run in zip(seeds, pool.map(partial(_run_seed, subject), seeds), strict=True):
                 write_report(str(path.with_name(names[seed])), [run])
     save_report(file, index(result, names, LABELS), result)
 
 
-def _play_seed(subject: Swarm | ScenarioSubject, seed: int) -> Run:
+def _run_seed(subject: Swarm | ScenarioSubject, seed: int) -> Run:
     """Rerun this seed in a worker process."""
     return _scenario_report(subject, seed) if isinstance(subject, ScenarioSubject) else _swarm_report(subject, seed)
 
 
 def _scenario_report(subject: ScenarioSubject, seed: int) -> Run:
     options = RunOptions(seed, mutant=subject.mutant, report="", flags=flag(subject.mutant))
-    run: Run | None = play(parse(subject.text, subject.file), seed, options, lambda _: None).page
+    run: Run | None = run_scenario(parse(subject.text, subject.file), seed, options, lambda _: None).page
     assert run is not None
     return run
 
@@ -61,9 +63,9 @@ def _swarm_report(subject: Swarm, seed: int) -> Run:
     with TemporaryDirectory(prefix="raftsim-") as directory:
         path = f"{directory}/trace.jsonl.gz"
         target_package = package(subject.mutant)
-        play_traced = target_package.module("bughunt.swarm.swarm_run").play_traced
+        run_traced = target_package.module("bughunt.swarm.swarm_run").run_traced
         machine = load_machine(target_package, subject.machine)
-        ending, violation = play_traced(seed, subject.storm_s, path, subject.mutant, machine)
+        ending, violation = run_traced(seed, subject.storm_s, path, subject.mutant, machine)
         trace, clients = read_trace(path, violation, decode_command)
         return Run(_swarm_facts(subject, seed, ending), clients, trace, recording(path))
 
@@ -78,8 +80,8 @@ def _swarm_facts(subject: Swarm, seed: int, ending: Ending) -> Facts:
         verdict=verdict,
         word=verdicts.LABELS[verdict],
         exit_code=verdicts.EXIT_CODES[verdict],
-        reason=f"{ending.judge}, {ending.text}" if ending.judge else "",
-        judge=ending.judge,
+        reason=f"{ending.failed_check}, {ending.text}" if ending.failed_check else "",
+        failed_check=ending.failed_check,
         seed=seed,
         mutant=subject.mutant,
         digest=ending.digest,

@@ -14,16 +14,16 @@ OTHERS: Final = "other failures (too many distinct kinds to list)"
 
 @dataclass(slots=True)
 class Group:
-    """Runs that ended with the same signature. `judge` and `text` come from the lowest seed."""
+    """Runs that ended with the same signature. `failed_check` and `text` come from the lowest seed."""
 
     verdict: str
-    judge: str
+    failed_check: str
     text: str
     seeds: list[int]
 
     def add(self, result: Result) -> None:
         if result.seed < min(self.seeds):
-            self.judge, self.text = result.judge, result.text
+            self.failed_check, self.text = result.failed_check, result.text
         self.seeds.append(result.seed)
 
 
@@ -63,7 +63,7 @@ class Tally:
         if name in self.groups:
             self.groups[name].add(result)
         else:
-            self.groups[name] = Group(result.verdict, result.judge, result.text, [result.seed])
+            self.groups[name] = Group(result.verdict, result.failed_check, result.text, [result.seed])
 
     def count(self, verdict: str) -> int:
         """Return how many runs ended with `verdict`, which can be anything but `pass`."""
@@ -82,7 +82,9 @@ class Tally:
 
     def plain(self) -> dict[str, Any]:
         """Return the tally as JSON data that `from_plain` can read."""
-        groups = {name: [group.verdict, group.judge, group.text, group.seeds] for name, group in self.groups.items()}
+        groups = {
+            name: [group.verdict, group.failed_check, group.text, group.seeds] for name, group in self.groups.items()
+        }
         numbers = {"passed": self.passed, "events": self.events, "virtual_s": self.virtual_s, "work_s": self.work_s}
         return {"done": ranges(self.done), **numbers, "groups": groups, "seen": self.seen}
 
@@ -95,8 +97,8 @@ class Tally:
         tally.virtual_s = float(plain["virtual_s"])
         tally.work_s = float(plain["work_s"])
         tally.groups = {
-            name: Group(verdict, judge, text, list(seeds))
-            for name, (verdict, judge, text, seeds) in plain["groups"].items()
+            name: Group(verdict, failed_check, text, list(seeds))
+            for name, (verdict, failed_check, text, seeds) in plain["groups"].items()
         }
         tally.seen = {fact: (int(count), int(first)) for fact, (count, first) in plain["seen"].items()}
         return tally

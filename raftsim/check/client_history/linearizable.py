@@ -18,7 +18,7 @@ from raftsim.check.client_history.models import Model
 from raftsim.check.client_history.operation import Operation, checked
 from raftsim.check.client_history.simplify import simplify
 from raftsim.check.client_history.state_sweep import Limits
-from raftsim.check.client_history.verdict import OK, UNKNOWN, VIOLATED, Counterexample, Judgement
+from raftsim.check.client_history.verdict import OK, UNKNOWN, VIOLATED, CheckResult, Counterexample
 
 WITNESS: Final = "witness"
 ZONES: Final = "zones"
@@ -40,7 +40,7 @@ class Budget:
 
 def linearizable(
     history: Iterable[Operation], model: Model, *, order: Sequence[int] | None = None, budget: Budget | None = None
-) -> Judgement:
+) -> CheckResult:
     """Check whether `history` is linearizable.
 
     A history is linearizable if it could have come from a system in which each operation takes effect atomically at
@@ -60,7 +60,7 @@ def linearizable(
         order = claimed_order.claimed_order(operations, parts.effects)
     order_error = claimed_order.refutation(operations, parts.effects, model.initial, order) if order is not None else ""
     if order_error is None:
-        return Judgement(OK, len(operations), {WITNESS: 1})
+        return CheckResult(OK, len(operations), {WITNESS: 1})
     return _HistoryCheck(parts, budget or Budget(), order_error).run()
 
 
@@ -73,7 +73,7 @@ class _HistoryCheck:
         self._order_error = order_error
         self._decided_by: Counter[str] = Counter()
 
-    def run(self) -> Judgement:
+    def run(self) -> CheckResult:
         """Check the history, starting with single keys, where violations are faster to find and easier to explain."""
         tied = self._parts.tied()
         undecided: list[tuple[str, ...]] = []
@@ -132,9 +132,9 @@ class _HistoryCheck:
         verdict: Literal["ok", "violated", "unknown"],
         undecided: tuple[tuple[str, ...], ...] = (),
         counterexample: Counterexample | None = None,
-    ) -> Judgement:
+    ) -> CheckResult:
         operations = len(self._parts.history)
-        return Judgement(
+        return CheckResult(
             verdict,
             operations,
             decided_by=dict(self._decided_by),

@@ -61,7 +61,7 @@ class Counterexample:
 
 
 @dataclass(frozen=True, slots=True)
-class Judgement:
+class CheckResult:
     """The result of a linearizability check.
 
     `verdict` is OK, VIOLATED (with a counterexample), or UNKNOWN. UNKNOWN isn't a pass. `decided_by` counts the parts

@@ -84,7 +84,8 @@ def _to_json(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str,
     last, doomed = moments or (None, None)
     return {
         "schema": "raftsim.inevitable/1",
-        "judge": search.failed.judge,
+        "failed_check": search.failed.failed_check,
+        "judge": search.failed.failed_check,
         "reason": search.failed.reason,
         "last": last and last.events,
         "way": last and last.way,
@@ -95,16 +96,16 @@ def _to_json(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str,
 
 def _describe(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: Moment) -> Iterator[str]:
     """Yield the events between the two points, and how the run could still have passed from the first."""
-    from raftsim.bughunt.mutants.run_with_mutant import player
+    from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
     from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
-    from raftsim.scenario.record_replay import play_traced
+    from raftsim.scenario.record_replay import run_traced
     from raftsim.trace.cause_chain import read_records
     from raftsim.trace.sentences import event_line
     from raftsim.trace.server_names import Names
 
     with TemporaryDirectory(prefix="raftsim-inevitable-") as directory:
         trace = str(Path(directory) / "run.jsonl")
-        play_traced(scenario, seed, lambda _: None, trace, player(mutant), mutant)
+        run_traced(scenario, seed, lambda _: None, trace, mutant_runner(mutant), mutant)
         names = Names.of(trace)
         records = read_records(trace, range(last.events, doomed.events + 1))
     before, *after = (trace_event(event_line(record, names)) for record in records.values())

@@ -140,7 +140,7 @@ def _entry(mutant: Mutant) -> Row:
         "Mutant": mutant.id,
         "Bug": mutant.number,
         "Needs": list(mutant.needs),
-        "Judge": mutant.judge,
+        "Judge": mutant.failed_check,
         "Title": mutant.title,
     }
 
@@ -154,7 +154,7 @@ def _run_reproducers(selected: Sequence[Mutant], seeds: range, jobs: int) -> lis
         {
             "Mutant": mutant.id,
             "Bug": mutant.number,
-            "Judge": mutant.judge,
+            "Judge": mutant.failed_check,
             GOOD: not problems[mutant.id],
             "Trap": problems[mutant.id] or "works",
             "Title": mutant.title,

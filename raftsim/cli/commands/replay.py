@@ -24,7 +24,7 @@ def replay(*, file: str, machine: str) -> int:
     The exit code is 0 if the runs match, 1 if they differ, and 2 if the trace is incomplete or corrupt.
     """
     from raftsim.bughunt.mutants.catalogue import CATALOGUE
-    from raftsim.bughunt.mutants.run_with_mutant import player
+    from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
     from raftsim.cli.arguments.file_arguments import bad_traces
     from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.record_replay import replay
@@ -40,7 +40,7 @@ def replay(*, file: str, machine: str) -> int:
                 raise Failure(
                     f"{file}: this version of raftsim has no mutant named {printable(mutant)!r}", code=BAD_INPUT
                 )
-            header, report, difference = replay(file, player(mutant), machine)
+            header, report, difference = replay(file, mutant_runner(mutant), machine)
             names = Names.of(file)
     except BadScenario as error:
         raise Failure("\n".join(error.lines()), code=BAD_INPUT) from None

@@ -37,12 +37,12 @@ def show(*, scenario: str, seed: int) -> int:
     """
     from raftsim.base.manual import guide_to
     from raftsim.scenario.library import shell_quote
-    from raftsim.scenario.runner import play_simulated
+    from raftsim.scenario.runner import run_simulated
 
     (loaded,) = load_all([scenario], live=False)
     columns = max(_WIDTH[0], min(shutil.get_terminal_size().columns, _WIDTH[1]))
     timeline = text_timeline.TextTimeline(loaded)
-    report = play_simulated(loaded, seed, lambda _: None, (), timeline.look)
+    report = run_simulated(loaded, seed, lambda _: None, (), timeline.look)
     terminal.show(f"{styled(loaded.name, Style.BOLD)}  ({loaded.file}, seed {seed})")
     if loaded.about:
         print("\n" + fill(loaded.about, columns, break_long_words=False, break_on_hyphens=False))

@@ -120,8 +120,8 @@ def _summary(result: Result, steps: int, runs: Budget, stream: TextIO, *, interr
         status = "SHRUNK"
     from raftsim.check.violation import violation_message
 
-    names_check = result.reason.startswith(violation_message(result.judge, ""))
-    failure = result.reason if names_check else f"{result.judge}: {result.reason}"
+    names_check = result.reason.startswith(violation_message(result.failed_check, ""))
+    failure = result.reason if names_check else f"{result.failed_check}: {result.reason}"
     margin = " " * (len(status) + 2)
     reduction = f"from {counted(steps, 'step')} to {result.steps} in {counted(runs.done, 'run')}"
     lines = [result_line(status, reduction, stream=stream), wrapped(margin + failure, stream=stream)]

@@ -12,7 +12,7 @@ from raftsim.web.tour_runs import TOUR, run_names, scenario_and_mutant
 
 if TYPE_CHECKING:
     from raftsim.scenario.model.scenario_model import Scenario
-    from raftsim.scenario.runner import Play
+    from raftsim.scenario.runner import ScenarioRunner
     from raftsim.scenario.steps.run_report import Report
 
 
@@ -25,9 +25,9 @@ def play(name: str) -> bytes | None:
     from raftsim.base.data_files import bundled_directory
     from raftsim.scenario.language.load import load
     from raftsim.scenario.library import DIRECTORY
-    from raftsim.scenario.record_replay import play_traced
+    from raftsim.scenario.record_replay import run_traced
     from raftsim.scenario.run_options import LECTURE_SEED
-    from raftsim.scenario.runner import play_simulated
+    from raftsim.scenario.runner import run_simulated
 
     if name not in run_names():
         return None
@@ -35,26 +35,26 @@ def play(name: str) -> bytes | None:
     file = f"{scenario}.yaml"
     path = TOUR / file if (TOUR / file).exists() else bundled_directory(DIRECTORY) / file
     loaded = replace(load(str(path)), file=file)  # Don't leak local paths into a published site.
-    player = _mutant_runner(mutant) if mutant else play_simulated
+    runner = _mutant_runner(mutant) if mutant else run_simulated
     with TemporaryDirectory(prefix="raftsim-tour-") as directory:
         trace = Path(directory) / "run.jsonl"
-        play_traced(loaded, LECTURE_SEED, lambda _: None, str(trace), player, mutant)
+        run_traced(loaded, LECTURE_SEED, lambda _: None, str(trace), runner, mutant)
         return trace.read_bytes()
 
 
-def _mutant_runner(mutant: str) -> Play:
+def _mutant_runner(mutant: str) -> ScenarioRunner:
     """Return a function that runs a scenario with a mutant, continuing past the violation to show its effects.
 
     The returned report still contains the violation.
     """
-    from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, player_in
+    from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, runner_in
 
     copy = MutatedPackage(mutant)  # This copy is never closed, so that no other run can reuse it.
 
     def run_twice(scenario: Scenario, seed: int, *args: Any, **kwargs: Any) -> Report:
-        report = player_in(copy)(scenario, seed, lambda _: None)
+        report = runner_in(copy)(scenario, seed, lambda _: None)
         copy.module("scenario.simulated.sim_target").SimTarget.stops_at_violation = False
-        player_in(copy)(scenario, seed, *args, **kwargs)
+        runner_in(copy)(scenario, seed, *args, **kwargs)
         return report
 
     return run_twice

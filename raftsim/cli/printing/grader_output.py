@@ -42,7 +42,7 @@ def junit(result: GraderResult) -> str:
     name = result.subject.name
     results = result.results
     kinds = {PASS: "", FAILED: FAILURE, VACUOUS: ERROR}
-    cases = [Case(name, f"seed {seed.seed}", kinds[seed.verdict], seed.judge, seed.text) for seed in results]
+    cases = [Case(name, f"seed {seed.seed}", kinds[seed.verdict], seed.failed_check, seed.text) for seed in results]
     return document(f"raftsim test {name}", cases, sum(seed.wall_s for seed in results))
 
 

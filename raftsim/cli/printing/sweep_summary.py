@@ -42,7 +42,7 @@ def _failure_lines(job: SweepJob) -> list[str]:
             lines += [wrapped(f"    seed {first_seed}, " + "\n    ".join(group.text.splitlines()))]
         lines += [suggestion("Replay", job.replay(first_seed), indent=INDENT)]
         shrink = job.subject.shrink(first_seed)
-        if shrink and group.verdict == seed_result.FAILED and group.judge not in (EXCEPTION, *OF_CLIENTS):
+        if shrink and group.verdict == seed_result.FAILED and group.failed_check not in (EXCEPTION, *OF_CLIENTS):
             lines += [suggestion("Shrink", shrink, indent=INDENT)]
         lines += [""]
     if len(groups) > MAX_FAILURES_SHOWN:

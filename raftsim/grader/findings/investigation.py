@@ -119,7 +119,7 @@ class Investigation:
         example = group.example
         subject = self.subject.as_in(example)
         run = Run(subject.load(), example.seed, subject.options)
-        is_simulated = example.judge != LAB_CHECKS
+        is_simulated = example.failed_check != LAB_CHECKS
         is_shrunk = shrinks and is_simulated
         shrinker = Shrinker(subject, example.seed, group.symptom, self.shrink_effort)
         plan, observation = shrinker.shrink(run.plan) if is_shrunk else (run.plan, observe(run, subject.library))

@@ -17,7 +17,7 @@ from raftsim.grader.findings.symptoms import LIVENESS_INVARIANTS, Observation, S
 from raftsim.grader.results.shortest_run import Search
 from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.grader.simulating.faults import Plan
-from raftsim.grader.simulating.run import Ending, Run
+from raftsim.grader.simulating.run import Run, RunResult
 
 # Calls into the implementation for shrinking one run. A time limit would make the result depend on the machine.
 MAX_SHRINK_CALLS: Final = 40_000
@@ -85,7 +85,7 @@ class Shrinker:
             count = 2 * count if fails else 1
         return plan
 
-    def _attempt(self, plan: Plan) -> tuple[Ending, bool]:
+    def _attempt(self, plan: Plan) -> tuple[RunResult, bool]:
         observation = self._observe(replace(plan, is_impatient=True))
         self._calls_left -= observation.ending.calls
         fails = observation.symptom == self._symptom

@@ -85,8 +85,10 @@ class Sweep:
     def _add(self, result: Result) -> None:
         if result.verdict == _UNLOADABLE:
             raise BrokenExecutor(result.text)
-        if result.judge == EXCEPTION:  # not the implementation's fault, so it isn't a finding
-            result = replace(result, verdict=VACUOUS, judge="", text=f"raftsim couldn't finish the run: {result.text}")
+        if result.failed_check == EXCEPTION:  # not the implementation's fault, so it isn't a finding
+            result = replace(
+                result, verdict=VACUOUS, failed_check="", text=f"raftsim couldn't finish the run: {result.text}"
+            )
         # Most seeds check the same invariants, so a large sweep saves memory by sharing them.
         result = replace(result, facts=self._checked.setdefault(frozenset(result.facts), result.facts))
         self.results.append(result)
@@ -119,7 +121,7 @@ class _ObservedRaft:
         if (subject := self.subject.as_in(result)) != self.subject:  # the failure is from a rerun without the log
             observation = observe(Run(subject.load(), seed, subject.options), subject.library)
         values: dict[str, Any] = {name: getattr(result, name) for name in Result.__dataclass_fields__}
-        symptom = observation.symptom or described_symptom(result.judge, result.text)
+        symptom = observation.symptom or described_symptom(result.failed_check, result.text)
         return _FailedResult(**values, symptom=symptom, fault_count=len(observation.ending.plan.faults))
 
 

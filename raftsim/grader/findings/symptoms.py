@@ -16,7 +16,7 @@ from raftsim.grader.invariants.rules import LIVENESS, OPERATION_LIVENESS
 from raftsim.grader.libraries.known_issues import matching_issues
 from raftsim.grader.libraries.pinned import PinnedLibrary
 from raftsim.grader.simulating.liveness import RECOVERY_DEADLINE
-from raftsim.grader.simulating.run import Ending, Run
+from raftsim.grader.simulating.run import Run, RunResult
 
 LIVENESS_INVARIANTS: Final = (*LIVENESS, *OPERATION_LIVENESS.values())
 MAX_SIGNATURE_LENGTH: Final = 200
@@ -53,7 +53,7 @@ class Symptom:
 class Observation:
     """A finished run. `symptom` is None if it passed. `stacks` and `repeating` are only set for a liveness failure."""
 
-    ending: Ending
+    ending: RunResult
     symptom: Symptom | None = None
     logs: tuple[LogLine, ...] = ()
     stacks: tuple[Stack, ...] = ()
@@ -79,7 +79,7 @@ def _evidence(observation: Observation) -> str:
 
 def _simulate(run: Run) -> Observation:
     logs = ServerLogs(run)
-    ending = run.play(logs)
+    ending = run.simulate(logs)
     violation = ending.violation
     if violation is None:
         return Observation(ending)
@@ -98,7 +98,7 @@ def described_symptom(invariant: str, description: str) -> Symptom:
     return Symptom(invariant, Kind.VIOLATION, message)
 
 
-def _safety_symptom(violation: Violation, ending: Ending) -> Symptom:
+def _safety_symptom(violation: Violation, ending: RunResult) -> Symptom:
     if violation.invariant == NoException.name and ending.tracebacks:
         crash = read_crash(ending.tracebacks[-1])
         return Symptom(violation.invariant, Kind.CRASH, _signature(crash.message), crash.function)

@@ -188,15 +188,15 @@ def _added_invariants(features: Collection[str]) -> list[type[Any]]:
     return [invariant for feature, invariant in FEATURE_INVARIANTS.items() if feature in {*features} - superseded]
 
 
-def unchecked(facts: Collection[str], judged: Collection[str]) -> list[Unchecked]:
-    """Group the invariants that aren't in `judged` by their missing facts, which are listed in ENABLED_BY order."""
+def unchecked(facts: Collection[str], exercised: Collection[str]) -> list[Unchecked]:
+    """Group the invariants that aren't in `exercised` by their missing facts, which are listed in ENABLED_BY order."""
     groups: dict[tuple[str, ...], list[str]] = {}
     for invariant, needed in RULES:
-        if invariant.name not in judged:
+        if invariant.name not in exercised:
             lacks = tuple(fact for fact in ENABLED_BY if fact in needed - {*facts})
             groups.setdefault(lacks, []).append(invariant.name)
     liveness = [name for feature, name in OPERATION_LIVENESS.items() if feature in facts]
     for name in (*(invariant.name for invariant in _added_invariants(facts)), *liveness):
-        if name not in judged:
+        if name not in exercised:
             groups.setdefault((), []).append(name)
     return [Unchecked((*rules,), lacks) for lacks, rules in groups.items()]

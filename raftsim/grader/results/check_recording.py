@@ -17,7 +17,7 @@ from raftsim.grader.results.clues import Clue
 from raftsim.grader.results.shortest_run import LAST_PRINTED, Recorded
 from raftsim.grader.results.source_files import SourceFiles
 from raftsim.grader.simulating.faults import Plan
-from raftsim.grader.simulating.run import Ending
+from raftsim.grader.simulating.run import RunResult
 from raftsim.raft.config import Server, initial
 from raftsim.raft.log import HardState, Restored
 from raftsim.raft.output import ConfigChanged, RoleChanged
@@ -60,7 +60,7 @@ def record_check(
         output.write(run.printed)
     tracebacks = [run.stacks] if run.stacks else []
     return Recorded(
-        Ending(violation, Plan(()), frozenset(), tracebacks, 0, len(trace_events), end_s, ""),
+        RunResult(violation, Plan(()), frozenset(), tracebacks, 0, len(trace_events), end_s, ""),
         translator.last_steps(),
         clues=(clue,),
         missing=None,

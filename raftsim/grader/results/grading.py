@@ -81,7 +81,7 @@ class GraderResult:
         subject = self.subject
         user = self.subject.load()
         source = subject.trace_source
-        is_lab_check = self.failure is not None and self.failure.judge == LAB_CHECKS
+        is_lab_check = self.failure is not None and self.failure.failed_check == LAB_CHECKS
         if is_lab_check and (check := subject.run_lab_checks(self.seed).failure):
             directory = user.directories[0]
             return record_check(check, self.seed, directory=directory, trace=trace, source=source, output=output)
@@ -155,21 +155,25 @@ def grade(
     report_count(0)
     subject.check()
     results = [subject.run(seeds[0])]  # most bugs appear in the first seed, and workers are slow to start
-    if not results[0].judge and len(seeds) > 1:
+    if not results[0].failed_check and len(seeds) > 1:
         with suppress(KeyboardInterrupt) if passed else nullcontext():
             _run_remaining_seeds(subject, seeds, results, report_count, workers)
         results.sort(key=lambda result: result.seed)
-    failure = min((result for result in results if result.judge), key=lambda result: result.seed, default=None)
-    if failure is not None and failure.judge == LAB_CHECKS:
+    failure = min((result for result in results if result.failed_check), key=lambda result: result.seed, default=None)
+    if failure is not None and failure.failed_check == LAB_CHECKS:
         progress("a lab check failed; looking for an invariant that explains why")
         failure = _violation_after(subject, seeds, results, failure.seed) or failure
     seed = seeds[0] if failure is None else failure.seed
     subject = subject.as_in(failure or results[0])
     plan = Run(subject.load(), seed, subject.options).plan
-    if failure is not None and failure.judge != LAB_CHECKS:
-        status = f"seed {seed} violates '{failure.judge}'; searching for the shortest run"
+    if failure is not None and failure.failed_check != LAB_CHECKS:
+        status = f"seed {seed} violates '{failure.failed_check}'; searching for the shortest run"
         plan = shortest_violation(
-            subject.load(), seed, subject.options, failure.judge, lambda runs: progress(f"{status} (attempt {runs})")
+            subject.load(),
+            seed,
+            subject.options,
+            failure.failed_check,
+            lambda runs: progress(f"{status} (attempt {runs})"),
         )
     return GraderResult(subject, results, failure, seed, plan)
 
@@ -180,7 +184,7 @@ def _violation_after(subject: UserRaft, seeds: Sequence[int], results: list[Resu
     Returns the first failure, after adding it to `results`.
     """
     for seed in seeds[failed_seed - seeds[0] + 1 :][:EXPLAINING_SEEDS]:
-        if not subject.lab_checks(seed) and (result := subject.run(seed)).judge:
+        if not subject.lab_checks(seed) and (result := subject.run(seed)).failed_check:
             results[:] = [*(earlier for earlier in results if earlier.seed < seed), result]
             return result
     return None
@@ -207,7 +211,7 @@ def _run_remaining_seeds(
 
     def collect(result: Result) -> None:
         results.append(result)
-        if result.judge:
+        if result.failed_check:
             failed_seeds.append(result.seed)
         if not failed_seeds:
             passed(len(results))

@@ -39,7 +39,7 @@ def is_log_misread(user: Implementation, seed: int, options: Options, invariant:
         return False
     replication = _Replication()
     run = Run(user, seed, options, observers=[replication.observe])
-    run.play()
+    run.simulate()
     with redirect_stdout(StringIO()):
         return any(_contradicts(user, host, replication.ends(name)) for name, host in run.world.hosts.items())
 

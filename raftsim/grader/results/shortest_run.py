@@ -26,7 +26,7 @@ from raftsim.grader.results.next_steps import Missing, missing_part
 from raftsim.grader.simulating.fault_injector import Burst
 from raftsim.grader.simulating.faults import Fault, Plan
 from raftsim.grader.simulating.link_faults import fault_steps
-from raftsim.grader.simulating.run import Ending, Options, Run
+from raftsim.grader.simulating.run import Options, Run, RunResult
 from raftsim.trace.event_json import plain
 from raftsim.trace.events import ERROR, FAULT, PAUSE, RESUME, Event
 from raftsim.trace.file import Header, TraceWriter
@@ -53,7 +53,7 @@ class Recorded:
     raftsim's last notes about goroutines that it delayed. Both are empty if the output was streamed instead.
     """
 
-    ending: Ending
+    ending: RunResult
     steps: tuple[tuple[float, str], ...]
     clues: tuple[Clue, ...]
     missing: Missing | None
@@ -69,7 +69,7 @@ class Search:
     made `max_calls` calls into the user's code.
     """
 
-    def __init__(self, attempt: Callable[[Plan], tuple[Ending, bool]], max_calls: int) -> None:
+    def __init__(self, attempt: Callable[[Plan], tuple[RunResult, bool]], max_calls: int) -> None:
         self._attempt = attempt
         self._calls_left = max_calls
         self._best: Plan
@@ -118,9 +118,9 @@ def shortest_violation(
     """Return the seed's smallest plan found that violates `invariant`. `progress` gets the number of runs so far."""
     runs = count(1)
 
-    def attempt(plan: Plan) -> tuple[Ending, bool]:
+    def attempt(plan: Plan) -> tuple[RunResult, bool]:
         progress(next(runs))
-        ending = Run(user, seed, options, plan).play()
+        ending = Run(user, seed, options, plan).simulate()
         return ending, ending.violation is not None and ending.violation.invariant == invariant
 
     return Search(attempt, MAX_LAB_CALLS if user.is_lab else MAX_CALLS).shortest(Run(user, seed, options).plan)
@@ -150,7 +150,7 @@ def record(
         run = observer.run = Run(places.user, seed, options, plan, observers=[writer, observer.observe], places=places)
         printed = _PrefixedOutput(output, run)
         with places.watching():
-            ending = run.play(printed)
+            ending = run.simulate(printed)
         clues = observer.clues(ending.violation) if ending.violation else ()
         if ending.violation:
             verdict = "violated"

@@ -20,7 +20,7 @@ from raftsim.grader.loading.implementation import BadImplementation, Implementat
 from raftsim.grader.loading.state_facts import LOG, ROLE, TERM, VOTE
 from raftsim.grader.results import next_steps
 from raftsim.grader.results.misread_logs import MISREAD_LOG, is_log_misread
-from raftsim.grader.simulating.run import ELECTIONS, MIXED, SNAPSHOTS, Ending, Options, Run
+from raftsim.grader.simulating.run import ELECTIONS, MIXED, SNAPSHOTS, Options, Run, RunResult
 from raftsim.grader.simulating.trial_runs import load_and_probe
 from raftsim.scenario.library import shell_quote
 from raftsim.scenario.record_replay import EXEC, LAB, LIBRARY
@@ -118,14 +118,14 @@ class UserRaft:
         return checks.run_round(self.lab, self.lab_checks(seed), seed)
 
     def run(self, seed: int) -> Result:
-        return self.result(seed, Run(self.load(), seed, self.options).play())
+        return self.result(seed, Run(self.load(), seed, self.options).simulate())
 
-    def result(self, seed: int, ending: Ending) -> Result:
+    def result(self, seed: int, ending: RunResult) -> Result:
         """Return the result for a seed whose simulation has ended. This runs the seed's lab checks, if it has any."""
         if ending.violation and is_log_misread(self.load(), seed, self.options, ending.violation.invariant):
             rerun = replace(self, ignores_log=True).run(seed)
             return replace(rerun, facts={**rerun.facts, MISREAD_LOG: 1})
-        rules = dict.fromkeys(sorted(ending.judged), 1)
+        rules = dict.fromkeys(sorted(ending.exercised), 1)
         if ending.violation:
             verdict = FAILED
             invariant = ending.violation.invariant

@@ -99,18 +99,18 @@ class Options:
 
 
 @dataclass(frozen=True, slots=True)
-class Ending:
+class RunResult:
     """The outcome of a run.
 
-    `violation` is None if every invariant held. `judged` names the invariants that the run exercised. `plan` includes
-    only the faults that started before the violation. `undecided` explains why the linearizability check was
+    `violation` is None if every invariant held. `exercised` names the invariants that the run exercised. `plan`
+    includes only the faults that started before the violation. `undecided` explains why the linearizability check was
     inconclusive, or is "" if it wasn't. After a liveness failure, `stacks` maps each server that reported stuck threads
     to their stacks.
     """
 
     violation: Violation | None
     plan: Plan
-    judged: frozenset[str]
+    exercised: frozenset[str]
     tracebacks: Sequence[str]
     calls: int
     events: int
@@ -186,22 +186,22 @@ class Run:
             return UserHost(info, name, self.cluster)
         return FeatureHost(info, name, self.cluster, self._connections, self.judges)
 
-    def play(self, output: TextIO | None = None) -> Ending:
+    def simulate(self, output: TextIO | None = None) -> RunResult:
         """Run the simulation. Anything that the user's code prints goes to `output`, or is discarded if that's None."""
         violation = None
         try:
             with redirect_stdout(output or _NullOutput()), self.cluster.limit:
-                self._play()
+                self._run_phases()
         except InvariantViolated as error:
             violation = error.violation
         except Livelock as livelock:
             self.is_livelocked = True
             violation = self._service_violation(str(livelock)).violation
-        return Ending(
+        return RunResult(
             violation=violation,
             plan=replace(self.plan, faults=tuple(self._injector.started)),
             bursts=self._injector.bursts,
-            judged=frozenset(self.judges.first_checked) | self._final_checks,
+            exercised=frozenset(self.judges.first_checked) | self._final_checks,
             tracebacks=self.cluster.tracebacks,
             calls=self.cluster.calls,
             events=self.world.events,
@@ -216,7 +216,7 @@ class Run:
         with redirect_stdout(_NullOutput()):
             return {name: stacks for name, host in self.world.hosts.items() if (stacks := host.stacks())}
 
-    def _play(self) -> None:
+    def _run_phases(self) -> None:
         world = self.world
         for name in world.names:
             world.start(name)

@@ -121,7 +121,7 @@ class _Trial:
         run = Run(user, seed=0, options=Options(only=only), plan=Plan(()), observers=[events.append])
         self.unreadable: set[str] = set()
         try:
-            violation = run.play().violation
+            violation = run.simulate().violation
         except UnreadableLog:
             violation = None
             self.unreadable.add(LOG)

@@ -7,7 +7,7 @@ from dataclasses import asdict
 from itertools import groupby
 from operator import itemgetter
 
-from raftsim.bughunt.play import play_scenario
+from raftsim.bughunt.single_run import scenario_run
 from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.example_scenarios import Example, whole_plan
 from raftsim.ops.plan.outcomes import SAFE
@@ -48,7 +48,7 @@ def _whole(title: str, assessment: Assessment, example: Example) -> tuple[PlanRu
 
 def _play(example: Example) -> Run:
     scenario = parse(example.text, f"{example.name}.yaml")
-    run: Run | None = play_scenario.play(
+    run: Run | None = scenario_run.run_scenario(
         scenario, example.seed, RunOptions(example.seed, report="plan.html"), lambda _: None
     ).page
     assert run is not None

@@ -15,7 +15,7 @@ from raftsim.ops.plan.step_safety import Problem
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_output import Step
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import VIOLATED
 
 
@@ -54,5 +54,5 @@ def _failure(text: str, seed: int) -> tuple[int, str]:
         scenario = parse(text, "")
     except BadScenario:  # a step needs a server that another step would have added
         return 0, ""
-    report = play_simulated(scenario, seed, lambda _: None)
+    report = run_simulated(scenario, seed, lambda _: None)
     return (len(report.taken), report.problem) if report.verdict == VIOLATED else (0, "")

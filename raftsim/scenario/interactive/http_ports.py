@@ -13,7 +13,7 @@ from raftsim.http.http_server import HttpServer
 from raftsim.network.addresses import LOOPBACK
 from raftsim.network.listening import cannot_listen
 from raftsim.scenario.interactive.input_log import InputLog
-from raftsim.scenario.interactive.virtual_agent import Life, VirtualAgent
+from raftsim.scenario.interactive.virtual_agent import AgentTelemetry, VirtualAgent
 from raftsim.server.change_events import Events
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.world import World
@@ -30,7 +30,7 @@ class HttpPorts:
     def __init__(self, numbers: Mapping[str, int] = MappingProxyType({}), *, acl: bool = False) -> None:
         self.numbers = dict(numbers)
         self._acl = acl
-        self.lives: dict[str, Life] = {}
+        self.lives: dict[str, AgentTelemetry] = {}
         self._now_s = 0.0  # time of the latest event
         self._open: dict[str, Port] = {}
         self._live_view = ""
@@ -54,7 +54,7 @@ class HttpPorts:
             port.agent.live_view = url
 
     def begin_life(self, name: str) -> Events:
-        incarnation = self.lives[name] = Life(name, lambda: EPOCH_NS / 1e9 + self._now_s)
+        incarnation = self.lives[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return incarnation.events
 
     def observe(self, event: Event) -> None:

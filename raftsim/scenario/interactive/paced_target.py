@@ -30,7 +30,7 @@ class PacedTarget(SimTarget):
         seed: int,
         observers: Iterable[Observer],
         listener: Callable[[str], Listener] | None,
-        course: Course,
+        course: TimeDriver,
         on_suspend: Callable[[], None],
     ) -> None:
         super().__init__(scenario, seed, observers, listener)
@@ -93,7 +93,7 @@ class Place(NamedTuple):
     time: float
 
 
-class Course(Protocol):
+class TimeDriver(Protocol):
     """Controls how virtual time passes. `Pace` and `Replay` implement it."""
 
     @property

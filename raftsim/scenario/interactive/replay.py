@@ -13,7 +13,7 @@ from raftsim.scenario.interactive.input_log import Entry, ReplayTarget
 class Replay:
     """Controls a new cluster's clock and feeds it an older cluster's inputs, each at its recorded position."""
 
-    def __init__(self, cluster: ReplayTarget, past: Past) -> None:
+    def __init__(self, cluster: ReplayTarget, past: ReplayPrefix) -> None:
         self.ended = False
         self._cluster = cluster
         self._entries = deque(past.entries)
@@ -56,7 +56,7 @@ class Replay:
         return place == due
 
 
-class Past(NamedTuple):
+class ReplayPrefix(NamedTuple):
     """A cluster's inputs up to a stopping point: after `events` trace events, or just before the entry `last`."""
 
     entries: Iterable[Entry]

@@ -16,7 +16,7 @@ from typing import Any
 from raftsim.base.errors import Refused
 from raftsim.scenario.interactive.input_log import InputLog
 from raftsim.scenario.interactive.pace import Pace
-from raftsim.scenario.interactive.replay import Past
+from raftsim.scenario.interactive.replay import ReplayPrefix
 from raftsim.scenario.interactive.simulated_steps import GONE, SimulatedSteps
 from raftsim.scenario.interactive.virtual_cluster import ClientPorts, VirtualCluster
 from raftsim.scenario.model.scenario_model import Scenario
@@ -111,7 +111,7 @@ class RewindableCluster:
             else:
                 raise GoBack(request, past)
 
-    def _rewind(self, request: GoBackRequest, past: Past) -> None:
+    def _rewind(self, request: GoBackRequest, past: ReplayPrefix) -> None:
         old = self.present
         count = past.last.events if past.last else past.events
         self._tell(Line(old.target.now(), f"rewinding: replaying {count:,} {'event' if count == 1 else 'events'}"))
@@ -140,7 +140,7 @@ class RewindableCluster:
 class GoBackRequest:
     """A rewind request. `find` returns a cluster's history up to the target point, or raises Refused."""
 
-    find: Callable[[VirtualCluster], Past]
+    find: Callable[[VirtualCluster], ReplayPrefix]
     otherwise: bool = False
     reply_future: Future[str] = field(default_factory=Future)
 
@@ -149,24 +149,24 @@ class GoBack(BaseException):
     """Unwinds all steps in a cluster that is being discarded.
 
     It derives from BaseException so that a Python scenario can't catch it. Its arguments are the `GoBackRequest` and
-    the `Past` that the request found.
+    the `ReplayPrefix` that the request found.
     """
 
 
-def _after(time: float, nth: int, cluster: VirtualCluster) -> Past:
+def _after(time: float, nth: int, cluster: VirtualCluster) -> ReplayPrefix:
     events = cluster.trace_buffer.number(time, nth)
     if events is None:
         raise Refused("that point in the run is no longer available")
     _check_replayable(cluster.input_log, events)
-    return Past(cluster.input_log.entries, events)
+    return ReplayPrefix(cluster.input_log.entries, events)
 
 
-def _before_last_action(cluster: VirtualCluster) -> Past:
+def _before_last_action(cluster: VirtualCluster) -> ReplayPrefix:
     _check_replayable(cluster.input_log, cluster.trace_buffer.count)
     last = next((entry for entry in reversed(cluster.input_log.entries) if entry.starts_action), None)
     if last is None:
         raise Refused("nothing to undo")
-    return Past(cluster.input_log.entries, last=last)
+    return ReplayPrefix(cluster.input_log.entries, last=last)
 
 
 def _check_replayable(input_log: InputLog, events: int) -> None:

@@ -26,7 +26,7 @@ from raftsim.sim.world import World
 from raftsim.trace.server_event_buffer import ServerEventBuffer
 
 
-class Life:
+class AgentTelemetry:
     """The log, metrics, and events of one incarnation of a simulated server, like a live agent's but in virtual time.
 
     `now` returns the virtual time in seconds since the Unix epoch. Pass events to `observe`. The log and the metrics
@@ -62,7 +62,14 @@ class VirtualAgent(SimAgent):
     """
 
     def __init__(
-        self, world: World, name: str, lives: Mapping[str, Life], inputs: World | InputLog, port: int, *, acl: bool
+        self,
+        world: World,
+        name: str,
+        lives: Mapping[str, AgentTelemetry],
+        inputs: World | InputLog,
+        port: int,
+        *,
+        acl: bool,
     ) -> None:
         super().__init__(world, name)
         self._number = world.hosts[name].life

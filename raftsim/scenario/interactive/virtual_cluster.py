@@ -15,7 +15,7 @@ from raftsim.scenario import runner
 from raftsim.scenario.interactive.input_log import InputLog
 from raftsim.scenario.interactive.pace import Pace
 from raftsim.scenario.interactive.paced_target import PacedTarget
-from raftsim.scenario.interactive.replay import Past, Replay
+from raftsim.scenario.interactive.replay import Replay, ReplayPrefix
 from raftsim.scenario.interactive.simulated_steps import SimulatedSteps
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.model.scenario_model import Scenario
@@ -54,7 +54,7 @@ class VirtualCluster:
         ended: Callable[[Report], None] = lambda _: None,
         pace: Pace | None = None,
         between: Callable[[], None] = lambda: None,
-        past: Past | None = None,
+        past: ReplayPrefix | None = None,
     ) -> None:
         self.pace = pace or Pace(time.monotonic)
         self._ports = ports
@@ -79,7 +79,7 @@ class VirtualCluster:
         self.step_runner = SimulatedSteps(self.context, self.target, scenario, self.input_log, self._follow_servers)
         self.replay = Replay(self, past) if past else None
         self.target.course = self.replay or self.pace
-        self._main_coroutine = self._play(scenario)
+        self._main_coroutine = self._run(scenario)
         self._follow_servers()
 
     def turn(self) -> float:
@@ -106,9 +106,9 @@ class VirtualCluster:
         self.target.reseed(seed)
         self.context.reseed(seed)
 
-    async def _play(self, scenario: Scenario) -> None:
+    async def _run(self, scenario: Scenario) -> None:
         """Run the scenario, then keep the cluster running indefinitely."""
-        report = await runner.play(scenario, self.context)
+        report = await runner.run_in_context(scenario, self.context)
         report.virtual_s = self.target.now()
         if self.replay is None:
             self._ended(report)

@@ -7,7 +7,7 @@ from math import inf
 from typing import Final
 
 from raftsim import check
-from raftsim.check import UNKNOWN, VIOLATED, Judgement, Map, Operation
+from raftsim.check import UNKNOWN, VIOLATED, CheckResult, Map, Operation
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, lost_writes
 from raftsim.scenario.model.direct_writes import value_of
 from raftsim.scenario.model.history_periods import as_open, history_since, periods
@@ -106,7 +106,7 @@ class Linearizable:
             if self.since is not None:
                 history = history_since(run_history.since(self.since), history, known_index)
             result = check.linearizable(history, Map())
-            context.report.judgement = result
+            context.report.history_result = result
             if result.verdict == VIOLATED:
                 raise context.violated(str(result), LINEARIZABILITY)
             if result.verdict == UNKNOWN:
@@ -130,7 +130,7 @@ def _record_comparison(context: RunContext, operations: int) -> None:
     restarts.
     """
     if context.target.lost() is not None:
-        context.report.judgement = Judgement(OK, operations, {"comparison": 1})
+        context.report.history_result = CheckResult(OK, operations, {"comparison": 1})
     elif context.report.line:
         raise Ended(UNDECIDED, f"'linearizable' {NOT_LIVE}", LINEARIZABILITY)
     else:  # This is the implicit check that every scenario with clients gets.

@@ -253,8 +253,8 @@ class RunContext:
         self.server_groups.history.marks[name] = self.target.now()
         return _BINDING % name
 
-    def violated(self, reason: str, judge: str = EXPECTATION) -> Ended:
-        return Ended(VIOLATED, reason, judge, state=self.view().describe())
+    def violated(self, reason: str, failed_check: str = EXPECTATION) -> Ended:
+        return Ended(VIOLATED, reason, failed_check, state=self.view().describe())
 
     def limit(self, within_s: float) -> str:
         """Format the time that `wait` really allows for `within_s`."""
@@ -311,13 +311,18 @@ class Ended(Exception):
     `reason` is the full message, which combines the `problem` and the cluster `state`. See `Report` for the fields.
     """
 
-    def __init__(self, verdict: str, reason: str, judge: str = "", *, state: str = "") -> None:
+    def __init__(self, verdict: str, reason: str, failed_check: str = "", *, state: str = "") -> None:
         self.verdict = verdict
         self.problem = reason
         self.state = state
         self.reason = with_state(self.problem, state)
-        self.judge = judge
+        self.failed_check = failed_check
         super().__init__(self.reason)
+
+    @property
+    def judge(self) -> str:
+        """An alias of `failed_check`."""
+        return self.failed_check
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,7 @@ from collections import Counter
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from raftsim.check import Judgement, Operation
+from raftsim.check import CheckResult, Operation
 from raftsim.check.violation import Violation
 
 PASS = "pass"
@@ -43,7 +43,7 @@ class Report:
 
     - `problem`: why the verdict isn't `pass`, without the cluster state. Empty if the run passed.
     - `state`: a description of the servers at the time of the failure. Empty if the failure doesn't include one.
-    - `judge`: the check that failed, which is an invariant's name, LIVENESS, DURABILITY, or EXPECTATION.
+    - `failed_check`: the check that failed, which is an invariant's name, LIVENESS, DURABILITY, or EXPECTATION.
     - `violation`: the invariant violation, or None if no invariant was violated.
     - `detail`: the same as `problem`, but without the name of the violated invariant.
     - `line`: the step's line number in the file, or 0 if there's none.
@@ -57,14 +57,14 @@ class Report:
     verdict: str = PASS
     problem: str = ""
     state: str = ""
-    judge: str = ""
+    failed_check: str = ""
     line: int = 0
     violation: Violation | None = None
     taken: list[tuple[int, float]] = field(default_factory=list)
     expectations: int = 0  # number of conditions that were checked and held
     # Each fault's effect count. A count of 0 makes the run vacuous.
     faults: list[tuple[str, int]] = field(default_factory=list)
-    judgement: Judgement | None = None  # the result of checking the client histories
+    history_result: CheckResult | None = None  # the result of checking the client histories
     histories: dict[str, list[Operation]] = field(default_factory=dict)  # each client group's operations
     elections: int = 0  # number of leaders seen, counting each term once
     writes: Counter[str] = field(default_factory=Counter)
@@ -79,13 +79,23 @@ class Report:
     page: Any = None  # set by callers that write an HTML report, and never read by this package
 
     @property
+    def judge(self) -> str:
+        """An alias of `failed_check`."""
+        return self.failed_check
+
+    @property
+    def judgement(self) -> CheckResult | None:
+        """An alias of `history_result`."""
+        return self.history_result
+
+    @property
     def reason(self) -> str:
         """The full message for users: the problem, followed by the cluster state."""
         return with_state(self.problem, self.state)
 
     @property
     def detail(self) -> str:
-        """The problem without the name of the violated invariant, for output that shows `judge` separately."""
+        """The problem without the name of the violated invariant, for output that shows `failed_check` separately."""
         if self.violation is None:
             return self.problem
         return f"at {self.violation.time:.6f} s: {self.violation.sentence}"
@@ -98,7 +108,8 @@ class Report:
             "file": self.file,
             "verdict": self.verdict,
             "reason": self.reason,
-            "judge": self.judge,
+            "failed_check": self.failed_check,
+            "judge": self.failed_check,
             "line": self.line,
             "seed": self.seed,
             "story": self.story,

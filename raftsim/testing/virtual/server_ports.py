@@ -16,7 +16,7 @@ from raftsim.network.wire.cluster_key import NO_KEY
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.scenario.interactive.virtual_agent import Life, VirtualAgent
+from raftsim.scenario.interactive.virtual_agent import AgentTelemetry, VirtualAgent
 from raftsim.server.change_events import Events
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.sim.server_clock import EPOCH_NS
@@ -60,7 +60,7 @@ class ServerPorts:
 
     def __init__(self, ips: Mapping[str, str]) -> None:
         self._ips = ips
-        self._lives: dict[str, Life] = {}
+        self._lives: dict[str, AgentTelemetry] = {}
         self._open: dict[str, tuple[HttpServer, Listener]] = {}
         self._now_s = 0.0
         self._unobserved: list[list[Observer]] = []  # observer lists for the event kinds that are currently skipped
@@ -80,7 +80,7 @@ class ServerPorts:
 
     def begin_life(self, name: str) -> Events:
         """Start a new incarnation of a server."""
-        life = self._lives[name] = Life(name, lambda: EPOCH_NS / 1e9 + self._now_s)
+        life = self._lives[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return life.events
 
     def observe(self, event: Event) -> None:

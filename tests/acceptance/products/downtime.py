@@ -13,7 +13,7 @@ from raftsim.measure.fidelity import longest_outage
 from raftsim.products.programs import find_program
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.live.on_product import as_simulated, on_product
-from raftsim.scenario.runner import play_live, play_simulated
+from raftsim.scenario.runner import run_live, run_simulated
 from raftsim.scenario.steps.run_report import PASS
 
 FAULTS = ("crash", "pause", "isolate", "stop")
@@ -44,9 +44,9 @@ def main(product, *faults):
     all_match = True
     for fault in faults or FAULTS:
         scenario = on_product(parse(SCENARIO.replace("FAULT", fault), "downtime"), find_program(product))
-        real = sorted(downtime_s(play_live(scenario, seed, 1.0, ignore)) for seed in range(REAL_RUNS))
+        real = sorted(downtime_s(run_live(scenario, seed, 1.0, ignore)) for seed in range(REAL_RUNS))
         model = as_simulated(scenario)
-        simulated = [downtime_s(play_simulated(model, seed, ignore, digested=False)) for seed in range(SIMULATED_RUNS)]
+        simulated = [downtime_s(run_simulated(model, seed, ignore, digested=False)) for seed in range(SIMULATED_RUNS)]
         matches = abs(median(simulated) - median(real)) <= max(0.3, 0.3 * median(real))
         all_match &= matches
         print(  # noqa: T201

@@ -18,7 +18,7 @@ from raftsim.check.commitment import CommitQuorum, Durability
 from raftsim.check.elections import ElectionSafety, LeaderCompleteness
 from raftsim.raft.messages import Vote
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS, VIOLATED, Report
 from tests.bughunt.explore.planted import (
     PLANTED,
@@ -57,7 +57,7 @@ def counterexample_for(bounds: dict[str, Any]) -> str:
 
 
 def play(text: str, seed: int = 7) -> Report:
-    return play_simulated(parse(text, "x.yaml"), seed, lambda _: None)
+    return run_simulated(parse(text, "x.yaml"), seed, lambda _: None)
 
 
 @pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)

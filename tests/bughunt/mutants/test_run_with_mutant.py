@@ -33,7 +33,7 @@ def test_copy_has_separate_classes_and_functions(copy: Copy) -> None:
 
 def test_lazy_imports_resolve_to_the_copy(copy: Copy) -> None:
     scenario = copy.module("scenario.language.load").parse("name: x\nsteps:\n  - run: 1s\n", "x.yaml")
-    report = copy.module("scenario.runner").play_simulated(scenario, 1, lambda _: None)
+    report = copy.module("scenario.runner").run_simulated(scenario, 1, lambda _: None)
     assert type(report).__module__ == f"{copy.name}.scenario.steps.run_report"
     assert report.verdict == "pass"
     copy.close()

@@ -22,7 +22,9 @@ def test_search_brackets_the_point_of_no_return(lost: int) -> None:
 
     def play(_: str, __: int, branch: Branch | None) -> RunOutcome:
         if branch is None:
-            return RunOutcome("judge", "reason", passed=False, time_s=1.0, line=None, events=EVENTS, branched_at=0)
+            return RunOutcome(
+                "failed_check", "reason", passed=False, time_s=1.0, line=None, events=EVENTS, branched_at=0
+            )
         after = -(-branch.events // 3) * 3
         saved = after < lost and branch.attempt == ATTEMPTS and not branch.skip_steps
         branched_at = 0 if after >= EVENTS else after

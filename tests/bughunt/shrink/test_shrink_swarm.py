@@ -33,23 +33,23 @@ def shrink_swarm_run(seed: int, runner: CandidateRunner, runs: int) -> Shrinker:
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("seed", "mutant", "judge", "steps"),
+    ("seed", "mutant", "failed_check", "steps"),
     [
         (5, "count-own-unsynced", "commit quorum", 2),
         (0, "any-log-gets-the-vote", "up-to-date votes", 4),
         (9, "no-opening-entry", LIVENESS, 2),
     ],
 )
-def test_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, judge: str, steps: int) -> None:
+def test_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, failed_check: str, steps: int) -> None:
     runner = CandidateRunner(mutant)
     best = shrink_swarm_run(seed, runner, 40).best
     assert len(best.document["steps"]) <= steps, best.text
     again = runner.play(best.text, best.played.seed)
     assert again is not None
-    assert again.judge == judge
+    assert again.failed_check == failed_check
     healthy = play(best.text, best.played.seed)
     assert healthy is not None
-    assert healthy.judge != judge
+    assert healthy.failed_check != failed_check
 
 
 @pytest.mark.integration
@@ -63,8 +63,8 @@ def test_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
         Act(3.0, "crash", ("n2",)),
         Act(3.0, "put", ("n1",)),
     )
-    failed = next(run for seed in range(9) if (run := runner.replay(head, acts, seed, "")).judge)
-    recording = Recording(head, acts, 3.0, failed.judge, failed.reason.partition(", ")[2])
+    failed = next(run for seed in range(9) if (run := runner.replay(head, acts, seed, "")).failed_check)
+    recording = Recording(head, acts, 3.0, failed.failed_check, failed.reason.partition(", ")[2])
     shrinker = SwarmShrinker(recording, failed.seed, runner, Budget(40), lambda _: None)
     shrinker.run()
     text, _ = shrinker.scenario()
@@ -76,7 +76,11 @@ def test_failure_that_does_not_replay_falls_back_to_a_later_seed() -> None:
     runner = CandidateRunner("count-own-unsynced")
     failing = runner.record(5, 4.0)
     by_chance = replace(failing, acts=(), head={"name": "x", "cluster": {"nodes": 1}})
-    later = {1: replace(by_chance, judge="", text=""), 2: replace(failing, text="at 1 s: another failure"), 3: failing}
+    later = {
+        1: replace(by_chance, failed_check="", text=""),
+        2: replace(failing, text="at 1 s: another failure"),
+        3: failing,
+    }
     assert first_that_replays(by_chance, 0, later.get, runner, Budget(400), lambda _: None).seed == 3
     with pytest.raises(NoScenario, match="didn't reproduce"):
         first_that_replays(by_chance, 0, lambda _: later[1], runner, Budget(400), lambda _: None)
@@ -127,8 +131,8 @@ def test_every_action_converts_to_steps() -> None:
 @pytest.mark.parametrize(
     ("recording", "text"),
     [
-        (replace(PASSING, judge="fresh reads"), "'fresh reads'.*isn't available"),
-        (replace(PASSING, judge="log matching"), "didn't reproduce.*'log matching'"),
+        (replace(PASSING, failed_check="fresh reads"), "'fresh reads'.*isn't available"),
+        (replace(PASSING, failed_check="log matching"), "didn't reproduce.*'log matching'"),
     ],
 )
 def test_error_explains_why_a_run_has_no_scenario(recording: Recording, text: str) -> None:

@@ -63,21 +63,23 @@ def padded(name: str) -> str:
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("name", "mutant", "judge", "steps", "servers"),
+    ("name", "mutant", "failed_check", "steps", "servers"),
     [*CASES, *(pytest.param(*case, marks=pytest.mark.soak) for case in LONG_CASES)],
 )
-def test_mutant_failure_shrinks_to_a_few_steps(name: str, mutant: str, judge: str, steps: int, servers: int) -> None:
+def test_mutant_failure_shrinks_to_a_few_steps(
+    name: str, mutant: str, failed_check: str, steps: int, servers: int
+) -> None:
     text, runner = padded(name), CandidateRunner(mutant)
-    seed = next(seed for seed in range(20) if (found := runner.play(text, seed)) and found.judge == judge)
+    seed = next(seed for seed in range(20) if (found := runner.play(text, seed)) and found.failed_check == failed_check)
     best = shrunk(text, seed, runner, 60).best
     assert len(best.document["steps"]) <= steps, best.text
     assert best.played.condition.servers <= servers, best.text
     again = runner.play(best.text, best.played.seed)
     assert again is not None
-    assert again.judge == judge
+    assert again.failed_check == failed_check
     healthy = play(best.text, best.played.seed)
     assert healthy is not None
-    assert healthy.judge != judge, best.text
+    assert healthy.failed_check != failed_check, best.text
 
 
 ASSERTIONS = """
@@ -99,13 +101,13 @@ def test_shrinking_does_not_make_an_assertion_harder_to_meet() -> None:
     document = read(ASSERTIONS)
     first = play(write(document), 0)
     assert first is not None
-    assert first.judge == "expectation"
+    assert first.failed_check == "expectation"
 
     def same(steps: list[int], nodes: int = 3) -> bool:
         less = {**document, "cluster": {"nodes": nodes}, "steps": [document["steps"][number] for number in steps]}
         other = play(write(less), 0)
         assert other is not None
-        return other.judge == first.judge and is_same_failure(first, other)
+        return other.failed_check == first.failed_check and is_same_failure(first, other)
 
     assert same([0, 1, 2, 3, 4])
     assert same([0, 2, 3, 4])
@@ -240,5 +242,5 @@ def test_best_result_is_kept_when_the_budget_runs_out() -> None:
     text = (SCENARIOS / "figure-8.yaml").read_text()
     few, some = shrunk(text, 0, runner, 1), shrunk(text, 0, runner, 24)
     assert len(some.best.document["steps"]) < len(few.best.document["steps"]) < len(few.start["steps"])
-    assert some.best.played.judge == "commit quorum"
+    assert some.best.played.failed_check == "commit quorum"
     assert 1 <= some.count_failing_seeds(2) <= 2

@@ -18,7 +18,7 @@ def test_recording_is_complete_and_does_not_change_the_run() -> None:
     recordings = [record(seed, 4.0) for seed in range(9)]
     verbs = {act.verb for recording in recordings for act in recording.acts}
     assert verbs >= {"crash", "restart", "heal", "cut", "disk", "mend", "pause", "resume", "put", "get", "change"}
-    assert {recording.judge for recording in recordings} == {""}
+    assert {recording.failed_check for recording in recordings} == {""}
     acts = [act for recording in recordings for act in recording.acts]
     changed = {name for act in acts if act.verb == "change" for _, name in act.args[1]}
     assert "add" in verbs
@@ -35,9 +35,9 @@ def test_replay_retargets_faults_at_elected_leaders() -> None:
     """This run's faults must hit two leaders, each just as it's elected."""
     runner = CandidateRunner("joint-left-after-failed-transfer")
     recording = runner.record(633, 3.0)
-    assert recording.judge == "configuration safety"
-    found = [runner.replay(recording.head, recording.acts, seed, recording.judge) for seed in range(10)]
-    assert sum(run.judge == recording.judge for run in found) >= 3
+    assert recording.failed_check == "configuration safety"
+    found = [runner.replay(recording.head, recording.acts, seed, recording.failed_check) for seed in range(10)]
+    assert sum(run.failed_check == recording.failed_check for run in found) >= 3
 
 
 def test_actions_with_no_effect_are_skipped() -> None:
@@ -57,11 +57,11 @@ def test_actions_with_no_effect_are_skipped() -> None:
         Act(2.0, "wipe", ("n2",)),
     ]
     found = replay(HEAD, acts, 1, "commit quorum")
-    assert (found.judge, found.acts) == ("", (acts[8],))
+    assert (found.failed_check, found.acts) == ("", (acts[8],))
 
 
 def test_all_faults_are_cleared_before_the_final_check() -> None:
     acts = [Act(1.0, "crash", ("n1",)), Act(1.0, "pause", ("n2",))]
     found = replay(HEAD, acts, 1, LIVENESS)
-    assert found.judge == ""
+    assert found.failed_check == ""
     assert [act.verb for act in found.acts[2:]] == ["mend", "restart", "resume"]

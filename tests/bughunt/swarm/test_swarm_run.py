@@ -44,7 +44,7 @@ def test_recovery_regression_seeds(seed: int, storm_s: float) -> None:
 
 def test_no_false_alarm(endings: list[Ending]) -> None:
     assert [
-        (seed, ending.judge, ending.text)
+        (seed, ending.failed_check, ending.text)
         for seed, ending in zip(SEEDS, endings, strict=True)
         if ending.verdict not in {"pass", "blocked"}
     ] == []
@@ -61,7 +61,7 @@ def test_no_false_alarm_in_many_seeds() -> None:
     seen: Counter[str] = Counter()
     for seed in range(100_000, 110_000):
         ending = play(seed)
-        assert ending.verdict in {"pass", "blocked"}, (seed, ending.judge, ending.text)
+        assert ending.verdict in {"pass", "blocked"}, (seed, ending.failed_check, ending.text)
         seen.update(ending.facts.keys())
     assert set(FACTS) <= set(seen)
 
@@ -104,7 +104,7 @@ def test_client_history_reveals_duplicate_commands(monkeypatch: pytest.MonkeyPat
         return {"outcome": "ok", "value": machine._machine.apply(index, command)}
 
     monkeypatch.setattr(Sessions, "_apply_once", forgetful)
-    assert first_violated().judge in {
+    assert first_violated().failed_check in {
         "exactly once",
         "linearizability",
         "durability",
@@ -116,20 +116,20 @@ def test_client_history_reveals_duplicate_commands(monkeypatch: pytest.MonkeyPat
 @pytest.mark.integration
 def test_stale_reads_are_found(monkeypatch: pytest.MonkeyPatch) -> None:
     force_stale_reads(monkeypatch)
-    assert first_violated().judge in {"fresh reads", "monotonic reads", "read your writes", "linearizability"}
+    assert first_violated().failed_check in {"fresh reads", "monotonic reads", "read your writes", "linearizability"}
 
 
 def test_undecided_history_is_not_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
-    from raftsim.check import UNKNOWN, Judgement
+    from raftsim.check import UNKNOWN, CheckResult
 
-    monkeypatch.setattr(swarm, "linearizable", lambda *_: Judgement(UNKNOWN, 7, undecided=(("a",),)))
+    monkeypatch.setattr(swarm, "linearizable", lambda *_: CheckResult(UNKNOWN, 7, undecided=(("a",),)))
     ending = play(0, 1.0)
-    assert (ending.verdict, ending.judge) == ("undecided", swarm.LINEARIZABILITY)
+    assert (ending.verdict, ending.failed_check) == ("undecided", swarm.LINEARIZABILITY)
 
 
 def test_runaway_message_loop_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(swarm, "EVENT_LIMIT", 2 * swarm.LINES)
     monkeypatch.setattr(swarm, "EVENT_LIMIT_PER_S", 0)
     ending = play(0, SHORT_S)
-    assert (ending.verdict, ending.judge) == ("violated", final_repair.CONVERGENCE)
+    assert (ending.verdict, ending.failed_check) == ("violated", final_repair.CONVERGENCE)
     assert ending.text.endswith(f"never went idle ({3 * swarm.LINES} events)")

@@ -66,11 +66,11 @@ def test_dask_cluster_matches_a_single_process() -> None:
 def test_injected_bug_is_reported_once() -> None:
     tally = tally_of(Swarm(10.0), range(12), planted.hasty())
     assert tally.count(FAILED) > 4
-    judges = {group.judge for _, group in tally.ordered()}
-    assert "durable before send" in {judge.replace("-", " ") for judge in judges}
+    judges = {group.failed_check for _, group in tally.ordered()}
+    assert "durable before send" in {failed_check.replace("-", " ") for failed_check in judges}
     name, group = tally.ordered()[0]
     assert len(group.seeds) > 1
-    assert name.startswith(f"{group.judge}: ")
+    assert name.startswith(f"{group.failed_check}: ")
     assert not any(char.isdigit() for char in name)
 
 

@@ -9,7 +9,7 @@ from tests.bughunt.sweep.test_process_pool import _plain
 
 def test_tally_is_order_independent() -> None:
     results = [
-        Result(seed, FAILED, "judge", f"at {seed}: {'ab'[seed % 2]}", {"fact": seed % 3}, {}, seed, 1.0)
+        Result(seed, FAILED, "failed_check", f"at {seed}: {'ab'[seed % 2]}", {"fact": seed % 3}, {}, seed, 1.0)
         for seed in range(50)
     ]
     shuffled = random.Random(1).sample(results, len(results))
@@ -26,7 +26,7 @@ def test_tally_is_order_independent() -> None:
 def test_failure_groups_are_capped() -> None:
     tally = Tally()
     for seed in range(MAX_GROUPS + 5):
-        tally.add(Result(seed, FAILED, "judge", "x" * (seed % 100) + "y" * (seed // 100)))
+        tally.add(Result(seed, FAILED, "failed_check", "x" * (seed % 100) + "y" * (seed // 100)))
     assert len(tally.groups) == MAX_GROUPS + 1
     assert len(tally.groups[OTHERS].seeds) == 5
 

@@ -40,12 +40,12 @@ def test_the_checker_agrees_with_the_oracle(first: int) -> None:
     for seed in range(first, first + 500):
         for history in (scramble(Random(seed)), disturb(Random(seed))):
             expected = OK if brute_force(history) else VIOLATED
-            judgement = linearizable(history, Map())
-            assert judgement.verdict == expected, (seed, str(judgement))
+            history_result = linearizable(history, Map())
+            assert history_result.verdict == expected, (seed, str(history_result))
             assert linearizable(history, Map(), budget=NO_SWEEP).verdict == expected, (seed, "by search")
-            verdicts[judgement.verdict] += 1
-            if judgement.counterexample and not any(operation.function == "list" for operation in history):
-                check(judgement.counterexample)
+            verdicts[history_result.verdict] += 1
+            if history_result.counterexample and not any(operation.function == "list" for operation in history):
+                check(history_result.counterexample)
     assert min(verdicts[OK], verdicts[VIOLATED]) > 200, verdicts
 
 
@@ -147,9 +147,9 @@ def test_valid_history_is_accepted(history: list[Operation], budget: Budget | No
 @pytest.mark.parametrize("budget", [None, NO_SWEEP])
 @pytest.mark.parametrize("history", VIOLATIONS.values(), ids=VIOLATIONS)
 def test_invalid_history_has_a_counterexample(history: list[Operation], budget: Budget | None) -> None:
-    judgement = linearizable(history, Map(), budget=budget)
-    assert judgement.verdict == VIOLATED
-    assert judgement.counterexample is not None
+    history_result = linearizable(history, Map(), budget=budget)
+    assert history_result.verdict == VIOLATED
+    assert history_result.counterexample is not None
 
 
 def test_registers_are_checked_like_maps() -> None:
@@ -165,10 +165,10 @@ def test_every_mutation_of_a_good_history_is_found(seed: int, cas: float) -> Non
     history = generate(Mix(clients=8, keys=3, operations=1_500, cas=cas), seed)
     assert linearizable(history, Map()).verdict == OK
     for name, broken in mutations(history, Random(seed)):
-        judgement = linearizable(broken, Map())
-        assert judgement.verdict == VIOLATED, name
-        assert judgement.counterexample is not None
-        assert judgement.counterexample.last in broken, name
+        history_result = linearizable(broken, Map())
+        assert history_result.verdict == VIOLATED, name
+        assert history_result.counterexample is not None
+        assert history_result.counterexample.last in broken, name
 
 
 def test_counterexample_text_for_a_stale_read() -> None:
@@ -180,10 +180,10 @@ def test_counterexample_text_for_a_stale_read() -> None:
         op("c2", "get", "x", None, "new", 6, 7),
         op("c1", "put", "y", "elsewhere", None, 4, 5),
     ]
-    judgement = linearizable(history, Map())
-    assert judgement.counterexample is not None
-    assert judgement.counterexample.states == ({"x": "new"}, {"x": None})
-    assert str(judgement).splitlines() == [
+    history_result = linearizable(history, Map())
+    assert history_result.counterexample is not None
+    assert history_result.counterexample.states == ({"x": "new"}, {"x": None})
+    assert str(history_result).splitlines() == [
         "not linearizable. The history of key 'x' stops being linearizable at operation 4:",
         "  c2: get('x') = 'old', 4.000000 to 5.000000 s",
         "No ordering of the earlier operations allows this result. Possible values just before it:",
@@ -206,9 +206,9 @@ def test_an_invalid_claimed_order_is_reported() -> None:
         replace(op("b", "put", "x", 2, None, 0, 9), index=3),
         replace(op("c", "get", "x", None, 1, 5, 6), index=3),
     ]
-    judgement = linearizable(history, Map())
-    assert judgement.verdict == OK
-    assert judgement.order == "in this order, 'x' holds 2 at [c: get('x') = 1, 5.000000 to 6.000000 s]"
+    history_result = linearizable(history, Map())
+    assert history_result.verdict == OK
+    assert history_result.order == "in this order, 'x' holds 2 at [c: get('x') = 1, 5.000000 to 6.000000 s]"
     early = [op("a", "put", "x", 1, None, 0, 1), op("a", "put", "x", 2, None, 2, 3)]
     assert linearizable(early, Map(), order=[0, 1]).decided_by == {"witness": 1}
     assert "returned before the former" in linearizable(early, Map(), order=[1, 0]).order
@@ -218,10 +218,12 @@ def test_an_invalid_claimed_order_is_reported() -> None:
 
 def test_an_exhausted_budget_is_unknown_not_a_pass() -> None:
     good = generate(Mix(clients=50, keys=5, operations=2_000, cas=0.3), seed=1)
-    judgement = linearizable(good, Map(), budget=NOTHING)
-    assert judgement.verdict == UNKNOWN
-    assert judgement.undecided == (("k0",), ("k1",), ("k2",), ("k3",), ("k4",))
-    assert str(judgement).startswith("unknown: too much concurrency to check 2000 operations (undecided keys: k0; k1")
+    history_result = linearizable(good, Map(), budget=NOTHING)
+    assert history_result.verdict == UNKNOWN
+    assert history_result.undecided == (("k0",), ("k1",), ("k2",), ("k3",), ("k4",))
+    assert str(history_result).startswith(
+        "unknown: too much concurrency to check 2000 operations (undecided keys: k0; k1"
+    )
     assert linearizable(good, Map()).verdict == OK
 
 
@@ -244,8 +246,8 @@ def test_a_violation_is_found_despite_an_undecidable_key() -> None:
     ids=str,
 )
 def test_long_histories_are_decided_within_the_budget(mix: Mix, stage: str) -> None:
-    judgement = linearizable(generate(mix, seed=1), Map())
-    assert (judgement.verdict, judgement.decided_by[stage] > 0) == (OK, True), str(judgement)
+    history_result = linearizable(generate(mix, seed=1), Map())
+    assert (history_result.verdict, history_result.decided_by[stage] > 0) == (OK, True), str(history_result)
 
 
 @pytest.mark.parametrize(

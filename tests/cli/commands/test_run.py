@@ -50,6 +50,7 @@ def test_json_output(capsys: pytest.CaptureFixture[str]) -> None:
         "file": CRASH,
         "verdict": "pass",
         "reason": "",
+        "failed_check": "",
         "judge": "",
         "line": 0,
         "seed": 42,

@@ -13,7 +13,7 @@ from raftsim.bughunt.shrink.play_candidate import Played
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.language.yaml_output import read
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from tests.cli.terminal import run
 
 pytestmark = pytest.mark.integration
@@ -75,12 +75,13 @@ def test_json_output(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["shrink", file.name, "-seed=3", "-json"]) == 0
     found = json.loads(capsys.readouterr().out)
     text = found.pop("scenario")
-    assert play_simulated(parse(text, "x"), 3, lambda _: None).judge == "expectation"
+    assert run_simulated(parse(text, "x"), 3, lambda _: None).failed_check == "expectation"
     assert found.pop("reason").startswith("expect {leader: one} does not hold")
     assert found.pop("runs") > 10
     assert found == {
         "schema": "raftsim.shrink/1",
         "file": "too-much-shrunk.yaml",
+        "failed_check": "expectation",
         "judge": "expectation",
         "seed": 3,
         "mutant": "",

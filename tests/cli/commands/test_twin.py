@@ -13,7 +13,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.language.yaml_output import flow
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS
 from tests.cli.stub import Stub
 from tests.products import samples
@@ -137,7 +137,7 @@ def test_model_of_a_live_cluster_has_its_configuration(raft_protocol: int, tmp_p
         cluster.stop()
     assert sorted(server["Voter"] for server in original) == [False, True, True]
     expected = f"  - operator: {{get: {CONFIGURATION}}}\n    body: {flow({'Servers': original})}\n"
-    assert play_simulated(parse(file.read_text() + expected, ""), 5, lambda _: None).verdict == PASS
+    assert run_simulated(parse(file.read_text() + expected, ""), 5, lambda _: None).verdict == PASS
 
 
 def _follower(address: str) -> str:

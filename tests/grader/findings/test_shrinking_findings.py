@@ -13,7 +13,7 @@ from raftsim.grader.findings.symptoms import Kind, Observation, Symptom
 from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.grader.simulating.link_faults import fault_steps
 from raftsim.grader.simulating.liveness import RECOVERY_DEADLINE
-from raftsim.grader.simulating.run import Ending, Options, Run
+from raftsim.grader.simulating.run import Options, Run, RunResult
 from raftsim.trace.events import FAULT
 from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
@@ -40,7 +40,7 @@ def shrink(monkeypatch, fails, runs=10):
     """Shrink a plan whose runs fail if `fails(run)`. Return the faults before and after, and `is_exhausted`."""
 
     def observe(run, _):
-        ending = Ending(None, run.plan, frozenset(), (), shrinking.MAX_SHRINK_CALLS // runs, 0, 0.0, "")
+        ending = RunResult(None, run.plan, frozenset(), (), shrinking.MAX_SHRINK_CALLS // runs, 0, 0.0, "")
         return Observation(ending, STUCK if fails(run) else None)
 
     monkeypatch.setattr(shrinking, "observe", observe)

@@ -31,14 +31,14 @@ class OnApply(full_raft.Raft):
 
 def run(base, features, observers=()):
     raft = type("Raft", (base,), {"raftsim_features": features})
-    return Run(implementation(raft), 0, Options(3), CHANGES, observers=observers).play()
+    return Run(implementation(raft), 0, Options(3), CHANGES, observers=observers).simulate()
 
 
 def test_correct_implementation_passes_and_removed_servers_stay_out() -> None:
     seen: list = []
     ending = run(OnApply, {**FEATURES, "permanent_removal": True}, [seen.append])
     assert ending.violation is None
-    assert {"applied configuration safety", "commit quorum"} <= ending.judged
+    assert {"applied configuration safety", "commit quorum"} <= ending.exercised
     changes = [event.subject[2] for event in seen if event.kind == events.FAULT and event.subject[0] == "change"]
     configs = {event.subject.index: event.subject.config.voters for event in seen if event.kind == events.CONFIG}
     assert any(change.startswith("remove") for change in changes)

@@ -41,5 +41,5 @@ class Solo:
 @pytest.mark.parametrize(("index", "is_allowed"), [(2, True), (3, False)])
 def test_old_quorum_commits_only_the_configuration_entry(index, is_allowed) -> None:
     user = implementation(type("Raft", (Solo,), {"commit_up_to": index}))
-    violation = Run(user, 0, Options(1), Plan(())).play().violation
+    violation = Run(user, 0, Options(1), Plan(())).simulate().violation
     assert violation.invariant == ("service" if is_allowed else "commit quorum")

@@ -52,7 +52,7 @@ def loaded(directory):
 
 
 def first_violation(user, seeds):
-    endings = (Run(user, seed, Options(MIXED)).play() for seed in range(seeds))
+    endings = (Run(user, seed, Options(MIXED)).simulate() for seed in range(seeds))
     return next((ending for ending in endings if ending.violation), None)
 
 
@@ -98,7 +98,7 @@ def test_seed_is_rerun_without_a_log_that_the_solution_contradicts(tmp_path) -> 
     directory = solution(tmp_path, *HIDDEN_DEAD_TAIL)
     subject = subject_in(directory)
     results = [subject.run(seed) for seed in range(12) if not subject.lab_checks(seed)]
-    assert [result.text for result in results if result.judge] == []
+    assert [result.text for result in results if result.failed_check] == []
     seed = next(result.seed for result in results if MISREAD_LOG in result.facts)
     replay = run_grader(directory, f"-seed={seed}")
     assert replay.returncode == 0, replay.stdout + replay.stderr
@@ -120,10 +120,10 @@ def test_seed_is_rerun_without_a_log_that_the_solution_contradicts(tmp_path) -> 
 )
 def test_real_bug_is_not_mistaken_for_a_misread_log(tmp_path, edits) -> None:
     subject = subject_in(solution(tmp_path, *edits))
-    endings = ((seed, Run(subject.load(), seed, subject.options).play()) for seed in range(20))
+    endings = ((seed, Run(subject.load(), seed, subject.options).simulate()) for seed in range(20))
     seed, ending = next((seed, ending) for seed, ending in endings if ending.violation)
     result = subject.result(seed, ending)
-    assert result.judge == ending.violation.invariant
+    assert result.failed_check == ending.violation.invariant
     assert MISREAD_LOG not in result.facts
 
 
@@ -131,7 +131,7 @@ def test_real_bug_is_not_mistaken_for_a_misread_log(tmp_path, edits) -> None:
 def test_stale_log_end_is_not_mistaken_for_misread_log(tmp_path) -> None:
     subject = subject_in(solution(tmp_path, *STALE_LOG_END))
     results = [subject.run(seed) for seed in range(8) if not subject.lab_checks(seed)]
-    assert any(result.judge for result in results)
+    assert any(result.failed_check for result in results)
     assert [result.seed for result in results if MISREAD_LOG in result.facts] == []
 
 
@@ -241,7 +241,7 @@ def test_same_seed_reproduces_the_run(tmp_path) -> None:
 
     def events(seed):
         seen = []
-        Run(user, seed, Options(MIXED), observers=[lambda event: seen.append(repr(event))]).play()
+        Run(user, seed, Options(MIXED), observers=[lambda event: seen.append(repr(event))]).simulate()
         return seen
 
     seed = next(seed for seed in range(20) if Run(user, seed).plan.stall)
@@ -296,7 +296,7 @@ def _restore_sigint() -> None:
 def test_crash_report_shows_the_solutions_stack_frames(tmp_path, statement, message, stack) -> None:
     directory = solution(tmp_path, "rf.role = leader\n", f"{statement}\nrf.role = leader\n")
     programs = Programs(build(str(directory), tmp_path), LabServer)
-    ending = Run(implementation(programs.start, limit_s=0), 0).play()
+    ending = Run(implementation(programs.start, limit_s=0), 0).simulate()
     assert message in ending.violation.sentence
     assert stack in ending.tracebacks[-1]
     assert "runtime/" not in ending.tracebacks[-1]
@@ -307,7 +307,7 @@ def test_deadlock_with_many_waiters_points_to_the_caller_of_a_lock_wrapper(tmp_p
     leak = "go func() {\nrf.lock() // never unlocked\nfor range 500 {\ngo rf.GetState()\n}\n}()\nrf.role = leader\n"
     wrapper = "func (rf *Raft) lock() {\nrf.mu.Lock()\n}"
     directory = solution(tmp_path, "rf.role = leader\n", leak, "// Elections", wrapper)
-    ending = Run(implementation(Programs(build(str(directory), tmp_path), LabServer).start, limit_s=0), 0).play()
+    ending = Run(implementation(Programs(build(str(directory), tmp_path), LabServer).start, limit_s=0), 0).simulate()
     assert "deadlock" in ending.violation.sentence
     line = (directory / "raft.go").read_text().splitlines().index("rf.lock() // never unlocked") + 1
     assert f"\nat raft.go:{line} in lead" in ending.tracebacks[-1]

@@ -51,7 +51,7 @@ def test_label_needs_specific_evidence(version, invariant, evidence, expected) -
 
 def simulate(user, seed):
     events, printed = [], StringIO()
-    ending = Run(user, seed, observers=[events.append]).play(printed)
+    ending = Run(user, seed, observers=[events.append]).simulate(printed)
     return ending, repr(events), printed.getvalue()
 
 
@@ -88,5 +88,5 @@ def test_fork_that_applies_entries_twice_fails(tmp_path, monkeypatch) -> None:
     apply = "resp = r.fsm.Apply(req.log)\n"
     files["fsm.go"] = files["fsm.go"].replace(apply, 2 * apply)
     fork = write_files(tmp_path / "fork", files)
-    ending = Run(load_library(pin(str(fork), print)), 0).play()
+    ending = Run(load_library(pin(str(fork), print)), 0).simulate()
     assert ending.violation.invariant == "apply order"

@@ -37,15 +37,15 @@ def javascript(tmp_path):
 @pytest.mark.integration
 def test_correct_program_passes_with_all_invariants_checked(javascript) -> None:
     user = load_program(javascript)
-    endings = [Run(user, seed).play() for seed in range(3)]
+    endings = [Run(user, seed).simulate() for seed in range(3)]
     assert [ending.violation for ending in endings] == [None] * 3
-    assert {"commit quorum", "log matching", "one vote per term"} <= endings[0].judged
+    assert {"commit quorum", "log matching", "one vote per term"} <= endings[0].exercised
 
 
 def failure(tmp_path, at_timeout):
     program = tmp_path / "program.py"
     program.write_text(PROGRAM % at_timeout)
-    violation = Run(load_program(f"{sys.executable} {shlex.quote(str(program))}"), 0).play().violation
+    violation = Run(load_program(f"{sys.executable} {shlex.quote(str(program))}"), 0).simulate().violation
     assert violation is not None
     return violation.sentence
 

@@ -31,8 +31,8 @@ def verdicts(monkeypatch, tmp_path):
     overrides = []
 
     def check(history, model):
-        judgement, verdict = linearizable(history, model), overrides.pop(0) if overrides else None
-        return replace(judgement, verdict=verdict, undecided=(("k0",),)) if verdict else judgement
+        history_result, verdict = linearizable(history, model), overrides.pop(0) if overrides else None
+        return replace(history_result, verdict=verdict, undecided=(("k0",),)) if verdict else history_result
 
     monkeypatch.setattr(user_run, "linearizable", check)
     return overrides

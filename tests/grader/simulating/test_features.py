@@ -39,9 +39,9 @@ def in_tmp_path(tmp_path, monkeypatch):
 
 
 def test_correct_implementation_exercises_feature_invariants() -> None:
-    ending = Run(implementation(full_raft.Raft), 0, Options(3)).play()
+    ending = Run(implementation(full_raft.Raft), 0, Options(3)).simulate()
     assert ending.violation is None
-    assert ending.judged >= NEW_INVARIANTS
+    assert ending.exercised >= NEW_INVARIANTS
 
 
 @pytest.mark.integration
@@ -51,7 +51,7 @@ def test_correct_implementation_passes(seeds, variant, tmp_path) -> None:
     file = tmp_path / "raft.py"
     file.write_text(planted(variant))
     for seed in range(seeds):
-        assert Run(load(file), seed, Options((3, 1, 5, 2, 4)[seed % 5])).play().violation is None, seed
+        assert Run(load(file), seed, Options((3, 1, 5, 2, 4)[seed % 5])).simulate().violation is None, seed
 
 
 # One bug for each invariant that no other test here violates
@@ -71,7 +71,7 @@ SAMPLE_BUGS = {
 def test_bug_is_found(bug, tmp_path) -> None:
     file = tmp_path / "raft.py"
     file.write_text(planted(bug))
-    violations = (Run(load(file), seed, Options(3)).play().violation for seed in range(200))
+    violations = (Run(load(file), seed, Options(3)).simulate().violation for seed in range(200))
     assert BUGS[bug][0] in (violation.invariant for violation in violations if violation)
 
 
@@ -83,7 +83,7 @@ def test_every_bug_applies_to_the_sample() -> None:
 def test_transfer_bug_is_found_without_faults(bug) -> None:
     module: dict = {}
     exec(planted(bug), module)
-    violation = Run(implementation(module["Raft"]), 0, Options(3), Plan(())).play().violation
+    violation = Run(implementation(module["Raft"]), 0, Options(3), Plan(())).simulate().violation
     assert violation is not None
     assert violation.invariant == BUGS[bug][0]
 
@@ -95,7 +95,7 @@ def test_unanswered_read_is_not_blamed_on_a_command() -> None:
         def read(self, _):
             pass
 
-    violation = Run(implementation(Raft), 0, Options(3), Plan(())).play().violation
+    violation = Run(implementation(Raft), 0, Options(3), Plan(())).simulate().violation
     assert violation is not None
     assert "didn't answer a read" in violation.sentence
 
@@ -160,7 +160,7 @@ def test_program_declares_features(capsys) -> None:
 
 def events_of(raft_class, only="", plan=None):
     events: list = []
-    Run(implementation(raft_class), 1, Options(3, only), plan, observers=[events.append]).play()
+    Run(implementation(raft_class), 1, Options(3, only), plan, observers=[events.append]).simulate()
     return events
 
 
@@ -185,7 +185,7 @@ def test_disconnected_is_only_called_if_it_is_a_method() -> None:
         raftsim_features = {"connections": True}  # noqa: RUF012
         disconnected = False
 
-    assert Run(implementation(Raft), 1, Options(3), Plan((), loss=0.05)).play().violation is None
+    assert Run(implementation(Raft), 1, Options(3), Plan((), loss=0.05)).simulate().violation is None
 
 
 def test_only_flag_omits_feature_operations() -> None:

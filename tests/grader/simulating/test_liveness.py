@@ -14,7 +14,7 @@ from tests.grader.my_raft import Raft
 
 
 def violation_of(raft_class, *faults):
-    return Run(implementation(raft_class), 0, plan=Plan(faults)).play().violation
+    return Run(implementation(raft_class), 0, plan=Plan(faults)).simulate().violation
 
 
 class OnlyLeadersApply(Raft):

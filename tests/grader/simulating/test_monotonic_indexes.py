@@ -35,18 +35,18 @@ class ForgetsMatches(my_raft.Raft):
 
 def test_indexes_may_reset_after_crash() -> None:
     crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
-    ending = Run(declaring(my_raft.Raft, monotonic=True), 0, plan=Plan((crash,))).play()
+    ending = Run(declaring(my_raft.Raft, monotonic=True), 0, plan=Plan((crash,))).simulate()
     assert ending.violation is None
-    assert ending.judged >= {COMMIT_RISES, MATCH_RISES}
+    assert ending.exercised >= {COMMIT_RISES, MATCH_RISES}
 
 
 @pytest.mark.parametrize(("raft", "invariant"), [(ForgetsCommit, COMMIT_RISES), (ForgetsMatches, MATCH_RISES)])
 def test_decreasing_index_is_reported_only_with_monotonic_feature(raft, invariant) -> None:
     crash = Fault("crash", 10.0, 3.0, "n1", "n2", at_leader=True, fraction=0.5)
-    violation = Run(declaring(raft, monotonic=True), 0, plan=Plan((crash,))).play().violation
+    violation = Run(declaring(raft, monotonic=True), 0, plan=Plan((crash,))).simulate().violation
     assert violation is not None
     assert violation.invariant == invariant
-    assert invariant not in Run(declaring(raft, freezes=True), 0, plan=Plan((crash,))).play().judged
+    assert invariant not in Run(declaring(raft, freezes=True), 0, plan=Plan((crash,))).simulate().exercised
 
 
 @pytest.mark.parametrize(("raft", "code"), [(ForgetsCommit, "self.commitIndex = 0"), (ForgetsMatches, "")])
@@ -73,7 +73,7 @@ def test_library_is_not_blamed_for_state_copied_by_adapter(raft, tmp_path) -> No
 
 def test_indexes_may_reset_after_stop() -> None:
     run = Run(declaring(my_raft.Raft, monotonic=True), 0, plan=Plan(()))
-    assert run.play().violation is None
+    assert run.simulate().violation is None
     run.world.stop("n1")
     run.world.restart("n1")
     assert not run.judges.violations

@@ -21,7 +21,7 @@ class Partial(Boss):
 
 
 def violations(kind, seeds):
-    endings = [Run(implementation(kind), seed).play() for seed in seeds]
+    endings = [Run(implementation(kind), seed).simulate() for seed in seeds]
     return {ending.violation and ending.violation.invariant for ending in endings}
 
 
@@ -51,7 +51,7 @@ def test_server_applies_more_entries_while_its_snapshot_is_written() -> None:
             lags.append(self.lastApplied - index)
             super().snapshot(index, state)
 
-    ending = Run(implementation(Observed), 0, Options(only="snapshots"), Plan((), snapshot_time=1.0)).play()
+    ending = Run(implementation(Observed), 0, Options(only="snapshots"), Plan((), snapshot_time=1.0)).simulate()
     assert ending.violation is None
     assert max(lags) > 0
 
@@ -64,7 +64,7 @@ class Endless(Boss):
 
 @pytest.mark.integration
 def test_infinite_loop_is_interrupted_and_reported() -> None:
-    ending = Run(implementation(Endless), 0).play()
+    ending = Run(implementation(Endless), 0).simulate()
     assert ending.violation is not None
     assert "in timeout(): the call didn't return within " in ending.violation.sentence
     assert ending.plan.faults == ()  # no faults had started
@@ -104,7 +104,7 @@ class Circular(Boss):
     ],
 )
 def test_code_that_cannot_make_progress_fails(kind, invariant, message) -> None:
-    violation = Run(implementation(kind), 0).play().violation
+    violation = Run(implementation(kind), 0).simulate().violation
     assert violation.invariant == invariant
     assert message in violation.sentence
 

@@ -19,7 +19,7 @@ def first_failure(source, seeds, servers=3):
     """Return the first seed that violates an invariant, along with that invariant."""
     user = UserRaft(str(source), Options()).load()
     for seed in range(seeds):
-        violation = Run(user, seed, Options(servers)).play().violation
+        violation = Run(user, seed, Options(servers)).simulate().violation
         if violation is not None:
             return seed, violation.invariant
     return None
@@ -176,5 +176,5 @@ def test_bug_is_found_with_either_numbering(tmp_path, form) -> None:
 def test_negative_index_is_reported(tmp_path, old, new, message) -> None:
     source = tmp_path / "my_raft.py"
     source.write_text(MY_RAFT.read_text().replace(old, new))
-    violation = Run(UserRaft(str(source), Options()).load(), 0).play().violation
+    violation = Run(UserRaft(str(source), Options()).load(), 0).simulate().violation
     assert message in violation.sentence

@@ -81,7 +81,7 @@ def test_checkpoint_reveals_a_state_that_ends_within_the_call() -> None:
             self.node.checkpoint()
             self.role = "follower"
 
-    assert Run(implementation(Raft), 0, plan=Plan(())).play().violation.invariant == "election safety"
+    assert Run(implementation(Raft), 0, plan=Plan(())).simulate().violation.invariant == "election safety"
 
 
 def test_crash_discards_the_steps_after_a_checkpoint() -> None:
@@ -94,7 +94,7 @@ def test_crash_discards_the_steps_after_a_checkpoint() -> None:
 
     seen = []
     crash = Fault("crash in call", 5.5, 3.0, "n2", "n1", at_leader=False, fraction=0.0)
-    Run(implementation(Raft), 0, plan=Plan((crash,)), observers=[seen.append]).play()
+    Run(implementation(Raft), 0, plan=Plan((crash,)), observers=[seen.append]).simulate()
     kinds = [event.kind for event in seen if event.node == "n2" and event.kind != events.DROP]
     assert kinds[kinds.index(events.CRASH) + 1] == events.START
 
@@ -106,7 +106,7 @@ def test_stacks_are_collected_after_a_liveness_failure() -> None:
                 raise RuntimeError("a faulty method doesn't hide the failure")
             return "waiting for a lock" if self.node.id == "n2" else ""
 
-    ending = Run(implementation(declaring(Raft, stacks=True)), 0, plan=Plan(())).play()
+    ending = Run(implementation(declaring(Raft, stacks=True)), 0, plan=Plan(())).simulate()
     assert ending.violation.invariant == "service"
     assert ending.stacks == {"n2": "waiting for a lock"}
 

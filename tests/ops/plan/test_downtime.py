@@ -7,7 +7,7 @@ import pytest
 from raftsim.ops.plan.downtime import Cause, Downtime, Failover, predict_downtime
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 
 
 def predict(cluster, cause=Cause.CRASH, voters=3, zones=("",) * 3, head=""):
@@ -50,7 +50,7 @@ def test_default_timeout_allows_for_a_slow_products_failover():
         cluster: {product: consul, version: 1.7.3, heartbeat: 500ms, election: [5s, 10s]}
         steps: [{until: {leader: one}}, {crash: leader}, {until: {leader: one}}]
     """
-    report = play_simulated(parse(text, "x"), 1, print)
+    report = run_simulated(parse(text, "x"), 1, print)
     assert report.verdict == "pass"
     assert report.virtual_s - report.taken[-1][1] > 10
 
@@ -62,7 +62,7 @@ def test_leader_with_a_lease_steps_down_before_an_election_timeout(product, verd
         cluster: {{product: {product}, election: [1s, 2s]}}
         steps: [{{until: {{leader: one}}}}, {{isolate: leader}}, {{until: {{leader: none}}, within: 800ms}}]
     """
-    assert play_simulated(parse(text, "x"), 1, print).verdict == verdict
+    assert run_simulated(parse(text, "x"), 1, print).verdict == verdict
 
 
 def test_excessive_leader_setup_time_is_rejected():

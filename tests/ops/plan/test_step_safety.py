@@ -13,7 +13,7 @@ from raftsim.ops.plan.plan import LEADER, words
 from raftsim.ops.plan.safe_order import NoOrder, safe_order
 from raftsim.ops.plan.shortest_scenario import shortest_scenario
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.runner import play_live, play_simulated
+from raftsim.scenario.runner import run_live, run_simulated
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
 from tests.ops.plan.plans import PLANS, model, plan, typed_plan
 
@@ -68,7 +68,7 @@ def test_result_is_independent_of_process_count() -> None:
 def test_cluster_survives_exactly_the_reported_tolerance(name: str, more: int) -> None:
     plan, members = PLANS[name].plan, assessed(name).rows[-1].members
     crashes = [{"crash": server} for server in members.working[: members.tolerance + more]]
-    report = play_simulated(parse(plan.scenario(plan.steps, [*crashes, *WRITE]), ""), 0, lambda _: None)
+    report = run_simulated(parse(plan.scenario(plan.steps, [*crashes, *WRITE]), ""), 0, lambda _: None)
     assert report.verdict == (VIOLATED if more else PASS)
 
 
@@ -76,7 +76,7 @@ def test_cluster_survives_exactly_the_reported_tolerance(name: str, more: int) -
 @pytest.mark.parametrize("name", UNSAFE)
 def test_counterexample_reproduces_in_simulation(name: str) -> None:
     text, seed = counterexample(name)
-    assert play_simulated(parse(text, ""), seed, lambda _: None).verdict == VIOLATED, text
+    assert run_simulated(parse(text, ""), seed, lambda _: None).verdict == VIOLATED, text
 
 
 @pytest.mark.integration
@@ -86,7 +86,7 @@ def test_counterexample_reproduces_in_simulation(name: str) -> None:
 )
 def test_counterexample_reproduces_on_live_servers(name: str) -> None:
     text, seed = counterexample(name)
-    assert play_live(parse(text, ""), seed, 1.0, lambda _: None).verdict == VIOLATED, text
+    assert run_live(parse(text, ""), seed, 1.0, lambda _: None).verdict == VIOLATED, text
 
 
 def ordered(nodes: object, do: str, added: int = 0) -> str:

@@ -8,7 +8,7 @@ from raftsim.ops.twin.scenario_names import server_names, zone_names
 from raftsim.products.merge_outputs import merge
 from raftsim.products.observed_cluster import Observed, Server, Unreadable
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS
 from tests.products import samples
 from tests.products.saved import model_of, read, scenario_of
@@ -19,7 +19,7 @@ from tests.products.titles import CONSUL
 @pytest.mark.parametrize("text", [text for text, _, _ in OUTPUTS.values()], ids=OUTPUTS)
 def test_generated_scenario_passes(text: str) -> None:
     scenario = parse(scenario_of(read(text), "mine", "saved.txt"), "mine.yaml")
-    assert play_simulated(scenario, 1, lambda _: None).verdict == PASS
+    assert run_simulated(scenario, 1, lambda _: None).verdict == PASS
 
 
 def test_known_facts_are_kept_and_defaults_are_reported() -> None:

@@ -13,7 +13,7 @@ from raftsim.scenario.interactive.time_travel import RewindableCluster
 from raftsim.scenario.interactive.virtual_cluster import VirtualCluster
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_scenario import scenario_from_head
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import Report
 from raftsim.web.page_actions import page_actions
 from tests.scenario.interactive.serving import THREE
@@ -35,7 +35,7 @@ def test_interactive_run_matches_batch_run() -> None:
         cluster.pace.set(1000)
         while not reports:
             cluster.turn()
-    expected = play_simulated(scenario, 7, lambda _: None)
+    expected = run_simulated(scenario, 7, lambda _: None)
     assert [(report.verdict, report.digest, report.taken) for report in reports] == [
         (expected.verdict, expected.digest, expected.taken)
     ]

@@ -11,7 +11,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import read
 from raftsim.scenario.model.operator_calls import Call
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.run_context import Line
 
@@ -46,7 +46,7 @@ def test_steps_are_recorded_and_can_be_repeated(runner: InteractiveSteps, target
     assert runner.do({"operator": {"get": "/v1/var/none"}}).endswith("responded: 404 variable not found")
 
     recorded: list[Line] = []
-    report = play_simulated(parse(runner.script, "again"), 1, recorded.append)
+    report = run_simulated(parse(runner.script, "again"), 1, recorded.append)
     assert (report.verdict, report.reason) == ("pass", "")
     assert f"isolate leader = {other}" in [line.text for line in recorded]
     steps = read(runner.script)["steps"]
@@ -65,7 +65,7 @@ def test_replies_reveal_no_secrets_when_acls_are_enabled(target: SimTarget) -> N
     assert "wrote app/db (user=alice)" in runner.do(WRITE)
     assert runner.do(READ) == "read app/db (user=(secret)) through n2"
     assert "alice" not in runner.script
-    assert play_simulated(parse(runner.script, "again"), 1, lambda _: None).reason == ""
+    assert run_simulated(parse(runner.script, "again"), 1, lambda _: None).reason == ""
     lock = target.call("n1", Call("PUT", "/v1/var/locked?lock-acquire", b'{"Lock": {"TTL": "10s"}}'))
     assert target.wait(lambda: lock.reply is not None, 10)
     assert lock.reply is not None
@@ -94,7 +94,7 @@ def test_external_faults_are_recorded_as_steps() -> None:
 def test_replayed_cut_between_followers_takes_effect(runner: InteractiveSteps, target: SimTarget) -> None:
     one, other = (name for name in target.names if name != target.leader())
     runner.do({"link": {"from": one, "to": other, "cut": True}})
-    report = play_simulated(parse(runner.script, "again"), 1, lambda _: None)
+    report = run_simulated(parse(runner.script, "again"), 1, lambda _: None)
     assert (report.verdict, report.reason) == ("pass", "")
 
 
@@ -118,7 +118,7 @@ def test_disk_and_clock_faults_are_recorded() -> None:
     target.crash(leader)
     assert runner.do({"wipe": other}) == f"wiped the disk on {other}"
     assert runner.do({"restart": other}) == f"restarted {other}"
-    report = play_simulated(parse(runner.script, "again"), 1, lambda _: None)
+    report = run_simulated(parse(runner.script, "again"), 1, lambda _: None)
     assert (report.verdict, report.reason) == ("pass", "")
 
 
@@ -142,7 +142,7 @@ def test_messages_are_held_and_released(runner: InteractiveSteps, target: SimTar
         runner.do({"deliver": "m1"})
     recorded = read(runner.script)["steps"]
     assert recorded[-3:] == [{"until": {"held": "m1"}}, {"deliver": "m1"}, {"run": "1s"}]
-    assert play_simulated(parse(runner.script, "again"), 2, lambda _: None).verdict == "pass"
+    assert run_simulated(parse(runner.script, "again"), 2, lambda _: None).verdict == "pass"
 
 
 @pytest.mark.parametrize(

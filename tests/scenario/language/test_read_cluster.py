@@ -6,7 +6,7 @@ import pytest
 
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import PASS
 
@@ -37,7 +37,7 @@ def test_model_keys_are_parsed() -> None:
 
 def test_run_reports_ignored_model_keys() -> None:
     lines: list[Line] = []
-    assert play_simulated(parse(MODEL, ""), 1, lines.append).verdict == PASS
+    assert run_simulated(parse(MODEL, ""), 1, lines.append).verdict == PASS
     notes = [line.text for line in lines if line.text.startswith("note: ")]
     for note, subject in zip(notes, ("membership", "NOSPACE", "down: c", "voters: a", "up: b"), strict=True):
         assert subject in note

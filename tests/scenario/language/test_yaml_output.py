@@ -14,7 +14,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
 from raftsim.scenario.language.yaml_output import duration, read, with_steps, write
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from tests.hypothesis_profiles import scaled_examples
 
 FILES = sorted((Path(__file__).parents[3] / "scenarios").glob("*.yaml"))
@@ -31,7 +31,7 @@ def test_scenario_round_trip(file: Path) -> None:
 def test_rewritten_scenario_has_the_same_digest(name: str) -> None:
     text = next(file for file in FILES if file.stem == name).read_text()
     versions = text, write(read(text), [])
-    one, two = (play_simulated(parse(version, "x"), 3, lambda _: None, until_s=1.0) for version in versions)
+    one, two = (run_simulated(parse(version, "x"), 3, lambda _: None, until_s=1.0) for version in versions)
     assert (one.verdict, one.digest) == (two.verdict, two.digest)
 
 

@@ -12,7 +12,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.live_target import LiveTarget
-from raftsim.scenario.runner import play_live
+from raftsim.scenario.runner import run_live
 from tests.scenario.live.stub_programs import cluster_of, programs, scenario_on
 
 __all__ = ["programs"]
@@ -63,6 +63,6 @@ def test_failure_reports_a_relay_stall(programs, monkeypatch, stall_s, is_mentio
         cluster.nodes["n1"].relay = SimpleNamespace(longest_stall_s=stall_s, effects={}, join=list, read_faults=list)
 
     monkeypatch.setattr(LocalCluster, "start", start)
-    report = play_live(scenario_on(programs / "etcd", "{check: {leader: one}}"), 0, 1.0, print)
+    report = run_live(scenario_on(programs / "etcd", "{check: {leader: one}}"), 0, 1.0, print)
     assert report.verdict == "violated"
     assert ("relays stalled" in report.reason) == is_mentioned

@@ -25,7 +25,7 @@ from raftsim.scenario.live.live_clients import LiveClients, ask_product
 from raftsim.scenario.live.on_product import as_simulated, impossible
 from raftsim.scenario.live.premises import settings_on
 from raftsim.scenario.model.client_group import ClientGroup
-from raftsim.scenario.runner import play_live
+from raftsim.scenario.runner import run_live
 from raftsim.server.requests import Command, Query
 from tests.agent.processes import wait_until
 from tests.cli.terminal import run
@@ -76,7 +76,7 @@ def test_follower_role_is_unsupported_on_etcd_without_pre_vote(programs):
 def test_unsupported_vary_value_is_reported(programs):
     scenario = scenario_on(programs / "etcd", head="vary: {loss: {choose: [0%, 5%]}}\nnetwork: {loss: $loss}")
     seed = next(seed for seed in range(99) if resolve_vary(scenario, seed).network.model.loss)
-    report = play_live(scenario, seed, 1.0, print)
+    report = run_live(scenario, seed, 1.0, print)
     assert report.verdict == "invalid"
     assert "network.loss" in report.reason
 

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from raftsim.bughunt.play import play_scenario
+from raftsim.bughunt.single_run import scenario_run
 from raftsim.cli.main import main
 from raftsim.local_cluster.cluster_spec import with_dotted_keys
 from raftsim.scenario.language.load import parse
@@ -14,7 +14,7 @@ from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.live.live_target import spec_of
 from raftsim.scenario.live.premises import skip_reason
 from raftsim.scenario.live.probes import with_probes
-from raftsim.scenario.runner import play_live, play_simulated
+from raftsim.scenario.runner import run_live, run_simulated
 from raftsim.scenario.steps.run_report import Report
 from tests.scenario.live.stub_programs import cluster_of, programs, scenario_on
 
@@ -64,7 +64,7 @@ def test_unmet_requirement_skips_the_product(programs, head, skips, runs, reason
     ],
 )
 def test_setting_is_only_dropped_if_it_is_optional(programs, head, key):
-    report = play_live(scenario_on(programs / "nomad", head=head), 0, 1.0, print)
+    report = run_live(scenario_on(programs / "nomad", head=head), 0, 1.0, print)
     assert report.verdict == "invalid"
     assert key in report.reason
     assert skip_reason(scenario_on(programs / "nomad", head=f"{head}\noptional: [{key}]")) == ""
@@ -134,15 +134,15 @@ def test_probes_detect_a_deposed_leader_that_still_serves_reads(monkeypatch, end
         steps: [{until: {leader: one}}, {run: 1s}, {isolate: leader, as: old}, ENDING]
     """
     scenario = with_probes(parse(text.replace("ENDING", ending), "x"))
-    assert play_simulated(scenario, 1, print).verdict == "pass"
+    assert run_simulated(scenario, 1, print).verdict == "pass"
     monkeypatch.setattr("raftsim.raft.settings.Settings.lease_s", 1000.0)
     monkeypatch.setattr("raftsim.scenario.simulated.sim_target.SimTarget.stops_at_violation", False)
-    assert play_simulated(scenario, 1, print).judge == "linearizability"
+    assert run_simulated(scenario, 1, print).failed_check == "linearizability"
 
 
 def test_probes_do_not_prolong_a_fault_without_an_election():
     steps = "{until: {leader: one}}, {run: 1s}, {isolate: leader}, {run: 150ms}, {heal: all}, {run: 2s}"
-    report = play_simulated(with_probes(parse(f"name: x\nsteps: [{steps}]", "x")), 1, print)
+    report = run_simulated(with_probes(parse(f"name: x\nsteps: [{steps}]", "x")), 1, print)
     assert (report.verdict, report.elections) == ("pass", 1)
 
 
@@ -166,7 +166,7 @@ def test_group_run_skips_unsupported_scenarios(programs, capsys, monkeypatch, tm
         played.append(scenario.name)
         return Report(scenario.name, scenario.file, seed)
 
-    monkeypatch.setattr(play_scenario, "play", play)
+    monkeypatch.setattr(scenario_run, "run_scenario", play)
     flags = ["-live", f"-on={programs / 'etcd'}"]
     assert main(["run", "outages", *flags, f"-junit={tmp_path / 'x.xml'}"]) == 0
     assert "SKIP  outages/omni-quorum-loss: the scenario sets check_quorum" in capsys.readouterr().out

@@ -41,7 +41,7 @@ def assert_lost(c: Cluster, write: Write) -> None:
     c.until({"leader": "one"})
     with pytest.raises(Ended, match="was lost") as ended:
         c.check(PRESENT)
-    assert ended.value.judge == DURABILITY
+    assert ended.value.failed_check == DURABILITY
 
 
 @each_write

@@ -4,7 +4,7 @@ import pytest
 
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.library import names
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS, VACUOUS, Report
 
 STORM = """\
@@ -34,7 +34,7 @@ FAULTS = {
 
 def simulate(text: str, seed: int = 7) -> tuple[Report, list[str]]:
     output: list[str] = []
-    return play_simulated(parse(text, "x.yaml"), seed, lambda line: output.append(line.text)), output
+    return run_simulated(parse(text, "x.yaml"), seed, lambda line: output.append(line.text)), output
 
 
 @pytest.mark.parametrize("fault", FAULTS)
@@ -80,4 +80,4 @@ def test_calm_clears_all_faults() -> None:
 def test_fault_active_until_calm_is_not_vacuous() -> None:
     """This seed's only fault is a partition that is still active when the background faults stop."""
     storm = load(str(names()["storm"]))
-    assert play_simulated(storm, 176, lambda _: None).verdict == PASS
+    assert run_simulated(storm, 176, lambda _: None).verdict == PASS

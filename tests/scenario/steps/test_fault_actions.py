@@ -12,7 +12,7 @@ from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.live.live_faults import LiveFaults
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED, Report
 from raftsim.trace.events import FAULT, Event
@@ -21,9 +21,7 @@ HEAD = "name: x\nsteps:\n  - until: {leader: one}\n    as: first\n"
 
 
 def simulate(steps: str, output: list[Line] | None = None) -> Report:
-    return play_simulated(
-        parse(HEAD + steps, "x.yaml"), 7, lambda line: None if output is None else output.append(line)
-    )
+    return run_simulated(parse(HEAD + steps, "x.yaml"), 7, lambda line: None if output is None else output.append(line))
 
 
 HEARTBEATS = "  - hold: {kind: heartbeat, from: first, to: follower:1, limit: 2}\n    as: h\n"
@@ -93,7 +91,7 @@ def overlapping(name: str) -> str:
 
 @pytest.mark.parametrize("name", OVERLAPPING)
 def test_ending_a_fault_leaves_others_active(name: str) -> None:
-    report = play_simulated(parse(overlapping(name), "x.yaml"), 7, lambda _: None)
+    report = run_simulated(parse(overlapping(name), "x.yaml"), 7, lambda _: None)
     assert report.verdict == PASS, report.reason
 
 
@@ -213,14 +211,14 @@ def test_clock_jump_preserves_the_rate() -> None:
     observed: list[Event] = []
     steps = "  - clock: {node: n1, rate: 1.5}\n  - clock: {node: n1, jump: 1s}\n  - run: 1s\n  - calm: true\n"
     clock = "clock: {n1: {drift: 1%}}\n"
-    report = play_simulated(parse(HEAD + steps + clock, "x.yaml"), 7, lambda _: None, [observed.append])
+    report = run_simulated(parse(HEAD + steps + clock, "x.yaml"), 7, lambda _: None, [observed.append])
     assert report.verdict == PASS, report.reason
     rates = [float(event.subject[2]) for event in observed if event.kind == FAULT and event.subject[0] == "clock"]
     assert rates == pytest.approx([1.01, 1.515, 1.515, 1.0])
 
 
 def test_wiping_an_empty_disk_has_no_effect() -> None:
-    report = play_simulated(parse("name: x\nsteps:\n  - wipe: n1\n", "x"), 1, lambda _: None)
+    report = run_simulated(parse("name: x\nsteps:\n  - wipe: n1\n", "x"), 1, lambda _: None)
     assert report.verdict == VACUOUS
     assert "wipe n1" in report.reason
 

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.check import UNKNOWN, Judgement
+from raftsim.check import UNKNOWN, CheckResult
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED, Report
 
 CLIENTS = """\
@@ -25,7 +25,7 @@ HEALED = "  - heal: all\n  - until: {converged: true}\n"
 
 
 def simulate(steps: str, head: str = CLIENTS) -> Report:
-    return play_simulated(parse(head + steps, "x.yaml"), 7, lambda _: None)
+    return run_simulated(parse(head + steps, "x.yaml"), 7, lambda _: None)
 
 
 def test_sticky_client_of_an_isolated_leader_gets_no_response() -> None:
@@ -34,8 +34,8 @@ def test_sticky_client_of_an_isolated_leader_gets_no_response() -> None:
     )
     report = simulate(CUT + check + HEALED)
     assert report.verdict == PASS, report.reason
-    assert report.judgement is not None
-    assert report.judgement.operations > 100
+    assert report.history_result is not None
+    assert report.history_result.operations > 100
     assert set(report.histories) == {"near", "far"}
 
 
@@ -135,7 +135,7 @@ steps:
 def test_restore_does_not_hide_lost_writes(restore: str) -> None:
     """Writes that `behind` didn't receive are lost, and the clients observed the loss."""
     report = simulate(restore, LOSS)
-    assert (report.verdict, report.judge) == (VIOLATED, "linearizability")
+    assert (report.verdict, report.failed_check) == (VIOLATED, "linearizability")
 
 
 @pytest.mark.parametrize("condition", ["", "expect: {acked: present, exactly_once: true}\n"])
@@ -165,9 +165,9 @@ def test_failed_operation_lasts_until_the_next_response() -> None:
 
 
 def test_undecided_history_does_not_pass(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("raftsim.check.linearizable", lambda *_: Judgement(UNKNOWN, 9, undecided=(("k",),)))
+    monkeypatch.setattr("raftsim.check.linearizable", lambda *_: CheckResult(UNKNOWN, 9, undecided=(("k",),)))
     file = tmp_path / "x.yaml"
     file.write_text(CLIENTS)
     report = simulate("  - run: 1s\n")
-    assert (report.verdict, report.judge) == ("unknown", "linearizability")
+    assert (report.verdict, report.failed_check) == ("unknown", "linearizability")
     assert main(["run", str(file), "-seed=1"]) == 3

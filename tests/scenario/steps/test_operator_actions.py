@@ -11,7 +11,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.model.partition_shapes import SHAPES
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, PASS, VIOLATED, Report
 
 HEAD = "name: x\nsteps:\n  - until: {converged: true}\n"
@@ -46,14 +46,14 @@ GROWN = """\
 
 
 def simulate(steps: str) -> Report:
-    return play_simulated(parse(HEAD + steps, "x.yaml"), 7, lambda _: None)
+    return run_simulated(parse(HEAD + steps, "x.yaml"), 7, lambda _: None)
 
 
 @pytest.mark.parametrize("protocol", [2, 3])
 @pytest.mark.parametrize("steps", [CHANGES, GROWN], ids=["change", "grow and shrink"])
 def test_leadership_transfers_and_membership_changes(protocol: int, steps: str) -> None:
     text = f"cluster: {{raft_protocol: {protocol}}}\n{HEAD}{steps}"
-    report = play_simulated(parse(text, "x.yaml"), 7, lambda _: None)
+    report = run_simulated(parse(text, "x.yaml"), 7, lambda _: None)
     assert report.verdict == PASS, report.reason
 
 
@@ -63,7 +63,7 @@ def test_random_selectors_skip_removed_servers() -> None:
 
 
 @pytest.mark.parametrize(
-    ("step", "verdict", "judge", "reason"),
+    ("step", "verdict", "failed_check", "reason"),
     [
         (
             "change: {n1: remove, n2: remove, n3: remove}",
@@ -83,9 +83,9 @@ def test_random_selectors_skip_removed_servers() -> None:
         ("resume: n1", INVALID, "", "'n1' doesn't match any server"),
     ],
 )
-def test_operator_step_failures(step: str, verdict: str, judge: str, reason: str) -> None:
+def test_operator_step_failures(step: str, verdict: str, failed_check: str, reason: str) -> None:
     report = simulate(f"  - crash: follower:1\n    as: dead\n  - until: {{leader: one}}\n  - {step}\n")
-    assert (report.verdict, report.judge) == (verdict, judge), report.reason
+    assert (report.verdict, report.failed_check) == (verdict, failed_check), report.reason
     assert reason in report.reason
 
 
@@ -96,7 +96,7 @@ def test_stop_start_and_readdress() -> None:
         "  - crash: one\n    wipe: true\n  - start: one\n  - until: {converged: true}\n"
     )
     output: list[str] = []
-    report = play_simulated(parse(text, "x.yaml"), 7, lambda line: output.append(line.text))
+    report = run_simulated(parse(text, "x.yaml"), 7, lambda line: output.append(line.text))
     assert report.verdict == PASS, report.reason
     assert any(line.startswith("readdress one = ") and " -> 127.0.0.1:14648" in line for line in output)
 
@@ -119,9 +119,9 @@ def test_servers_swap_addresses() -> None:
   - readdress: dead
   - until: {voters: 3, converged: true}
 """
-    report = play_simulated(parse(MOVED + cycle, "x"), 7, print)
+    report = run_simulated(parse(MOVED + cycle, "x"), 7, print)
     assert report.verdict == PASS, report.reason
-    taken = play_simulated(parse(f"{MOVED}  - readdress: {{n1: n2.address}}\n", "x"), 7, print)
+    taken = run_simulated(parse(f"{MOVED}  - readdress: {{n1: n2.address}}\n", "x"), 7, print)
     assert taken.verdict == INVALID
     assert "4657 is in use by n2" in taken.reason
     with pytest.raises(BadScenario, match=r"expected a server address such as n2\.address"):
@@ -135,7 +135,7 @@ def test_readdressing_all_servers_requires_a_join() -> None:
     output: list[str] = []
     for steps, verdict in (("", VIOLATED), (joined, PASS)):
         text = f"{lost}{steps}  - until: {{leader: one, voters: 3, converged: true}}\n"
-        report = play_simulated(parse(text, "x"), 7, lambda line: output.append(line.text))
+        report = run_simulated(parse(text, "x"), 7, lambda line: output.append(line.text))
         assert report.verdict == verdict, report.reason
     assert "readdress all: no server knows the others' new addresses" in output
 
@@ -189,7 +189,7 @@ def test_operator_step_requires_a_token_with_acls() -> None:
     text = f"cluster: {{acl: true}}\n{HEAD}{first}  - operator: {{{peers}, token: {secret}}}\n"
     again = "  - operator: {put: /v1/acl/bootstrap, reset_file: 3}\n"
     last = f"{again}  - operator: {{{peers}}}\n"
-    report = play_simulated(parse(text + last, "x"), 7, lambda _: None)
+    report = run_simulated(parse(text + last, "x"), 7, lambda _: None)
     assert (report.line, "expected status 2xx, got 403 Permission denied" in report.reason) == (8, True), report.reason
     assert only_simulated(parse(text, "x")) == ["cluster.acl"]
 
@@ -238,7 +238,7 @@ steps:
 
 @pytest.mark.parametrize("seed", range(5))
 def test_server_removed_by_autopilot_gets_no_requests(seed: int) -> None:
-    report = play_simulated(parse(f"{REMOVED}  - run: 2s\n  - put: 10\n", "x"), seed, print)
+    report = run_simulated(parse(f"{REMOVED}  - run: 2s\n  - put: 10\n", "x"), seed, print)
     assert report.verdict == PASS, report.reason
 
 
@@ -251,7 +251,7 @@ def test_server_removed_by_autopilot_gets_no_requests(seed: int) -> None:
 )
 def test_server_removed_by_autopilot_rejoins(again: str) -> None:
     steps = f"{REMOVED}  - pick: leader\n    as: chief\n  - {again}\n"
-    report = play_simulated(parse(f"{steps}  - until: {{voters: 3}}\n    within: 30s\n  - put: 10\n", "x"), 7, print)
+    report = run_simulated(parse(f"{steps}  - until: {{voters: 3}}\n    within: 30s\n  - put: 10\n", "x"), 7, print)
     assert report.verdict == PASS, report.reason
 
 
@@ -269,7 +269,7 @@ def test_restoring_a_snapshot_while_clients_are_running() -> None:
 expect: {acked: present}
 """
     clients = "clients: [{name: app, count: 3, keys: 3, rate: 100/s}]\n"
-    report = play_simulated(parse(clients + HEAD + steps, "x"), 7, print)
+    report = run_simulated(parse(clients + HEAD + steps, "x"), 7, print)
     assert report.verdict == PASS, report.reason
     lost = steps.replace("  - restore: backup\n", "  - operator: {put: /v1/operator/snapshot}\n    status: 500\n")
     assert simulate(lost).verdict == PASS
@@ -314,7 +314,7 @@ def test_server_group_can_be_indexed() -> None:
 def test_repeat_step() -> None:
     output: list[str] = []
     steps = "  - repeat: 3\n    steps: [{crash: n1}, {run: 100ms}, {restart: n1}]\n  - until: {converged: true}\n"
-    report = play_simulated(parse(HEAD + steps, "x"), 7, lambda line: output.append(line.text))
+    report = run_simulated(parse(HEAD + steps, "x"), 7, lambda line: output.append(line.text))
     assert report.verdict == PASS, report.reason
     assert output.count("crash n1 = n1") == 3
     with pytest.raises(BadScenario, match="at most 200 steps"):
@@ -336,7 +336,7 @@ def test_streamed_responses_need_live_servers() -> None:
 @pytest.mark.parametrize("nodes", [3, 5])
 def test_partition_shapes(shape: str, nodes: int) -> None:
     text = f"cluster: {{nodes: {nodes}}}\n{HEAD}  - partition: {shape}\n  - run: 5s\n"
-    report = play_simulated(parse(f"{text}  - heal: all\n  - until: {{converged: true}}\n", "x"), 3, lambda _: None)
+    report = run_simulated(parse(f"{text}  - heal: all\n  - until: {{converged: true}}\n", "x"), 3, lambda _: None)
     assert report.verdict == PASS, report.reason
 
 
@@ -349,7 +349,7 @@ def test_ring_partition_gives_each_server_a_different_majority() -> None:
 
 
 def test_disk_models() -> None:
-    slow = play_simulated(parse(f"disks: {{sync: [90ms, 90ms]}}\n{HEAD}  - put: 10\n", "x"), 7, lambda _: None)
+    slow = run_simulated(parse(f"disks: {{sync: [90ms, 90ms]}}\n{HEAD}  - put: 10\n", "x"), 7, lambda _: None)
     fast = simulate("  - put: 10\n")
     assert slow.verdict == fast.verdict == PASS
     assert (slow.virtual_s or 0) > (fast.virtual_s or 0) + 10 * 0.09
@@ -376,6 +376,6 @@ steps:
   - crash: {zone: ap}
 """
     output: list[str] = []
-    report = play_simulated(parse(text, "x.yaml"), 1, lambda line: output.append(line.text))
+    report = run_simulated(parse(text, "x.yaml"), 1, lambda line: output.append(line.text))
     assert report.verdict == PASS, report.reason
     assert {"crash zone: eu = a1", "crash zone: ap = n1"} <= set(output)

@@ -8,7 +8,7 @@ import pytest
 
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
 from raftsim.sim import world
 from raftsim.trace.file import TraceReader
@@ -30,7 +30,7 @@ HEAD = "name: lecture\nsteps:\n  - until: {leader: one}\n    as: chief\n"
 def test_captions_are_recorded_in_the_trace(tmp_path: Path) -> None:
     path = tmp_path / "run.jsonl"
     steps = '  - say: "A  leader:\n      it leads."\n  - ask: What now?\n  - note: Wait.\n  - put: 1\n'
-    report = play_traced(parse(HEAD + steps, "lecture.yaml"), 1, lambda _: None, str(path))
+    report = run_traced(parse(HEAD + steps, "lecture.yaml"), 1, lambda _: None, str(path))
     assert report.verdict == PASS
     with TraceReader(str(path)) as trace:
         captions = [record.fields for record in trace if record.kind == "fault"]
@@ -45,7 +45,7 @@ def test_captions_are_recorded_in_the_trace(tmp_path: Path) -> None:
 def test_caption_has_only_the_newest_timers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(world, "MAX_TIMERS", 6)
     path = tmp_path / "run.jsonl"
-    play_traced(parse(f"{HEAD}  - say: A.\n  - run: 5s\n  - say: B.\n", "lecture.yaml"), 1, lambda _: None, str(path))
+    run_traced(parse(f"{HEAD}  - say: A.\n  - run: 5s\n  - say: B.\n", "lecture.yaml"), 1, lambda _: None, str(path))
     with TraceReader(str(path)) as trace:
         *_, last = (record for record in trace if record.kind == "fault")
     assert [float(word.split()[2]) > last.time - 2 for word in last.fields[2:]] == [True] * 6

@@ -11,7 +11,7 @@ import pytest
 from playwright.async_api import expect
 
 from raftsim.scenario.language.load import load
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
@@ -41,7 +41,7 @@ window.fetch = async (...asked) => {
 def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     folder = tmp_path_factory.mktemp("finding")
     for seed in (1, 2):
-        play_traced(load(str(FIGURE_8)), seed, lambda _: None, str(folder / f"{seed}.jsonl"))
+        run_traced(load(str(FIGURE_8)), seed, lambda _: None, str(folder / f"{seed}.jsonl"))
     with PageServer(0, folder / "1.jsonl", other=folder / "2.jsonl") as server:
         yield server.url
 

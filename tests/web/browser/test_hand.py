@@ -12,7 +12,7 @@ from playwright.async_api import Page, expect
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.scenario.language.load import load
-from raftsim.scenario.runner import play_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_context import Line
 from tests.web.browser import live
 from tests.web.browser.look import assert_accessible, assert_fits
@@ -94,7 +94,7 @@ async def test_ui_actions_can_be_replayed(visit: Visit, cluster: LocalCluster, a
     file = tmp_path / "by-hand.yaml"
     await (await saving.value).save_as(file)
     told: list[Line] = []
-    report = play_simulated(load(str(file)), 1, told.append)
+    report = run_simulated(load(str(file)), 1, told.append)
     assert (report.verdict, report.reason) == ("pass", "")
     actions = ("isolate ", "heal ", "transfer ", "crash ", "remove ")
     assert [line.text for line in told if line.text.startswith(actions)] == [

@@ -9,7 +9,7 @@ import pytest
 from playwright.async_api import Page, expect
 
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
 from tests.web.browser.labels import label_problems
 from tests.web.browser.visit import Visit
@@ -35,7 +35,7 @@ steps:
 
 def record(path: Path, servers: int, name: str = r"n\1") -> Path:
     """Record a busy run. `name` is a template for the server names, in which group 1 is the server's number."""
-    play_traced(parse(SCENARIO.replace("COUNT", str(servers)), "busy.yaml"), 1, lambda _: None, str(path))
+    run_traced(parse(SCENARIO.replace("COUNT", str(servers)), "busy.yaml"), 1, lambda _: None, str(path))
     path.write_text(re.sub(r'(?<=")n(\d)(?=")', name, path.read_text()))
     return path
 

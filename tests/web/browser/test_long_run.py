@@ -9,7 +9,7 @@ import pytest
 from playwright.async_api import expect
 
 from raftsim.scenario.language.load import load
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from raftsim.trace import trace_parts
 from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
@@ -29,7 +29,7 @@ def trace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(trace_parts, "LONG_EVENTS", 100)
     monkeypatch.setattr(trace_parts, "PART_EVENTS", 1000)
     path = tmp_path / "run.jsonl.gz"
-    play_traced(load(str(SCENARIO)), 7, lambda _: None, str(path))
+    run_traced(load(str(SCENARIO)), 7, lambda _: None, str(path))
     return path
 
 

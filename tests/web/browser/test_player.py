@@ -10,10 +10,10 @@ from urllib.parse import urljoin
 import pytest
 from playwright.async_api import Page, expect
 
-from raftsim.bughunt.mutants.run_with_mutant import player
+from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.scenario.language.load import load
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
 from tests.trace import runs
 from tests.web.browser.evil import EVIL, with_markup
@@ -34,7 +34,7 @@ def served(trace: Path) -> PageServer:
 @pytest.fixture(scope="module")
 def figure_8(tmp_path_factory: pytest.TempPathFactory) -> Path:
     path = tmp_path_factory.mktemp("player") / "figure-8.jsonl"
-    play_traced(load(str(FIGURE_8)), 1, lambda _: None, str(path), player(MUTANT), MUTANT)
+    run_traced(load(str(FIGURE_8)), 1, lambda _: None, str(path), mutant_runner(MUTANT), MUTANT)
     return path
 
 
@@ -185,7 +185,7 @@ async def test_all_playback_controls(visit: Visit, address: str) -> None:
 
 async def test_next_fault_shows_description(visit: Visit, tmp_path: Path) -> None:
     path = tmp_path / "isolated.jsonl"
-    play_traced(load(str(FIGURE_8.with_name("leader-isolated.yaml"))), 3, lambda _: None, str(path))
+    run_traced(load(str(FIGURE_8.with_name("leader-isolated.yaml"))), 3, lambda _: None, str(path))
     with served(path) as server:
         page = await visit(server.url)
         await expect(page.locator("#what")).to_have_text("n4 is the leader in term 1")
@@ -270,7 +270,7 @@ async def test_every_view_is_accessible(visit: Visit, address: str, width: int) 
 async def test_client_history_is_checked(visit: Visit, tmp_path: Path) -> None:
     """A client misses its own write. Each operation links to its request, and the illegal one to its response."""
     path, bug = tmp_path / "stale.jsonl", "read-before-own-commit"
-    play_traced(load(str(TRAPS / f"{bug}.yaml")), 1, lambda _: None, str(path), player(bug), bug)
+    run_traced(load(str(TRAPS / f"{bug}.yaml")), 1, lambda _: None, str(path), mutant_runner(bug), bug)
     with served(path) as server:
         page = await visit(server.url)
         await page.get_by_role("button", name="Check the client history").click()

@@ -89,7 +89,12 @@ async def test_embedded_run_playback(visit: Visit, tmp_path: Path) -> None:
 
 
 async def test_sweep_index(visit: Visit, tmp_path: Path) -> None:
-    failure = {"judge": EVIL, "text": f"{EVIL}\n{'x' * 200}", "count": 2, "replay": f"raftsim run {EVIL} -seed=7"}
+    failure = {
+        "failed_check": EVIL,
+        "text": f"{EVIL}\n{'x' * 200}",
+        "count": 2,
+        "replay": f"raftsim run {EVIL} -seed=7",
+    }
     found = {
         "subject": EVIL,
         "seeds": [0, 9],

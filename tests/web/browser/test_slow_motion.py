@@ -12,7 +12,7 @@ from playwright.async_api import Page, expect
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.scenario.language.load import load
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
 from tests.scenario.interactive.serving import remembered
 from tests.web.browser.look import assert_accessible
@@ -97,7 +97,7 @@ async def test_live_cluster(visit: Visit, cluster: LocalCluster) -> None:
 async def test_recorded_run(visit: Visit, tmp_path: Path, is_still: bool) -> None:
     """With reduced motion the election is shown step by step."""
     path = tmp_path / "run.jsonl"
-    play_traced(load(str(SCENARIOS / "leader-crash.yaml")), 3, lambda _: None, str(path))
+    run_traced(load(str(SCENARIOS / "leader-crash.yaml")), 3, lambda _: None, str(path))
     with PageServer(0, path) as server:
         page = await visit(server.url)
         if is_still:

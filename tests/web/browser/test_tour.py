@@ -12,7 +12,7 @@ from playwright.async_api import Page, expect
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.cli.page.play_tour import play
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.record_replay import play_traced
+from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
@@ -172,7 +172,7 @@ async def test_lecture_works_with_presenter_keys(visit: Visit, address: str) -> 
 async def test_presentation_mode_does_not_clip_index_ranges(visit: Visit, tmp_path: Path) -> None:
     path = tmp_path / "run.jsonl"
     scenario = parse("name: long\ncluster: {nodes: 5}\nsteps:\n  - until: {leader: one}\n  - put: 44\n", "long.yaml")
-    play_traced(scenario, 1, lambda _: None, str(path))
+    run_traced(scenario, 1, lambda _: None, str(path))
     with PageServer(0, path) as server:
         page = await visit(server.url)
         await expect(page.locator("#facts .verdict")).to_be_visible()

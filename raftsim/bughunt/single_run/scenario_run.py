@@ -11,17 +11,17 @@ from dataclasses import replace
 from typing import Any
 
 from raftsim.base.errors import BAD_INPUT, Failure
-from raftsim.bughunt.play.run_story import RunSummarizer
+from raftsim.bughunt.single_run.run_summary import RunSummarizer
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.run_options import RunOptions
-from raftsim.scenario.runner import Play, Tell, play_live, play_simulated
+from raftsim.scenario.runner import ScenarioRunner, Tell, run_live, run_simulated
 from raftsim.scenario.steps.run_context import Line, Look
 from raftsim.scenario.steps.run_report import Report
 from raftsim.sim.server_config import Observer
 
 
-def play(
+def run_scenario(
     scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], look: Look | None = None
 ) -> Report:
     """Run a scenario once, calling `emit` with each line of output as soon as it's available.
@@ -30,10 +30,10 @@ def play(
     the run.
     """
     if options.report is None:
-        return _play(scenario, seed, options, emit, look)
+        return _run_summarized(scenario, seed, options, emit, look)
     from tempfile import TemporaryDirectory
 
-    from raftsim.bughunt.play.scenario_report import build_report
+    from raftsim.bughunt.single_run.scenario_report import build_report
 
     lines: list[Line] = []
 
@@ -44,21 +44,21 @@ def play(
     with TemporaryDirectory(prefix="raftsim-") as directory:
         if not (options.live or options.trace):
             options = replace(options, trace=f"{directory}/trace.jsonl.gz")
-        report = _play(scenario, seed, options, record_line, look)
+        report = _run_summarized(scenario, seed, options, record_line, look)
         report.page = build_report(scenario, report, options, lines)
     return report
 
 
-def _play(
+def _run_summarized(
     scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], look: Look | None
 ) -> Report:
     summarizer = RunSummarizer()
-    report = _play_observed(scenario, seed, options, emit, look, summarizer)
+    report = _run_observed(scenario, seed, options, emit, look, summarizer)
     report.story = summarizer.summarize(report)
     return report
 
 
-def _play_observed(
+def _run_observed(
     scenario: Scenario,
     seed: int,
     options: RunOptions,
@@ -72,23 +72,25 @@ def _play_observed(
             look(now_s, line, view)
 
     if options.live:
-        return play_live(scenario, seed, options.slack, emit, observe_state, options.until_s)
-    play: Play = play_simulated
+        return run_live(scenario, seed, options.slack, emit, observe_state, options.until_s)
+    runner: ScenarioRunner = run_simulated
     if options.mutant:  # imported lazily, because the mutant catalog is slow to load
         from raftsim.bughunt.mutants import run_with_mutant
 
-        play = run_with_mutant.player(options.mutant)
+        runner = run_with_mutant.mutant_runner(options.mutant)
 
-    def player(
+    def run_with_summarizer(
         scenario: Scenario, seed: int, tell: Tell, observers: Iterable[Observer] = (), *args: Any, **kwargs: Any
     ) -> Report:
-        return play(scenario, seed, tell, [*observers, summarizer], *args, **kwargs)
+        return runner(scenario, seed, tell, [*observers, summarizer], *args, **kwargs)
 
     if options.trace is not None:
-        from raftsim.scenario.record_replay import play_traced
+        from raftsim.scenario.record_replay import run_traced
 
         try:
-            return play_traced(scenario, seed, emit, options.trace, player, options.mutant, look, options.until_s)
+            return run_traced(
+                scenario, seed, emit, options.trace, run_with_summarizer, options.mutant, look, options.until_s
+            )
         except OSError as error:
             raise Failure(f"can't write the trace to {options.trace}: {error.strerror}", code=BAD_INPUT) from None
-    return player(scenario, seed, emit, (), look, options.until_s, digested=options.digested)
+    return run_with_summarizer(scenario, seed, emit, (), look, options.until_s, digested=options.digested)

@@ -23,9 +23,9 @@ def build_report(scenario: Scenario, report: Report, options: RunOptions, lines:
 
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:
-        return Run(facts, clients(report.histories, report.judgement, lines[-1].time_s), None)
+        return Run(facts, clients(report.histories, report.history_result, lines[-1].time_s), None)
     trace, traced_clients = read_trace(options.trace, report.violation, decode_command, report.virtual_s or 0.0)
-    recorded_clients = clients(report.histories, report.judgement, trace.end_s)
+    recorded_clients = clients(report.histories, report.history_result, trace.end_s)
     recorded = recording(options.trace)
     if recorded is not None and is_lecture(scenario):
         recorded = replace(recorded, lecture=titles.title(scenario))
@@ -46,7 +46,7 @@ def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Seque
         word=verdicts.LABELS[report.verdict],
         exit_code=verdicts.exit_code([report]),
         reason=report.reason,
-        judge=report.judge,
+        failed_check=report.failed_check,
         line=report.line,
         seed=report.seed,
         mutant=options.mutant,

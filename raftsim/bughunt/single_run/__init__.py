@@ -1,5 +1,5 @@
 """Runs one scenario for `raftsim run`, sweep reports, and plan reports.
 
-`play_scenario.py` combines the scenario runner with mutants, traces, and reports. `run_story.py` summarizes the run in
+`scenario_run.py` combines the scenario runner with mutants, traces, and reports. `run_summary.py` summarizes the run in
 one sentence, and `scenario_report.py` collects the data for its report.
 """

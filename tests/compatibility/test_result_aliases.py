@@ -1,0 +1,22 @@
+"""The results of runs and checks keep the names that earlier releases gave them."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from raftsim.bughunt.swarm.swarm_run import play
+from raftsim.check import OK, CheckResult, Judgement
+from raftsim.scenario import Ended
+from raftsim.scenario.steps.run_report import Report
+
+
+def test_judgement_is_check_result() -> None:
+    assert Judgement is CheckResult
+    result = CheckResult(OK, 1)
+    assert Report("name", "file", 1, history_result=result).judgement is result
+
+
+def test_judge_is_failed_check() -> None:
+    assert Ended("violated", "timed out", "liveness").judge == "liveness"
+    assert Report("name", "file", 1, failed_check="liveness").judge == "liveness"
+    assert replace(play(1, 0.1), failed_check="service").judge == "service"
