@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from raftsim.base import log_markers
-from raftsim.raft.change_ops import VOTER
 from raftsim.raft.config import Config
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
+from raftsim.raft.roles import VOTER
 from raftsim.server.autopilot import PlannedChange
 from raftsim.trace import events
 

@@ -79,7 +79,7 @@ _RARELY_USED: Final = {
     "sim/server_identities.py",
 }
 _NOT_COMPILED: Final = {
-    "raft/change_ops.py": "commands import it before they choose between the compiled build and pure Python",
+    "raft/roles.py": "commands import it before they choose between the compiled build and pure Python",
     "raft/entry_serialization.py": "its match patterns destructure unvalidated data",
     "server/status_types.py": "it only declares types",
     "check/recorded_events.py": "its objects' attributes are loaded from a file",

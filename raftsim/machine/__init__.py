@@ -10,6 +10,8 @@ leases across a restore. `locks.py` is a small example of a custom state machine
 commands, snapshots, and the log.
 """
 
-from raftsim.machine.base import Change, InvalidRequest, Listener, Machine, UnreadableState, at_once
+from raftsim.machine.base import Change, InvalidRequest, Listener, Machine, UnreadableState, run_to_completion
 
-__all__ = ["Change", "InvalidRequest", "Listener", "Machine", "UnreadableState", "at_once"]
+at_once = run_to_completion  # a public alias
+
+__all__ = ["Change", "InvalidRequest", "Listener", "Machine", "UnreadableState", "at_once", "run_to_completion"]

@@ -13,7 +13,7 @@ from functools import partial
 
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire import client_protocol
-from raftsim.network.wire.client_protocol import Answer, ClientHello, Dismissal, Welcome, encode_answer
+from raftsim.network.wire.client_protocol import Answer, ClientHello, ClientRejection, Welcome, encode_answer
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.requests import REFUSED, TOO_LARGE, UNKNOWN, Command, Outcome
 
@@ -51,7 +51,7 @@ class ClientLink:
                     f"the client expects cluster {hello.cluster_id!r}, but the server belongs to cluster {cluster_id!r}"
                 )
         except ProtocolViolation as violation:
-            self._transport.write(client_protocol.encode_hello(Dismissal(str(violation))))
+            self._transport.write(client_protocol.encode_hello(ClientRejection(str(violation))))
             raise
         self._transport.write(
             client_protocol.encode_hello(Welcome(cluster_id, server_id, self._service.leader_address(), history_id))

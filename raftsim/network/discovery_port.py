@@ -17,7 +17,7 @@ from typing import Final
 from raftsim.network import listening
 from raftsim.network.addresses import has_name
 from raftsim.network.connection_warnings import ConnectionWarnings
-from raftsim.network.discovery_request import addresses_of, ask_server
+from raftsim.network.discovery_request import addresses_of, request_discovery
 from raftsim.network.peer_streams import FrameReader, NoResponse, require_certificate
 from raftsim.network.tls import TlsError
 from raftsim.network.tls.ports import TlsPorts
@@ -134,7 +134,7 @@ class DiscoveryPort:
         self._retry_early = False
         resolved = await asyncio.gather(*map(self._resolve, to_try))
         addresses = sorted(set(assembly.others).union(*resolved))
-        problems = await asyncio.gather(*map(self._ask, addresses))
+        problems = await asyncio.gather(*map(self._try_query, addresses))
         self._update(assembly.searched)
         if retry_due:
             self._tries += 1
@@ -166,18 +166,18 @@ class DiscoveryPort:
         """Query a server on behalf of an operator.
 
         Returns the reason that the two servers can't be in the same cluster, or "" if they can. Raises the same
-        exceptions as `ask_server`.
+        exceptions as `request_discovery`.
         """
         request = DiscoveryRequest(self._assembly.view)
         try:
-            response = await ask_server(address, request, self._tls, self._key)
+            response = await request_discovery(address, request, self._tls, self._key)
         except NoResponse:
             # A server drops its pending queries when it finishes discovery, so one drop isn't a rejection.
-            response = await ask_server(address, request, self._tls, self._key)
+            response = await request_discovery(address, request, self._tls, self._key)
         self._record_view(response.view, address)
         return self._assembly.ineligible_reason_for(response.view.info.name)
 
-    async def _ask(self, address: str) -> str:
+    async def _try_query(self, address: str) -> str:
         """Query a server. Return an error message if either server rejects the other, and "" otherwise."""
         try:
             async with asyncio.timeout(_REQUEST_TIMEOUT_S):  # a paused server must not hold up the decision

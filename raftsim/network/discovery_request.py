@@ -32,7 +32,9 @@ async def addresses_of(address: str) -> list[str]:
     return sorted(f"{host}:{port}" for host in hosts)[: 2 * MAX_INITIAL_SERVERS]
 
 
-async def ask_server(address: str, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY) -> Answer:
+async def request_discovery(
+    address: str, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY
+) -> Answer:
     """Send `request` to the server at `address` (`host:port`), over TLS if `tls` is set.
 
     Both servers must have the same `key`. If the address uses Nomad's default gossip port and nothing is listening
@@ -43,21 +45,21 @@ async def ask_server(address: str, request: DiscoveryRequest, tls: TlsPorts | No
     """
     host, port = endpoint(address)
     try:
-        return await _ask(host, port, request, tls, key)
+        return await _request(host, port, request, tls, key)
     except ConnectionRefusedError:
         if port != GOSSIP_PORT:
             raise
-        return await _ask(host, RPC_PORT, request, tls, key)
+        return await _request(host, RPC_PORT, request, tls, key)
 
 
-async def _ask(host: str, port: int, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey) -> Answer:
+async def _request(host: str, port: int, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey) -> Answer:
     async with asyncio.timeout(CONNECT_S):
         reader, writer = await peer_streams.dial(host, port, tls, any_region=True)
     try:
         request_frame = encode_discovery(replace(request, nonce=key.nonce()))
         async with asyncio.timeout(ANSWER_S):
             response = decode_answer(
-                await peer_streams.ask(FrameReader(reader, MAX_FIRST_BYTES), writer, request_frame, key)
+                await peer_streams.exchange(FrameReader(reader, MAX_FIRST_BYTES), writer, request_frame, key)
             )
         require_certificate(writer.transport, tls, writer.write, response.view.region)
         return response

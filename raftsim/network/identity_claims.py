@@ -13,7 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.network.discovery_request import ask_server
+from raftsim.network.discovery_request import request_discovery
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
@@ -97,7 +97,7 @@ class IdentityClaims:
         """Return whether the process still responds at its address."""
         try:
             async with asyncio.timeout(ANSWER_S):
-                view = (await ask_server(claim.address, self._request, self._tls, self._key)).view
+                view = (await request_discovery(claim.address, self._request, self._tls, self._key)).view
         except (OSError, ProtocolViolation):
             return False
         return (view.info.id, view.process) == (id, claim.process)

@@ -21,7 +21,7 @@ from raftsim.network.peer_streams import require_certificate
 from raftsim.network.remote_log import STREAM_START, LogLink, LogRequest, decode_log_request
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire import client_protocol, cluster_key, handshake, refusal
-from raftsim.network.wire.client_protocol import Dismissal
+from raftsim.network.wire.client_protocol import ClientRejection
 from raftsim.network.wire.cluster_key import KeyChallenge, KeyMismatch
 from raftsim.network.wire.discovery_messages import (
     Answer,
@@ -114,7 +114,7 @@ class Listener:
         del self.unidentified[connection]
         self.clients[connection] = None
 
-    def asked(self, connection: Inbound) -> None:
+    def mark_active(self, connection: Inbound) -> None:
         """Mark a client as recently active, so that it's the last idle client to be disconnected."""
         if connection in self.clients:
             del self.clients[connection]
@@ -176,7 +176,7 @@ class Inbound(Connection):
             for payload in self.frames.feed(data):
                 self._take(payload)
             if self.client is not None:
-                self._listener.asked(self)
+                self._listener.mark_active(self)
         except ForeignProtocol as foreign:
             self.transport.write(foreign.response(self._port.api_url))
             self.refuse(foreign.at_rpc_port(self._port.api_url))
@@ -237,7 +237,7 @@ class Inbound(Connection):
         try:
             self._listener.evict_idle_client(self.limits.max_clients)
         except ProtocolViolation as error:
-            self.transport.write(client_protocol.encode_hello(Dismissal(str(error))))
+            self.transport.write(client_protocol.encode_hello(ClientRejection(str(error))))
             raise
         client = ClientLink(self.transport, self._port)
         own = self.own_hello

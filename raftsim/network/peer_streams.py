@@ -66,7 +66,7 @@ class FrameReader:
         return payload
 
 
-async def ask(frames: FrameReader, writer: asyncio.StreamWriter, request: bytes, key: ClusterKey) -> bytes:
+async def exchange(frames: FrameReader, writer: asyncio.StreamWriter, request: bytes, key: ClusterKey) -> bytes:
     """Send the `request` frame and return the response payload, once both servers have proved that they have the key.
 
     Raises ProtocolViolation if the other server rejects the request, or if its key is missing or different.

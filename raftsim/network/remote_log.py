@@ -13,7 +13,7 @@ from typing import Final, Protocol
 
 from raftsim.network.addresses import endpoint
 from raftsim.network.discovery_request import CONNECT_S
-from raftsim.network.peer_streams import FrameReader, ask, dial
+from raftsim.network.peer_streams import FrameReader, dial, exchange
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.frames import frame
@@ -116,7 +116,7 @@ async def follow_log(
         reader, writer = await dial(*endpoint(address), tls)
     try:
         frames = FrameReader(reader, MAX_LINES_BYTES, SILENT_S)
-        check_stream_start(await ask(frames, writer, encode_log_request(replace(request, nonce=key.nonce())), key))
+        check_stream_start(await exchange(frames, writer, encode_log_request(replace(request, nonce=key.nonce())), key))
         yield b""
         while (lines := await frames.next()) is not None:
             yield lines

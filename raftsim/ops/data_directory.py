@@ -18,7 +18,7 @@ from raftsim.machine import continuity
 from raftsim.machine.acl_commands import describe
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import AUTOPILOT, WithAutopilot
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER
@@ -139,9 +139,9 @@ def state_at(inspection: Inspection, last_index: int) -> dict[str, Any]:
     if usable:
         base = usable[-1].index
         try:
-            at_once(machine.restore(_snapshot(inspection, usable[-1])))
+            run_to_completion(machine.restore(_snapshot(inspection, usable[-1])))
         except ValueError:  # an old snapshot that predates sessions
-            at_once(variables.restore(_snapshot(inspection, usable[-1])))
+            run_to_completion(variables.restore(_snapshot(inspection, usable[-1])))
     elif restored.base_index:
         raise Failure(f"can't rebuild the state at index {last_index}: the entries it needs are no longer in the log")
     entries = restored.entries[base - restored.base_index : last_index - restored.base_index]

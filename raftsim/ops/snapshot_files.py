@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 def redact_file(path: Path) -> None:
     """Replace an archive with a copy that has its secrets removed. On error, raises Failure and leaves it unchanged."""
-    from raftsim.machine.base import at_once
+    from raftsim.machine.base import run_to_completion
     from raftsim.server.storage.archive_redaction import redacted
     from raftsim.server.storage.snapshot_archive import archived_state, write_described
 
@@ -34,7 +34,7 @@ def redact_file(path: Path) -> None:
         try:
             state = redacted(archived_state(archive), lambda: str(uuid.uuid4()))
             with owner_only(), temp_path.open("xb") as file:
-                at_once(write_described(file, meta.with_size, state, time.time_ns()))
+                run_to_completion(write_described(file, meta.with_size, state, time.time_ns()))
                 system.sync(file.fileno())
             copymode(path, temp_path)
             temp_path.replace(path)
@@ -55,13 +55,13 @@ def opened(path: str, error_prefix: str) -> Iterator[BinaryIO]:
 
 
 def checked(archive: BinaryIO, error_prefix: str) -> Meta:
-    from raftsim.machine.base import at_once
+    from raftsim.machine.base import run_to_completion
     from raftsim.server.operator_restore import MAX_BYTES
     from raftsim.server.storage.archive_meta import ArchiveError
     from raftsim.server.storage.snapshot_archive import check_archive
 
     with failing(ArchiveError, error_prefix):
-        return at_once(check_archive(archive, MAX_BYTES))[0]
+        return run_to_completion(check_archive(archive, MAX_BYTES))[0]
 
 
 def saved_index(path: Path) -> int:

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Operation, Procedure
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 
 RAFTSIM: Final = "raftsim"  # both the key and the title for raftsim's own servers
 

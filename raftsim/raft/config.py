@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
-from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, MOVE, REMOVE, VOTER
 
 
 class ConfigError(ValueError):

@@ -60,48 +60,48 @@ RETURNED: Final = "returned"
 
 
 def _state(raft: RaftState) -> str:
-    if raft.founding.founder:
+    if raft.bootstrap.founder:
         return FOUNDER
     if raft.config.has_vote(raft.id, 0):
         return ASKING
-    return RETURNED if raft.config.has_vote(raft.id, raft.founding.own) else REPLACED
+    return RETURNED if raft.config.has_vote(raft.id, raft.bootstrap.own) else REPLACED
 
 
 def request_confirmations(raft: RaftState, now: float) -> None:
     """Request confirmation from the initial servers that haven't confirmed this incarnation yet.
 
-    Call this when `raft.founding.deadline` is reached.
+    Call this when `raft.bootstrap.deadline` is reached.
     """
-    founding = raft.founding
+    bootstrap = raft.bootstrap
     settings = raft.settings
     state = _state(raft)
     if state == RETURNED:
-        founding.deadline = inf
+        bootstrap.deadline = inf
     elif state == REPLACED:
-        founding.deadline = now + settings.election_timeout_max_s
-    elif founding.all_confirmed:
+        bootstrap.deadline = now + settings.election_timeout_max_s
+    elif bootstrap.all_confirmed:
         _become_founder(raft, now)
     else:
-        interval_s = settings.election_timeout_max_s if founding.refused else settings.heartbeat_interval_s
-        founding.deadline = now + interval_s
-        for peer in founding.asks:
-            if peer not in founding.confirmed_by:
+        interval_s = settings.election_timeout_max_s if bootstrap.refused else settings.heartbeat_interval_s
+        bootstrap.deadline = now + interval_s
+        for peer in bootstrap.peers:
+            if peer not in bootstrap.confirmed_by:
                 _send(raft, peer, answer=False)
 
 
 def _become_founder(raft: RaftState, now: float) -> None:
-    raft.founding.founder = True
-    raft.founding.deadline = inf
+    raft.bootstrap.founder = True
+    raft.bootstrap.deadline = inf
     raft.hard = replace(raft.hard, founder=True)
     election.reset_election_timer(raft, now)
 
 
 def on_incarnation_check(raft: RaftState, message: IncarnationCheck, now: float) -> None:
-    founding = raft.founding
+    bootstrap = raft.bootstrap
     peer = message.src
     if raft.term == 0 and raft.config.is_voter(peer):
-        founding.met[peer] = message.incarnation
-    if peer in founding.asks and _state(raft) in (ASKING, REPLACED):
+        bootstrap.met[peer] = message.incarnation
+    if peer in bootstrap.peers and _state(raft) in (ASKING, REPLACED):
         _record_reply(raft, message, now)
     if not message.answer:
         _send(raft, peer, answer=True)
@@ -109,18 +109,18 @@ def on_incarnation_check(raft: RaftState, message: IncarnationCheck, now: float)
 
 def _record_reply(raft: RaftState, message: IncarnationCheck, now: float) -> None:
     """Record whether an initial server has confirmed or rejected this incarnation."""
-    founding = raft.founding
+    bootstrap = raft.bootstrap
     peer = message.src
     asking = _state(raft) == ASKING
-    if message.knows == founding.own:
-        founding.confirmed_by.add(peer)
-        founding.refused.discard(peer)
-        if asking and founding.all_confirmed:
+    if message.knows == bootstrap.own:
+        bootstrap.confirmed_by.add(peer)
+        bootstrap.refused.discard(peer)
+        if asking and bootstrap.all_confirmed:
             _become_founder(raft, now)
-    elif message.begun and peer not in founding.confirmed_by:
-        if not founding.refused:
+    elif message.begun and peer not in bootstrap.confirmed_by:
+        if not bootstrap.refused:
             raft.events.append(DiskLost(peer))
-        founding.refused.add(peer)
+        bootstrap.refused.add(peer)
         if raft.term == 0 and message.term > 0:
             # Any term makes this server reject new incarnations as well. It ignores later terms, because they may come
             # from a removed server that keeps campaigning, and each of them would depose the leader.
@@ -129,13 +129,13 @@ def _record_reply(raft: RaftState, message: IncarnationCheck, now: float) -> Non
 
 def _send(raft: RaftState, peer: str, *, answer: bool) -> None:
     # Wait for the sync, so that a crash can't erase the incarnation or the term that this message reports.
-    founding = raft.founding
+    bootstrap = raft.bootstrap
     check = IncarnationCheck(
         term=raft.term,
         src=raft.id,
         dst=peer,
-        incarnation=founding.own,
-        knows=founding.met.get(peer, 0),
+        incarnation=bootstrap.own,
+        knows=bootstrap.met.get(peer, 0),
         begun=raft.term > 0,
         answer=answer,
     )

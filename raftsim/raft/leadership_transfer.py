@@ -74,5 +74,5 @@ def expire_transfer(raft: RaftState, now: float) -> None:
 
 
 def on_timeout_now(raft: RaftState, message: TimeoutNow, now: float) -> None:
-    if raft.is_current(message) and raft.role != LEADER and raft.config.has_vote(raft.id, raft.founding.incarnation):
+    if raft.is_current(message) and raft.role != LEADER and raft.config.has_vote(raft.id, raft.bootstrap.incarnation):
         election.start_election(raft, now, force=True)

@@ -89,7 +89,7 @@ def on_install(raft: RaftState, message: Install, now: float) -> None:
 
 def _install_reply(raft: RaftState, message: Install, offset: int, *, done: bool, round: int) -> InstallReply:
     return InstallReply(
-        raft.term, raft.id, message.src, message.meta.index, offset, done, round, raft.founding.incarnation
+        raft.term, raft.id, message.src, message.meta.index, offset, done, round, raft.bootstrap.incarnation
     )
 
 

@@ -22,10 +22,9 @@ from functools import partial
 from typing import Final
 
 from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot
-from raftsim.raft.change_ops import REMOVE, VOTER
 from raftsim.raft.config import Config
 from raftsim.raft.raft import Raft
-from raftsim.raft.roles import LEADER
+from raftsim.raft.roles import LEADER, REMOVE, VOTER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock, Observer

@@ -7,8 +7,8 @@ request, and they run one at a time.
 
 from __future__ import annotations
 
-from raftsim.raft.change_ops import MOVE
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import MOVE
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.requests import ChangeMembership, Outcome, RemovePeer, Request, Submit
 

@@ -136,14 +136,14 @@ def _memory(raft: RaftState) -> MemoryStatus | None:
 
     Return None if this server doesn't need confirmation.
     """
-    founding = raft.founding
+    bootstrap = raft.bootstrap
     config = raft.config
-    if founding.founder or config.has_vote(raft.id, founding.incarnation):
+    if bootstrap.founder or config.has_vote(raft.id, bootstrap.incarnation):
         return None
-    if not founding.asks:
+    if not bootstrap.peers:
         # This server joined with an empty log. If the configuration holds a vote for it, that was an earlier disk's.
         had_vote = config.is_voter(raft.id) or raft.id in config.returning
         witnesses = [id for id in config.voters if id != raft.id]
         return {"not_met": [], "lost_since_met_by": witnesses} if had_vote and raft.term else None
-    missing = [id for id in founding.asks if id not in founding.confirmed_by | founding.refused]
-    return {"not_met": missing, "lost_since_met_by": sorted(founding.refused)}
+    missing = [id for id in bootstrap.peers if id not in bootstrap.confirmed_by | bootstrap.refused]
+    return {"not_met": missing, "lost_since_met_by": sorted(bootstrap.refused)}

@@ -10,7 +10,16 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
-from raftsim.machine.base import Lease, Listener, Machine, Slices, at_once, lease_keeping, leasing, report_changes
+from raftsim.machine.base import (
+    Lease,
+    Listener,
+    Machine,
+    Slices,
+    lease_keeping,
+    leasing,
+    report_changes,
+    run_to_completion,
+)
 from raftsim.server.requests import OK, Command
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
 from raftsim.trace.command_text import unwrap_command
@@ -74,7 +83,7 @@ class Reference:
     def replaced(self, index: int, replacement: Replacement) -> None:
         """Apply an operator's restore, which replaces the state at `index`."""
         if index > self.index and not self._ended:
-            at_once(replacement.apply_to(self._machine, index))
+            run_to_completion(replacement.apply_to(self._machine, index))
             self._work[index] = replacement
             self.index = index
 
@@ -120,7 +129,7 @@ class Reference:
         replay = self._new_machine()
         for index, work in self._work.items():
             if isinstance(work, Replacement):
-                at_once(work.apply_to(replay, index))
+                run_to_completion(work.apply_to(replay, index))
             elif plain_answer(replay.apply(index, work)) != self._results[index]:
                 return "the same commands produce different results"
         return (

@@ -48,7 +48,7 @@ class Member:
         self.joining = Joining(config, self.live, self.regions, None, self.failures.append)
         return self.joining
 
-    async def ask_server(self, address, request, *_):
+    async def request_discovery(self, address, request, *_):
         (self.joins if request.joins else self.pings).append((self.now - START, address))
         if address not in self.responses:
             raise ConnectionRefusedError
@@ -71,7 +71,7 @@ async def member(monkeypatch):
     member = Member()
     monkeypatch.setattr(asyncio.get_running_loop(), "time", lambda: member.now)
     monkeypatch.setattr(joining, "time", SimpleNamespace(monotonic=lambda: member.now))
-    monkeypatch.setattr(joining, "ask_server", member.ask_server)
+    monkeypatch.setattr(joining, "request_discovery", member.request_discovery)
     monkeypatch.setattr(contacts, "addresses_of", member.addresses_of)
     yield member
     await member.joining.cancel()

@@ -19,9 +19,9 @@ from raftsim.agent.log_followers import MAX_WAITING_BYTES, LogFollower
 from raftsim.agent.logs import Logs
 from raftsim.agent.observers import combined
 from raftsim.agent.raft_event_log import EventLog
-from raftsim.raft.change_ops import REMOVE, VOTER
 from raftsim.raft.config import Config, Server
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
+from raftsim.raft.roles import REMOVE, VOTER
 from raftsim.server.autopilot import PlannedChange
 from raftsim.trace import events
 

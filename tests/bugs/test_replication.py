@@ -5,12 +5,11 @@ from __future__ import annotations
 from raftsim.machine.sessions import Sessions, register_command, session_command
 from raftsim.machine.variable_commands import put_command
 from raftsim.machine.variables import Variables
-from raftsim.raft.change_ops import LEARNER, REMOVE
 from raftsim.raft.config import Change, of
 from raftsim.raft.errors import CHANGE_IN_FLIGHT, Rejected
 from raftsim.raft.log import COMMAND, Entry, HardState
 from raftsim.raft.messages import Append, AppendReply, VoteReply
-from raftsim.raft.roles import LEADER
+from raftsim.raft.roles import LEADER, LEARNER, REMOVE
 from raftsim.server.requests import LEADERSHIP_LOST, UNKNOWN, Command, Outcome
 from tests.raft.harness import PLAIN, Cluster, Host, command, log_of, terms_of
 from tests.raft.members import ANY_ROUND

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, bootstrapped
 from raftsim.raft.messages import TimeoutNow, Vote, VoteReply
-from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.raft.roles import FOLLOWER, LEADER, LEARNER, PRE_CANDIDATE
 from raftsim.server.requests import REFUSED, TIMED_OUT, TRANSFERRING, Outcome, TransferLeadership
 from raftsim.trace.events import CRASH, OUTCOME, REQUEST, WIPE
 from tests.check.story import TALES, TRIO, Story, Tale, breaks, command, config, judge, keeps

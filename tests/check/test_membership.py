@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Change, enter_joint, leave_joint, of, simple
 from raftsim.raft.log import CONFIG, NOOP, Entry
-from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.raft.roles import FOLLOWER, LEADER, LEARNER, PRE_CANDIDATE, REMOVE, VOTER
 from tests.check.story import TALES, TRIO, Story, Tale, breaks, config, judge, keeps
 
 

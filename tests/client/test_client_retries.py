@@ -13,7 +13,7 @@ from raftsim.client import Client, ClientError, Put, Refused, Unknown
 from raftsim.client.session import WINDOW, ClientSession
 from raftsim.machine.session_table import Limits
 from raftsim.machine.sessions import FORGOTTEN, UNKNOWN_SESSION
-from raftsim.network.wire.client_protocol import ClientRequest, Dismissal, Welcome, encode_hello
+from raftsim.network.wire.client_protocol import ClientRejection, ClientRequest, Welcome, encode_hello
 from raftsim.network.wire.frames import frame
 from raftsim.server.requests import (
     BUSY,
@@ -128,7 +128,7 @@ async def test_connection_to_a_paused_server_is_closed() -> None:
 @pytest.mark.parametrize(
     ("hello", "why"),
     [
-        (encode_hello(Dismissal("no room")), "no room"),
+        (encode_hello(ClientRejection("no room")), "no room"),
         (frame(b"\x93\x01\x02\x03"), "client protocol"),
         (frame(b"\xc1"), "invalid msgpack"),
         (b"\xff\xff\xff\xff", "exceeds the limit"),

@@ -23,7 +23,7 @@ from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import PREFIX, Table, Token, digest, pack_table
 from raftsim.machine.acl_roles import put_role_command, roles
 from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot, set_command
-from raftsim.machine.base import InvalidRequest, at_once
+from raftsim.machine.base import InvalidRequest, run_to_completion
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import put_command
 from raftsim.machine.variables import Variables
@@ -74,7 +74,7 @@ def test_snapshot_without_acls_equals_the_inner_snapshot() -> None:
     for each in (mine, bare):
         each.apply(2, PUT)
     assert state(mine) == state(bare)
-    at_once(mine.restore([state(bare)]))
+    run_to_completion(mine.restore([state(bare)]))
     assert state(mine) == state(bare)
 
 
@@ -154,7 +154,7 @@ def test_conditional_change_requires_unchanged_policies() -> None:
 def test_snapshot_can_be_split_anywhere(size: int) -> None:
     made, other = filled(), machine()
     whole = state(made)
-    at_once(other.restore(whole[start : start + size] for start in range(0, len(whole), size)))
+    run_to_completion(other.restore(whole[start : start + size] for start in range(0, len(whole), size)))
     assert state(other) == whole
     assert who(other, uuid(102)) == who(made, uuid(102))
     assert other.query(("get", "default", "a"))["variable"]["Items"] == {"b": "c"}
@@ -170,18 +170,18 @@ def test_a_large_snapshot_has_several_frames_and_no_later_changes() -> None:
     written = b"".join(parts)
     assert written == before
     assert written.count(PREFIX) > 1
-    at_once(other.restore([written]))
+    run_to_completion(other.restore([written]))
     assert len(other.query(("acl-tokens",))["tokens"]) == 2999
 
 
 def test_operator_restore_sets_all_indexes() -> None:
     other = machine()
-    at_once(other.replace(40, [state(filled())]))
+    run_to_completion(other.replace(40, [state(filled())]))
     found = other.query(("acl-tokens",))
     assert found["index"] == other.query(("acl-bootstrap",))["index"] == 40
     assert {(token["create_index"], token["modify_index"]) for token in found["tokens"]} == {(40, 40)}
     assert who(other, uuid(102))["token"]["accessor"] == uuid(2)
-    at_once(other.replace(50, [state(standard_machine())]))
+    run_to_completion(other.replace(50, [state(standard_machine())]))
     assert other.query(("acl-bootstrap",))["index"] == 0
 
 
@@ -190,7 +190,7 @@ def test_corrupt_state_is_rejected_and_changes_nothing(harm: Any) -> None:
     made = filled()
     before = state(made)
     with pytest.raises(ValueError, match="ACL state"):
-        at_once(made.restore([harm(before)]))
+        run_to_completion(made.restore([harm(before)]))
     assert state(made) == before
 
 
@@ -231,7 +231,7 @@ def test_state_with_duplicate_secrets_is_rejected() -> None:
     ]
     table = Table(3, 3, 0, {}, {token.accessor: token for token in twins})
     with pytest.raises(ValueError, match="two tokens have the same secret"):
-        at_once(machine().restore([*pack_table(table), state(standard_machine())]))
+        run_to_completion(machine().restore([*pack_table(table), state(standard_machine())]))
 
 
 def test_events_do_not_contain_secrets() -> None:
@@ -249,7 +249,7 @@ def test_events_do_not_contain_secrets() -> None:
     ]
     assert heard[2].payload["ACLToken"]["secret"] == ""
     assert uuid(102) not in repr(heard)
-    at_once(made.restore(filled().snapshot()))
+    run_to_completion(made.restore(filled().snapshot()))
     assert heard[4:] == [REPLACED]
 
 

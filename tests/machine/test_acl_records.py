@@ -9,7 +9,7 @@ import msgpack
 import pytest
 
 from raftsim.machine.acl_records import SLICE, Policy, Table, Token, Views, in_slices, pack_table, unpack_table
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from tests.machine.helpers import cut
 
 RULES = {"agent": "read", "node": "", "operator": "", "operator_capabilities": (), "variables": ()}
@@ -31,14 +31,14 @@ def test_snapshot_format_is_stable() -> None:
 def test_frames_can_be_split_anywhere() -> None:
     snapshot = frame(HEADER, POLICY) + frame(TOKEN) + b"inner state"
     for size in range(1, len(snapshot)):
-        table, rest = at_once(unpack_table(cut(snapshot, range(0, len(snapshot), size))))
+        table, rest = run_to_completion(unpack_table(cut(snapshot, range(0, len(snapshot), size))))
         assert (table, b"".join(rest)) == (TABLE, b"inner state")
 
 
 def test_table_larger_than_the_frame_limit_can_be_restored() -> None:
     policies = {str(number): Policy(str(number), "", "#" * 16_000, RULES, 4, 4) for number in range(300)}
     table = replace(TABLE, policies=policies)
-    restored, _ = at_once(unpack_table(pack_table(table)))
+    restored, _ = run_to_completion(unpack_table(pack_table(table)))
     assert restored == table
 
 
@@ -65,7 +65,7 @@ def test_table_larger_than_the_frame_limit_can_be_restored() -> None:
 )
 def test_invalid_snapshots_are_rejected(snapshot: bytes, reason: str) -> None:
     with pytest.raises(ValueError, match=reason):
-        at_once(unpack_table([snapshot]))
+        run_to_completion(unpack_table([snapshot]))
 
 
 def test_policy_view_has_a_hash_instead_of_parsed_rules() -> None:
@@ -91,9 +91,9 @@ def test_records_are_processed_in_slices(count: int, pauses: int) -> None:
 
 def test_msgpack_error_without_a_message_is_reported_by_type() -> None:
     with pytest.raises(ValueError, match=r"state: \w"):
-        at_once(unpack_table([frame(tail=b"\xc1")]))
+        run_to_completion(unpack_table([frame(tail=b"\xc1")]))
 
 
 def test_record_truncated_between_fields_is_rejected() -> None:
     with pytest.raises(ValueError, match="truncated"):
-        at_once(unpack_table([frame(HEADER, POLICY, tail=b"\x9b\xa1a")]))
+        run_to_completion(unpack_table([frame(HEADER, POLICY, tail=b"\x9b\xa1a")]))

@@ -12,6 +12,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from raftsim import machine as public_api
 from raftsim.machine.acl_commands import (
     bootstrap_command,
     create_command,
@@ -24,7 +25,15 @@ from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import Token
 from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot, set_command
-from raftsim.machine.base import Change, EventSource, InvalidRequest, Machine, at_once, sample_requests, take_bytes
+from raftsim.machine.base import (
+    Change,
+    EventSource,
+    InvalidRequest,
+    Machine,
+    run_to_completion,
+    sample_requests,
+    take_bytes,
+)
 from raftsim.machine.locks import Locks, acquire_command, lock_service, release_command
 from raftsim.machine.scheduler_config import ALGORITHMS, SCHEDULER, SchedulerConfig
 from raftsim.machine.sessions import Sessions, close_command, register_command, session_command
@@ -135,7 +144,7 @@ def test_restored_machine_behaves_like_the_original(name: str, data: st.DataObje
     lists = command_lists(name)
     machine, _ = apply_all(name, data.draw(lists))
     other, _ = apply_all(name, data.draw(lists))  # all of this is replaced
-    at_once(other.restore(cut(state(machine), data.draw(st.lists(st.integers(0, 500), max_size=5)))))
+    run_to_completion(other.restore(cut(state(machine), data.draw(st.lists(st.integers(0, 500), max_size=5)))))
     assert state(other) == state(machine)
     more = data.draw(lists)
     assert apply_all(name, more, machine, 100)[1] == apply_all(name, more, other, 100)[1]
@@ -181,10 +190,10 @@ def test_an_invalid_state_changes_nothing(name: str, data: st.DataObject) -> Non
     before = state(machine)
     corrupt = before[:-1] if data.draw(st.booleans()) else data.draw(st.binary(max_size=40))
     with pytest.raises(ValueError, match=r"."):
-        at_once(machine.restore([corrupt]))
+        run_to_completion(machine.restore([corrupt]))
     assert state(machine) == before
     with pytest.raises(ValueError, match=r"."):
-        at_once(machine.replace(100, [corrupt]))
+        run_to_completion(machine.replace(100, [corrupt]))
     assert state(machine) == before
 
 
@@ -197,11 +206,11 @@ def test_operator_restore_is_independent_of_previous_state(name: str, data: st.D
     one, _ = apply_all(name, data.draw(lists))
     two, _ = apply_all(name, data.draw(lists))
     for machine in (one, two):
-        at_once(machine.replace(100, cut(archive, data.draw(st.lists(st.integers(0, 500), max_size=5)))))
+        run_to_completion(machine.replace(100, cut(archive, data.draw(st.lists(st.integers(0, 500), max_size=5)))))
     assert state(one) == state(two)
     more = data.draw(lists)
     assert apply_all(name, more, one, 101)[1] == apply_all(name, more, two, 101)[1]
-    at_once(two.restore([state(one)]))
+    run_to_completion(two.restore([state(one)]))
     assert state(two) == state(one)
 
 
@@ -221,10 +230,10 @@ def test_restore_with_pure_python_msgpack(name: str, monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(msgpack, "Unpacker", msgpack.fallback.Unpacker)
     machine, _ = apply_all(name, [register_command(1)] if "sessions" in name else [])
     found = MACHINES[name][0]()
-    at_once(found.restore([state(machine)]))
+    run_to_completion(found.restore([state(machine)]))
     assert state(found) == state(machine)
     with pytest.raises(ValueError, match="state"):
-        at_once(found.restore([state(machine)[:-1]]))
+        run_to_completion(found.restore([state(machine)[:-1]]))
 
 
 # Events of machines: one for each change of the state, and one for each restore.
@@ -292,7 +301,7 @@ def test_a_restore_is_reported_after_its_last_slice() -> None:
     assert not heard
     assert list(slices) == []
     assert heard == [REPLACED]
-    at_once(machine.replace(9, source.snapshot()))
+    run_to_completion(machine.replace(9, source.snapshot()))
     assert heard == [REPLACED, REPLACED]
 
 
@@ -302,7 +311,7 @@ def test_duplicate_session_command_emits_one_event() -> None:
     for index in (2, 3):
         machine.apply(index, session_command(1, 1, put("a/b")))
     assert heard == [expected_change(2, created=2, modified=2)]
-    at_once(machine.restore(machine.snapshot()))
+    run_to_completion(machine.restore(machine.snapshot()))
     assert heard[1:] == [REPLACED]
 
 
@@ -323,3 +332,7 @@ def test_take_bytes_consumes_only_the_pieces_it_needs(size: int, count: int) -> 
     pieces = [b"ab", b"", b"c", b"d"]
     rest = iter(pieces)
     assert (take_bytes(rest, size), list(rest)) == (pieces[:count], pieces[count:])
+
+
+def test_at_once_is_an_alias_of_run_to_completion() -> None:
+    assert public_api.at_once is public_api.run_to_completion

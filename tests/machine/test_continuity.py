@@ -6,7 +6,7 @@ import struct
 
 import pytest
 
-from raftsim.machine.base import InvalidRequest, at_once
+from raftsim.machine.base import InvalidRequest, run_to_completion
 from raftsim.machine.continuity import WithContinuity, decode_prepare_restore, prepare_restore_command
 from raftsim.machine.sessions import Sessions, bound_register_command, register_command
 from raftsim.machine.variable_commands import MIN_TTL_NS, acquire_command, put_command
@@ -81,20 +81,20 @@ def test_snapshot_can_be_split_anywhere(start: bytes) -> None:
     snapshot = start + EMPTY
     for position in range(len(snapshot)):
         machine = new_machine(announcement(50, 0))
-        at_once(machine.restore(cut(snapshot, [position])))
+        run_to_completion(machine.restore(cut(snapshot, [position])))
         assert state(machine) == snapshot
 
 
 def test_truncated_header_is_rejected() -> None:
     with pytest.raises(ValueError, match="truncated index offset"):
-        at_once(new_machine().restore([header(5)[:-1]]))
+        run_to_completion(new_machine().restore([header(5)[:-1]]))
 
 
 def test_restore_raises_the_offset_only_as_far_as_necessary() -> None:
     machine = new_machine()
     for log_index, min_index, expected in [(5, 3, 5), (11, 100, 100), (21, 50, 110), (31, 121, 121)]:
         machine.apply(log_index - 1, announcement(min_index))
-        at_once(machine.replace(log_index, [EMPTY]))
+        run_to_completion(machine.replace(log_index, [EMPTY]))
         assert machine.query(("list", "*", ""))["index"] == expected
         assert machine.apply(log_index + 2, PUT)["index"] == expected + 2
 
@@ -102,7 +102,7 @@ def test_restore_raises_the_offset_only_as_far_as_necessary() -> None:
 def test_failed_restore_consumes_the_announcement() -> None:
     machine = new_machine(announcement(100, 0))
     with pytest.raises(ValueError, match="state"):
-        at_once(machine.replace(5, [b"corrupt"]))
+        run_to_completion(machine.replace(5, [b"corrupt"]))
     assert state(machine) == header(0) + EMPTY
 
 
@@ -111,5 +111,5 @@ def test_failed_restore_consumes_the_announcement() -> None:
 )
 def test_announcement_determines_the_lock_holder(commands: list[bytes], holder: str) -> None:
     machine = new_machine(acquire("current"), *commands)
-    at_once(machine.replace(9, new_machine(acquire("archived")).archived_state()))
+    run_to_completion(machine.replace(9, new_machine(acquire("archived")).archived_state()))
     assert machine.query(("get", "default", "a"))["variable"]["Lock"]["ID"] == holder

@@ -9,7 +9,7 @@ import msgpack
 import pytest
 
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig, WithAutopilot, set_command
-from raftsim.machine.base import InvalidRequest, at_once
+from raftsim.machine.base import InvalidRequest, run_to_completion
 from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
 from raftsim.machine.standard import standard_machine
@@ -62,7 +62,7 @@ def test_snapshot_can_be_split_anywhere(size: int) -> None:
     machine.apply(2, PUT)
     machine.apply(3, set_command(THREE, None))
     whole = state(machine)
-    at_once(other.restore(whole[start : start + size] for start in range(0, len(whole), size)))
+    run_to_completion(other.restore(whole[start : start + size] for start in range(0, len(whole), size)))
     assert other.config == machine.config
     assert state(other) == whole
 
@@ -71,14 +71,14 @@ def test_a_state_without_a_configuration_restores_the_defaults() -> None:
     machine, old = WithAutopilot(Variables()), Variables()
     old.apply(2, PUT)
     machine.apply(3, set_command(THREE, None))
-    at_once(machine.restore([state(old)]))
+    run_to_completion(machine.restore([state(old)]))
     assert machine.config == AutopilotConfig()
 
 
 def test_operator_restore_sets_the_indexes() -> None:
     machine, other = WithAutopilot(Variables()), WithAutopilot(Variables())
     machine.apply(3, set_command(THREE, None))
-    at_once(other.replace(40, [state(machine)]))
+    run_to_completion(other.replace(40, [state(machine)]))
     assert other.config == replace(THREE, create_index=40, modify_index=40)
 
 
@@ -93,9 +93,9 @@ def test_an_invalid_state_changes_nothing() -> None:
         AUTOPILOT.prefix + b"\x00\x01\xc1" + whole,
     ):
         with pytest.raises(ValueError, match=r"state|autopilot"):
-            at_once(machine.restore([spoilt]))
+            run_to_completion(machine.restore([spoilt]))
         with pytest.raises(ValueError, match=r"state|autopilot"):
-            at_once(machine.replace(9, [spoilt]))
+            run_to_completion(machine.replace(9, [spoilt]))
     assert machine.config == before
     assert state(machine) == whole
 
@@ -137,7 +137,7 @@ def test_both_configurations_are_in_one_snapshot() -> None:
     assert machine.apply(4, SCHEDULER.command(SchedulerConfig(), 1)) == {"applied": False, "index": 3}
     machine.apply(5, set_command(AutopilotConfig(min_quorum=3), None))
     whole = b"".join(machine.snapshot())
-    at_once(other.restore(whole[start : start + 7] for start in range(0, len(whole), 7)))
+    run_to_completion(other.restore(whole[start : start + 7] for start in range(0, len(whole), 7)))
     assert other.query(("scheduler",))["algorithm"] == "spread"
     assert other.query(("scheduler",))["modify_index"] == 3
     assert other.config == replace(AutopilotConfig(min_quorum=3), modify_index=5)

@@ -5,12 +5,12 @@ from __future__ import annotations
 import msgpack
 import pytest
 
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.session_table import Limits, Row, Session, pack_table, pieces_of, unpack_table
 
 
 def round_trip(rows: list[Row], limits: Limits) -> list[Row]:
-    sessions, rest = at_once(unpack_table(pieces_of([b"".join(pack_table(rows)) + b"inner"]), limits))
+    sessions, rest = run_to_completion(unpack_table(pieces_of([b"".join(pack_table(rows)) + b"inner"]), limits))
     assert rest == b"inner"
     return [session.row(id) for id, session in sessions.items()]
 
@@ -60,4 +60,4 @@ def test_full_table_is_packed_in_parts_and_restored() -> None:
 
 def test_msgpack_error_without_a_message_is_reported_by_type() -> None:
     with pytest.raises(ValueError, match=r"state: \w"):
-        at_once(unpack_table(pieces_of([b"\xc1"]), Limits()))
+        run_to_completion(unpack_table(pieces_of([b"\xc1"]), Limits()))

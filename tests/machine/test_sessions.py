@@ -15,7 +15,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.machine.base import InvalidRequest, Slices, at_once
+from raftsim.machine.base import InvalidRequest, Slices, run_to_completion
 from raftsim.machine.session_table import Limits, Session
 from raftsim.machine.sessions import (
     FORGOTTEN,
@@ -128,7 +128,7 @@ def run_steps(make: Make, steps: Iterable[Step]) -> None:
     for kind, which, sequence in steps:
         if kind == RESTORE:
             fresh = make()
-            at_once(fresh.restore(servers[0].snapshot()))
+            run_to_completion(fresh.restore(servers[0].snapshot()))
             servers[0] = fresh
             continue
         index += 1
@@ -375,7 +375,7 @@ def busy() -> Sessions:
 def test_snapshot_can_be_split_anywhere(places: list[int]) -> None:
     state = b"".join(busy().snapshot())
     machine = recorded()
-    at_once(machine.restore(cut(state, places)))
+    run_to_completion(machine.restore(cut(state, places)))
     assert b"".join(machine.snapshot()) == state
 
 
@@ -398,7 +398,7 @@ INSIDE = msgpack.packb([])
 def test_snapshot_format_is_stable() -> None:
     state = msgpack.packb(HEADER) + msgpack.packb(ROW) + INSIDE
     machine = recorded()
-    at_once(machine.restore([state]))
+    run_to_completion(machine.restore([state]))
     assert b"".join(machine.snapshot()) == state
     assert machine.apply(10, session_command(2, 5, b"x"))["value"] == 1
 
@@ -436,14 +436,14 @@ def test_an_invalid_state_changes_nothing(objects: tuple[Any, ...]) -> None:
     machine = busy()
     before = b"".join(machine.snapshot())
     with pytest.raises(ValueError, match=r"state|session"):
-        at_once(machine.restore([*map(msgpack.packb, objects), INSIDE] if objects else []))
+        run_to_completion(machine.restore([*map(msgpack.packb, objects), INSIDE] if objects else []))
     assert b"".join(machine.snapshot()) == before
 
 
 @pytest.mark.parametrize("claim", [b"\xdd\xff\xff\xff\xff", b"\xdf\xff\xff\xff\xff", b"\xc6\xff\xff\xff\xff"])
 def test_oversized_length_prefix_is_rejected(claim: bytes) -> None:
     with pytest.raises(ValueError, match="state"):
-        at_once(recorded().restore([msgpack.packb(HEADER), claim]))
+        run_to_completion(recorded().restore([msgpack.packb(HEADER), claim]))
 
 
 BOUND = bound_register_command(register_command(7), "history")

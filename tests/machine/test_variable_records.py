@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.variable_commands import MIN_TTL_NS, acquire_command, delete_command, put_command, release_command
 from raftsim.machine.variable_records import MAX_ITEMS_BYTES, Variable, count_variables, pack_state
 from raftsim.machine.variables import Variables
@@ -46,7 +46,7 @@ def machine_after(commands: Iterable[bytes], start: Variables | None = None, ind
 
 def restored(state: Iterable[bytes]) -> Variables:
     machine = Variables()
-    at_once(machine.restore(state))
+    run_to_completion(machine.restore(state))
     return machine
 
 
@@ -60,7 +60,7 @@ def test_a_restored_machine_has_the_same_state(
 ) -> None:
     machine = machine_after(commands)
     other = machine_after(before)  # all of this is replaced
-    at_once(other.restore(cut(b"".join(machine.snapshot()), places)))
+    run_to_completion(other.restore(cut(b"".join(machine.snapshot()), places)))
     for query in [("list", "*", ""), ("list", "a", "a/"), ("get", "default", "a")]:
         assert other.query(query) == machine.query(query)
     assert bytes_of(other) == bytes_of(machine)
@@ -127,7 +127,7 @@ def assert_rejected(state: Iterable[bytes]) -> None:
     machine = machine_after([put_command("default", "a", {"k": "v"}, None, 1)])
     before = bytes_of(machine)
     with pytest.raises(ValueError, match=r"state|variable"):
-        at_once(machine.restore(state))
+        run_to_completion(machine.restore(state))
     assert bytes_of(machine) == before
     assert machine.query(("list", "*", ""))["variables"][0]["Path"] == "a"
 
@@ -163,7 +163,7 @@ def test_corrupt_snapshot_raises_only_value_error(commands: list[bytes], data: s
     machine = Variables()
     before = bytes_of(machine)
     try:
-        at_once(machine.restore([bytes(state)]))
+        run_to_completion(machine.restore([bytes(state)]))
     except ValueError:
         assert bytes_of(machine) == before
         return
@@ -247,7 +247,7 @@ def test_read_error_propagates_and_preserves_state() -> None:
     machine = machine_after([put_command("default", "a", {"k": "v"}, None, 1)])
     before = bytes_of(machine)
     with pytest.raises(OSError, match="unreadable"):
-        at_once(machine.restore(failing()))
+        run_to_completion(machine.restore(failing()))
     assert bytes_of(machine) == before
 
 

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.machine.base import InvalidRequest, Lease, Leasing, at_once
+from raftsim.machine.base import InvalidRequest, Lease, Leasing, run_to_completion
 from raftsim.machine.locks import Locks
 from raftsim.machine.sessions import Sessions, register_command, session_command
 from raftsim.machine.standard import standard_machine
@@ -129,9 +129,9 @@ def test_leases_are_ordered_by_acquisition() -> None:
     wanted = [("default", path) for path in ("c", "b", "a")]
     assert list(machine.leases()) == wanted
     copy = Variables()
-    at_once(copy.restore(machine.snapshot()))
+    run_to_completion(copy.restore(machine.snapshot()))
     assert list(copy.leases().items()) == list(machine.leases().items())
-    at_once(copy.replace(9, machine.snapshot()))
+    run_to_completion(copy.replace(9, machine.snapshot()))
     assert {lease.index for lease in copy.leases().values()} == {9}
     assert copy.query(("get", *KEY))["variable"]["Lock"] == LOCK
 
@@ -189,7 +189,7 @@ def test_restored_server_caches_the_same_result() -> None:
     server, restored = standard_machine(), standard_machine()
     server.apply(1, register_command(7))
     server.apply(2, UNSORTED)
-    at_once(restored.restore(server.snapshot()))
+    run_to_completion(restored.restore(server.snapshot()))
     conflict = session_command(1, 1, put(cas=9))
     assert msgpack.packb(server.apply(3, conflict)) == msgpack.packb(restored.apply(3, conflict))
 
@@ -212,14 +212,14 @@ def test_replay_respects_locks(command: bytes) -> None:
 
 def test_operator_restore_drops_current_locks_by_default() -> None:
     machine = locked()
-    at_once(machine.replace(9, Variables().snapshot()))
+    run_to_completion(machine.replace(9, Variables().snapshot()))
     assert machine.leases() == {}
 
 
 def test_kept_lock_survives_an_empty_archive() -> None:
     machine = locked()
     machine.keep_leases(keep=True, same_history=False)
-    at_once(machine.replace(9, Variables().snapshot()))
+    run_to_completion(machine.replace(9, Variables().snapshot()))
     assert machine.leases() == {KEY: Lease("one", MIN_TTL_NS, 5, 9)}
 
 
@@ -230,7 +230,7 @@ def test_kept_locks_are_merged_into_the_archive() -> None:
     for index, path in enumerate("bd", 2):
         archive.apply(index, put_command("default", path, K, None, 7))
     machine.keep_leases(keep=True, same_history=True)
-    at_once(machine.replace(9, archive.snapshot()))
+    run_to_completion(machine.replace(9, archive.snapshot()))
     paths = [metadata["Path"] for metadata in machine.query(("list", "*", ""))["variables"]]
     assert paths == ["a", "b", "c", "d", "e"]
     variables = [machine.query(("get", "default", path))["variable"] for path in paths]

@@ -18,7 +18,7 @@ from raftsim.network.wire.client_protocol import (
     CLIENT_MAGIC,
     Answer,
     ClientHello,
-    Dismissal,
+    ClientRejection,
     Welcome,
     decode_answer,
     decode_hello,
@@ -101,7 +101,7 @@ async def test_rejected_client_receives_reason(cluster: Cluster, hello: bytes, w
     payload = await raw.payload()
     assert payload is not None
     answer = decode_hello(payload)
-    assert isinstance(answer, Dismissal)
+    assert isinstance(answer, ClientRejection)
     assert why in answer.why
     assert await raw.payload() is None
     await raw.close()
@@ -134,7 +134,7 @@ async def test_client_over_the_limit_replaces_an_idle_one(cluster: Cluster) -> N
     payload = await fourth.payload()
     assert payload is not None
     dismissal = decode_hello(payload)
-    assert isinstance(dismissal, Dismissal)
+    assert isinstance(dismissal, ClientRejection)
     assert "too many clients" in dismissal.why
     for raw in (idle, busy, third, fourth):
         await raw.close()

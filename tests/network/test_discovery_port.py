@@ -44,7 +44,7 @@ class Search:
         self.queries: dict[str, list[float]] = {}
         self.progress: dict[float, list[str]] = {}
         monkeypatch.setattr(listening, "listen", self._listen)
-        monkeypatch.setattr(discovery_port, "ask_server", self._query)
+        monkeypatch.setattr(discovery_port, "request_discovery", self._query)
 
     @property
     def elapsed_s(self) -> float:

@@ -12,7 +12,7 @@ import pytest
 
 from raftsim.network import discovery_request, peer_streams
 from raftsim.network.discovery_port import DiscoveryPort
-from raftsim.network.discovery_request import addresses_of, ask_server
+from raftsim.network.discovery_request import addresses_of, request_discovery
 from raftsim.network.listening import stop_listening
 from raftsim.network.wire.discovery_messages import (
     Answer,
@@ -38,7 +38,7 @@ def view_of(id: str, port: int) -> DiscoveryView:
 async def test_server_responds_to_discovery_and_closes(peers: Peers) -> None:
     await peers.start("n1")
     request = DiscoveryRequest(view_of("n9", 1))
-    assert await ask_server(peers.addresses["n1"], request, None) == Answer(request.view, "fake refusal")
+    assert await request_discovery(peers.addresses["n1"], request, None) == Answer(request.view, "fake refusal")
     reader, writer = await asyncio.open_connection("127.0.0.1", peers.ports[0])
     writer.write(encode_discovery(request))
     (payload,) = FrameDecoder().feed(await reader.read())
@@ -54,7 +54,7 @@ async def test_request_can_list_all_servers_from_other_regions(peers: Peers) -> 
         RegionServer("europe-west-1", f"{host}:{port}", f"https://{host}:4646") for port in range(1, MAX_SERVERS + 2)
     )
     view = replace(view_of("n9", 1), regional=regional)
-    assert (await ask_server(peers.addresses["n1"], DiscoveryRequest(view), None)).refusal == "fake refusal"
+    assert (await request_discovery(peers.addresses["n1"], DiscoveryRequest(view), None)).refusal == "fake refusal"
 
 
 async def test_discovery_does_not_disturb_links(peers: Peers) -> None:
@@ -62,7 +62,7 @@ async def test_discovery_does_not_disturb_links(peers: Peers) -> None:
     b = await peers.start("n2", knows="n1")
     await connected(a, b)
     for _ in range(3):
-        await ask_server(peers.addresses["n1"], DiscoveryRequest(view_of("n2", peers.ports[1])), None)
+        await request_discovery(peers.addresses["n1"], DiscoveryRequest(view_of("n2", peers.ports[1])), None)
     assert b.network.send(vote("n2", "n1", 1))
     await received(a, vote("n2", "n1", 1))
     assert a.node.lost == b.node.lost == []
@@ -71,7 +71,7 @@ async def test_discovery_does_not_disturb_links(peers: Peers) -> None:
 async def test_unreachable_and_unresponsive_servers(ports: list[int]) -> None:
     address = f"127.0.0.1:{ports[0]}"
     with pytest.raises(ConnectionRefusedError):
-        await ask_server(address, DiscoveryRequest(view_of("n9", 1)), None)
+        await request_discovery(address, DiscoveryRequest(view_of("n9", 1)), None)
 
     async def send_garbage(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         writer.write(frame(b"what?"))
@@ -79,7 +79,7 @@ async def test_unreachable_and_unresponsive_servers(ports: list[int]) -> None:
 
     server = await asyncio.start_server(send_garbage, "127.0.0.1", ports[0])
     with pytest.raises(ProtocolViolation):
-        await ask_server(address, DiscoveryRequest(view_of("n9", 1)), None)
+        await request_discovery(address, DiscoveryRequest(view_of("n9", 1)), None)
     stop_listening(server)
     await server.wait_closed()
 
@@ -91,9 +91,9 @@ async def test_default_gossip_port_falls_back_to_the_rpc_port(
     monkeypatch.setattr(discovery_request, "RPC_PORT", peers.ports[0])
     request = DiscoveryRequest(view_of("n9", 1))
     with pytest.raises(ConnectionRefusedError):
-        await ask_server(f"127.0.0.1:{ports[1]}", request, None)
+        await request_discovery(f"127.0.0.1:{ports[1]}", request, None)
     monkeypatch.setattr(discovery_request, "GOSSIP_PORT", ports[1])
-    assert (await ask_server(f"127.0.0.1:{ports[1]}", request, None)).refusal == "fake refusal"
+    assert (await request_discovery(f"127.0.0.1:{ports[1]}", request, None)).refusal == "fake refusal"
 
 
 async def test_server_without_a_cluster_rejects_invalid_connections(ports: list[int]) -> None:
@@ -105,7 +105,7 @@ async def test_server_without_a_cluster_rejects_invalid_connections(ports: list[
         writer.write_eof()
         assert (await reader.read()).startswith(b"HTTP/1.1 400 ") == garbage.startswith(b"GET")
         writer.close()
-    answer = await ask_server(
+    answer = await request_discovery(
         f"127.0.0.1:{ports[0]}", DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), None
     )
     assert answer.view.cluster_id == ""
@@ -156,7 +156,7 @@ async def test_only_the_gossip_port_has_a_fallback(monkeypatch, port: int, diale
     dial = AsyncMock(side_effect=ConnectionRefusedError)
     monkeypatch.setattr(peer_streams, "dial", dial)
     with pytest.raises(ConnectionRefusedError):
-        await ask_server(f"127.0.0.1:{port}", DiscoveryRequest(view_of("n9", 1)), None)
+        await request_discovery(f"127.0.0.1:{port}", DiscoveryRequest(view_of("n9", 1)), None)
     assert [call.args[1] for call in dial.call_args_list] == dialed
 
 

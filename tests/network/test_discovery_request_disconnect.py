@@ -8,7 +8,7 @@ from collections.abc import Callable
 import pytest
 import uvloop
 
-from raftsim.network.discovery_request import ask_server
+from raftsim.network.discovery_request import request_discovery
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, encode_discovery
 from raftsim.server.discovery_view import DiscoveryView
 from tests.network.helpers import info_of
@@ -34,7 +34,7 @@ def test_late_response_is_dropped(
         writer.close()
 
         respond(Answer(request.view))
-        assert await ask_server(peers.addresses["n1"], request, None)
+        assert await request_discovery(peers.addresses["n1"], request, None)
 
     peers = Peers(ports)
     with asyncio.Runner(loop_factory=new_loop) as runner:

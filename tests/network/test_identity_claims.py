@@ -113,9 +113,9 @@ def response_from(id: str, process: str) -> Answer:
 
 
 def claimed_by_p2(monkeypatch: pytest.MonkeyPatch, query: Callable[..., object]) -> IdentityClaims:
-    """Return claims in which process p2 at port 5 is server n2. `query` replaces `ask_server`, in virtual time."""
+    """Return claims in which process p2 at port 5 is server n2. `query` replaces the query, in virtual time."""
     use_virtual_time(monkeypatch)
-    monkeypatch.setattr(identity_claims, "ask_server", query)
+    monkeypatch.setattr(identity_claims, "request_discovery", query)
     claims = IdentityClaims(Hello("c", info_of("n1", 1)), None, NO_KEY)
     claims.check(info_of("n2", 5), "p2", lambda _: None)
     return claims

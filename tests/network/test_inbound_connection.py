@@ -358,7 +358,7 @@ async def test_least_recently_active_client_is_evicted() -> None:
 
 async def test_client_limit_of_zero_rejects_all_clients() -> None:
     client = connect(Listener(rpc_port(max_clients=0)), CLIENT_HELLO)
-    assert client.written == client_protocol.encode_hello(client_protocol.Dismissal(NO_CLIENTS))
+    assert client.written == client_protocol.encode_hello(client_protocol.ClientRejection(NO_CLIENTS))
     assert client.closed
 
 

@@ -17,7 +17,7 @@ from raftsim.machine.base import UnreadableState
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import put_command
 from raftsim.network import live_server
-from raftsim.network.discovery_request import ask_server
+from raftsim.network.discovery_request import request_discovery
 from raftsim.network.event_loop import loop_factory, run
 from raftsim.network.faults import Faults
 from raftsim.network.live_server import LiveServer
@@ -384,7 +384,7 @@ async def test_failed_join_reports_whether_it_may_have_taken_effect(
     try:
         monkeypatch.setattr(cluster.servers["n1"], "client_request", lambda _, done: done(outcome))
         request = DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c"), joins=True)
-        response = await ask_server(f"127.0.0.1:{ports[0]}", request, None)
+        response = await request_discovery(f"127.0.0.1:{ports[0]}", request, None)
         assert message in response.refusal
         assert STOPPED in response.refusal
     finally:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Change, Config
 from raftsim.raft.errors import Rejected
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host
 

@@ -9,7 +9,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE, VOTER
 from raftsim.raft.config import (
     Change,
     Config,
@@ -22,6 +21,7 @@ from raftsim.raft.config import (
     of,
     simple,
 )
+from raftsim.raft.roles import LEARNER, MOVE, REMOVE, VOTER
 from tests.raft.members import add, listen, remove
 
 ABC = of("a", "b", "c")

@@ -15,12 +15,12 @@ from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.ops.why import status_reasons
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.messages import Append, IncarnationCheck
 from raftsim.raft.output import DiskLost
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
@@ -46,7 +46,7 @@ def has_regained_vote(world: World, name: str) -> bool:
     """Return whether this server's new incarnation has the vote, and every server knows it."""
     if world.leader() is None or name not in world.alive:
         return False
-    given = leading(world).config.has_vote(world.ids[name], raft(world, name).founding.incarnation)
+    given = leading(world).config.has_vote(world.ids[name], raft(world, name).bootstrap.incarnation)
     return given and converged(world)
 
 
@@ -54,7 +54,7 @@ def has_regained_vote(world: World, name: str) -> bool:
 def test_fresh_cluster_bootstraps_automatically(nodes: int) -> None:
     world = World(nodes, seed=nodes, founded=False)
     elected(world)
-    assert all(raft(world, name).founding.founder for name in world.names)
+    assert all(raft(world, name).bootstrap.founder for name in world.names)
     settle(world)
 
 
@@ -92,7 +92,7 @@ def test_initial_server_that_lost_its_vote_keeps_its_incarnation() -> None:
     server = replaced_founder()
     for other in "ab":
         server.receive(IncarnationCheck(1, other, "c", 0, knows=7, begun=True, answer=True), 0.2)
-    assert server.founding.incarnation == 7
+    assert server.bootstrap.incarnation == 7
 
 
 def test_a_wiped_server_does_not_adopt_the_rising_terms_of_a_removed_server() -> None:
@@ -127,7 +127,7 @@ def test_wiped_server_regains_its_vote(victim: str, threshold: int) -> None:
     assert world.run_until(lambda: has_regained_vote(world, name), 10)
     assert voters(world) == ["n1", "n2", "n3"]
     settle(world)
-    assert raft(world, name).founding.incarnation > 0
+    assert raft(world, name).bootstrap.incarnation > 0
     other = next(other for other in world.names if other != name)
     world.crash(other)  # now its vote is needed
     assert world.run_until(lambda: world.leader() not in {None, other}, 10)
@@ -187,7 +187,7 @@ def test_no_leader_after_majority_is_wiped() -> None:
     world.restart("n3")
     world.run(20)
     assert world.leader() is None
-    assert raft(world, "n3").founding.refused == {world.ids["n1"], world.ids["n2"]}
+    assert raft(world, "n3").bootstrap.refused == {world.ids["n1"], world.ids["n2"]}
 
 
 def test_leader_without_check_quorum_survives_the_loss_of_a_majority() -> None:
@@ -415,7 +415,7 @@ def test_wiped_sole_initial_server_does_not_regain_its_vote_on_restart() -> None
     server = Raft("a", restored, Settings(), Random(0), 0.0)
     for now in range(10):
         server.tick(float(now))
-    assert not server.founding.founder
+    assert not server.bootstrap.founder
     assert server.term == 3
 
 
@@ -442,7 +442,7 @@ def test_confirmation_is_requested_until_every_peer_has_replied() -> None:
     host.time_out()
     assert (host.time.now, host.only(IncarnationCheck).dst) == (pytest.approx(10.1), "b")
     host.receive(confirmation("b"))
-    assert (host.disk.hard.founder, host.raft.founding.incarnation) == (True, 0)
+    assert (host.disk.hard.founder, host.raft.bootstrap.incarnation) == (True, 0)
     assert host.raft.deadline >= host.time.now + host.settings.election_timeout_min_s
 
 
@@ -458,14 +458,14 @@ def test_rejection_is_reported_once_and_slows_retries() -> None:
     host.receive(confirmation("a", knows=0, term=1), confirmation("b", knows=0, term=2))
     host.wake()
     assert [event for event in host.events if isinstance(event, DiskLost)] == [DiskLost("a")]
-    assert (host.raft.term, host.raft.founding.deadline) == (1, 11.0)
+    assert (host.raft.term, host.raft.bootstrap.deadline) == (1, 11.0)
 
 
 @pytest.mark.parametrize("peer", ["a", "stranger"])
 def test_rejection_is_ignored_after_confirmation_or_from_non_member(peer: str) -> None:
     host = unconfirmed()
     host.receive(confirmation("a"), confirmation(peer, knows=0, term=1))
-    assert (host.raft.term, host.raft.founding.refused) == (0, set())
+    assert (host.raft.term, host.raft.bootstrap.refused) == (0, set())
 
 
 def test_server_becomes_founder_if_its_demotion_is_truncated() -> None:
@@ -473,7 +473,7 @@ def test_server_becomes_founder_if_its_demotion_is_truncated() -> None:
     for peer in "ab":
         server.receive(confirmation(peer), 0.2)
     server.tick(0.25)
-    assert (server.founding.founder, server.founding.deadline) == (False, 1.25)
+    assert (server.bootstrap.founder, server.bootstrap.deadline) == (False, 1.25)
     server.receive(Append(2, "b", "c", 1, 0, [command(2, 2)]), 1.0)
     server.tick(1.25)
     assert server.hard.founder
@@ -485,7 +485,7 @@ def test_promoted_incarnation_stops_the_handshake() -> None:
     server.receive(Append(1, "a", "c", 2, 1, [Entry(1, CONFIG, promotion)]), 0.2)
     server.receive(confirmation("b", knows=0, term=1), 0.2)
     server.tick(0.25)
-    assert (server.founding.deadline, server.founding.refused) == (inf, set())
+    assert (server.bootstrap.deadline, server.bootstrap.refused) == (inf, set())
 
 
 STARTS: list[tuple[dict[str, Any], bool]] = [  # differences from a new initial server's disk -> a handshake

@@ -7,12 +7,11 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, Config, enter_joint, of, simple
 from raftsim.raft.log import HardState
 from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 from raftsim.raft.output import RoleChanged
-from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, LEARNER
 from raftsim.raft.settings import Settings
 from raftsim.raft.vote_refusals import HAS_VOTED, LOST_DISK
 from tests.raft.harness import PLAIN, Cluster, Host, log_of

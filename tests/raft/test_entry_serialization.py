@@ -8,7 +8,6 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from raftsim.raft.change_ops import LEARNER, VOTER
 from raftsim.raft.config import Change, Config, Server, enter_joint, initial, of, simple
 from raftsim.raft.entry_serialization import (
     config_from_plain,
@@ -22,6 +21,7 @@ from raftsim.raft.entry_serialization import (
 )
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, HardState, SnapshotMeta
+from raftsim.raft.roles import LEARNER, VOTER
 from tests.hypothesis_profiles import scaled_examples
 
 names = st.text(min_size=1, max_size=6)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER, VOTER
 from raftsim.raft.config import Change, enter_joint, of, simple
 from raftsim.raft.errors import (
     CHANGE_IN_FLIGHT,
@@ -18,7 +17,7 @@ from raftsim.raft.errors import (
 from raftsim.raft.log import CONFIG, Entry, HardState
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.raft.output import ConfigChanged, RolledBack
-from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, LEARNER, VOTER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import PLAIN, Cluster, Host, command, log_of, terms_of
 from tests.raft.members import ANY_ROUND, add, change, listen, rejection, remove, settled

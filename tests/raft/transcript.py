@@ -23,11 +23,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Change, Config
 from raftsim.raft.errors import RaftError
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply, Message, TimeoutNow, Vote, VoteReply
 from raftsim.raft.output import Committed, ConfigChanged, Event, RoleChanged
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host
 from tests.raft.members import ANY_ROUND

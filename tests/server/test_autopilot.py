@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Config, Server
 from raftsim.raft.messages import AppendReply
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.autopilot import CHECK_INTERVAL_S, Autopilot, plan_changes
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo

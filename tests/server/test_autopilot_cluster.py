@@ -11,7 +11,7 @@ from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.ops.why import status_reasons
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.autopilot import CHECK_INTERVAL_S
 from raftsim.server.node_settings import NodeSettings

@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
+from raftsim.raft.roles import LEARNER
 from raftsim.server.requests import OK, REFUSED, Command, RemovePeer, SetCompaction
 from tests.server.harness import Station, acknowledge, begin_change, do, follower_of_b, leader_of_three, state_of
 

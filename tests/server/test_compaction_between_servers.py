@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply
+from raftsim.raft.roles import LEARNER
 from raftsim.raft.settings import Settings
 from raftsim.server.requests import Command, SetCompaction
 from raftsim.trace.events import APPLY, RESTORE, WRITE

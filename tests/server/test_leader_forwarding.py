@@ -6,7 +6,7 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.roles import LEARNER
 from raftsim.server.requests import (
     INVALID,
     LEADERSHIP_LOST,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from raftsim.raft.change_ops import MOVE
+from raftsim.raft.roles import MOVE
 from raftsim.server.membership_cleanup import MembershipCleanup
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import REFUSED, ChangeMembership, ForceLeave, Outcome, RemovePeer, Request

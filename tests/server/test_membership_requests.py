@@ -4,11 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE, VOTER
 from raftsim.raft.config import Change, Server, initial, of, simple
 from raftsim.raft.log import CONFIG, Entry
 from raftsim.raft.messages import Append
-from raftsim.raft.roles import FOLLOWER
+from raftsim.raft.roles import FOLLOWER, LEARNER, MOVE, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.membership_requests import join_changes, membership_changes, removal
 from raftsim.server.peer_messages import PeerInfo

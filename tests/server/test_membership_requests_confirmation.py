@@ -5,9 +5,8 @@ import pytest
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
-from raftsim.raft.roles import LEADER
+from raftsim.raft.roles import LEADER, LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel

@@ -6,10 +6,9 @@ from typing import Any
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, Config, Server, initial, of, simple
 from raftsim.raft.messages import TimeoutNow, Vote
-from raftsim.raft.roles import FOLLOWER, LEADER
+from raftsim.raft.roles import FOLLOWER, LEADER, LEARNER
 from raftsim.raft.settings import Settings
 from raftsim.server.requests import (
     NOT_A_VOTER,

@@ -6,11 +6,10 @@ from collections.abc import Iterable
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
-from raftsim.raft.roles import LEADER
+from raftsim.raft.roles import LEADER, LEARNER
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import INVALID, OK, REFUSED, Command, ContactServers, Outcome, RemovePeer
 from raftsim.server.roster import MAX_SEEN

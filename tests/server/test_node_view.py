@@ -61,9 +61,9 @@ def test_status_reports_name_and_liveness_of_members() -> None:
 def unconfirmed_server(*, confirmed_by: str, refused_by: str = "") -> Station:
     """Create one of five initial servers, with a new disk. It's linked to b and c."""
     station = Station("a", of(*"abcde"))
-    founding = station.node.raft.founding
-    founding.own, founding.asks = 7, tuple("bcde")
-    founding.confirmed_by, founding.refused = set(confirmed_by), set(refused_by)
+    bootstrap = station.node.raft.bootstrap
+    bootstrap.own, bootstrap.peers = 7, tuple("bcde")
+    bootstrap.confirmed_by, bootstrap.refused = set(confirmed_by), set(refused_by)
     for id in "bc":
         station.node.peer_seen(PeerInfo(id, f"{id}.example.global", id, 3))
     return station

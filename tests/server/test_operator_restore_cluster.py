@@ -12,7 +12,7 @@ from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.sessions import UNKNOWN_SESSION, register_command, session_command
 from raftsim.machine.variable_commands import put_command
-from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.roles import LEARNER
 from raftsim.server import operator_restore
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Command, Query, ReadState

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from raftsim.raft.change_ops import LEARNER, MOVE, REMOVE
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry
 from raftsim.raft.messages import Append
+from raftsim.raft.roles import LEARNER, MOVE, REMOVE
 from raftsim.server.requests import Join
 from tests.server.harness import Station, follower_of_b, leader_of_three
 

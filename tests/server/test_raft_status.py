@@ -7,11 +7,11 @@ from random import Random
 
 import pytest
 
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Change, Config, enter_joint, of, simple
 from raftsim.raft.log import HardState, Restored, SnapshotMeta, bootstrapped
 from raftsim.raft.messages import VoteReply
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.raft.vote_refusals import HAS_NEWER_LOG
 from raftsim.server.raft_status import configuration, reasons, status
@@ -179,8 +179,8 @@ def test_change_waits_for_the_joint_configuration_to_end() -> None:
 
 def test_new_disk_reports_missing_and_rejected_confirmations() -> None:
     raft = Raft("a", replace(bootstrapped(of(*"abcde")), incarnation=7), Settings(), Random(0), 0.0)
-    raft.founding.confirmed_by = {"b", "c"}
-    raft.founding.refused = {"c", "d"}
+    raft.bootstrap.confirmed_by = {"b", "c"}
+    raft.bootstrap.refused = {"c", "d"}
     assert reasons(raft, 0.0)["memory"] == {"not_met": ["e"], "lost_since_met_by": ["c", "d"]}
 
 

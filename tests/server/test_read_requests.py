@@ -10,11 +10,11 @@ from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.machine.acl_commands import put_policy_command
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
-from raftsim.machine.base import at_once
-from raftsim.raft.change_ops import LEARNER
+from raftsim.machine.base import run_to_completion
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import COMMAND, CONFIG, Entry, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
+from raftsim.raft.roles import LEARNER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.read_requests import MAX_WAKEUPS_PER_TURN
 from raftsim.server.requests import (
@@ -152,7 +152,7 @@ def test_leader_returns_its_state_with_index_and_term() -> None:
     meta, state = taken(outcome)
     assert (meta.index, meta.term, meta.config) == (applied, station.node.view.term, of("a"))
     other = alone()
-    at_once(other.node.compaction._machine.restore(iter([state])))
+    run_to_completion(other.node.compaction._machine.restore(iter([state])))
     assert other.machine.commands == [b"one"]
     assert other.node.autopilot._machine.config.min_quorum == 3
 

@@ -9,7 +9,7 @@ import pytest
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.machine.acl_commands import delete_policies_command, if_unchanged_command
-from raftsim.machine.base import CONTINUITY_SINCE, at_once, leasing
+from raftsim.machine.base import CONTINUITY_SINCE, leasing, run_to_completion
 from raftsim.machine.continuity import WithContinuity, prepare_restore_command
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import LOCKS_SINCE, acquire_command, release_command
@@ -171,14 +171,14 @@ def test_old_server_restores_only_states_without_locks() -> None:
     source, target = standard_machine(), standard_machine()
     old = OldProtocolMachine(target, leasing(target), OLDEST_PROTOCOL)
     source.apply(2, put("app", "x").data)
-    at_once(old.restore(source.snapshot()))
+    run_to_completion(old.restore(source.snapshot()))
     assert old.query(("get", "default", "app"))["variable"]
     source.apply(3, ACQUIRE.data)
     with pytest.raises(NewerState):
-        at_once(old.replace(9, source.snapshot()))
+        run_to_completion(old.replace(9, source.snapshot()))
 
 
 def test_old_server_restores_a_custom_state_machine() -> None:
     machine = Recorder()
-    at_once(OldProtocolMachine(machine, None, OLDEST_PROTOCOL).restore([b"x"]))
+    run_to_completion(OldProtocolMachine(machine, None, OLDEST_PROTOCOL).restore([b"x"]))
     assert machine.commands == [b"x"]

@@ -7,7 +7,7 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected, settle
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.session_table import FIRST_BOUND_ID
 from raftsim.machine.sessions import (
@@ -109,7 +109,7 @@ def test_archive_with_bound_sessions_is_valid_for_earlier_releases() -> None:
     assert (header, row[0]) == (["sessions", 1, 1], id)
     assert id <= row[2] < 1 << 63
     machine = standard_machine()
-    at_once(machine.restore([state]))
+    run_to_completion(machine.restore([state]))
     assert machine.query(("session", id))["used"] == 3
 
 

@@ -6,8 +6,7 @@ from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
-from raftsim.raft.roles import FOLLOWER
+from raftsim.raft.roles import FOLLOWER, LEARNER, REMOVE, VOTER
 from raftsim.server.requests import OK, ChangeMembership, Outcome
 from raftsim.sim.disk import RECORDS, DiskModel, Form
 from raftsim.sim.world import World

@@ -13,8 +13,8 @@ from raftsim.bughunt.swarm.client_requests import get, index_of, put
 from raftsim.bughunt.swarm.cluster_queries import converged, members
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.check.violation import InvariantViolated
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.output import Chunk
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.server.storage.segment import Image

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.final_repair import elected, settle
-from raftsim.machine.base import Slices, at_once
+from raftsim.machine.base import Slices, run_to_completion
 from raftsim.machine.sessions import Sessions
 from raftsim.machine.variables import Variables
 from raftsim.raft.settings import Settings
@@ -109,7 +109,7 @@ class AtOnce(Slow):
     """The bug: restores all slices in the first one."""
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
-        at_once(super().restore(state))
+        run_to_completion(super().restore(state))
         yield
 
 

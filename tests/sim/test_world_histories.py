@@ -10,12 +10,12 @@ from random import Random
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
-from raftsim.raft.change_ops import LEARNER, VOTER
 from raftsim.raft.config import of
 from raftsim.raft.errors import Diverged
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.messages import Append
 from raftsim.raft.raft import Raft
+from raftsim.raft.roles import LEARNER, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Join

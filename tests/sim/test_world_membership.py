@@ -7,7 +7,7 @@ import pytest
 from raftsim.bughunt.swarm.client_requests import get, index_of, put
 from raftsim.bughunt.swarm.cluster_queries import converged, members
 from raftsim.bughunt.swarm.final_repair import elected, settle
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import LAGGING, OK, REFUSED, TransferLeadership
 from raftsim.sim.disk import BYTES, DiskModel

@@ -21,7 +21,7 @@ from hypothesis.stateful import (
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, wipeable
 from raftsim.bughunt.swarm.final_repair import clear_faults, elected, settle
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Exponential
 from raftsim.server.faults.link_model import NetworkModel

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from raftsim import __version__
 from raftsim.machine.variable_commands import delete_command, put_command
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings

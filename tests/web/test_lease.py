@@ -9,7 +9,7 @@ import pytest
 from raftsim import __version__
 from raftsim.machine.variable_commands import put_command
 from raftsim.raft import leases
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import islice, product
 from typing import Any
 
-from raftsim.machine.base import Machine, at_once
+from raftsim.machine.base import Machine, run_to_completion
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
 
 
@@ -45,7 +45,7 @@ def _difference(factory: Callable[[], Machine], samples: Samples, order: Sequenc
     machine, restored = factory(), factory()
     for index, data in enumerate(order, 1):
         machine.apply(index, data)
-    at_once(restored.restore(iter([b"".join(machine.snapshot())])))
+    run_to_completion(restored.restore(iter([b"".join(machine.snapshot())])))
     queries = [query for query in samples.queries if query != ANY_MACHINE]
     requests: list[bytes | tuple[Any, ...]] = [*queries, *samples.commands, *queries]
     for index, request in enumerate(requests, len(order) + 1):

@@ -51,7 +51,7 @@ def vote_forgotten() -> None:
 
     Source: Raft section 5.2, Figure 2 (votedFor); CCF#8094; raftos
     """
-    clear_vote = "self.vote, self.hard = None, HardState(self.term, None, self.founding.founder)"
+    clear_vote = "self.vote, self.hard = None, HardState(self.term, None, self.bootstrap.founder)"
     edit(
         RaftState,
         "become",

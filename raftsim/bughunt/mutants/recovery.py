@@ -8,7 +8,7 @@ from raftsim.bughunt.mutants.trap_functions.durability import sync_fails, torn_w
 from raftsim.bughunt.mutants.trap_functions.recovery import stale_data_returns
 from raftsim.raft import membership
 from raftsim.raft.config import Config
-from raftsim.raft.state import Founding
+from raftsim.raft.state import BootstrapState
 from raftsim.server import cluster_id
 from raftsim.server.storage import log_recovery
 from raftsim.server.storage.segment import Image
@@ -85,7 +85,7 @@ def wiped_server_founds() -> None:
 
     It votes again in terms that it has already voted in, and for candidates that it would otherwise have rejected.
     """
-    edit(Founding, "__init__", ("tuple(other for other in first_data.voters if other != id)", "()"))
+    edit(BootstrapState, "__init__", ("tuple(other for other in first_data.voters if other != id)", "()"))
 
 
 @mutant(

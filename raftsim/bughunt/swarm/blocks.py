@@ -67,14 +67,14 @@ def holds_committed_log(world: World) -> bool:
 
 
 def _campaigns(raft: Raft) -> bool:
-    return any(config.has_vote(raft.id, raft.founding.incarnation) for _, config in raft.configs)
+    return any(config.has_vote(raft.id, raft.bootstrap.incarnation) for _, config in raft.configs)
 
 
 def _is_electable(candidate: Raft, survivors: list[Raft]) -> bool:
     votes = [
         voter.id
         for voter in survivors
-        if candidate.config.has_vote(voter.id, voter.founding.incarnation)
+        if candidate.config.has_vote(voter.id, voter.bootstrap.incarnation)
         and voter.log.is_up_to_date(candidate.log.last_index, candidate.log.last_term)
     ]
     return _campaigns(candidate) and has_quorum(candidate.config, votes)

@@ -12,8 +12,8 @@ from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, c
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, ELECT_S, SERVICE, STUCK_S, clear_faults, require
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.check.violation import Violation
-from raftsim.raft.change_ops import LEARNER, REMOVE
 from raftsim.raft.messages import AppendReply
+from raftsim.raft.roles import LEARNER, REMOVE
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.message_match import Match
 from raftsim.server.requests import NOT_FOUND, ChangeMembership, Outcome, RemovePeer, Request, TransferLeadership

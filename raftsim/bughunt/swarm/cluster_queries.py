@@ -24,7 +24,7 @@ def wipeable(world: World) -> bool:
         raft = raft_of(world, world.name_of(id))
         if raft is None or raft.config != config:
             return False
-        if config.is_voter(id) and not config.has_vote(id, raft.founding.incarnation):
+        if config.is_voter(id) and not config.has_vote(id, raft.bootstrap.incarnation):
             return False
     return True
 
@@ -43,7 +43,7 @@ def all_voters_have_their_disks(world: World, dead: Collection[str] = ()) -> boo
         if id in raft.config.returning or (id in raft.progress and raft.progress[id].lost_disk):
             return False
         server = raft_of(world, name)
-        if raft.config.is_voter(id) and (server is None or not raft.config.has_vote(id, server.founding.incarnation)):
+        if raft.config.is_voter(id) and (server is None or not raft.config.has_vote(id, server.bootstrap.incarnation)):
             return False
     return True
 

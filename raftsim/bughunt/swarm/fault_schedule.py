@@ -17,7 +17,7 @@ from raftsim.bughunt.swarm.leader_faults import LeaderFaults
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import ChangeMembership, TransferLeadership
 from raftsim.sim.byte_store import ByteStore

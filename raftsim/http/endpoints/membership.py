@@ -16,7 +16,7 @@ from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import endpoint
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server import requests
 from raftsim.server.requests import OK, ChangeMembership, ReadMembership
 

@@ -23,7 +23,7 @@ from raftsim.measure.published.long_log_cluster import (
     LongLogCluster,
 )
 from raftsim.measure.published.membership_changes import CHANGE_LABELS, CHANGES
-from raftsim.raft.change_ops import LEARNER, VOTER
+from raftsim.raft.roles import LEARNER, VOTER
 from raftsim.server.requests import OK
 
 RATIOS: Final = (0.25, 0.5, 0.75, 0.9, 1.1)

@@ -28,10 +28,9 @@ from raftsim.measure.published.long_log_cluster import (
     full_logs_except,
     log_of,
 )
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored
-from raftsim.raft.roles import LEADER
+from raftsim.raft.roles import LEADER, LEARNER, REMOVE, VOTER
 from raftsim.server.requests import LAGGING, OK
 
 TRANSFER_S: Final = ENTRIES / ENTRIES_PER_S

@@ -54,7 +54,7 @@ class Welcome:
 
 
 @dataclass(frozen=True, slots=True)
-class Dismissal:
+class ClientRejection:
     """Sent with the reason when the server rejects a client. The server then closes the connection."""
 
     why: str
@@ -72,15 +72,15 @@ class Answer:
     leader_address: str
 
 
-_HELLOS: Final = Family[ClientHello | Welcome | Dismissal](
+_HELLOS: Final = Family[ClientHello | Welcome | ClientRejection](
     "a hello",
     Form(1, ClientHello, TEXT),
     Form(2, Welcome, TEXT, ID, TEXT, TEXT, later=("",)),
-    Form(3, Dismissal, TEXT),
+    Form(3, ClientRejection, TEXT),
 )
 
 
-def encode_hello(hello: ClientHello | Welcome | Dismissal) -> bytes:
+def encode_hello(hello: ClientHello | Welcome | ClientRejection) -> bytes:
     """Encode a hello, or the response to one, as a complete frame."""
     return frame(pack((CLIENT_MAGIC, CLIENT_VERSION, *_HELLOS.to_plain(hello))))
 
@@ -90,7 +90,7 @@ def is_client(payload: bytes) -> bool:
     return bool(packing.after_magic(payload, CLIENT_MAGIC))
 
 
-def decode_hello(payload: bytes) -> ClientHello | Welcome | Dismissal:
+def decode_hello(payload: bytes) -> ClientHello | Welcome | ClientRejection:
     """Decode a hello from a frame's payload. Raises ProtocolViolation."""
     match unpack_unless_refused(payload):
         case (str(magic), int(version), *_) if magic == CLIENT_MAGIC and version != CLIENT_VERSION:

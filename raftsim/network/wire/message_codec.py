@@ -30,10 +30,10 @@ from raftsim.network.wire.records import (
     rows_of,
 )
 from raftsim.raft import messages
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.entry_serialization import entry_from_plain, entry_to_plain, meta_from_plain, meta_to_plain
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import Entry, SnapshotMeta
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server import requests
 from raftsim.server.history import History
 from raftsim.server.peer_messages import OLDEST_PROTOCOL, Known, MemberInfo, PeerInfo, PeerMessage, Ping

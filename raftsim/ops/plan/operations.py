@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.ops.plan.cluster_state import STABILIZATION_S, ClusterState, without_timer
 from raftsim.ops.plan.server_choices import Unverified
 from raftsim.products.procedures import Operation
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 
 _DESCRIPTIONS: Final[Mapping[Operation, str]] = {
     "start empty": "starting a member with an empty disk",

@@ -8,7 +8,7 @@ from typing import Final
 from raftsim.products.facts import Before, Change, MemberColumns, Membership, Product
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Procedure, on_server, process_procedures
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 
 _UNHEALTHY: Final = "etcd rejects the change with 'etcdserver: unhealthy cluster'"
 _BEHIND: Final = (

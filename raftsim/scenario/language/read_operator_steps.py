@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any, Final
 
-from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.roles import LEARNER
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list

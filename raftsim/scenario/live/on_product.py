@@ -9,8 +9,7 @@ from typing import Final
 from raftsim.products.facts import RAFTSIM, Product
 from raftsim.products.programs import adapter_of
 from raftsim.products.registry import PRODUCTS
-from raftsim.raft.change_ops import REMOVE
-from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE, REMOVE
 from raftsim.raft.settings import Settings
 from raftsim.scenario.model.conditions import Condition, Number, OperatorResponseCheck, Relative, Role, Unchanged
 from raftsim.scenario.model.scenario_model import Scenario, Step

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.raft.change_ops import LEARNER, REMOVE
+from raftsim.raft.roles import LEARNER, REMOVE
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.fault_table import Fault, Kind
 from raftsim.scenario.model.observed_state import ObservedState

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.roles import LEARNER
 from raftsim.scenario.model.conditions import OneLeader
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, ScenarioCluster
 from raftsim.scenario.model.selectors import LEADER, named, union

@@ -10,7 +10,7 @@ from typing import Any, Final
 from urllib.parse import quote
 
 from raftsim.products.facts import Membership
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.direct_writes import is_new, write_in_call
 from raftsim.scenario.model.history_periods import Restore
 from raftsim.scenario.model.observed_state import ObservedState
@@ -97,7 +97,7 @@ class Leave:
 class Change:
     """Change the membership in one step. Each server becomes a voter, becomes a non-voter, or is removed."""
 
-    changes: tuple[tuple[str, Selector], ...]  # an operation from raft/change_ops.py, and the servers it applies to
+    changes: tuple[tuple[str, Selector], ...]  # an operation from raft/roles.py, and the servers it applies to
     retry_policy: RetryPolicy
     wait: bool  # if False, continue without waiting for the response
     text: str

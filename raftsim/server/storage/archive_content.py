@@ -11,7 +11,7 @@ from raftsim.machine.acl_records import Table
 from raftsim.machine.acl_records import pack_table as pack_access
 from raftsim.machine.acl_records import unpack_table as unpack_access
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.session_table import Limits, Session, pack_table, pieces_of, unpack_table
 from raftsim.machine.variable_records import count_variables, unpack_state
@@ -56,7 +56,7 @@ def document(state: Iterable[bytes], keep: Callable[[Mapping[str, Any]], bool] =
     in raftsim's format.
     """
     outer, rest = split_state(state)
-    _, variables = at_once(unpack_state(rest))
+    _, variables = run_to_completion(unpack_state(rest))
     sections: dict[str, Any] = {
         "Autopilot": _camel_case_keys(asdict(outer.autopilot)),
         "Policies": [_camel_case_keys(policy.view(), "hash") for policy in outer.access.policies.values()],
@@ -91,11 +91,11 @@ def split_state(state: Iterable[bytes]) -> tuple[OuterState, Iterable[bytes]]:
 
     Raises ValueError if the state isn't in raftsim's format.
     """
-    access, rest = at_once(unpack_access(state))
+    access, rest = run_to_completion(unpack_access(state))
     autopilot, rest = AUTOPILOT.split_snapshot(rest)
     scheduler, rest = SCHEDULER.split_snapshot(rest)
     pieces = pieces_of(rest)
-    sessions, leftover = at_once(unpack_table(pieces, Limits()))
+    sessions, leftover = run_to_completion(unpack_table(pieces, Limits()))
     return OuterState(access, autopilot, scheduler, sessions), chain([leftover], pieces)
 
 

@@ -9,7 +9,7 @@ from typing import Final
 
 from raftsim.machine.acl_records import pack_table as pack_access
 from raftsim.machine.autopilot_config import AUTOPILOT
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.session_table import pack_table
 from raftsim.machine.variable_records import Variable, pack_state, unpack_state
@@ -25,7 +25,7 @@ def redacted(state: Iterable[bytes], new_secret: Callable[[], str]) -> Iterator[
     Sessions are removed, because they hold client responses. Raises ValueError if the state isn't in raftsim's format.
     """
     outer, rest = split_state(state)
-    index, variables = at_once(unpack_state(rest))
+    index, variables = run_to_completion(unpack_state(rest))
     tokens = {accessor: replace(token, secret=new_secret()) for accessor, token in outer.access.tokens.items()}
     return chain(
         pack_access(replace(outer.access, tokens=tokens)),

@@ -92,7 +92,7 @@ def vote_kept_into_later_terms(patch: pytest.MonkeyPatch) -> None:
 
     def following(raft: Raft, term: int, leader: str | None) -> None:
         raft.term = term
-        raft.hard = HardState(term, raft.vote, raft.founding.founder)
+        raft.hard = HardState(term, raft.vote, raft.bootstrap.founder)
         raft.become(FOLLOWER, leader=leader)
 
     patch.setattr(Raft, "follow", following)

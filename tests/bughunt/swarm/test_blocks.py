@@ -17,7 +17,7 @@ from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.bughunt.sweep.tally import Tally
 from raftsim.cli.main import main
 from raftsim.raft import membership
-from raftsim.raft.change_ops import REMOVE
+from raftsim.raft.roles import REMOVE
 from raftsim.raft.settings import Settings
 from raftsim.server.requests import RemovePeer, TransferLeadership
 from raftsim.sim.world import World

@@ -10,8 +10,8 @@ from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.coverage import WIPED
 from raftsim.bughunt.swarm.swarm_run import play
 from raftsim.check.violation import InvariantViolated
-from raftsim.raft.change_ops import REMOVE
 from raftsim.raft.log import Log
+from raftsim.raft.roles import REMOVE
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel

@@ -11,7 +11,7 @@ from raftsim.bughunt.swarm.fault_schedule import Storm
 from raftsim.bughunt.swarm.final_repair import elected, settle
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.bughunt.swarm.swarm_run import play
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import OK
 from raftsim.sim.world import World
 from tests.sim.scenes import change, changes, followers

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from raftsim.http.http_server import HttpServer
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import (
     BUSY,
     INVALID,

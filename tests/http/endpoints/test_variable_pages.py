@@ -22,7 +22,7 @@ from raftsim.http.params import read_params
 from raftsim.http.query import parse_query
 from raftsim.machine.acl_permissions import EVERYTHING, Access
 from raftsim.machine.acl_policy import read_rules
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.variable_commands import MIN_TTL_NS, acquire_command, put_command
 from raftsim.machine.variables import Variables
 from tests.http.fakes import Client, FakeAgent, Reply, exchange, ok
@@ -46,7 +46,7 @@ def page(machine: Variables, query: str, access: Access = EVERYTHING) -> tuple[b
     options = ListOptions(access, params.filter, request_filter(params.filter), "pretty" in query)
     listed = machine.query(("list", "*", params.prefix))["variables"]
     response = variable_page(listed, options, params, {})
-    return b"".join(at_once(response.body)), response.headers.get("X-Nomad-Nexttoken", "")
+    return b"".join(run_to_completion(response.body)), response.headers.get("X-Nomad-Nexttoken", "")
 
 
 def pages(machine: Variables, query: str, access: Access) -> Iterator[dict[str, Any]]:

@@ -7,7 +7,7 @@ import asyncio
 import pytest
 
 from raftsim.network.discovery_port import DiscoveryPort
-from raftsim.network.discovery_request import ask_server
+from raftsim.network.discovery_request import request_discovery
 from raftsim.network.tls import TlsError
 from raftsim.network.tls import ports as tls_ports
 from raftsim.network.tls.ports import TlsPorts
@@ -30,7 +30,7 @@ def dialer_tls(pki: Pki, kind: str = "server") -> TlsPorts:
 
 async def refused(address: str, tls: TlsPorts | None) -> str:
     with pytest.raises((ProtocolViolation, TlsError)) as caught:
-        await ask_server(address, DiscoveryRequest(DiscoveryView(info_of("n9", 1))), tls)
+        await request_discovery(address, DiscoveryRequest(DiscoveryView(info_of("n9", 1))), tls)
     return str(caught.value)
 
 
@@ -38,7 +38,7 @@ async def test_server_only_responds_to_other_servers(pki: Pki, peers: Peers, mon
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")
     await peers.start("n1", tls=TlsPorts(pki.settings(), "global"))
     address, request = peers.addresses["n1"], DiscoveryRequest(DiscoveryView(info_of("n9", 1)))
-    assert await ask_server(address, request, dialer_tls(pki)) == Answer(request.view, "fake refusal")
+    assert await request_discovery(address, request, dialer_tls(pki)) == Answer(request.view, "fake refusal")
     assert "client.global.nomad" in await refused(address, dialer_tls(pki, "client"))
     assert "certificate" in await refused(address, dialer_tls(pki, "expired"))
     assert "TLS is required" in await refused(address, None)
@@ -55,7 +55,9 @@ async def test_server_without_a_cluster_only_responds_to_other_servers(
     assert "client.global.nomad" in await refused(address, dialer_tls(pki, "client"))
     assert "TLS is required" in await refused(address, None)
     assert not deciding.done()
-    answer = await ask_server(address, DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), dialer_tls(pki))
+    answer = await request_discovery(
+        address, DiscoveryRequest(DiscoveryView(info_of("n2", ports[1]), "c")), dialer_tls(pki)
+    )
     assert answer.view.cluster_id == ""
     assert await asyncio.wait_for(deciding, 20) == Decision("c", History("c"), None)
 
@@ -75,7 +77,7 @@ async def test_server_can_only_claim_the_region_in_its_certificate(pki: Pki, por
 
     async def ask(region: str) -> str:
         view = DiscoveryView(info_of("n2", ports[1]), "c", regional=(server(region),))
-        answer = await ask_server(f"127.0.0.1:{ports[0]}", DiscoveryRequest(view), other_region)
+        answer = await request_discovery(f"127.0.0.1:{ports[0]}", DiscoveryRequest(view), other_region)
         return answer.view.region
 
     assert await ask("eu") == "global"

@@ -11,7 +11,7 @@ import pytest
 
 from raftsim.client import Client, ClientTls
 from raftsim.client.errors import ClientError
-from raftsim.network.discovery_request import ask_server
+from raftsim.network.discovery_request import request_discovery
 from raftsim.network.tls import TlsError
 from raftsim.network.tls import ports as tls_ports
 from raftsim.network.tls.connections import TlsLayer
@@ -254,4 +254,4 @@ async def test_dialing_an_http_port(pki: Pki, ports: list[int]) -> None:
     question = DiscoveryRequest(DiscoveryView(info_of("n9", 1)))
     async with await asyncio.start_server(respond, "127.0.0.1", ports[0]):
         with pytest.raises(TlsError, match="the remote side is an HTTP port"):
-            await ask_server(f"127.0.0.1:{ports[0]}", question, TlsPorts(pki.settings(), "global"))
+            await request_discovery(f"127.0.0.1:{ports[0]}", question, TlsPorts(pki.settings(), "global"))

@@ -6,7 +6,6 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
 from raftsim.raft.config import Change, Server, enter_joint, initial
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, SnapshotMeta
 from raftsim.raft.messages import (
@@ -19,6 +18,7 @@ from raftsim.raft.messages import (
     Vote,
     VoteReply,
 )
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.peer_messages import Known, MemberInfo, PeerInfo, PeerMessage, Ping
 from raftsim.server.requests import (
     ChangeMembership,

@@ -7,13 +7,13 @@ from typing import Any
 import pytest
 
 from raftsim.machine.acl_records import CLIENT, Token, Views
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.variable_commands import put_command
 from raftsim.machine.variables import Variables
 from raftsim.network.wire.client_protocol import (
     Answer,
     ClientHello,
-    Dismissal,
+    ClientRejection,
     Welcome,
     decode_answer,
     decode_hello,
@@ -53,7 +53,7 @@ def test_incremental_list_encoding_matches_plain_encoding(make: Any, count: int)
     assert has_list({"listed": listed, "index": 9})
     answer, plain = (Answer(7, Outcome(OK, {"listed": items, "index": 9}), "a:1") for items in (listed, list(listed)))
     for _ in range(2):  # the second time, parts are known
-        assert at_once(encode_list(answer)) == encode_answer(plain)
+        assert run_to_completion(encode_list(answer)) == encode_answer(plain)
 
 
 def test_has_list_is_false_for_plain_values() -> None:
@@ -65,10 +65,10 @@ def test_has_list_is_false_for_plain_values() -> None:
     [
         (ClientHello("c"), (1, "c")),
         (Welcome("c", "n1", "a:1", "h"), (2, "c", "n1", "a:1", "h")),
-        (Dismissal("busy"), (3, "busy")),
+        (ClientRejection("busy"), (3, "busy")),
     ],
 )
-def test_hello_layout_is_stable(hello: ClientHello | Welcome | Dismissal, fields: tuple[Any, ...]) -> None:
+def test_hello_layout_is_stable(hello: ClientHello | Welcome | ClientRejection, fields: tuple[Any, ...]) -> None:
     payload = pack(("raftsim-client", 1, *fields))
     assert encode_hello(hello) == frame(payload)
     assert decode_hello(payload) == hello

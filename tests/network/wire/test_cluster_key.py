@@ -9,7 +9,7 @@ from dataclasses import replace
 import pytest
 
 from raftsim.network.discovery_port import DiscoveryPort
-from raftsim.network.discovery_request import ask_server
+from raftsim.network.discovery_request import request_discovery
 from raftsim.network.listening import stop_listening
 from raftsim.network.remote_log import LogRequest, follow_log
 from raftsim.network.wire.cluster_key import (
@@ -54,7 +54,7 @@ async def test_compatible_keys_are_accepted(peers: Peers, first: ClusterKey, sec
     assert a.network.send(vote("n1", "n2"))
     await received(b, vote("n1", "n2"))
     question = question_of(peers.ports[1])
-    assert (await ask_server(peers.addresses["n1"], question, None, second)).refusal == "fake refusal"
+    assert (await request_discovery(peers.addresses["n1"], question, None, second)).refusal == "fake refusal"
     log = follow_log(peers.addresses["n1"], WANTED, None, second)
     assert await anext(log) == b""
     a.node.taps[0].text = b"a line\n"
@@ -83,7 +83,7 @@ async def test_incompatible_keys_are_rejected(
         assert not one.network.send(vote("n1", other))
         assert one.node.received == []
     with pytest.raises(ProtocolViolation, match=reason.partition(" (")[0]):
-        await ask_server(peers.addresses["n1"], question_of(peers.ports[1]), None, second)
+        await request_discovery(peers.addresses["n1"], question_of(peers.ports[1]), None, second)
     with pytest.raises(ProtocolViolation, match=reason.partition(" (")[0]):
         await anext(follow_log(peers.addresses["n1"], WANTED, None, second))
     assert any(reason in message for message in caplog.messages)
@@ -96,9 +96,9 @@ async def test_server_without_a_cluster_only_accepts_servers_with_its_key(ports:
     address = f"127.0.0.1:{ports[0]}"
     for key in (NO_KEY, OTHER):
         with pytest.raises(ProtocolViolation, match="rejected the connection"):
-            await ask_server(address, question_of(ports[1]), None, key)
+            await request_discovery(address, question_of(ports[1]), None, key)
     assert assembly.decision is None
-    await ask_server(address, question_of(ports[1]), None, KEY)
+    await request_discovery(address, question_of(ports[1]), None, KEY)
     decision = await running
     assert decision is not None
     assert decision.cluster_id == "c"

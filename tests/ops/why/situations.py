@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.roles import LEARNER
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
 from tests.sim.scenes import change

@@ -19,8 +19,8 @@ from raftsim.ops.why.report import headline
 from raftsim.products.observation import Round, Survey
 from raftsim.products.raftsim.observe import observation_of
 from raftsim.products.survey_json import dump_survey, load_survey
-from raftsim.raft.change_ops import LEARNER
 from raftsim.raft.log import Restored
+from raftsim.raft.roles import LEARNER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, ContactServers, RemovePeer
 from raftsim.sim.world import World

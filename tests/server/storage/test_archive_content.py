@@ -9,7 +9,7 @@ from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.acl_policy import read_rules
 from raftsim.machine.acl_records import pack_table, unpack_table
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.scheduler_config import SCHEDULER, SchedulerConfig
 from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.standard import standard_machine
@@ -29,7 +29,7 @@ def state() -> bytes:
     machine.apply(4, register_command(70))
     machine.apply(5, session_command(4, 1, put_command("default", "a", {"key": "1"}, None, 80)))
     machine.apply(6, put_command("default", "b", {"key": "2"}, None, 90))
-    access, rest = at_once(unpack_table(machine.snapshot()))
+    access, rest = run_to_completion(unpack_table(machine.snapshot()))
     autopilot = AUTOPILOT.head(AutopilotConfig(min_quorum=3, modify_index=7))
     scheduler = SCHEDULER.head(SchedulerConfig(algorithm="spread", modify_index=8))
     return b"".join([*pack_table(access), *autopilot, *scheduler, *rest])

@@ -10,7 +10,7 @@ import pytest
 from raftsim.machine.acl_commands import bootstrap_command
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot, set_command
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import acquire_command, put_command
@@ -46,7 +46,7 @@ def test_redaction_removes_only_secrets(new_secret: Callable[[], str]) -> None:
         assert secret.encode() in before
         assert secret.encode() not in after
     restored = machine()
-    at_once(restored.restore(iter([after])))
+    run_to_completion(restored.restore(iter([after])))
     variable = restored.query(("get", "default", "a"))["variable"]
     assert (variable["Items"], variable["ModifyIndex"]) == ({"key": REDACTED, "user": REDACTED}, 5)
     assert restored.query(("get", "default", "b"))["variable"]["Lock"]["ID"].startswith("new ")

@@ -12,7 +12,7 @@ from hashlib import sha256
 import msgpack
 import pytest
 
-from raftsim.machine.base import at_once
+from raftsim.machine.base import run_to_completion
 from raftsim.raft.config import Config, Server
 from raftsim.raft.log import SnapshotMeta
 from raftsim.server.storage import snapshot_archive
@@ -31,12 +31,12 @@ INTEGRITY = "failed to read snapshot file: failed checking integrity of snapshot
 
 def written(*parts: bytes) -> tuple[bytes, bytes]:
     file = io.BytesIO()
-    digest = at_once(write_archive(file, TAKEN, iter(parts), NOW_NS, "h"))
+    digest = run_to_completion(write_archive(file, TAKEN, iter(parts), NOW_NS, "h"))
     return file.getvalue(), digest
 
 
 def checked(data: bytes, limit: int = LIMIT) -> Meta:
-    found, size = at_once(snapshot_archive.check_archive(io.BytesIO(data), limit))
+    found, size = run_to_completion(snapshot_archive.check_archive(io.BytesIO(data), limit))
     found.check(size)
     return found
 

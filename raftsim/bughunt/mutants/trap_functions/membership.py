@@ -8,7 +8,7 @@ from raftsim.bughunt.swarm.change_faults import remove_peer, start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, elected, require
-from raftsim.raft.change_ops import LEARNER, REMOVE, VOTER
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.server.faults.message_match import Match

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.final_repair import elected, require
-from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.roles import LEARNER
 from raftsim.raft.settings import Settings
 from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.server.faults.message_match import Match

@@ -10,7 +10,7 @@ from raftsim.local_cluster.product_node import ProductNode
 from raftsim.ops.plan.live.local_model import LocalIdentity
 from raftsim.ops.plan.live.results import Observation
 from raftsim.ops.plan.live.servers import Servers
-from raftsim.raft.change_ops import LEARNER
+from raftsim.raft.roles import LEARNER
 from raftsim.scenario.model.operator_calls import change_members, transfer_leadership
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 
