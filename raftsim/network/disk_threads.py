@@ -12,7 +12,6 @@ at the same entry.
 from __future__ import annotations
 
 import asyncio
-import gc
 import logging
 from collections.abc import Callable, Iterator
 from typing import Final, Protocol
@@ -22,7 +21,6 @@ from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.output import ChunkRequest, Write
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import NoSpace
-from raftsim.server.storage.gc_pause import collector_paused
 
 logger: Final = logging.getLogger("raftsim.server")
 
@@ -77,9 +75,7 @@ class DiskThreads:
         self._reader.put(lambda: self._read(request, max_bytes))
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
-        with collector_paused():  # until the state machine finishes or stops reading
-            yield from self._data.load_snapshot(meta)
-            gc.freeze()  # these objects are long-lived, so the garbage collector doesn't need to scan them
+        yield from self._data.load_snapshot(meta)
 
     def compact(self, index: int) -> None:
         self._reader.put(lambda: self._data.compact(index))

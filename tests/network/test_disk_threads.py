@@ -1,6 +1,5 @@
 from __future__ import annotations
 
-import gc
 import itertools
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
@@ -163,24 +162,6 @@ async def test_chunks_are_read_in_request_order(bench: Bench) -> None:
 
 async def test_snapshot_is_loaded_lazily(bench: Bench) -> None:
     assert list(bench.disk.load_snapshot(META)) == [b"a", b"5"]
-
-
-@pytest.mark.parametrize("parts", [0, 1, 2])
-async def test_gc_is_paused_during_a_restore(bench: Bench, parts: int) -> None:
-    """Garbage collection would take a fifth of the restore time. It also resumes if the machine stops reading early."""
-    state = bench.disk.load_snapshot(META)
-    assert gc.isenabled()
-    for _ in range(parts):
-        assert next(state)
-        assert not gc.isenabled()
-    del state
-    assert gc.isenabled()
-
-
-async def test_gc_resumes_after_a_restore(bench: Bench) -> None:
-    state = bench.disk.load_snapshot(META)
-    assert len(list(state)) == 2
-    assert gc.isenabled()
 
 
 @pytest.mark.parametrize(

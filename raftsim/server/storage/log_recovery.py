@@ -38,7 +38,6 @@ from raftsim.server.storage import durable_end
 from raftsim.server.storage.durable_end import End
 from raftsim.server.storage.errors import REMEDY, LogRefused, StorageError
 from raftsim.server.storage.files import TEMPORARY, Directory
-from raftsim.server.storage.gc_pause import collector_paused
 from raftsim.server.storage.log_records import BadRecord, NotCovered, Position, replay, restart_log
 from raftsim.server.storage.segment import SEGMENT_BYTES, Image, Segment, name_of, number_of
 from raftsim.server.storage.snapshot_file import name_of as snapshot_name
@@ -67,8 +66,7 @@ def read_log(directory: Directory, snapshots: Snapshots, segment_bytes: int = SE
     content = DiskContent(restored)
     end = durable_end.read(directory)  # read this first, because a running server may append concurrently
     try:
-        with collector_paused():
-            _read_segments(directory, content)
+        _read_segments(directory, content)
         _check_end(directory, content.image, end, segment_bytes)
         content.position = Position.after(restored)
         if snapshots.newest is not None:
