@@ -11,6 +11,9 @@ from raftsim.network.addresses import RPC_PORT, join_address, split_address
 from raftsim.network.discovery_request import addresses_of
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import describe_unresolved
+from raftsim.server.result_types import (
+    ContactResult,
+)
 
 CHECK_INTERVAL_S: Final = 1.0  # interval between checks for whether this server is isolated
 
@@ -22,7 +25,7 @@ class Contacts:
 
     def __init__(self) -> None:
         self._tasks: set[asyncio.Task[None]] = set()
-        self._pending: dict[Callable[[dict[str, Any]], None], tuple[str, ...]] = {}  # pending calls to `meet`
+        self._pending: dict[Callable[[ContactResult], None], tuple[str, ...]] = {}  # pending calls to `meet`
 
     async def contact(self, address: str) -> str:
         """Contact the server at `address` and return its reason for rejecting this server, or "" on success.
@@ -31,7 +34,7 @@ class Contacts:
         """
         raise NotImplementedError
 
-    def meet(self, addresses: tuple[str, ...], done: Callable[[dict[str, Any]], None]) -> None:
+    def meet(self, addresses: tuple[str, ...], done: Callable[[ContactResult], None]) -> None:
         """Contact the given servers in the background, then call `done` with the result for `ContactServers`."""
 
         async def meet_all() -> None:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+
+from raftsim.machine.variable_types import VariableData
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,8 +36,8 @@ class Deleted:
     path: str
 
 
-def from_plain(plain: Mapping[str, Any]) -> Variable:
-    """Build a Variable from a state machine result (see `raftsim/machine/variable_records.py`)."""
+def from_plain(plain: VariableData) -> Variable:
+    """Build a Variable from a state machine result."""
     return Variable(
         namespace=plain["Namespace"],
         path=plain["Path"],

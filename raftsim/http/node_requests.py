@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from functools import partial, wraps
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from raftsim.http.outcome_errors import failure_response
 from raftsim.http.request_response import HandlerResult, NodeRequest
 from raftsim.server import requests
-from raftsim.server.requests import OK, Outcome, Request
+from raftsim.server.requests import OK, Outcome, Request, Returns
+
+T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,6 +44,14 @@ def node_handler(handler: Callable[..., Steps]) -> Callable[..., HandlerResult]:
         return _next(handler(*args), None)
 
     return start
+
+
+def result_of(request: Returns[T]) -> Generator[Request, Outcome, T]:
+    """Send a request and return its typed value, as in `status = yield from result_of(ReadStatus())`.
+
+    If the request fails, the handler isn't resumed, and the client gets an error response.
+    """
+    return request.value_of((yield cast("Request", request)))
 
 
 def _next(steps: Steps, outcome: Outcome | None) -> HandlerResult:

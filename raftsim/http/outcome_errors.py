@@ -8,12 +8,15 @@ connection to that server failed. The `X-Raft-Outcome` header is either `refused
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final
+from typing import Final
 
 from raftsim.http.go_values import quote
 from raftsim.http.request_response import HttpResponse, text_response
 from raftsim.server import requests
 from raftsim.server.requests import UNKNOWN, Outcome
+from raftsim.server.result_types import (
+    Rollback,
+)
 
 _MESSAGES: Final[Mapping[str, Callable[[Outcome], str]]] = {
     requests.NO_LEADER: lambda _: "No cluster leader",
@@ -58,7 +61,7 @@ def not_found(id: str | None = None, address: str | None = None) -> str:
     return f"{server} was not found in the Raft configuration"
 
 
-def _rolled_back(outcome: Outcome, rollback: Mapping[str, Any]) -> str:
+def _rolled_back(outcome: Outcome, rollback: Rollback) -> str:
     cause = f"the new configuration had no quorum without {', '.join(rollback['missing_voters'])}"
     if rollback["committed"]:
         return f"membership change rolled back: {cause}. The previous configuration is in effect"

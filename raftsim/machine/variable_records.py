@@ -16,6 +16,7 @@ import msgpack
 
 from raftsim.machine.base import Lease, Slices
 from raftsim.machine.packing import pack
+from raftsim.machine.variable_types import LockData, VariableData
 
 MAX_ITEMS_BYTES: Final = 64 << 10  # total size of one variable's keys and values
 MAX_UINT64: Final = (1 << 64) - 1
@@ -46,8 +47,8 @@ class Variable:
     modify_time: int
     lock: Lease | None = None
 
-    def metadata(self) -> dict[str, Any]:
-        view: dict[str, Any] = {
+    def metadata(self) -> VariableData:
+        view: VariableData = {
             "CreateIndex": self.create_index,
             "CreateTime": self.create_time,
             "ModifyIndex": self.modify_index,
@@ -59,7 +60,7 @@ class Variable:
             view["Lock"] = _lock_view(self.lock)
         return view
 
-    def full(self) -> dict[str, Any]:
+    def full(self) -> VariableData:
         view = self.metadata()
         if self.items:
             view["Items"] = dict(self.items)
@@ -79,7 +80,7 @@ class Variable:
         return view
 
 
-def _lock_view(lock: Lease) -> dict[str, Any]:
+def _lock_view(lock: Lease) -> LockData:
     return {"ID": lock.id, "LockDelay": lock.delay_ns, "TTL": lock.ttl_ns}
 
 

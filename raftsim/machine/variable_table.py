@@ -14,6 +14,7 @@ from typing import Any, Final, TypeVar
 
 from raftsim.machine.base import Slices
 from raftsim.machine.variable_records import Key, Variable
+from raftsim.machine.variable_types import VariableData
 from raftsim.machine.variable_validation import ANY_NAMESPACE
 
 T = TypeVar("T")
@@ -162,7 +163,7 @@ class Part:
     def __len__(self) -> int:
         return self._end - self._first
 
-    def metadata(self) -> list[dict[str, Any]]:
+    def metadata(self) -> list[VariableData]:
         variables = self._block.variables
         return [variables[key].metadata() for key in self._block.keys[self._first : self._end]]
 
@@ -191,7 +192,7 @@ class VariableList:  # noqa: PLW1641 - a list has no hash
         self._namespace = namespace
         self._prefix = prefix
 
-    def __iter__(self) -> Iterator[dict[str, Any]]:
+    def __iter__(self) -> Iterator[VariableData]:
         for part in self.parts():
             yield from part.metadata()
 

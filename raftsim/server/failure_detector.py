@@ -8,7 +8,7 @@ the last contact times.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final, TypedDict
 
 from raftsim.raft.config import Server
 from raftsim.raft.raft import Raft
@@ -25,6 +25,19 @@ REJECTION_S: Final = 60.0  # how long the reason for a rejected connection is sh
 ALIVE: Final = "alive"
 FAILED: Final = "failed"  # an unresponsive member
 LEFT: Final = "left"  # an unresponsive server that isn't a member or is marked as leaving
+
+
+class KnownServer(TypedDict):
+    """A current or former member. The optional values are None or "" if the server has never been seen."""
+
+    id: str
+    address: str
+    name: str | None
+    raft_protocol: int | None
+    datacenter: str
+    build: str
+    nonvoter: bool
+    status: str  # "alive", "leaving", "left", or "failed"
 
 
 class FailureDetector:
@@ -108,25 +121,15 @@ class FailureDetector:
         """Return whether a message from the server arrived within the last SILENCE_S."""
         return id == self._own_info.id or now - self.last_heard(id) <= SILENCE_S
 
-    def members(self, now: float) -> list[dict[str, Any]]:
-        """Return all members, known former members, and this server, sorted by name and address.
-
-        Each item has these keys:
-
-        - "id", "address": str
-        - "name": str, or None if the server has never been seen
-        - "raft_protocol": int, or None if the server has never been seen
-        - "datacenter", "build": str, or "" if the server has never been seen
-        - "nonvoter": bool
-        - "status": "alive", "leaving", "left", or "failed"
-        """
+    def members(self, now: float) -> list[KnownServer]:
+        """Return all members, known former members, and this server, sorted by name and address."""
         config = self._raft.config
         known = self.roster.known
         addresses = {server.id: self.moved_to(server, now) or server.address for server in config.servers}
         for id, other in known.items():
             if id not in addresses and (other.mark != PRUNED or self.is_alive(id, now)):
                 addresses[id] = other.info.address
-        members = []
+        members: list[KnownServer] = []
         for id, address in addresses.items():
             if self._local_marks.get(id) == PRUNED:
                 continue

@@ -19,8 +19,8 @@ def leave_steps(id: str) -> Generator[Request, Outcome, Outcome]:
     A leader could remove itself directly, but the other servers would then have to detect that the leader is gone.
     """
     yield requests.AnnounceLeave()
-    status = (yield requests.ReadStatus()).value
-    if status["role"] == LEADER:
+    outcome = yield requests.ReadStatus()
+    if outcome.kind == requests.OK and requests.ReadStatus.value_of(outcome)["role"] == LEADER:
         yield requests.TransferLeadership()  # if no other server can become leader, the removal is also refused
     for _ in range(_ATTEMPTS):
         outcome = yield RemovePeer(id=id)

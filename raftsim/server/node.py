@@ -43,7 +43,7 @@ from raftsim.server.pending_requests import PendingRequests
 from raftsim.server.ports import Clock, Disk, Network, Observer
 from raftsim.server.read_requests import LocalHandlers
 from raftsim.server.request_router import RequestRouter
-from raftsim.server.requests import OK, REFUSED, Outcome, Relay, RelayReply, Request
+from raftsim.server.requests import REFUSED, Outcome, Relay, RelayReply, Request
 from raftsim.server.rolling_upgrades import OldProtocolMachine, UpgradeGate
 from raftsim.server.root_key_activation import RootKeyActivation
 from raftsim.server.roster import Roster
@@ -406,8 +406,8 @@ class Node:
                 observer(SEND, message)
             network.send(message)
 
-    def _read_status(self, _: requests.ReadStatus) -> Outcome:
-        return Outcome(OK, self.view.status())
+    def _read_status(self, request: requests.ReadStatus) -> Outcome:
+        return request.ok(self.view.status())
 
     def _force_leave(self, request: requests.ForceLeave) -> Outcome:
         return self.failure_detector.force_leave(request, self.clock.now())

@@ -7,7 +7,7 @@ simulated servers.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, Final, Protocol
+from typing import Final, Protocol
 
 from raftsim.machine.continuity import WithContinuity
 from raftsim.raft.config import Config
@@ -17,7 +17,7 @@ from raftsim.raft.raft import Raft
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.compaction import Compaction
 from raftsim.server.discovery import describe_found_servers, describe_unresolved
-from raftsim.server.failure_detector import FailureDetector
+from raftsim.server.failure_detector import FailureDetector, KnownServer
 from raftsim.server.initial_config import InitialConfig
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.peer_messages import PeerInfo
@@ -80,7 +80,7 @@ class NodeView:
             return ()
         return tuple((server.id, server.address) for server in config.servers)
 
-    def members(self) -> list[dict[str, Any]]:
+    def members(self) -> list[KnownServer]:
         """Return the cluster members and their health as this server sees them (see `FailureDetector.members`)."""
         return self._node.failure_detector.members(self._node.clock.now())
 

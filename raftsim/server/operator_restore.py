@@ -16,12 +16,15 @@ Invariants:
 from __future__ import annotations
 
 from collections.abc import Generator, Iterable, Iterator
-from typing import Any, Final
+from typing import Final
 
 from raftsim.machine.base import CONTINUITY_SINCE, Machine, Slices
 from raftsim.machine.continuity import MAX_INDEX, prepare_restore_command
 from raftsim.raft.log import Entry
 from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Command, Outcome, RestoreStep
+from raftsim.server.result_types import (
+    RestoreStepResult,
+)
 
 PART_BYTES: Final = 1 << 20
 # These two limits affect how servers apply the log, so they must never change between versions.
@@ -82,14 +85,12 @@ class RestoreBuffer:
             self._refusal = self._apply(index, step.data)
         return self._refusal is not None
 
-    def apply(self, index: int, step: Entry) -> dict[str, Any]:
-        """Apply the rest of the step and return {"index": index, "refused": reason}.
-
-        The reason explains why the step had no effect, and is "" if the step succeeded.
-        """
+    def apply(self, index: int, step: Entry) -> RestoreStepResult:
+        """Apply the rest of the step and return its result."""
         while not self.advance(index, step):
             pass
         refusal = self._refusal
+        assert refusal is not None
         self._refusal = None
         return {"index": index, "refused": refusal}
 
@@ -166,11 +167,11 @@ def restore_steps(
     begin_outcome = yield from _retry_until_known(_step(_BEGIN))
     if begin_outcome.kind != OK:
         return _refused_outcome(begin_outcome)
-    restore_id = begin_outcome.value["index"]
+    restore_id = RestoreStep.value_of(begin_outcome)["index"]
     count = 0
     for part in _split_into_parts(state):
         part_outcome = yield from _retry_until_known(_step(_PART, restore_id, count, part))
-        if part_outcome.kind != OK or part_outcome.value["refused"]:
+        if part_outcome.kind != OK or RestoreStep.value_of(part_outcome)["refused"]:
             return _refused_outcome(part_outcome)
         count += 1
     if peer_protocol >= CONTINUITY_SINCE or min_index:
@@ -182,11 +183,8 @@ def restore_steps(
     end_outcome = yield _step(_END, restore_id, count)
     if end_outcome.kind != OK:
         return end_outcome
-    return (
-        _refused_outcome(end_outcome)
-        if end_outcome.value["refused"]
-        else Outcome(OK, {"index": end_outcome.value["index"]})
-    )
+    result = RestoreStep.value_of(end_outcome)
+    return _refused_outcome(end_outcome) if result["refused"] else Outcome(OK, {"index": result["index"]})
 
 
 def _retry_until_known(step: Step) -> Generator[Step, Outcome, Outcome]:
@@ -201,7 +199,7 @@ def _retry_until_known(step: Step) -> Generator[Step, Outcome, Outcome]:
 def _refused_outcome(outcome: Outcome) -> Outcome:
     """Return the outcome of a restore whose last step was refused or never proposed."""
     if outcome.kind == OK:
-        return Outcome(REFUSED, reason=INVALID, detail=outcome.value["refused"])
+        return Outcome(REFUSED, reason=INVALID, detail=RestoreStep.value_of(outcome)["refused"])
     return Outcome(REFUSED, reason=outcome.reason, detail=outcome.detail)
 
 

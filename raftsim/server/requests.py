@@ -11,9 +11,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from typing import Any, Final, Literal
+from typing import Any, Final, Generic, Literal, TypeVar, cast
 
 from raftsim.raft.log import SnapshotMeta
+from raftsim.server.result_types import (
+    ContactResult,
+    LockNotRenewed,
+    LockRenewed,
+    Membership,
+    RestoreStepResult,
+    Rollback,
+    TransferResult,
+)
+from raftsim.server.status_types import CompactionPolicy, ServerStatus
+
+T = TypeVar("T")
 
 OK: Final = "ok"
 REFUSED: Final = "refused"
@@ -49,6 +61,27 @@ TIMED_OUT: Final = "timed out"  # after request_timeout_s; `unknown` if the requ
 STOPPED: Final = "stopped"  # this server is stopping; `unknown` if the request was proposed
 
 
+class Returns(Generic[T]):
+    """The base class of a request whose `ok` value is a `T`.
+
+    Create the outcome with `ok` and read it with `value_of`, so that mypy checks both sides. A request without this
+    base has no value, except for `Command` and `Query`, whose values the state machine defines.
+    """
+
+    __slots__ = ()
+
+    @classmethod
+    def ok(cls, value: T) -> Outcome:
+        """Return a successful outcome for this type of request."""
+        return Outcome(OK, value)
+
+    @classmethod
+    def value_of(cls, outcome: Outcome) -> T:
+        """Return the value of a successful outcome for this type of request."""
+        assert outcome.kind == OK, outcome
+        return cast("T", outcome.value)
+
+
 @dataclass(slots=True)
 class Command:
     """Append `data` to the log and apply it to the state machine.
@@ -77,7 +110,7 @@ class Query:
 
 
 @dataclass(slots=True)
-class ReadIndex:
+class ReadIndex(Returns[int]):
     """Request a read index from the leader (dissertation 6.4).
 
     A server that has applied this index can serve linearizable reads. Followers send this request on behalf of their
@@ -86,17 +119,17 @@ class ReadIndex:
 
 
 @dataclass(slots=True)
-class ReadStatus:
-    """Read this server's status, or the leader's if `leader` is set. The `ok` value is `NodeView.status`."""
+class ReadStatus(Returns[ServerStatus]):
+    """Read this server's status, or the leader's if `leader` is set."""
 
     leader: bool = False
 
 
 @dataclass(slots=True)
-class SetCompaction:
+class SetCompaction(Returns[CompactionPolicy]):
     """Change when this server takes snapshots. The change lasts until the server restarts.
 
-    Fields that are None are left unchanged. The `ok` value is the resulting policy, keyed by these field names.
+    Fields that are None are left unchanged. The `ok` value is the resulting policy.
     """
 
     snapshot_threshold_entries: int | None = None
@@ -106,28 +139,8 @@ class SetCompaction:
 
 
 @dataclass(slots=True)
-class ReadMembership:
-    """Read the leader's membership, or this server's if `stale` is set.
-
-    The `ok` value has this form:
-
-        {"index": int, "committed": bool, "leader": address or "", "servers": [{"id": str, "address": str,
-        "name": str or None, "raft_protocol": int or None, "leader", "voter", "returning": bool}, ...]}
-
-    "name" and "raft_protocol" are None for a server that has never been seen. A "returning" server has lost its data,
-    and regains its vote once it has caught up.
-    """
-
-    stale: bool = False
-
-
-@dataclass(slots=True)
-class ReadState:
-    """Read this server's entire state, at a read index unless `stale` is set.
-
-    Even a stale state includes everything that this server has ever applied. Otherwise, the request is refused with
-    NOT_CAUGHT_UP. The `ok` value is a StateSnapshot, which is never sent to another server.
-    """
+class ReadMembership(Returns[Membership]):
+    """Read the leader's membership, or this server's if `stale` is set."""
 
     stale: bool = False
 
@@ -148,6 +161,17 @@ class StateSnapshot:
 
 
 @dataclass(slots=True)
+class ReadState(Returns[StateSnapshot]):
+    """Read this server's entire state, at a read index unless `stale` is set.
+
+    Even a stale state includes everything that this server has ever applied. Otherwise, the request is refused with
+    NOT_CAUGHT_UP. The `ok` value is a StateSnapshot, which is never sent to another server.
+    """
+
+    stale: bool = False
+
+
+@dataclass(slots=True)
 class RemovePeer:
     """Remove the member with the given ID or address. Exactly one of the two must be set.
 
@@ -163,7 +187,7 @@ class ChangeMembership:
     """Make servers voters or non-voters, or remove them, in one step.
 
     Joint consensus is used if several voters change. Each item in `changes` is (op, ID, address), with an op from
-    raft/config.py. A new server needs an address, and an existing member can be identified by address instead of ID.
+    raft/roles.py. A new server needs an address, and an existing member can be identified by address instead of ID.
     The request succeeds with a value of None once the resulting configuration is committed.
     """
 
@@ -171,11 +195,10 @@ class ChangeMembership:
 
 
 @dataclass(slots=True)
-class TransferLeadership:
+class TransferLeadership(Returns[TransferResult]):
     """Transfer leadership to the member with the given ID or address, or to the best voter if neither is set.
 
-    The request succeeds once the old leader has stepped down. The `ok` value is {"noop": bool, "from": {"id",
-    "address"}, "to": {"id", "address"}}.
+    The request succeeds once the old leader has stepped down.
     """
 
     id: str | None = None
@@ -195,11 +218,10 @@ class Join:
 
 
 @dataclass(slots=True)
-class ContactServers:
+class ContactServers(Returns[ContactResult]):
     """Contact the servers at these operator-supplied addresses, and form a single cluster with them.
 
-    The agent handles this request, because the node can only reach members. The `ok` value is {"joined": int, "errors":
-    [str, ...]}.
+    The agent handles this request, because the node can only reach members.
     """
 
     addresses: tuple[str, ...]
@@ -222,20 +244,15 @@ class AnnounceLeave:
 
 
 @dataclass(slots=True)
-class RestoreStep:
+class RestoreStep(Returns[RestoreStepResult]):
     """One step of an operator restore. operator_restore.py creates the steps and interprets their `ok` values."""
 
     data: bytes
 
 
 @dataclass(slots=True)
-class RenewLock:
-    """Restart the TTL of the lock with this ID. The timer runs on the leader, so this doesn't need a log entry.
-
-    The `ok` value is {"result": str, "variable": the variable, or None unless the result is "ok"}. The result is "ok",
-    "nameless" (the ID is empty), "absent", "unlocked", or "locked" (the lock has a different ID, or the lease has
-    expired).
-    """
+class RenewLock(Returns[LockRenewed | LockNotRenewed]):
+    """Restart the TTL of the lock with this ID. The timer runs on the leader, so this doesn't need a log entry."""
 
     namespace: str
     path: str
@@ -283,13 +300,12 @@ def join_failure(outcome: Outcome) -> str:
     return "" if outcome.kind == OK else f"nothing was changed: {outcome.reason}"
 
 
-def rollback_of(outcome: Outcome) -> dict[str, Any] | None:
+def rollback_of(outcome: Outcome) -> Rollback | None:
     """Return the `rolled_back` detail of an outcome, or None if it has none.
 
     A membership change that its leader rolled back ends as `unknown`, because it was in the log and in effect for a
-    while. Its detail is {"rolled_back": {"missing_voters": [id, ...], "committed": bool}}. If the rollback isn't
-    `committed`, the next leader may still complete the change. Rollbacks don't have their own reason, because a
-    forwarding server that runs an earlier release wouldn't be able to render it.
+    while. Rollbacks don't have their own reason, because a forwarding server that runs an earlier release wouldn't be
+    able to render it.
     """
     if outcome.kind == UNKNOWN and isinstance(outcome.detail, dict):
         return outcome.detail.get("rolled_back")

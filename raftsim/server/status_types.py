@@ -144,6 +144,15 @@ class AutopilotStatus(TypedDict):
     wishes: list[PlannedChangeStatus]
 
 
+class CompactionPolicy(TypedDict):
+    """When a server takes a snapshot, and how much of the log it keeps afterward."""
+
+    snapshot_threshold_entries: int
+    snapshot_threshold_bytes: int
+    trailing_entries: int
+    trailing_bytes: int
+
+
 class RaftStatus(TypedDict):
     """The part of the status that depends only on the protocol's state."""
 
@@ -176,7 +185,7 @@ class ServerStatus(RaftStatus):
     applied_index: int
     index_offset: int  # what the state machine adds to log indexes (machine/continuity.py)
     pending_requests: int
-    compaction: dict[str, int]  # the fields of `requests.SetCompaction`
+    compaction: CompactionPolicy
     autopilot: AutopilotStatus | None  # None except on the leader
     measured: NotRequired[MeasuredStatus]  # omitted by `status(measured=False)`, which the simulator uses
     cluster_id: NotRequired[str]  # added by the HTTP API and the agent, but not to a status fetched from the leader

@@ -38,7 +38,7 @@ class Contacts:
         if not remaining:
             assert isinstance(pending.request, ContactServers)
             joined = len(pending.request.addresses) - len(errors)
-            pending.answer(Outcome(OK, {"joined": joined, "errors": errors}))
+            pending.answer(ContactServers.ok({"joined": joined, "errors": errors}))
             return
 
         def on_done(error: str) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
+from raftsim.server import requests
 from raftsim.server.graceful_leave import leave_steps
 from raftsim.server.requests import (
     LAST_VOTER,
@@ -45,3 +46,11 @@ def test_removal_is_retried_only_during_a_transfer_and_at_most_twice(outcomes: l
     with pytest.raises(StopIteration) as stopped:
         steps.send(last)
     assert stopped.value.value == last
+
+
+def test_overloaded_server_still_requests_its_removal() -> None:
+    overloaded = Outcome(REFUSED, reason=requests.BUSY, detail="max_pending_requests")
+    steps = leave_steps("a")
+    next(steps)
+    assert steps.send(overloaded) == ReadStatus()
+    assert steps.send(overloaded) == RemovePeer(id="a")

@@ -8,7 +8,7 @@ from raftsim.http import errors
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import json_response
 from raftsim.http.go_values import parse_bool
-from raftsim.http.node_requests import Steps, node_handler
+from raftsim.http.node_requests import Steps, node_handler, result_of
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.requests import ContactServers, ForceLeave
@@ -28,7 +28,7 @@ def join(request: HttpRequest, _: ServerInfo) -> Steps:
         raise HttpError(400, "missing address to join")
     if len(addresses) > MAX_ADDRESSES:
         raise HttpError(400, f"too many addresses to join (the limit is {MAX_ADDRESSES})")
-    result = (yield ContactServers(tuple(addresses))).value
+    result = yield from result_of(ContactServers(tuple(addresses)))
     # Nomad clients treat any error as a failure, so report errors only if no server was joined.
     error = errors.multierror(*result["errors"]) if result["errors"] and not result["joined"] else ""
     warning = "" if request.access.agent("write") else _DEPRECATED

@@ -23,7 +23,7 @@ def compaction(request: HttpRequest, info: ServerInfo) -> Steps:
         return json_response(request, info.node.status()["compaction"])
     outcome = yield Attempt(_policy(request))
     if outcome.kind == OK:
-        return json_response(request, outcome.value)
+        return json_response(request, SetCompaction.value_of(outcome))
     if outcome.reason == INVALID:
         raise HttpError(400, outcome.detail)
     return failure_response(outcome)

@@ -7,7 +7,7 @@ import base64
 import logging
 from collections.abc import AsyncGenerator, Callable
 from contextlib import aclosing, closing, suppress
-from typing import Any, Final
+from typing import Final
 
 from raftsim.http import request_response
 from raftsim.http.endpoints.stream_common import PermissionWatcher
@@ -21,7 +21,7 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.network.remote_log import LEVELS, WINDOW_S, LogTap
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.change_events import Gap
-from raftsim.server.failure_detector import LEFT
+from raftsim.server.failure_detector import LEFT, KnownServer
 from raftsim.server.requests import REFUSED, UNREACHABLE, Outcome
 
 LOGGER: Final = logging.getLogger("raftsim.http")
@@ -88,15 +88,14 @@ def _other_server(query: Query, info: ServerInfo) -> str:
         if not status["leader"]:
             raise HttpError(500, "No cluster leader")
         server = status["leader"]
-    members: dict[str, dict[str, Any]] = {}  # keyed by both name and ID
+    members: dict[str | None, KnownServer] = {}  # keyed by both name and ID
     for member in info.node.members():
         if member["status"] != LEFT:
             members[member["name"]] = member
             members[member["id"]] = member
     if server not in members:
         raise HttpError(400, f"unknown Nomad server {server}")
-    address: str = members[server]["address"]
-    return "" if members[server]["id"] == status["id"] else address
+    return "" if members[server]["id"] == status["id"] else members[server]["address"]
 
 
 async def _while_allowed(request: HttpRequest, info: ServerInfo, windows: Windows) -> Windows:

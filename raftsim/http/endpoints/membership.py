@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, json_response
-from raftsim.http.node_requests import Attempt, Steps, node_handler
+from raftsim.http.node_requests import Attempt, Steps, node_handler, result_of
 from raftsim.http.outcome_errors import failure_response, not_found
 from raftsim.http.params import check_region, regional_params
 from raftsim.http.request_response import HttpRequest, HttpResponse
@@ -30,7 +30,7 @@ def members(request: HttpRequest, info: ServerInfo) -> Steps:
     """List the members. For PUT, apply the changes in the body atomically and respond once they're committed."""
     if request.method == "GET":
         stale = regional_params(request, info).stale
-        return json_response(request, (yield ReadMembership(stale=stale)).value)
+        return json_response(request, (yield from result_of(ReadMembership(stale=stale))))
     changes = _changes(request, info)
     check_region(request.query, info)
     outcome = yield Attempt(ChangeMembership(changes))

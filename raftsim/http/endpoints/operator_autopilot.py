@@ -15,7 +15,7 @@ from raftsim.http.endpoints.stored_config import read_config
 from raftsim.http.errors import HttpError
 from raftsim.http.go_json import decode_body, duration_ns, encode, is_pretty, json_response, kind, ordered_response
 from raftsim.http.go_values import duration
-from raftsim.http.node_requests import Attempt, Steps, node_handler
+from raftsim.http.node_requests import Attempt, Steps, node_handler, result_of
 from raftsim.http.nomad_version import semantic_version
 from raftsim.http.notes import NOTE
 from raftsim.http.params import check_and_set, check_region, regional_params
@@ -23,6 +23,7 @@ from raftsim.http.request_response import JSON, TEXT, HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig, set_command
 from raftsim.server.requests import Command, Query, ReadStatus
+from raftsim.server.status_types import AutopilotStatus, ServerHealthStatus
 
 _FIELDS: Final = {  # maps each JSON key, in response order, to its AutopilotConfig field and Go type
     "LastContactThreshold": ("last_contact_threshold_ns", "string"),
@@ -57,14 +58,15 @@ def health(request: HttpRequest, info: ServerInfo) -> Steps:
     """Report server health as the leader sees it. The status is 429 unless every server is healthy."""
     _require_get(request)
     regional_params(request, info)
-    leader = (yield ReadStatus(leader=True)).value
-    if not (leader["autopilot"] or {}).get("servers"):  # Use a linearizable read to wait until a new leader is ready.
+    leader = yield from result_of(ReadStatus(leader=True))
+    if not leader["autopilot"] or not leader["autopilot"]["servers"]:
+        # Use a linearizable read to wait until a new leader is ready.
         yield Attempt(Query(("autopilot",)))
-        leader = (yield ReadStatus(leader=True)).value
+        leader = yield from result_of(ReadStatus(leader=True))
     report = leader["autopilot"]
     members = leader["configuration"]["servers"]
     if not report:  # health data isn't available on a deposed leader, or on a new leader that isn't ready yet
-        report = {"healthy": False, "failure_tolerance": 0, "servers": [], "voters": []}
+        report = AutopilotStatus(acts=False, healthy=False, failure_tolerance=0, servers=[], voters=[], wishes=[])
     # Nomad sends the 429 response as text/plain, because it writes the status before setting the content type.
     status, content_type = (200, JSON) if report["healthy"] else (429, TEXT)
     body = _health(report, {member["id"] for member in members if member["alive"]}, pretty=is_pretty(request))
@@ -120,7 +122,7 @@ def _render_value(value: Any, type: str) -> Any:
     return duration(value) if type == "string" else value
 
 
-def _health(report: Mapping[str, Any], alive: Collection[str], *, pretty: bool) -> bytes:
+def _health(report: AutopilotStatus, alive: Collection[str], *, pretty: bool) -> bytes:
     """Encode the health report.
 
     `alive` holds the IDs of the members that the leader is still hearing from. Autopilot takes much longer to declare a
@@ -145,7 +147,7 @@ def _health(report: Mapping[str, Any], alive: Collection[str], *, pretty: bool) 
     return encode(document, pretty=pretty).replace(key + b"[]", key + b"[" + items + b"]")
 
 
-def _server(server: Mapping[str, Any], alive: Collection[str]) -> dict[str, Any]:
+def _server(server: ServerHealthStatus, alive: Collection[str]) -> dict[str, Any]:
     stable_since = datetime.fromtimestamp((server["stable_since_ns"] + 500_000_000) // 10**9, UTC)
     return {
         "LastContact": duration(round(server["last_contact_s"] * 1e9)),

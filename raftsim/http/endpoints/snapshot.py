@@ -19,7 +19,7 @@ from raftsim.http.query import Query
 from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead, text_response
 from raftsim.http.server_interface import ServerInfo
 from raftsim.server.operator_restore import MAX_BYTES, Step, restore_steps
-from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState, StateSnapshot
+from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState
 from raftsim.server.storage import snapshot_archive
 from raftsim.server.storage.archive_meta import CANNOT_RESTORE, ArchiveError
 from raftsim.server.storage.snapshot_archive import archived_state, check_archive
@@ -68,7 +68,7 @@ async def _write_archive(
     outcome = await work.ask(request)
     if outcome.kind != OK:
         return failure_response(outcome)
-    state: StateSnapshot = outcome.value
+    state = request.value_of(outcome)
     writing = snapshot_archive.write_archive(file, state.meta, state.parts, info.wall_ns(), info.history_id)
     digest = await work.in_slices(writing)
     await work.off_loop(file.seek, 0)

@@ -13,8 +13,7 @@ from raftsim.http.go_values import MAX_INT64, duration, quote
 from raftsim.http.request_response import JSON, HttpRequest, HttpResponse
 from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_policy import READ
-
-Metadata = dict[str, Any]
+from raftsim.machine.variable_types import VariableData
 
 _KINDS: Final = {
     **dict.fromkeys(("namespace", "path"), "string"),
@@ -97,15 +96,17 @@ def conflict(
     return HttpResponse(409, {"Content-Type": request_response.TEXT, **headers}, body, sniffed=True)
 
 
-def readable(request: HttpRequest, variable: Mapping[str, Any]) -> Mapping[str, Any]:
+def readable(request: HttpRequest, variable: VariableData) -> VariableData:
     """Return a stored variable, omitting its items if the request's token can write it but not read it."""
     return (
         variable if request.access.variable(variable["Namespace"], variable["Path"], READ) else without_items(variable)
     )
 
 
-def without_items(variable: Mapping[str, Any]) -> dict[str, Any]:
-    return {key: field for key, field in variable.items() if key != "Items"}
+def without_items(variable: VariableData) -> VariableData:
+    visible = variable.copy()
+    visible.pop("Items", None)
+    return visible
 
 
 def _with_nomad_locks(encoded: bytes) -> bytes:
@@ -118,9 +119,13 @@ def _format_lock(match: re.Match[bytes]) -> bytes:
     return b'"Lock":%b{"TTL":"%b","LockDelay":"%b","ID":%b}' % (space, *durations, id)
 
 
-def without_secrets(variable: Metadata, access: Access) -> Metadata:
+def without_secrets(variable: VariableData, access: Access) -> VariableData:
     """Omit the lock unless the caller has a management token, since the lock ID grants control of the lock."""
-    return variable if access.management else {key: field for key, field in variable.items() if key != "Lock"}
+    if access.management:
+        return variable
+    visible = variable.copy()
+    visible.pop("Lock", None)
+    return visible
 
 
 def invalid_variable(text: str) -> HttpError:

@@ -13,7 +13,6 @@ from typing import Any, NamedTuple, Protocol
 
 from raftsim.http import go_json, request_response
 from raftsim.http.endpoints.variable_json import (
-    Metadata,
     encode_variables,
     without_secrets,
 )
@@ -24,6 +23,7 @@ from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_policy import LIST
 from raftsim.machine.base import Slices
 from raftsim.machine.variable_table import BLOCK, VariableList
+from raftsim.machine.variable_types import VariableData
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,13 +49,13 @@ class EncodedPart(NamedTuple):
 class Part(Protocol):
     """The interface of `variable_table.Part`."""
 
-    def metadata(self) -> list[Metadata]: ...
+    def metadata(self) -> list[VariableData]: ...
     def result(self, key: object) -> Any: ...
     def keep(self, key: object, result: EncodedPart) -> EncodedPart: ...
 
 
 def variable_page(
-    variables: Sequence[Metadata], options: ListOptions, params: ReadParams, headers: dict[str, str]
+    variables: Sequence[VariableData], options: ListOptions, params: ReadParams, headers: dict[str, str]
 ) -> request_response.SlicedResponse:
     """Respond with the page that starts at the token `<namespace>.<path>`, along with the next page's token."""
     headers["Content-Type"] = JSON
@@ -63,7 +63,7 @@ def variable_page(
 
 
 def _page(
-    variables: Sequence[Metadata], options: ListOptions, params: ReadParams, headers: dict[str, str]
+    variables: Sequence[VariableData], options: ListOptions, params: ReadParams, headers: dict[str, str]
 ) -> Slices[list[bytes]]:
     namespace, _, path = params.next_token.partition(".")
     remaining = params.per_page if params.per_page > 0 else sys.maxsize
@@ -86,7 +86,7 @@ def _page(
     return go_json.joined(fragments, pretty=options.pretty)
 
 
-def _visible_variables(part: Part, options: ListOptions) -> Slices[list[Metadata]]:
+def _visible_variables(part: Part, options: ListOptions) -> Slices[list[VariableData]]:
     """Return the variables in `part` that the client is allowed to list and that match its filter."""
     access = options.access
     if access.management and not options.filter:
@@ -99,17 +99,17 @@ def _visible_variables(part: Part, options: ListOptions) -> Slices[list[Metadata
     return visible
 
 
-def _encode_part(visible: list[Metadata], options: ListOptions) -> EncodedPart:
+def _encode_part(visible: list[VariableData], options: ListOptions) -> EncodedPart:
     pretty = options.pretty
     if not visible:
         return EncodedPart(0, b"")
     return EncodedPart(len(visible), go_json.items(encode_variables(visible, pretty=pretty), pretty=pretty))
 
 
-class _PlainPart(list[Metadata]):
+class _PlainPart(list[VariableData]):
     """An uncached part, for state machines that don't return a `VariableList`."""
 
-    def metadata(self) -> list[Metadata]:
+    def metadata(self) -> list[VariableData]:
         return self
 
     def result(self, _key: object) -> None:
@@ -119,7 +119,7 @@ class _PlainPart(list[Metadata]):
         return result
 
 
-def _parts(variables: Sequence[Metadata], start: tuple[str, str]) -> Iterable[Part]:
+def _parts(variables: Sequence[VariableData], start: tuple[str, str]) -> Iterable[Part]:
     """Return the variables from `start` onward, split into small parts."""
     if isinstance(variables, VariableList):
         return variables.parts(start)
