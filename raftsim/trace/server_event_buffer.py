@@ -77,7 +77,7 @@ class ServerEventBuffer:
         self._until = self._now() + LINGER_S
 
     def since(self, number: int) -> list[NumberedLine]:
-        """Return the records after `number`. Raises Missed."""
+        """Return the records after `number`. Raises EventsMissed."""
         oldest = self.last - len(self._ring)
         if not oldest <= number <= self.last:
             raise EventsMissed

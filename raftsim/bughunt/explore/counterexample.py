@@ -59,8 +59,8 @@ class _Sent:
 def as_scenario(worlds: Worlds, path: Sequence[tuple[World, Action]], violation: Violation, condition: str = "") -> str:
     """Return the text of a scenario file.
 
-    For a dead end, `condition` is the condition that the cluster must still be able to reach. Raises CannotBeTold if
-    the path can't be expressed as a scenario.
+    For a dead end, `condition` is the condition that the cluster must still be able to reach. Raises
+    InexpressiblePath if the path can't be expressed as a scenario.
     """
     if worlds.bounds.nodes == 1:
         raise InexpressiblePath(

@@ -67,7 +67,7 @@ def scenario_of(text: str, head: str = _HEAD, *, planned: bool = False) -> Scena
 
 
 def _expand(step: str, translator: Translator, *, planned: bool) -> list[str]:
-    """Expand `step` if it is shorthand, or return it unchanged. Raises Mistake if it's invalid."""
+    """Expand `step` if it is shorthand, or return it unchanged. Raises FieldError if it's invalid."""
     step = _without_synonym(step)
     words = words_of(step)
     verb = words[0] if words else ""

@@ -21,7 +21,7 @@ _SPACES: Final = " \t\r\n"
 def parse_step(text: str) -> dict[str, Any]:
     """Convert an inline step to the mapping that a scenario file would contain.
 
-    Raises Mistake for a number that JSON can't represent, and for `add` without a server.
+    Raises FieldError for a number that JSON can't represent, and for `add` without a server.
     """
     verb, *words = [word for _, word in split(text, _SPACES) if word]
     if verb == "add":
@@ -51,7 +51,7 @@ def words_of(text: str) -> list[str]:
 
 
 def _join_step(words: list[str]) -> dict[str, Any]:
-    """Build a `join` step from arguments such as `n6 n7 zone eu voter`. Raises Mistake if they're invalid."""
+    """Build a `join` step from arguments such as `n6 n7 zone eu voter`. Raises FieldError if they're invalid."""
     is_voter = len(words) > 1 and words[-1] == "voter"
     words = words[:-1] if is_voter else words
     zone_index = words.index("zone") if "zone" in words else len(words)

@@ -107,7 +107,7 @@ def _first_per_position(problems: Iterable[Problem]) -> list[Problem]:
 
 
 def _document(text: str, problems: Notes) -> Field:
-    """Return the root of the single YAML document in `text`. Raises Mistake if it's empty or malformed."""
+    """Return the root of the single YAML document in `text`. Raises FieldError if it's empty or malformed."""
     root = compose(text)
     if root is None:
         raise FieldError(Problem(1, 1, "the file is empty"))

@@ -12,7 +12,7 @@ from raftsim.scenario.model.selectors import Selector
 
 
 def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) -> Selector:
-    """Parse a selector. Raises Mistake if it's invalid.
+    """Parse a selector. Raises FieldError if it's invalid.
 
     `servers` holds the server names, and `bound` holds the names that earlier steps bound with `as`.
     """

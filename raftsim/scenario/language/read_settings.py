@@ -30,7 +30,7 @@ EXCLUDED_FIELDS: Final = (  # configured in the `cluster` section instead
 
 
 def settings(field: Field, cluster: ScenarioCluster) -> ScenarioCluster:
-    """Return the cluster with these settings applied. Raises Mistake if they're invalid or conflict with each other."""
+    """Return the cluster with these settings applied. Raises FieldError if they're invalid or inconsistent."""
     block = field.block("'settings'", SETTINGS)
     changes: dict[type, dict[str, Any]] = {Settings: {}, NodeSettings: {}}
     for key, (settings_class, name, read) in SETTINGS.items():

@@ -52,7 +52,7 @@ def steps(field: Field, names: Names) -> tuple[Step, ...]:
 
 
 def read_step(field: Field, names: Names) -> Step:
-    """Parse a single step from a mapping. Raises Mistake if it's invalid."""
+    """Parse a single step from a mapping. Raises FieldError if it's invalid."""
     if not field.is_mapping or not field.node.value:
         raise field.problem(f"a step must be a mapping such as 'crash: leader', got {field.show()}")
     keys = [Field(key, field.problems) for key, _ in field.node.value]

@@ -16,7 +16,7 @@ _PAIR: Final = re.compile("[\ud800-\udbff][\udc00-\udfff]")
 def compose(text: str) -> Any:
     """Return the root node of the single YAML document in `text`, or None if it's empty.
 
-    Raises Mistake if the YAML is malformed.
+    Raises FieldError if the YAML is malformed.
     """
     try:
         root = compose_yaml(text, "a scenario", MAX_DEPTH)

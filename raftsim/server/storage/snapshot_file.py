@@ -107,7 +107,7 @@ class Writer:
 class Reader:
     """Reads a snapshot file, verifying each block's checksum before returning it.
 
-    Raises DamagedSnapshot for a corrupt file, StorageError for an unsupported format, and OSError on I/O errors.
+    Raises CorruptSnapshot for a corrupt file, StorageError for an unsupported format, and OSError on I/O errors.
     """
 
     def __init__(self, directory: Directory, term: int, index: int) -> None:

@@ -47,7 +47,7 @@ class Operation:
 def operations(records: Iterable[Record], decode: Decode) -> list[Operation]:
     """Return all writes and linearizable reads, in call order.
 
-    `decode` splits a command into its parts. Raises NoRegister for an unknown or conditional command.
+    `decode` splits a command into its parts. Raises UnsupportedHistory for an unknown or conditional command.
     """
     history = _History(decode)
     for record in records:

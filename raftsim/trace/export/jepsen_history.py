@@ -19,7 +19,7 @@ _TYPES: Final = {"ok": ":ok", "refused": ":fail", "unknown": ":info"}
 
 
 def edn(records: Iterable[Record], decode: Decode, key: str = "") -> Iterator[str]:
-    """Yield invocations and completions in order, limited to one variable if `key` is set. Raises NoRegister."""
+    """Yield invocations and completions in order, for one variable if `key` is set. Raises UnsupportedHistory."""
     history = operations(records, decode)
     if not key:
         return _history(history, _as_keyed_register)
@@ -34,7 +34,7 @@ def edn(records: Iterable[Record], decode: Decode, key: str = "") -> Iterator[st
 def transactions(records: Iterable[Record], decode: Decode) -> Iterator[str]:
     """Yield invocations and completions in order, as transactions.
 
-    Raises NoRegister for an unsupported operation, or if the values written to a key aren't unique.
+    Raises UnsupportedHistory for an unsupported operation, or if the values written to a key aren't unique.
     """
     history = operations(records, decode)
     written = set()

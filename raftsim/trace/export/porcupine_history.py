@@ -15,7 +15,7 @@ from raftsim.trace.record import Record
 
 
 def porcupine(records: Iterable[Record], decode: Decode) -> Iterator[str]:
-    """Yield the operations in call order. Raises NoRegister.
+    """Yield the operations in call order. Raises UnsupportedHistory.
 
     Times are in nanoseconds. Simultaneous events are given distinct times, because their order is known and
     significant.
