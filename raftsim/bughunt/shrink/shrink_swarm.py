@@ -50,7 +50,7 @@ class SwarmShrinker:
     def __init__(
         self, recording: Recording, seed: int, runner: CandidateRunner, budget: Budget, progress: OnProgress
     ) -> None:
-        """Find a seed that reproduces the recorded failure. Raises DoesNotFail, NoScenario, or Spent."""
+        """Find a seed that reproduces the recorded failure. Raises DoesNotFail, NoScenario, or BudgetExhausted."""
         if not recording.failed_check:
             raise DoesNotFail(f"seed {seed} doesn't cause a violation")
         self.failed_check = FINAL_CHECKS.get(recording.failed_check, recording.failed_check)
@@ -135,7 +135,7 @@ def first_that_replays(
     budget: Budget,
     progress: OnProgress,
 ) -> SwarmShrinker:
-    """Return a shrinker for `first`, the recording of `seed`. Raises DoesNotFail, NoScenario, or Spent.
+    """Return a shrinker for `first`, the recording of `seed`. Raises DoesNotFail, NoScenario, or BudgetExhausted.
 
     A failure that depends on individual lost messages won't recur in a replay. In that case, up to half of the budget
     is spent looking for a later seed that fails the same way.
