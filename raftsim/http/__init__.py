@@ -4,6 +4,5 @@
 request for the Raft node (see `node_requests.py`). Handlers never touch sockets, so the simulator can call them too.
 
 On a live server, `http_server.py` listens for connections and aiohttp parses the requests. `client_connection.py`
-enforces the limits that aiohttp lacks, and `responder.py` calls the handlers and sends their responses with
-`wire_response.py`.
+enforces the limits that aiohttp lacks, and `responder.py` calls the handlers and sends their responses.
 """

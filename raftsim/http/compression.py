@@ -33,8 +33,6 @@ def compressed(response: HttpResponse, headers: Mapping[str, str]) -> Slices[Htt
     if coding is None:
         return response
     response_headers = {**response.headers, "Content-Encoding": coding}
-    if response.sniffed:
-        del response_headers["Content-Type"]
     if response.status == 204:
         return replace(response, headers=response_headers)
     if not response.body:

@@ -19,7 +19,13 @@ REFUSED = {**TEXT, "X-Raft-Outcome": "refused"}
 UNKNOWN = {**TEXT, "X-Raft-Outcome": "unknown"}
 STALE_TEXT = "Expect `true` or `false` for `stale` query string parameter"
 
-_COMMON = {"Vary": "Accept-Encoding", "Raftsim": "1", "X-Raft-Term": "3", "X-Raft-Commit-Index": "17"}
+_COMMON = {
+    "Vary": "Accept-Encoding",
+    "Server": "raftsim",
+    "Raftsim": "1",
+    "X-Raft-Term": "3",
+    "X-Raft-Commit-Index": "17",
+}
 _SHARED = re.compile(r"\S+ /v1/(vars\b|var/)")  # with CORS headers
 _WRITE = re.compile(r"(PUT|POST|DELETE) /v1/var/(?!.*lock-renew)")
 _DATE = re.compile(r"(Mon|Tue|Wed|Thu|Fri|Sat|Sun), \d\d [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d GMT")

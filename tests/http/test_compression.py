@@ -10,7 +10,7 @@ import pytest
 
 from raftsim.http.compression import MAX_CODED_BYTES
 from raftsim.http.http_server import HttpServer
-from raftsim.http.wire_response import SIZED_BYTES
+from raftsim.http.responder import SIZED_BYTES
 from raftsim.server.requests import NO_LEADER
 from tests.http.fakes import Client, FakeAgent, Reply, exchange, membership, ok, refused
 
@@ -54,7 +54,7 @@ async def test_upgrade_header_disables_compression(server: HttpServer, agent: Fa
 async def test_empty_body_is_compressed(server: HttpServer) -> None:
     reply = await request_encoded(server, "PUT /v1/system/gc", "gzip")
     assert (reply.headers["Content-Encoding"], reply.headers["Content-Length"]) == ("gzip", "23")
-    assert "Content-Type" not in reply.headers
+    assert reply.headers["Content-Type"] == "application/octet-stream"
     assert gzip.decompress(reply.body) == b""
     reply = await request_encoded(server, "GET /v1/nope", "deflate")
     assert (reply.status, zlib.decompress(reply.body, -15)) == ("HTTP/1.1 404 Not Found", b"")
@@ -73,13 +73,13 @@ async def test_no_content_response_has_no_body(server: HttpServer) -> None:
     assert "Content-Length" not in reply.headers
 
 
-async def test_compression_omits_sniffed_content_type(server: HttpServer, agent: FakeAgent) -> None:
+async def test_compression_keeps_the_content_type(server: HttpServer, agent: FakeAgent) -> None:
     agent.outcome = ok({"result": "conflict", "variable": None, "index": 0})
     plain = await exchange(server.port, "PUT /v1/var/a", b'{"Items":{"k":"v"}}')
     assert plain.headers["Content-Type"] == "text/plain; charset=utf-8"
     reply = await exchange(server.port, "PUT /v1/var/a", b'{"Items":{"k":"v"}}', ["Accept-Encoding: gzip"])
     assert reply.status == "HTTP/1.1 409 Conflict"
-    assert "Content-Type" not in reply.headers
+    assert reply.headers["Content-Type"] == plain.headers["Content-Type"]
     assert gzip.decompress(reply.body) == plain.body
 
 

@@ -54,10 +54,10 @@ async def test_connection_close_and_http_1_0_end_the_connection(server: HttpServ
         assert answer.endswith(b'\r\n\r\n["global"]')
 
 
-async def test_responses_have_no_server_header(server: HttpServer) -> None:
+async def test_server_header_reveals_no_versions(server: HttpServer) -> None:
     client = await Client.connect(server.port)
     client.send(GET[:-2] + b"Connection: close\r\n\r\n")
-    assert b"server:" not in (await client.closed()).lower()
+    assert b"\r\nServer: raftsim\r\n" in await client.closed()
 
 
 async def test_header_injection_is_prevented(

@@ -7,13 +7,13 @@ from collections.abc import AsyncGenerator, AsyncIterator
 from dataclasses import dataclass, field
 
 import pytest
+from aiohttp import web
 
 from raftsim.http import routes
 from raftsim.http.endpoints import status
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import HandlerResult, HttpRequest, Streamed
 from raftsim.http.server_interface import ServerInfo
-from raftsim.http.wire_response import BufferedResponse
 from raftsim.network.limits import HttpLimits
 from tests.http.fakes import Client, FakeAgent, membership, ok
 from tests.network.helpers import eventually
@@ -221,13 +221,13 @@ async def test_burst_builds_all_responses_before_sending_any(
     expected: list[int],
 ) -> None:
     made_when_sent = []
-    send = BufferedResponse.write_eof
+    send = web.Response.write_eof
 
-    async def counting(response: BufferedResponse) -> None:
+    async def counting(response: web.Response) -> None:
         made_when_sent.append(caplog.text.count("answered:"))
         await send(response)
 
-    monkeypatch.setattr(BufferedResponse, "write_eof", counting)
+    monkeypatch.setattr(web.Response, "write_eof", counting)
     caplog.set_level("DEBUG", "raftsim.http")
     agent.outcome, agent.held = ok(membership()), True
     server = HttpServer(agent, "127.0.0.1", 0, bursts=bursts)

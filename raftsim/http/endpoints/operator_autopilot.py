@@ -70,7 +70,7 @@ def health(request: HttpRequest, info: ServerInfo) -> Steps:
     # Nomad sends the 429 response as text/plain, because it writes the status before setting the content type.
     status, content_type = (200, JSON) if report["healthy"] else (429, TEXT)
     body = _health(report, {member["id"] for member in members if member["alive"]}, pretty=is_pretty(request))
-    return HttpResponse(status, {"Content-Type": content_type}, body, sniffed=status != 200)
+    return HttpResponse(status, {"Content-Type": content_type}, body)
 
 
 def _require_get(request: HttpRequest) -> None:

@@ -93,7 +93,7 @@ def conflict(
         "Path": path,
     }
     body = encode_variables(variable or placeholder, pretty=is_pretty(request))
-    return HttpResponse(409, {"Content-Type": request_response.TEXT, **headers}, body, sniffed=True)
+    return HttpResponse(409, {"Content-Type": request_response.TEXT, **headers}, body)
 
 
 def readable(request: HttpRequest, variable: VariableData) -> VariableData:

@@ -377,12 +377,12 @@ aph-at-a-follower:
   part: {Leader: <leader.id>, Healthy: true, FailureTolerance: 1}
   eventually: true
 
-aph-compressed-has-no-type:
+aph-compressed-keeps-its-type:
   ask: GET /v1/operator/autopilot/health
   at: one-dead
   headers: {Accept-Encoding: gzip}
   status: 429
-  has: {Content-Type: ~, Content-Encoding: gzip}
+  has: {Content-Type: text/plain; charset=utf-8, Content-Encoding: gzip}
   part: {Healthy: false}
   eventually: true
 

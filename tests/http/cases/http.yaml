@@ -33,7 +33,7 @@ gzip-empty-body:
   ask: PUT /v1/agent/force-leave?node=nope
   headers: {Accept-Encoding: gzip}
   status: 200
-  has: {Content-Type: ~, Content-Encoding: gzip, Content-Length: '23'}
+  has: {Content-Type: application/octet-stream, Content-Encoding: gzip, Content-Length: '23'}
   text: ""
 
 gzip-error:
@@ -184,7 +184,7 @@ unknown-path-gzip:
   ask: GET /v1/nope
   headers: {Accept-Encoding: gzip}
   status: 404
-  has: {Content-Type: ~, Content-Encoding: gzip, Content-Length: '23'}
+  has: {Content-Type: application/octet-stream, Content-Encoding: gzip, Content-Length: '23'}
   text: ""
 
 bad-pair-is-dropped:
@@ -318,7 +318,7 @@ what-every-answer-has:
     Raftsim: '1'
     X-Raft-Term: !like '^[1-9]'
     X-Raft-Commit-Index: !like '^[1-9]'
-    Server: ~
+    Server: raftsim
     ETag: ~
     Allow: ~
     Content-Length: !like '^\d+$'

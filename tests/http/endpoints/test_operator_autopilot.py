@@ -262,9 +262,11 @@ async def test_health_rounds_stable_since_but_not_last_contact(server: HttpServe
     assert (report["LastContact"], report["StableSince"]) == ("2.5s", "2026-01-02T03:04:04Z")
 
 
-@pytest.mark.parametrize(("outcome", "content_type"), [(ALONE, "application/json"), (UNHEALTHY, None)])
-async def test_compressed_health_has_content_type_only_if_healthy(
-    server: HttpServer, agent: FakeAgent, outcome: Any, content_type: str | None
+@pytest.mark.parametrize(
+    ("outcome", "content_type"), [(ALONE, "application/json"), (UNHEALTHY, "text/plain; charset=utf-8")]
+)
+async def test_compressed_health_keeps_its_content_type(
+    server: HttpServer, agent: FakeAgent, outcome: Any, content_type: str
 ) -> None:
     agent.outcome = outcome
     reply = await exchange(server.port, f"GET {HEALTH}", headers=["Accept-Encoding: gzip"])
