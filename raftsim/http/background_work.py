@@ -75,13 +75,13 @@ class BackgroundWork:
         del self._waiting_on_client[task]
         task.cancel()
 
-    async def ask(self, request: Request) -> Outcome:
+    async def request(self, request: Request) -> Outcome:
         """Send `request` to the node and return the outcome."""
         outcome, on_outcome = first_result(asyncio.get_running_loop())
         self._agent.client_request(request, on_outcome)
         return await outcome
 
-    async def off_loop(self, function: Callable[..., T], *args: Any) -> T:
+    async def in_thread(self, function: Callable[..., T], *args: Any) -> T:
         """Call `function` in a worker thread. If this task is canceled, wait for the call to finish before exiting."""
         future = asyncio.get_running_loop().run_in_executor(None, function, *args)
         try:
@@ -98,7 +98,7 @@ class BackgroundWork:
         Cancellation takes effect after at most one slice.
         """
         with closing(work):
-            while (finished := await self.off_loop(_slice, work)) is None:
+            while (finished := await self.in_thread(_slice, work)) is None:
                 pass
         result: T = finished[0]
         return result

@@ -51,7 +51,7 @@ def _save(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
                 if isinstance(head, ResponseHead):
                     headers_sent = True
                     with work.with_client():
-                        while chunk := await work.off_loop(file.read, snapshot_archive.PIECE_BYTES):
+                        while chunk := await work.in_thread(file.read, snapshot_archive.PIECE_BYTES):
                             yield chunk
         except OSError as error:
             if headers_sent:
@@ -65,13 +65,13 @@ async def _write_archive(
     work: BackgroundWork, file: BinaryIO, request: ReadState, info: ServerInfo
 ) -> HttpResponse | ResponseHead:
     """Write the archive to `file`, and return the response headers or an error response."""
-    outcome = await work.ask(request)
+    outcome = await work.request(request)
     if outcome.kind != OK:
         return failure_response(outcome)
     state = request.value_of(outcome)
     writing = snapshot_archive.write_archive(file, state.meta, state.parts, info.wall_ns(), info.history_id)
     digest = await work.in_slices(writing)
-    await work.off_loop(file.seek, 0)
+    await work.in_thread(file.seek, 0)
     return ResponseHead({"Content-Type": _SNIFFED, "Digest": f"sha-256={base64.b64encode(digest).decode()}"})
 
 
@@ -82,11 +82,11 @@ async def _receive_and_restore(
     try:
         with work.file() as file:
             if request.upload is None:
-                await work.off_loop(file.write, request.body)
+                await work.in_thread(file.write, request.body)
             else:
                 with work.with_client():
                     async for chunk in request.upload.pieces():
-                        await work.off_loop(file.write, chunk)
+                        await work.in_thread(file.write, chunk)
             response = await _restore(request, info, work, file)
     except OSError as error:
         response = text_response(500, f"{_FAILED}{error}")
@@ -107,7 +107,7 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
         )
         outcome = await _propose_state(work, steps)
     except ArchiveError as error:
-        leader = await work.ask(ReadMembership())  # Nomad reports a missing leader before a bad archive
+        leader = await work.request(ReadMembership())  # Nomad reports a missing leader before a bad archive
         return text_response(500, f"{_FAILED}{error}") if leader.kind == OK else failure_response(leader)
     if outcome.kind == OK:
         return HttpResponse()
@@ -131,10 +131,10 @@ async def _propose_state(work: BackgroundWork, steps: Generator[Step, Outcome, O
     """Send the archived state to the cluster, one part at a time."""
     last_outcome: Outcome | None = None
     while True:
-        step = await work.off_loop(_next, steps.send, last_outcome)
+        step = await work.in_thread(_next, steps.send, last_outcome)
         if isinstance(step, Outcome):
             return step
-        last_outcome = await work.ask(step)
+        last_outcome = await work.request(step)
 
 
 def _next(send: Callable[[Outcome | None], Step], last_outcome: Outcome | None) -> Step | Outcome:
