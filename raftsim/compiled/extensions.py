@@ -9,7 +9,6 @@ Python needs.
 
 from __future__ import annotations
 
-import gc
 import os
 import shutil
 import sys
@@ -96,7 +95,6 @@ def _by_package(shims: list[Extension]) -> list[list[Extension]]:
 
 def _generate_c() -> Any:
     """Run mypyc, and return the extensions to build."""
-    gc.disable()  # mypyc keeps almost every object that it creates
     sources = [f"{PACKAGE}/{path}" for path in compiled_files()]
     return mypycify(
         [*sources, *_MYPY_OPTIONS],

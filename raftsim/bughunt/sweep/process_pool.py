@@ -5,9 +5,8 @@ from __future__ import annotations
 import gc
 import os
 import signal
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from concurrent.futures import FIRST_COMPLETED, Executor, Future, ProcessPoolExecutor, as_completed, wait
-from contextlib import contextmanager
 from itertools import islice
 from multiprocessing import active_children, connection, parent_process
 from threading import Thread
@@ -88,32 +87,14 @@ def processes(count: int) -> ProcessPoolExecutor:
     return _Processes(min(count, _WINDOWS_WORKERS) if system.IS_WINDOWS else count, initializer=_init_worker)
 
 
-@contextmanager
-def this_process() -> Iterator[Inline]:
-    """Return an executor that runs jobs in this process, with the same garbage collector settings as a worker."""
-    thresholds = gc.get_threshold()
-    _tune_collector()
-    try:
-        yield Inline()
-    finally:
-        gc.unfreeze()
-        gc.set_threshold(*thresholds)
-
-
 def _init_worker() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    _tune_collector()
+    gc.set_threshold(10_000)  # halves the time that swarm runs spend in the collector, from about 2% to 1%
     owner = parent_process()
     assert owner is not None, "not running in a worker process"
     if not system.die_with_parent() or os.getppid() != owner.pid:
         # With the `forkserver` start method, workers are children of the fork server, and they keep it alive.
         Thread(target=_exit_with, args=(owner.sentinel,), daemon=True).start()
-
-
-def _tune_collector() -> None:
-    """Keep the garbage collector from scanning imported modules, and from rescanning a run's growing state."""
-    gc.freeze()
-    gc.set_threshold(10_000, 5, 2)
 
 
 def _exit_with(sentinel: int) -> None:

@@ -10,7 +10,7 @@ from typing import Final
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
-from raftsim.bughunt.sweep.process_pool import processes, spread, this_process
+from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
 from raftsim.bughunt.sweep.saved_state import BadState, SweepDirectory
 from raftsim.bughunt.sweep.seed_result import PASS, Result
 from raftsim.bughunt.sweep.subjects import Subject, Swarm
@@ -97,7 +97,7 @@ class SweepJob:
 def open_executor(name: str, workers: int) -> Iterator[Executor]:
     """Open the executor that `-executor` specifies, or local worker processes if `name` is empty. Raises Failure."""
     if not name:
-        with this_process() if workers == 1 else processes(workers) as executor:
+        with Inline() if workers == 1 else processes(workers) as executor:
             yield executor
         return
     with failing(BadExecutor, "-executor", code=BAD_INPUT), create_executor(name) as executor:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 import subprocess
@@ -19,6 +20,7 @@ from raftsim.bughunt.sweep.named_executors import create_executor
 from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
 from raftsim.bughunt.sweep.seed_result import FAILED
 from raftsim.bughunt.sweep.subjects import ScenarioSubject, Subject, Swarm
+from raftsim.bughunt.sweep.sweep_job import open_executor
 from raftsim.bughunt.sweep.tally import Tally
 from tests.bughunt.sweep import planted
 
@@ -138,3 +140,9 @@ def test_windows_gets_no_more_workers_than_it_supports(monkeypatch: pytest.Monke
     monkeypatch.setattr(process_pool, "_Processes", lambda count, **_: counts.append(count))
     process_pool.processes(128)
     assert counts == [61]
+
+
+def test_single_worker_leaves_the_callers_collector_alone() -> None:
+    before = gc.get_threshold()
+    with open_executor("", 1) as executor:
+        assert executor.submit(gc.get_threshold).result() == before
