@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 
 from raftsim.trace.events import DELIVER, SEND
+from raftsim.trace.file import TraceReader
 from raftsim.trace.record import Record
 
 
@@ -22,8 +23,6 @@ class Names:
     @classmethod
     def of(cls, path: str) -> Names:
         """Read the entire trace at `path` and return the names of all its servers. Raises BadTrace."""
-        from raftsim.trace.file import TraceReader  # most runs need names but no trace file
-
         with TraceReader(path) as trace:
             names = cls(trace.header.servers)
             for record in trace:

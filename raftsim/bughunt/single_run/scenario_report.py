@@ -8,6 +8,7 @@ from dataclasses import replace
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report.client_results import clients
 from raftsim.report.read_trace import read_trace
+from raftsim.report.recording import recording
 from raftsim.report.report_model import Facts, OutputLine, Run
 from raftsim.report.scenario_steps import scenario_steps
 from raftsim.scenario import titles, verdicts
@@ -19,8 +20,6 @@ from raftsim.scenario.steps.run_report import Report
 
 def build_report(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
     """Build the report for one run. The clients' own histories take precedence over the requests in the trace."""
-    from raftsim.report.recording import recording
-
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:
         return Run(facts, clients(report.histories, report.history_result, lines[-1].time_s), None)

@@ -1,21 +1,24 @@
 """Runs one scenario with the options of `raftsim run`: live or simulated, with a mutant, a trace, or a report.
 
-This module imports the simulator, so commands import it after `use_compiled_form`. It imports the code for traces and
-reports only if a run needs it.
+This module imports the simulator, so commands import it after `use_compiled_form`.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from tempfile import TemporaryDirectory
 from typing import Any
 
 from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.bughunt.mutants import run_with_mutant
 from raftsim.bughunt.single_run.run_summary import RunSummarizer
+from raftsim.bughunt.single_run.scenario_report import build_report
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.record_replay import run_traced
 from raftsim.scenario.run_options import RunOptions
-from raftsim.scenario.runner import ScenarioRunner, Tell, run_live, run_simulated
+from raftsim.scenario.runner import Tell, run_live
 from raftsim.scenario.steps.run_context import Line, Look
 from raftsim.scenario.steps.run_report import Report
 from raftsim.sim.server_config import Observer
@@ -31,10 +34,6 @@ def run_scenario(
     """
     if options.report is None:
         return _run_summarized(scenario, seed, options, emit, look)
-    from tempfile import TemporaryDirectory
-
-    from raftsim.bughunt.single_run.scenario_report import build_report
-
     lines: list[Line] = []
 
     def record_line(line: Line) -> None:
@@ -73,11 +72,7 @@ def _run_observed(
 
     if options.live:
         return run_live(scenario, seed, options.slack, emit, observe_state, options.until_s)
-    runner: ScenarioRunner = run_simulated
-    if options.mutant:  # imported lazily, because the mutant catalog is slow to load
-        from raftsim.bughunt.mutants import run_with_mutant
-
-        runner = run_with_mutant.mutant_runner(options.mutant)
+    runner = run_with_mutant.mutant_runner(options.mutant)
 
     def run_with_summarizer(
         scenario: Scenario, seed: int, tell: Tell, observers: Iterable[Observer] = (), *args: Any, **kwargs: Any
@@ -85,8 +80,6 @@ def _run_observed(
         return runner(scenario, seed, tell, [*observers, summarizer], *args, **kwargs)
 
     if options.trace is not None:
-        from raftsim.scenario.record_replay import run_traced
-
         try:
             return run_traced(
                 scenario, seed, emit, options.trace, run_with_summarizer, options.mutant, look, options.until_s
