@@ -12,7 +12,7 @@ from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.base.text_files import decode_text, normalize_newlines
 from raftsim.check.history_files.history import BadHistory, Reading
 from raftsim.judge.check_history import Warn, check_history
-from raftsim.judge.check_trace import Rules, check_trace
+from raftsim.judge.check_trace import InvariantResults, check_trace
 from raftsim.report.report_model import Clients
 from raftsim.trace.file import BadTrace, TraceReader, open_decompressed
 from raftsim.trace.sentences import printable
@@ -26,7 +26,7 @@ _HEAD_BYTES: Final = 1 << 16
 _TRACE: Final = re.compile(rb'(?:\xef\xbb\xbf)?\s*+\{(?:\s*+"schema"|[^\n]*"schema"\s*+:\s*+"raftsim\.)')
 
 
-def check_file(file: str, reading: Reading, warn: Warn) -> tuple[Clients | None, Rules | None]:
+def check_file(file: str, reading: Reading, warn: Warn) -> tuple[Clients | None, InvariantResults | None]:
     """Check a file and return the client history result and, if the file is a trace, the invariant results."""
     name = "stdin" if file == STDIN else file
     try:

@@ -18,8 +18,8 @@ from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import MAX_CHECKED_OPERATIONS
 
-Doubt = AmbiguousHistory | HasCustomFields
-Warn = Callable[[Doubt], None]
+HistoryWarning = AmbiguousHistory | HasCustomFields
+Warn = Callable[[HistoryWarning], None]
 
 
 def check_history(text: str, reading: Reading, warn: Warn = lambda _: None) -> Clients | None:
@@ -32,12 +32,12 @@ def check_history(text: str, reading: Reading, warn: Warn = lambda _: None) -> C
     except TooManyOperations:
         return Clients("", f"not checked: more than {MAX_CHECKED_OPERATIONS:,} operations", (), (), ())
     except (AmbiguousHistory, HasCustomFields) as error:
-        doubt = error.with_traceback(None)  # the traceback would keep the parsed history in memory
+        warning = error.with_traceback(None)  # the traceback would keep the parsed history in memory
     else:
         return None if history is None else _check(history)
-    if isinstance(doubt, HasCustomFields):
-        return _check_with_custom_fields(text, reading, doubt, warn)
-    return _check_every_meaning(text, reading, doubt, warn)
+    if isinstance(warning, HasCustomFields):
+        return _check_with_custom_fields(text, reading, warning, warn)
+    return _check_every_meaning(text, reading, warning, warn)
 
 
 def _check_with_custom_fields(text: str, reading: Reading, fields: HasCustomFields, warn: Warn) -> Clients | None:

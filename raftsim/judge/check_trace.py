@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
+from dataclasses import dataclass
 from math import inf
-from typing import Any, Final
+from typing import Final
 
 from raftsim.check.all_checkers import INVARIANTS
 from raftsim.check.client_history.verdict import VIOLATED
@@ -12,21 +13,42 @@ from raftsim.check.commitment import Durability
 from raftsim.check.expected_state import Limits
 from raftsim.check.queues import BoundedQueues
 from raftsim.check.recorded_events import LOCAL_INVARIANTS, RecordedRun
-from raftsim.check.violation import violation_in
+from raftsim.check.violation import Violation, violation_in
 from raftsim.grader.invariants.rules import FEATURE_INVARIANTS, RULES, invariants, with_feature_invariants
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import Requests
 from raftsim.trace.file import Header, TraceReader
 
-Rules = dict[str, Any]
-
 LACKS_FACTS: Final = "because the trace doesn't include the data they need"
 LACKS_LIMITS: Final = "because the trace doesn't record the run's limits"
 _GRADER_SOURCE: Final = re.compile(r".*\.py|-exec=.*", re.DOTALL)  # matches the `file` header in a `raftsim test` trace
 
 
-def check_trace(trace: TraceReader) -> tuple[Clients | None, Rules]:
+@dataclass(frozen=True, slots=True)
+class InvariantResults:
+    """The first violation in a trace, and the names of the other invariants, grouped by result."""
+
+    violation: Violation | None
+    held: list[str]
+    untested: list[str]  # nothing in the run exercised these
+    unchecked: list[str]
+    unchecked_reason: str  # empty if `unchecked` is empty
+
+    def plain(self) -> dict[str, object]:
+        """Return the results as JSON data for `-json`."""
+        first = self.violation
+        broken = first and {"rule": first.invariant, "time": first.time, "node": first.node, "says": first.sentence}
+        return {
+            "broken": broken,
+            "held": self.held,
+            "untested": self.untested,
+            "unchecked": self.unchecked_reason,
+            "unchecked_rules": self.unchecked,
+        }
+
+
+def check_trace(trace: TraceReader) -> tuple[Clients | None, InvariantResults]:
     """Return the client history result and the invariant results. Raises BadTrace."""
     requests = Requests()
     end_s = 0.0
@@ -70,14 +92,13 @@ def check_trace(trace: TraceReader) -> tuple[Clients | None, Rules]:
         unchecked, reason = [*unchecked, Durability.name], f"because the run itself failed: {trace.ending.reason}"
     violated = {violation.invariant for violation in (first, reported) if violation}
     unchecked = [name for name in unchecked if name not in violated]
-    rules = {
-        "broken": first and {"rule": first.invariant, "time": first.time, "node": first.node, "says": first.sentence},
-        "held": [name for name in held if name not in violated and name not in unchecked],
-        "untested": [name for name in untested if name not in violated and name not in unchecked],
-        "unchecked": reason if unchecked else "",
-        "unchecked_rules": unchecked,
-    }
-    return clients, rules
+    return clients, InvariantResults(
+        violation=first,
+        held=[name for name in held if name not in violated and name not in unchecked],
+        untested=[name for name in untested if name not in violated and name not in unchecked],
+        unchecked=unchecked,
+        unchecked_reason=reason if unchecked else "",
+    )
 
 
 def _limits(header: Header) -> Limits | None:

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Final
 from urllib.parse import quote
 
 from raftsim.report import widgets
 from raftsim.report.formatting import count
 from raftsim.report.html import Html, tag
 from raftsim.report.html_document import html_document, kind, sign
+from raftsim.report.sweep_result import SweepFailure, SweepResult
 
 # Maps a sweep verdict to the equivalent run verdict and its label.
 VERDICTS: Final = {"failed": ("violated", "FAIL"), "vacuous": ("vacuous", "VACUOUS")}
 
 
-def index(sweep: Mapping[str, Any], reports: Mapping[int, str], labels: Mapping[str, str]) -> str:
+def index(sweep: SweepResult, reports: Mapping[int, str], labels: Mapping[str, str]) -> str:
     """Render the report.
 
     `sweep` is the output of `raftsim sweep -json`, `reports` maps seeds to report files, and `labels` maps the names of
@@ -41,7 +42,7 @@ def index(sweep: Mapping[str, Any], reports: Mapping[int, str], labels: Mapping[
     )
 
 
-def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:
+def _verdict(sweep: SweepResult) -> tuple[str, str]:
     """Return the style and label for the sweep's overall result."""
     if sweep["failures"]:
         return VERDICTS[sweep["failures"][0]["verdict"]]
@@ -52,7 +53,7 @@ def _verdict(sweep: Mapping[str, Any]) -> tuple[str, str]:
     return "pass", "PASS"
 
 
-def _counts(sweep: Mapping[str, Any]) -> str:
+def _counts(sweep: SweepResult) -> str:
     unfinished = _unfinished(sweep)
     counts = [
         f"{sweep['passed']:,} of {count(sweep['done'], 'seed')} passed",
@@ -66,13 +67,13 @@ def _counts(sweep: Mapping[str, Any]) -> str:
     return ", ".join(counts) + "."
 
 
-def _unfinished(sweep: Mapping[str, Any]) -> int:
+def _unfinished(sweep: SweepResult) -> int:
     """Return the number of seeds that weren't run."""
     first, last = sweep["seeds"]
-    return int(last - first + 1 - sweep["done"])
+    return last - first + 1 - sweep["done"]
 
 
-def _failure(failure: Mapping[str, Any], report: str | None) -> Html:
+def _failure(failure: SweepFailure, report: str | None) -> Html:
     verdict, label = VERDICTS[failure["verdict"]]
     seed = failure["first_seed"]
     return tag(
@@ -85,7 +86,7 @@ def _failure(failure: Mapping[str, Any], report: str | None) -> Html:
     )
 
 
-def _coverage(sweep: Mapping[str, Any], labels: Mapping[str, str]) -> Html:
+def _coverage(sweep: SweepResult, labels: Mapping[str, str]) -> Html:
     seen = (
         (labels.get(fact, fact), f"{totals['seeds']:,}", str(totals["first_seed"]))
         for fact, totals in sweep["seen"].items()

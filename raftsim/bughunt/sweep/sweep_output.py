@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Final
 
 from raftsim.bughunt.sweep.junit_xml import ERROR, FAILURE, SKIPPED, Case, document
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, VACUOUS
 from raftsim.bughunt.sweep.subjects import Subject
 from raftsim.bughunt.sweep.tally import Tally
+from raftsim.report.sweep_result import SweepResult
 
 SCHEMA: Final = "raftsim.sweep/1"
 
 
-def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> dict[str, Any]:
+def plain(subject: Subject, seeds: range, tally: Tally, wall_s: float) -> SweepResult:
     """Return the result as JSON data for `-json`."""
     return {
         "schema": SCHEMA,

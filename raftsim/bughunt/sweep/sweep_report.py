@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Mapping
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Any, Final
+from typing import Final
 
 from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.single_run.scenario_run import run_scenario
 from raftsim.bughunt.swarm.coverage import LABELS
+from raftsim.bughunt.swarm.swarm_run import Ending
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.bughunt.sweep.subjects import EXCEPTION, ScenarioSubject, Swarm, load_machine
 from raftsim.machine.variable_commands import decode_command
@@ -22,18 +22,16 @@ from raftsim.report.recording import recording
 from raftsim.report.report_files import save_report, write_report
 from raftsim.report.report_model import Facts, Run
 from raftsim.report.sweep_page import index
+from raftsim.report.sweep_result import SweepResult
 from raftsim.scenario import verdicts
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.run_options import RunOptions
-
-if TYPE_CHECKING:
-    from raftsim.bughunt.swarm.swarm_run import Ending
 
 REPORT_LIMIT: Final = 20  # matches the number of failures that the terminal shows
 ABOUT: Final = "The servers, settings, network, disks, clients, and faults were all generated from the seed."
 
 
-def write_sweep_report(file: str, subject: Swarm | ScenarioSubject, result: Mapping[str, Any]) -> None:
+def write_sweep_report(file: str, subject: Swarm | ScenarioSubject, result: SweepResult) -> None:
     """Write the reports. `result` is the sweep's result in the format that `-json` prints. Raises Failure."""
     path = Path(file)
     seeds = [

@@ -18,8 +18,8 @@ from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.results import verdict_line
 from raftsim.cli.printing.terminal import Style, show, styled
 from raftsim.judge.check_file import check_file
-from raftsim.judge.check_history import Doubt
-from raftsim.judge.check_trace import LACKS_LIMITS, Rules
+from raftsim.judge.check_history import HistoryWarning
+from raftsim.judge.check_trace import LACKS_LIMITS, InvariantResults
 from raftsim.report.client_results import NO_VALUE
 from raftsim.report.linearizability_section import plain_verdict
 from raftsim.report.report_model import Clients
@@ -92,7 +92,7 @@ def judge(
     clients, invariants = check_file(file, reading, _warn)
     result = plain_verdict(clients)
     if as_json:
-        print(json.dumps(result | ({} if invariants is None else {"rules": invariants})))
+        print(json.dumps(result | ({} if invariants is None else {"rules": invariants.plain()})))
     else:
         print(verdict_line(result["says"], _STYLES.get(result["verdict"], Style.WARNING)))
         for operation in result["operations"]:
@@ -102,10 +102,10 @@ def judge(
         elif clients and (hint := _hint(clients, reading)):
             show(hint, stream=sys.stderr)
     code = EXIT_CODES[result["verdict"]]
-    if invariants and invariants["broken"]:
+    if invariants and invariants.violation:
         return VIOLATED
     # A run checks its own limits, and its trace reports any violation. So a trace without them can still pass.
-    is_incomplete = invariants and invariants["unchecked"] not in ("", LACKS_LIMITS)
+    is_incomplete = invariants and invariants.unchecked_reason not in ("", LACKS_LIMITS)
     return code or (UNCHECKED if is_incomplete else PASS)
 
 
@@ -121,8 +121,8 @@ def _initial_value(text: str) -> Form:
     raise Failure(f"-initial must be one EDN value, such as 0 or [1 2], got {text!r:.40}", code=BAD_INPUT)
 
 
-def _warn(doubt: Doubt) -> None:
-    message = _describe_custom_fields(doubt) if isinstance(doubt, HasCustomFields) else _describe_ambiguity(doubt)
+def _warn(warning: HistoryWarning) -> None:
+    message = _describe_custom_fields(warning) if isinstance(warning, HasCustomFields) else _describe_ambiguity(warning)
     show(f"Warning: {message}", stream=sys.stderr)
 
 
@@ -147,13 +147,13 @@ def _hint(clients: Clients, reading: Reading) -> str:
     return ""
 
 
-def _describe_invariants(invariants: Rules) -> str:
-    violation = invariants["broken"]
+def _describe_invariants(invariants: InvariantResults) -> str:
+    violation = invariants.violation
     if violation:
-        label, says = styled("Invariant violated", Style.BAD), printable(violation["says"])
-        return f"{label} at {violation['time']:.3f} s: {printable(violation['rule'])}. {says}."
-    summary = f"Raft invariants: {len(invariants['held'])} held, {len(invariants['untested'])} not exercised."
-    if not invariants["unchecked"]:
+        label, says = styled("Invariant violated", Style.BAD), printable(violation.sentence)
+        return f"{label} at {violation.time:.3f} s: {printable(violation.invariant)}. {says}."
+    summary = f"Raft invariants: {len(invariants.held)} held, {len(invariants.untested)} not exercised."
+    if not invariants.unchecked_reason:
         return summary
-    unchecked = ", ".join(invariants["unchecked_rules"])
-    return f"{summary} The rest weren't checked {printable(invariants['unchecked'])}.\nUnchecked: {unchecked}."
+    unchecked = ", ".join(invariants.unchecked)
+    return f"{summary} The rest weren't checked {printable(invariants.unchecked_reason)}.\nUnchecked: {unchecked}."
