@@ -9,7 +9,7 @@ from statistics import mean, median
 
 from benchmarks.report import Cells, Row, progress
 from benchmarks.systems import BenchmarkError
-from raftsim.bughunt.sweep.process_pool import processes, spread
+from raftsim.bughunt.sweep.process_pool import distribute_seeds, processes
 from raftsim.bughunt.sweep.seed_result import FAILED, Result
 from raftsim.bughunt.sweep.subjects import Swarm
 
@@ -29,7 +29,7 @@ def sweep(workers: int, seeds: int, storm_s: float) -> Row:
     results: list[Result] = []
     started = time.perf_counter()
     with processes(workers) as executor:
-        spread(Timed(storm_s), range(seeds), executor, workers, results.append)
+        distribute_seeds(Timed(storm_s), range(seeds), executor, workers, results.append)
     elapsed_s = time.perf_counter() - started
     failed = [result for result in results if result.verdict == FAILED]
     if failed:

@@ -54,7 +54,7 @@ class ReferenceLog:
             copy.hashes.append(hash((copy.hashes[-1], "unknown")))
         return copy
 
-    def take(self, change: Change) -> None:
+    def apply(self, change: Change) -> None:
         first = change.first_index
         if first < len(self.terms):
             del self.terms[first:], self.hashes[first:]

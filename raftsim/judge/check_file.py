@@ -10,7 +10,7 @@ from typing import IO, TYPE_CHECKING, Final
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.base.text_files import decode_text, normalize_newlines
-from raftsim.check.history_files.history import BadHistory, Reading
+from raftsim.check.history_files.history import BadHistory, HistoryOptions
 from raftsim.judge.check_history import Warn, check_history
 from raftsim.judge.check_trace import InvariantResults, check_trace
 from raftsim.report.report_model import Clients
@@ -26,15 +26,15 @@ _HEAD_BYTES: Final = 1 << 16
 _TRACE: Final = re.compile(rb'(?:\xef\xbb\xbf)?\s*+\{(?:\s*+"schema"|[^\n]*"schema"\s*+:\s*+"raftsim\.)')
 
 
-def check_file(file: str, reading: Reading, warn: Warn) -> tuple[Clients | None, InvariantResults | None]:
+def check_file(file: str, options: HistoryOptions, warn: Warn) -> tuple[Clients | None, InvariantResults | None]:
     """Check a file and return the client history result and, if the file is a trace, the invariant results."""
     name = "stdin" if file == STDIN else file
     try:
         with open_decompressed(0 if file == STDIN else file) as data:
             head = data.read(_HEAD_BYTES)
             if not _TRACE.match(head):
-                return check_history(_text(name, head + data.read(MAX_BYTES)), reading, warn), None
-            if reading != Reading():
+                return check_history(_text(name, head + data.read(MAX_BYTES)), options, warn), None
+            if options != HistoryOptions():
                 raise Failure(f"{name}: this is a trace, so the options for histories don't apply", code=BAD_INPUT)
             with failing(BadTrace, code=BAD_INPUT), TraceReader(name, BufferedReader(_Rewound(head, data))) as trace:
                 return check_trace(trace)

@@ -11,7 +11,14 @@ from raftsim.check.client_history.linearizable import linearizable
 from raftsim.check.client_history.models import Map
 from raftsim.check.client_history.verdict import OK, VIOLATED
 from raftsim.check.history_files.custom_fields import HasCustomFields
-from raftsim.check.history_files.history import SETUP, AmbiguousHistory, BadHistory, History, Reading, TooManyOperations
+from raftsim.check.history_files.history import (
+    SETUP,
+    AmbiguousHistory,
+    BadHistory,
+    History,
+    HistoryOptions,
+    TooManyOperations,
+)
 from raftsim.check.history_files.read_history import read_history
 from raftsim.report.client_results import summarize_result, summarize_violation
 from raftsim.report.formatting import count
@@ -22,13 +29,13 @@ HistoryWarning = AmbiguousHistory | HasCustomFields
 Warn = Callable[[HistoryWarning], None]
 
 
-def check_history(text: str, reading: Reading, warn: Warn = lambda _: None) -> Clients | None:
+def check_history(text: str, options: HistoryOptions, warn: Warn = lambda _: None) -> Clients | None:
     """Return the result, or None if the history is empty. Raises BadHistory.
 
     `warn` is called if the result depends on a default that the file gives reason to doubt, or ignores custom fields.
     """
     try:
-        history = read_history(text, reading, MAX_CHECKED_OPERATIONS)
+        history = read_history(text, options, MAX_CHECKED_OPERATIONS)
     except TooManyOperations:
         return Clients("", f"not checked: more than {MAX_CHECKED_OPERATIONS:,} operations", (), (), ())
     except (AmbiguousHistory, HasCustomFields) as error:
@@ -36,13 +43,15 @@ def check_history(text: str, reading: Reading, warn: Warn = lambda _: None) -> C
     else:
         return None if history is None else _check(history)
     if isinstance(warning, HasCustomFields):
-        return _check_with_custom_fields(text, reading, warning, warn)
-    return _check_every_meaning(text, reading, warning, warn)
+        return _check_with_custom_fields(text, options, warning, warn)
+    return _check_every_meaning(text, options, warning, warn)
 
 
-def _check_with_custom_fields(text: str, reading: Reading, fields: HasCustomFields, warn: Warn) -> Clients | None:
+def _check_with_custom_fields(
+    text: str, options: HistoryOptions, fields: HasCustomFields, warn: Warn
+) -> Clients | None:
     """Return the result without the fields, unless reading one of them as a key changes it."""
-    without_fields = replace(reading, ignored=reading.ignored.union(fields.names))
+    without_fields = replace(options, ignored=options.ignored.union(fields.names))
     result = check_history(text, without_fields, warn)
     if name := fields.possible_key:
         result_by_key = check_history(text, replace(without_fields, scope=name))
@@ -53,10 +62,10 @@ def _check_with_custom_fields(text: str, reading: Reading, fields: HasCustomFiel
     return result
 
 
-def _check_every_meaning(text: str, reading: Reading, ambiguity: AmbiguousHistory, warn: Warn) -> Clients | None:
+def _check_every_meaning(text: str, options: HistoryOptions, ambiguity: AmbiguousHistory, warn: Warn) -> Clients | None:
     """Return the result that every meaning has, or else that of the default. Without one, the user has to choose."""
     changes: dict[str, dict[str, Any]] = {choice: {ambiguity.option: choice} for choice in ambiguity.choices}
-    results = {choice: check_history(text, replace(reading, **change), warn) for choice, change in changes.items()}
+    results = {choice: check_history(text, replace(options, **change), warn) for choice, change in changes.items()}
     if len({result and result.verdict for result in results.values()}) == 1:
         return results[ambiguity.default or ambiguity.choices[0]]
     if ambiguity.default:

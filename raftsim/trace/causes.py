@@ -130,7 +130,7 @@ class Causes:
         """
         carried = getattr(message, "request", None) or getattr(message, "outcome", None)
         if carried is None:
-            return self._take(message)
+            return self._pop(message)
         cause = self._find(carried)
         if cause is None:
             self._put(carried, seq)  # the sender has no trace, or no client made the request
@@ -138,7 +138,7 @@ class Causes:
 
     def _drop(self, _: _Server, __: int, subject: Any) -> int | None:
         message, _reason = subject
-        return self._take(message)
+        return self._pop(message)
 
     def _duplicate(self, _: _Server, __: int, message: Any) -> int | None:
         sent = self._in_flight.get(id(message))
@@ -175,7 +175,7 @@ class Causes:
         sent = self._in_flight.get(id(item))
         return None if sent is None else sent[1]
 
-    def _take(self, message: object) -> int | None:
+    def _pop(self, message: object) -> int | None:
         """Account for one delivered or lost copy of `message`, and return the event that sent it."""
         sent = self._in_flight.pop(id(message), None)
         if sent is None:

@@ -34,9 +34,9 @@ from raftsim.cli.main import main
 from raftsim.grader.invariants.rules import (
     CATCH_UP,
     CHANGES_COMPLETE,
+    DESCRIPTIONS,
     LAB_CHECKS,
     RULES,
-    SAYS,
     SERVICE,
     TRANSFERS_COMPLETE,
 )
@@ -390,7 +390,7 @@ def test_every_client_guarantee_is_listed():
     }  # tests/grader/simulating/test_features.py has these
     optional |= {"applied configuration safety"}  # tests/grader/invariants/test_applied_membership.py
     optional |= {"commit index rises", "match index rises"}  # tests/grader/simulating/test_monotonic_indexes.py
-    assert SAYS.keys() == {*GRADER_INVARIANTS, *HISTORY_RULES, SERVICE, CATCH_UP, LAB_CHECKS, *optional}
+    assert DESCRIPTIONS.keys() == {*GRADER_INVARIANTS, *HISTORY_RULES, SERVICE, CATCH_UP, LAB_CHECKS, *optional}
 
 
 def test_every_explore_invariant_has_a_row():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.bughunt.explore.cluster_states import DROP, DUPLICATE, Action, World, Worlds
+from raftsim.bughunt.explore.cluster_states import DROP, DUPLICATE, Action, StateSpace, World
 from raftsim.bughunt.explore.server_transitions import CRASH, HEARTBEAT, PROPOSE, TIMEOUT
 from raftsim.raft.log import NOOP, Entry
 from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
@@ -17,7 +17,7 @@ _LOCAL_ACTIONS: Final = {
 }
 
 
-def describe_action(worlds: Worlds, before: World, action: Action) -> str:
+def describe_action(worlds: StateSpace, before: World, action: Action) -> str:
     """Describe an action and how it changed the server."""
     name, step = worlds.names[action.position], action.step
     if action.kind == DROP:

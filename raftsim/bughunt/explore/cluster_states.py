@@ -73,7 +73,7 @@ class World:
     number: int = 0
 
 
-class Worlds:
+class StateSpace:
     """The state space of a cluster. `retained` is a bit set of the messages that are never discarded."""
 
     def __init__(self, bounds: Bounds, *, reduced: bool = True) -> None:

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from textwrap import fill
 
 from raftsim.bughunt.explore.action_text import describe_action
-from raftsim.bughunt.explore.cluster_states import DELIVER, DROP, DUPLICATE, Action, World, Worlds
+from raftsim.bughunt.explore.cluster_states import DELIVER, DROP, DUPLICATE, Action, StateSpace, World
 from raftsim.bughunt.explore.invariants import Violation
 from raftsim.bughunt.explore.server_transitions import CRASH, HEARTBEAT, PROPOSE, TIMEOUT
 
@@ -56,7 +56,9 @@ class _Sent:
     needed_later: bool = False
 
 
-def as_scenario(worlds: Worlds, path: Sequence[tuple[World, Action]], violation: Violation, condition: str = "") -> str:
+def as_scenario(
+    worlds: StateSpace, path: Sequence[tuple[World, Action]], violation: Violation, condition: str = ""
+) -> str:
     """Return the text of a scenario file.
 
     For a dead end, `condition` is the condition that the cluster must still be able to reach. Raises
@@ -78,7 +80,7 @@ def as_scenario(worlds: Worlds, path: Sequence[tuple[World, Action]], violation:
 
 
 class _ScenarioWriter:
-    def __init__(self, worlds: Worlds, path: Sequence[tuple[World, Action]]) -> None:
+    def __init__(self, worlds: StateSpace, path: Sequence[tuple[World, Action]]) -> None:
         self._worlds = worlds
         self._path = path
         self._sent = [[_Sent(message) for message in action.step.sent] if action.step else [] for _, action in path]

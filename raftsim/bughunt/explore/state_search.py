@@ -7,7 +7,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from raftsim.bughunt.explore.bounds import Bounds
-from raftsim.bughunt.explore.cluster_states import Action, World, Worlds
+from raftsim.bughunt.explore.cluster_states import Action, StateSpace, World
 from raftsim.bughunt.explore.invariants import Seen, Violation, record_sometimes_events
 
 Report = Callable[[int, int, int], None]
@@ -39,7 +39,7 @@ class Explorer:
     """
 
     def __init__(self, bounds: Bounds, *, reduced: bool = True, covering: bool = True) -> None:
-        self.worlds = Worlds(bounds, reduced=reduced)
+        self.worlds = StateSpace(bounds, reduced=reduced)
         self.bounds = bounds
         self._covered = _covered(bounds, covering=reduced and covering)
         self._reset()

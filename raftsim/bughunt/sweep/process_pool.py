@@ -34,7 +34,7 @@ class Inline(Executor):
         return future
 
 
-def spread(
+def distribute_seeds(
     subject: Runnable,
     seeds: Iterable[int],
     executor: Executor,

@@ -10,7 +10,7 @@ from typing import Final
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
-from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
+from raftsim.bughunt.sweep.process_pool import Inline, distribute_seeds, processes
 from raftsim.bughunt.sweep.saved_state import BadState, SweepDirectory
 from raftsim.bughunt.sweep.seed_result import PASS, Result
 from raftsim.bughunt.sweep.subjects import Subject, Swarm
@@ -61,7 +61,7 @@ class SweepJob:
                 self.save()
 
         remaining = (seed for seed in self.seeds if seed not in self.tally.done)
-        spread(self.subject, remaining, executor, workers, handle_result)
+        distribute_seeds(self.subject, remaining, executor, workers, handle_result)
 
     def save(self) -> None:
         """Save the results so far, so that the sweep can resume from here."""

@@ -35,7 +35,7 @@ class BadHistory(ValueError):
 
 
 class AmbiguousHistory(BadHistory):
-    """The history has several meanings. Each of `choices` is a value for the field `option` of `Reading`.
+    """The history has several meanings. Each of `choices` is a value for the field `option` of `HistoryOptions`.
 
     `default` is the choice to use even if the result depends on it, or "" if the user then has to choose.
     """
@@ -52,7 +52,7 @@ class TooManyOperations(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Reading:
+class HistoryOptions:
     """What the user knows about a history that the file doesn't say.
 
     - `initial` is the initial value of every key.
@@ -106,20 +106,20 @@ def unknown_field(line: int, name: str) -> BadHistory:
     )
 
 
-def history_of(calls: Sequence[Call], times: Mapping[float, float], reading: Reading) -> History:
+def history_of(calls: Sequence[Call], times: Mapping[float, float], options: HistoryOptions) -> History:
     """Convert calls to operations. An initial value becomes a write that precedes them all. Raises BadHistory."""
     absent = {NIL, EMPTY_STRING} if _is_string_store(calls) else {NIL}
     _check_keys(calls)
     _check_found(calls, absent)
-    _check_appends(calls, reading.initial)
-    if reading.skips_nil_reads:
+    _check_appends(calls, options.initial)
+    if options.skips_nil_reads:
         calls = [call for call in calls if call.function not in READS or call.value != NIL]
-    if calls and reading.initial != NIL:
+    if calls and options.initial != NIL:
         start = min(times)
         before = start - max(1, abs(start))  # subtracting 1 from a large float wouldn't change it
         times = {**times, before: times[start]}
         keys = dict.fromkeys(call.key for call in calls)
-        calls = [*(Call(1, SETUP, WRITE, key, reading.initial, before, before) for key in keys), *calls]
+        calls = [*(Call(1, SETUP, WRITE, key, options.initial, before, before) for key in keys), *calls]
     return History([_operation(call, absent) for call in calls], times)
 
 

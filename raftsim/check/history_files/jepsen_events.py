@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from raftsim.check.history_files.custom_fields import CustomFields
 from raftsim.check.history_files.forms import NIL, Form, Records, Tagged, name_of, number_of, shown
-from raftsim.check.history_files.history import FUNCTIONS, BadHistory, Reading, TooManyOperations
+from raftsim.check.history_files.history import FUNCTIONS, BadHistory, HistoryOptions, TooManyOperations
 
 INVOKE: Final = "invoke"
 OK: Final = "ok"
@@ -46,17 +46,17 @@ class Exchange(NamedTuple):
     completion: Event | None
 
 
-def exchanges(records: Records, reading: Reading, max_operations: int) -> list[Exchange]:
+def exchanges(records: Records, options: HistoryOptions, max_operations: int) -> list[Exchange]:
     """Return the client operations that didn't fail, in invocation order. Raises BadHistory and TooManyOperations."""
     found: dict[int, Exchange] = {}
     waiting: dict[str, Event] = {}
     last_index: float | None = None
     custom_fields = CustomFields()
     for position, (line, form) in enumerate(records):
-        event = _event(line, position, form, reading)
+        event = _event(line, position, form, options)
         if event is None:
             continue
-        if not reading.order:
+        if not options.order:
             last_index = _checked_index(event, last_index)
         custom_fields.add(line, event.custom)
         if event.kind == INVOKE:
@@ -101,7 +101,7 @@ def _invocation_of(completion: Event, invocation: Event | None) -> Event:
     return invocation
 
 
-def _event(line: int, position: int, form: Form, reading: Reading) -> Event | None:
+def _event(line: int, position: int, form: Form, options: HistoryOptions) -> Event | None:
     """Return the event in a record, or None if it's from the nemesis."""
     fields = _fields(line, form)
     process = shown(fields["process"])
@@ -119,8 +119,8 @@ def _event(line: int, position: int, form: Form, reading: Reading) -> Event | No
     if not is_supported:
         supported = ":read, :write, :cas, :get, :put, :append, :delete, or :txn"
         raise BadHistory(line, f":f must be {supported}, got {shown(fields['f']):.60}")
-    scope = fields.get(reading.scope, NIL)
-    fields = {name: value for name, value in fields.items() if name not in reading.ignored}
+    scope = fields.get(options.scope, NIL)
+    fields = {name: value for name, value in fields.items() if name not in options.ignored}
     custom = {name: fields[name] for name in sorted(fields.keys() - _HONORED_FIELDS - HARMLESS_FIELDS)}
     time_ns, index = number_of(fields.get("time")), number_of(fields.get("index"))
     key, value = fields.get("key"), fields.get("value")

@@ -23,7 +23,7 @@ from raftsim.check.history_files.history import (
     BadHistory,
     Call,
     History,
-    Reading,
+    HistoryOptions,
     history_of,
 )
 from raftsim.check.history_files.jepsen_events import TXN, Event, Exchange, exchanges
@@ -38,20 +38,20 @@ class _Request(NamedTuple):
     value: Form
 
 
-def read_jepsen(records: Records, reading: Reading, max_operations: int) -> History:
+def read_jepsen(records: Records, options: HistoryOptions, max_operations: int) -> History:
     """Read a Jepsen history. Raises BadHistory and TooManyOperations."""
-    history = exchanges(records, reading, max_operations)
+    history = exchanges(records, options, max_operations)
     events = sorted((event for exchange in history for event in exchange if event), key=lambda event: event.position)
-    has_pairs = reading.pairs == "keys" if reading.pairs else _has_key_pairs(history)
-    clock = _clock(history, events, reading.order)
+    has_pairs = options.pairs == "keys" if options.pairs else _has_key_pairs(history)
+    clock = _clock(history, events, options.order)
     calls = [_call(exchange, clock, has_pairs=has_pairs) for exchange in history]
-    if reading.scope:
+    if options.scope:
         scopes = (shown(invocation.scope) for invocation, _ in history)
         calls = [replace(call, key=f"{call.key} in {scope}") for call, scope in zip(calls, scopes, strict=True)]
     times = {
         clock[event.position]: event.position if event.time_ns is None else event.time_ns / 1e9 for event in events
     }
-    return history_of(calls, times, reading)
+    return history_of(calls, times, options)
 
 
 def _has_key_pairs(history: Sequence[Exchange]) -> bool:

@@ -24,7 +24,7 @@ from raftsim.check.history_files.history import (
     BadHistory,
     Call,
     History,
-    Reading,
+    HistoryOptions,
     TooManyOperations,
     history_of,
     unknown_field,
@@ -38,7 +38,7 @@ _UNSET: Final = (None, NIL, EMPTY_STRING, "0")  # Go writes a zero value for a f
 class _Struct:
     """The fields of a JSON object. `finish` rejects any field that wasn't taken."""
 
-    def __init__(self, line: int, form: Form, title: str, reading: Reading) -> None:
+    def __init__(self, line: int, form: Form, title: str, options: HistoryOptions) -> None:
         if not isinstance(form, dict):
             raise BadHistory(line, f"{title} must be an object, got {shown(form):.60}")
         self.line = line
@@ -46,22 +46,22 @@ class _Struct:
         self._fields = {_folded(key): (name_of(key), value) for key, value in form.items()}
         if len(self._fields) < len(form):
             raise BadHistory(line, f"{title} has two fields with the same name")
-        for name in reading.ignored:
-            self.take(name)
+        for name in options.ignored:
+            self.pop(name)
 
-    def take(self, *names: str) -> Form | None:
+    def pop(self, *names: str) -> Form | None:
         """Remove and return the first of these fields that exists."""
         name = next((name for name in map(_folded, names) if name in self._fields), None)
         return None if name is None else self._fields.pop(name)[1]
 
     def require(self, *names: str) -> Form:
-        value = self.take(*names)
+        value = self.pop(*names)
         if value is None:
             raise BadHistory(self.line, f"{self._title} has no '{names[0]}'")
         return value
 
     def flag(self, *names: str) -> bool | None:
-        value = self.take(*names)
+        value = self.pop(*names)
         if value not in (None, "true", "false"):
             raise BadHistory(self.line, f"'{names[0]}' must be true or false, got {shown(value or NIL):.40}")
         return None if value is None else value == "true"
@@ -86,37 +86,37 @@ def is_porcupine(record: Form) -> bool:
     return _has_field(record, "input") or (_has_field(record, "kind") and _has_field(record, "id"))
 
 
-def read_porcupine(first: Form, records: Records, reading: Reading, max_operations: int) -> History:
+def read_porcupine(first: Form, records: Records, options: HistoryOptions, max_operations: int) -> History:
     """Read a history whose records are like `first`. Raises BadHistory and TooManyOperations."""
     has_times = _has_field(first, "input")
-    found = _operations(records, reading) if has_times else _events(records, reading)
-    calls = [_call(exchange, reading) for exchange in islice(found, max_operations + 1)]
+    found = _operations(records, options) if has_times else _events(records, options)
+    calls = [_call(exchange, options) for exchange in islice(found, max_operations + 1)]
     if len(calls) > max_operations:
         raise TooManyOperations
     stamps = {time for call in calls for time in (call.called, call.returned) if time is not None}
-    return history_of(calls, {time: time / 1e9 if has_times else time for time in stamps}, reading)
+    return history_of(calls, {time: time / 1e9 if has_times else time for time in stamps}, options)
 
 
-def _operations(records: Records, reading: Reading) -> Iterator[_Exchange]:
+def _operations(records: Records, options: HistoryOptions) -> Iterator[_Exchange]:
     for line, form in records:
-        fields = _Struct(line, form, "the operation", reading)
-        request, response = fields.require("Input"), fields.take("Output")
-        client = fields.take("ClientId") or "0"
+        fields = _Struct(line, form, "the operation", options)
+        request, response = fields.require("Input"), fields.pop("Output")
+        client = fields.pop("ClientId") or "0"
         called = _time(line, "Call", fields.require("Call"))
-        end = fields.take("Return") or NIL
-        fields.take("Metadata")
+        end = fields.pop("Return") or NIL
+        fields.pop("Metadata")
         fields.finish()
         returned = None if end == NIL else _time(line, "Return", end)
         yield _Exchange(line, client, request, called, NIL if response is None else response, returned)
 
 
-def _events(records: Records, reading: Reading) -> Iterator[_Exchange]:
+def _events(records: Records, options: HistoryOptions) -> Iterator[_Exchange]:
     waiting: dict[str, _Exchange] = {}
     for position, (line, form) in enumerate(records):
-        fields = _Struct(line, form, "the event", reading)
+        fields = _Struct(line, form, "the event", options)
         kind, id, value = fields.require("Kind"), shown(fields.require("Id")), fields.require("Value")
-        client = fields.take("ClientId") or "0"
-        fields.take("Metadata")
+        client = fields.pop("ClientId") or "0"
+        fields.pop("Metadata")
         fields.finish()
         is_return = _IS_RETURN.get(_folded(kind))
         if is_return is None:
@@ -131,16 +131,16 @@ def _events(records: Records, reading: Reading) -> Iterator[_Exchange]:
     yield from waiting.values()
 
 
-def _call(exchange: _Exchange, reading: Reading) -> Call:
+def _call(exchange: _Exchange, options: HistoryOptions) -> Call:
     line = exchange.line
     if exchange.input == {}:
         raise BadHistory(line, "the input is empty. Go encodes only exported fields, so capitalize their names")
-    request = _Struct(line, exchange.input, "the input", reading)
-    operation, key = request.require("Op"), request.take("Key")
-    expected = request.take("Expected", "Old", "From")
-    value = request.take("New", "To") if expected not in _UNSET or _folded(operation) == CAS else None
-    value = request.take("Value") if value is None else value
-    unused = [request.take("Value"), request.take("New", "To")]
+    request = _Struct(line, exchange.input, "the input", options)
+    operation, key = request.require("Op"), request.pop("Key")
+    expected = request.pop("Expected", "Old", "From")
+    value = request.pop("New", "To") if expected not in _UNSET or _folded(operation) == CAS else None
+    value = request.pop("Value") if value is None else value
+    unused = [request.pop("Value"), request.pop("New", "To")]
     request.finish()
     function = _function(line, operation, key, value)
     if function != CAS:
@@ -153,7 +153,7 @@ def _call(exchange: _Exchange, reading: Reading) -> Call:
         raise BadHistory(line, f"the input has no '{'Value' if value is None else 'Expected'}'")
     key_text = REGISTER if key is None else shown(key)
     call = Call(line, f"client {shown(exchange.client)}", function, key_text, value, exchange.called, exchange.returned)
-    return _completed(call if expected is None else replace(call, expected=expected), exchange.output, reading)
+    return _completed(call if expected is None else replace(call, expected=expected), exchange.output, options)
 
 
 def _function(line: int, operation: Form, key: Form | None, value: Form | None) -> str:
@@ -170,13 +170,13 @@ def _function(line: int, operation: Form, key: Form | None, value: Form | None) 
     )
 
 
-def _completed(call: Call, output: Form, reading: Reading) -> Call:
+def _completed(call: Call, output: Form, options: HistoryOptions) -> Call:
     """Apply an operation's output to its call."""
     if not isinstance(output, dict):
         output = {} if output == NIL else {"ok" if call.function == CAS else "value": output}
-    response = _Struct(call.line, output, "the output", reading)
+    response = _Struct(call.line, output, "the output", options)
     is_unknown, is_ok, exists = response.flag("Unknown"), response.flag("Ok"), response.flag("Exists", "Found")
-    value, error = response.take("Value"), response.take("Err", "Error")
+    value, error = response.pop("Value"), response.pop("Err", "Error")
     response.finish()
     if is_unknown or (call.returned is None and value in _UNSET and not is_ok):
         return replace(call, returned=None)

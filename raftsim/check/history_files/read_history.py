@@ -8,7 +8,7 @@ from typing import Final
 
 from raftsim.check.history_files.edn_parser import edn_records
 from raftsim.check.history_files.forms import Records
-from raftsim.check.history_files.history import BadHistory, History, Reading, TooManyOperations
+from raftsim.check.history_files.history import BadHistory, History, HistoryOptions, TooManyOperations
 from raftsim.check.history_files.jepsen_reader import read_jepsen
 from raftsim.check.history_files.jepsen_text import has_rows, text_records
 from raftsim.check.history_files.json_parser import json_records
@@ -18,7 +18,7 @@ _JSON: Final = re.compile(r'\s*+\[?\s*+\{\s*+"[^"\n]*+"\s*+:')
 _EDN: Final = re.compile(r"[\s,]*+(?:[;#{]|[\[(][\s,]*+(?:[;#{\[\]()]|\Z))")
 
 
-def read_history(text: str, reading: Reading, max_operations: int) -> History | None:
+def read_history(text: str, options: HistoryOptions, max_operations: int) -> History | None:
     """Return the history in `text`, or None if the file has no records. Raises BadHistory and TooManyOperations."""
     records = _records(text)
     first = next(records, None)
@@ -26,8 +26,8 @@ def read_history(text: str, reading: Reading, max_operations: int) -> History | 
         return None
     records = chain([first], records)
     if is_porcupine(first[1]):
-        return read_porcupine(first[1], records, reading, max_operations)
-    history = read_jepsen(records, reading, max_operations)
+        return read_porcupine(first[1], records, options, max_operations)
+    history = read_jepsen(records, options, max_operations)
     if len(history.operations) > max_operations:
         raise TooManyOperations
     return history

@@ -12,7 +12,7 @@ from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.check.history_files.custom_fields import HasCustomFields
 from raftsim.check.history_files.edn_parser import edn_values
 from raftsim.check.history_files.forms import NIL, Form, quoted
-from raftsim.check.history_files.history import AmbiguousHistory, BadHistory, Reading
+from raftsim.check.history_files.history import AmbiguousHistory, BadHistory, HistoryOptions
 from raftsim.check.history_files.jepsen_reader import ORDERS, PAIRS
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.results import verdict_line
@@ -88,8 +88,8 @@ def judge(
     incomplete or corrupt, and 3 if the history is too complex to decide or an invariant couldn't be fully checked.
     """
     ignored = frozenset(name.strip().removeprefix(":") for names in ignore for name in names.split(","))
-    reading = Reading(_initial_value(initial), pairs or "", order or "", ignored, skip_nil_reads)
-    clients, invariants = check_file(file, reading, _warn)
+    options = HistoryOptions(_initial_value(initial), pairs or "", order or "", ignored, skip_nil_reads)
+    clients, invariants = check_file(file, options, _warn)
     result = plain_verdict(clients)
     if as_json:
         print(json.dumps(result | ({} if invariants is None else {"rules": invariants.plain()})))
@@ -99,7 +99,7 @@ def judge(
             show(f"{operation['called_s']:9.3f}s  {printable(operation['says'])}", hanging=" " * 12)
         if invariants is not None:
             show(_describe_invariants(invariants))
-        elif clients and (hint := _hint(clients, reading)):
+        elif clients and (hint := _hint(clients, options)):
             show(hint, stream=sys.stderr)
     code = EXIT_CODES[result["verdict"]]
     if invariants and invariants.violation:
@@ -138,9 +138,9 @@ def _describe_ambiguity(ambiguity: AmbiguousHistory) -> str:
     return f"on line {ambiguity.line}, {ambiguity}. {assumption}"
 
 
-def _hint(clients: Clients, reading: Reading) -> str:
+def _hint(clients: Clients, options: HistoryOptions) -> str:
     """Point out the assumption that a violation may depend on."""
-    if len(clients.illegal) == 1 and reading.initial == NIL:
+    if len(clients.illegal) == 1 and options.initial == NIL:
         return "Every key was assumed to start empty. If it had an initial value, pass -initial=VALUE."
     if clients.illegal and (clients.illegal[-1].function, clients.illegal[-1].value) == ("get", NO_VALUE):
         return "A read of nil means that the key was empty. To let it match any value, pass -skip-nil-reads."

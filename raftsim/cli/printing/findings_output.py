@@ -14,7 +14,7 @@ from raftsim.grader.findings.investigation import MAX_FINDINGS, Details, Finding
 from raftsim.grader.findings.issue_text import NO_MATCH, describe_symptom, listed_seeds
 from raftsim.grader.findings.sweep_report import SweepReport
 from raftsim.grader.findings.symptoms import Kind, Symptom
-from raftsim.grader.invariants.rules import SAYS
+from raftsim.grader.invariants.rules import DESCRIPTIONS
 from raftsim.trace.sentences import printable
 
 LISTED_SEEDS: Final = 8
@@ -42,7 +42,7 @@ def _finding_lines(report: SweepReport, number: int, finding: Finding) -> list[s
     group = finding.group
     invariant = group.symptom.invariant
     headline = describe_symptom(group.symptom) or finding.description
-    paragraphs = [f"Invariant: {SAYS[invariant]}"]
+    paragraphs = [f"Invariant: {DESCRIPTIONS[invariant]}"]
     if group.symptom.kind in (Kind.STUCK, Kind.LOOP):
         paragraphs.append(f"In seed {group.example.seed}, {finding.description}")
     paragraphs.append(f"{counted(len(group.seeds), 'seed')}: {listed_seeds(group.seeds, LISTED_SEEDS)}")

@@ -12,7 +12,7 @@ from raftsim.check.violation import Violation
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import Style, styled, wrapped
-from raftsim.grader.invariants.rules import LAB_CHECKS, SAYS
+from raftsim.grader.invariants.rules import DESCRIPTIONS, LAB_CHECKS
 from raftsim.grader.loading.feature_declaration import describe_settings
 from raftsim.grader.results.clues import Clue
 from raftsim.grader.results.failure_page import ReportedRun
@@ -112,7 +112,7 @@ def _failure_lines(result: GraderResult, reported: ReportedRun, violation: Viola
     paragraphs = [
         [
             verdict_paragraph("FAIL", Style.BAD, f"{subject.name}, seed {result.seed}: {violation.sentence}"),
-            prose(f"Invariant ({violation.invariant}): {SAYS[violation.invariant]}", indent="      "),
+            prose(f"Invariant ({violation.invariant}): {DESCRIPTIONS[violation.invariant]}", indent="      "),
         ],
         [prose(f"Settings: {describe_settings(result.settings)}")] if result.settings else [],
         _fault_lines(run, violation),

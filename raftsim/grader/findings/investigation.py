@@ -117,7 +117,7 @@ class Investigation:
 
     def _details(self, group: Group, *, shrinks: bool) -> Details:
         example = group.example
-        subject = self.subject.as_in(example)
+        subject = self.subject.reproducing(example)
         run = Run(subject.load(), example.seed, subject.options)
         is_simulated = example.failed_check != LAB_CHECKS
         is_shrunk = shrinks and is_simulated

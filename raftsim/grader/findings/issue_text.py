@@ -14,7 +14,7 @@ from raftsim.grader.findings.investigation import Details, Finding
 from raftsim.grader.findings.server_logs import REPEATS, without_loops
 from raftsim.grader.findings.stack_traces import from_crash_on
 from raftsim.grader.findings.symptoms import Kind, Symptom
-from raftsim.grader.invariants.rules import SAYS
+from raftsim.grader.invariants.rules import DESCRIPTIONS
 from raftsim.grader.loading.feature_declaration import describe_settings
 from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.trace.sentences import printable
@@ -64,7 +64,7 @@ def _summary(finding: Finding, details: Details, seed_count: int) -> list[str]:
     evidence = describe_symptom(symptom)
     facts = [
         f"**Tested:** {_span(details.result.subject.name)}, in a deterministic simulation with raftsim {__version__}",
-        f"**Invariant ({symptom.invariant}):** {SAYS[symptom.invariant]}",
+        f"**Invariant ({symptom.invariant}):** {DESCRIPTIONS[symptom.invariant]}",
         f"**What happened:** {_span(finding.description)}",
         f"**Failing seeds:** {len(seeds):,} of {seed_count:,} ({listed_seeds(seeds, LISTED_SEEDS)})",
         *_matches(details.result.subject, symptom),

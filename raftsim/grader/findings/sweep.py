@@ -7,7 +7,7 @@ from concurrent.futures import BrokenExecutor
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
-from raftsim.bughunt.sweep.process_pool import BATCH, spread
+from raftsim.bughunt.sweep.process_pool import BATCH, distribute_seeds
 from raftsim.bughunt.sweep.seed_result import FAILED, VACUOUS, Result
 from raftsim.bughunt.sweep.subjects import EXCEPTION
 from raftsim.bughunt.sweep.sweep_job import open_executor
@@ -73,7 +73,7 @@ class Sweep:
             with open_executor(executor, workers) as pool:
                 isolated = isolated_executor.IsolatedExecutor(pool) if executor else pool
                 batch_size = isolated_executor.BATCH if executor else BATCH
-                spread(subject, self.seeds, isolated, workers, collect, batch_size)
+                distribute_seeds(subject, self.seeds, isolated, workers, collect, batch_size)
         finally:
             self.results.sort(key=_seed_of)
 
@@ -118,7 +118,7 @@ class _ObservedRaft:
         result = self.subject.result(seed, observation.ending)
         if result.verdict != FAILED:
             return result
-        if (subject := self.subject.as_in(result)) != self.subject:  # the failure is from a rerun without the log
+        if (subject := self.subject.reproducing(result)) != self.subject:  # the failure is from a rerun without the log
             observation = observe(Run(subject.load(), seed, subject.options), subject.library)
         values: dict[str, Any] = {name: getattr(result, name) for name in Result.__dataclass_fields__}
         symptom = observation.symptom or described_symptom(result.failed_check, result.text)

@@ -9,7 +9,7 @@ from typing import Any
 from raftsim.grader.findings.investigation import Details, Finding
 from raftsim.grader.findings.issue_text import issue_text
 from raftsim.grader.findings.sweep import Sweep
-from raftsim.grader.invariants.rules import SAYS
+from raftsim.grader.invariants.rules import DESCRIPTIONS
 from raftsim.grader.results.grading import GraderResult
 from raftsim.grader.simulating.run import Run
 
@@ -56,7 +56,7 @@ class SweepReport:
         return {
             "symptom": symptom,
             "matches": [{"reference": issue.reference, "url": issue.url, "title": issue.title} for issue in issues],
-            "says": SAYS[group.symptom.invariant],
+            "says": DESCRIPTIONS[group.symptom.invariant],
             "seeds": group.seeds,
             "seed": group.example.seed,
             "text": finding.description,

@@ -108,7 +108,7 @@ FEATURE_INVARIANTS: Final[Mapping[str, type[Any]]] = {  # keyed by feature
     ON_APPLY: SafeAppliedChanges,
     READS: FreshReads,
 }
-SAYS: Final[Mapping[str, str]] = {
+DESCRIPTIONS: Final[Mapping[str, str]] = {
     **HISTORY_RULES,
     **{rule.invariant.name: rule.invariant.description for rule in RULES},
     **{invariant.name: invariant.description for invariant in FEATURE_INVARIANTS.values()},

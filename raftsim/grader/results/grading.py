@@ -7,9 +7,9 @@ from contextlib import nullcontext, suppress
 from dataclasses import dataclass
 from typing import Any, Final, TextIO
 
-from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
+from raftsim.bughunt.sweep.process_pool import Inline, distribute_seeds, processes
 from raftsim.bughunt.sweep.seed_result import PASS, VACUOUS, Result
-from raftsim.grader.invariants.rules import LAB_CHECKS, SAYS, Unchecked, unchecked
+from raftsim.grader.invariants.rules import DESCRIPTIONS, LAB_CHECKS, Unchecked, unchecked
 from raftsim.grader.loading.contract import SNAPSHOT
 from raftsim.grader.loading.implementation import BadImplementation
 from raftsim.grader.results.check_recording import record_check
@@ -100,7 +100,7 @@ class GraderResult:
             failure = {
                 "seed": self.seed,
                 "rule": violation.invariant,
-                "says": SAYS[violation.invariant],
+                "says": DESCRIPTIONS[violation.invariant],
                 "text": violation.sentence,
                 "time_s": violation.time,
                 "settings": self.settings,
@@ -164,7 +164,7 @@ def grade(
         progress("a lab check failed; looking for an invariant that explains why")
         failure = _violation_after(subject, seeds, results, failure.seed) or failure
     seed = seeds[0] if failure is None else failure.seed
-    subject = subject.as_in(failure or results[0])
+    subject = subject.reproducing(failure or results[0])
     plan = Run(subject.load(), seed, subject.options).plan
     if failure is not None and failure.failed_check != LAB_CHECKS:
         status = f"seed {seed} violates '{failure.failed_check}'; searching for the shortest run"
@@ -223,4 +223,4 @@ def _run_remaining_seeds(
 
     workers = min(workers, len(seeds) - 1)
     with Inline() if workers == 1 else processes(workers) as pool, suppress(_FirstFailureFound):
-        spread(subject, until_failure(), pool, workers, collect)
+        distribute_seeds(subject, until_failure(), pool, workers, collect)

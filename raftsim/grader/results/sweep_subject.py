@@ -98,7 +98,7 @@ class UserRaft:
         user = load_and_probe(self.source, self.is_program, self.lab, self.library)
         return replace(user, facts=user.facts - {LOG}) if self.ignores_log else user
 
-    def as_in(self, result: Result) -> UserRaft:
+    def reproducing(self, result: Result) -> UserRaft:
         """Return the subject that reproduces `result`."""
         return replace(self, ignores_log=MISREAD_LOG in result.facts)
 

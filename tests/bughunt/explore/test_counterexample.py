@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from raftsim.bughunt.explore.bounds import Bounds
-from raftsim.bughunt.explore.cluster_states import DELIVER, Action, World, Worlds
+from raftsim.bughunt.explore.cluster_states import DELIVER, Action, StateSpace, World
 from raftsim.bughunt.explore.counterexample import InexpressiblePath, as_scenario
 from raftsim.bughunt.explore.dead_ends import DeadEndExplorer
 from raftsim.bughunt.explore.invariants import Violation
@@ -98,9 +98,9 @@ def test_dead_end_reproduces_in_the_simulator(
     assert play(text).verdict == PASS
 
 
-def scenario_for_path(*actions: Callable[[Worlds, World], Action], **bounds: Any) -> str:
+def scenario_for_path(*actions: Callable[[StateSpace, World], Action], **bounds: Any) -> str:
     """Return the scenario for a handpicked path."""
-    worlds = Worlds(Bounds(**bounds))
+    worlds = StateSpace(Bounds(**bounds))
     story, world = [], worlds.initial()
     for choose in actions:
         action = choose(worlds, world)
@@ -111,14 +111,14 @@ def scenario_for_path(*actions: Callable[[Worlds, World], Action], **bounds: Any
     return as_scenario(worlds, story, Violation("election safety", ""))
 
 
-def times_out(position: int) -> Callable[[Worlds, World], Action]:
+def times_out(position: int) -> Callable[[StateSpace, World], Action]:
     return lambda worlds, world: next(
         action for action in worlds.actions(world) if (action.kind, action.position) == (TIMEOUT, position)
     )
 
 
-def receives(kind: type[Any], term: int) -> Callable[[Worlds, World], Action]:
-    def choose(worlds: Worlds, world: World) -> Action:
+def receives(kind: type[Any], term: int) -> Callable[[StateSpace, World], Action]:
+    def choose(worlds: StateSpace, world: World) -> Action:
         for action in worlds.actions(world):
             message = worlds.table.messages[action.message] if action.kind == DELIVER else None
             if isinstance(message, kind) and message.term == term:
@@ -137,7 +137,7 @@ def test_link_with_two_messages_can_deliver_either_one() -> None:
 
 
 def test_delivering_the_middle_of_three_messages_cannot_be_expressed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Worlds, "_is_idle", lambda *_: False)
+    monkeypatch.setattr(StateSpace, "_is_idle", lambda *_: False)
     path = [times_out(0)] * 3 + [receives(Vote, 2), receives(Vote, 1), receives(Vote, 3)]
     with pytest.raises(InexpressiblePath, match="from n1 to n2"):
         scenario_for_path(*path, nodes=2, terms=3, inflight=3)

@@ -17,7 +17,7 @@ import pytest
 from raftsim.agent.process import ProcessId
 from raftsim.bughunt.sweep import process_pool
 from raftsim.bughunt.sweep.named_executors import create_executor
-from raftsim.bughunt.sweep.process_pool import Inline, processes, spread
+from raftsim.bughunt.sweep.process_pool import Inline, distribute_seeds, processes
 from raftsim.bughunt.sweep.seed_result import FAILED
 from raftsim.bughunt.sweep.subjects import ScenarioSubject, Subject, Swarm
 from raftsim.bughunt.sweep.sweep_job import open_executor
@@ -32,7 +32,7 @@ SHORT = Swarm(4.0)
 def tally_of(subject: Subject, seeds: range, executor: Executor, workers: int = 2) -> Tally:
     tally = Tally()
     with executor:
-        spread(subject, seeds, executor, workers, tally.add)
+        distribute_seeds(subject, seeds, executor, workers, tally.add)
     tally.work_s = 0.0  # differs between any two runs
     return tally
 
@@ -86,7 +86,7 @@ def test_run_that_raises_is_a_finding() -> None:
 def test_interruption_cancels_waiting_jobs() -> None:
     tally = Tally()
     with pytest.raises(KeyboardInterrupt):
-        spread(CRASH, range(1_000_000), planted.interrupted(), 2, tally.add)
+        distribute_seeds(CRASH, range(1_000_000), planted.interrupted(), 2, tally.add)
     assert tally.done == set(range(4))
 
 

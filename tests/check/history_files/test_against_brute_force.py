@@ -12,7 +12,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.check import OK, VIOLATED
-from raftsim.check.history_files.history import Reading
+from raftsim.check.history_files.history import HistoryOptions
 from raftsim.judge.check_history import check_history
 from tests.hypothesis_profiles import scaled_examples
 
@@ -160,6 +160,6 @@ def test_every_format_matches_the_brute_force_result(random: Random, empty: str,
         pairs = "" if has_read else {"pair": "keys", "plain": "values"}.get(style, "")
         files += [(text, pairs) for text in jepsen_files(calls, style)]
     for text, pairs in files:
-        result = check_history(text, Reading(pairs=pairs))
+        result = check_history(text, HistoryOptions(pairs=pairs))
         assert result is not None
         assert result.verdict == expected, text

@@ -4,7 +4,7 @@ import pytest
 
 from raftsim.check import OK, VIOLATED
 from raftsim.check.history_files.custom_fields import MAX_CUSTOM_FIELDS
-from raftsim.check.history_files.history import Reading
+from raftsim.check.history_files.history import HistoryOptions
 from raftsim.judge.check_history import check_history
 from tests.check.history_files.test_read_history import op, verdict
 
@@ -19,13 +19,13 @@ VERSIONED = """\
 @pytest.mark.parametrize(("value", "expected"), [("1", OK), ("2", VIOLATED)])
 def test_extra_completion_fields_produce_one_warning(value, expected):
     warnings = []
-    assert check_history(VERSIONED % value, Reading(), warnings.append).verdict == expected
+    assert check_history(VERSIONED % value, HistoryOptions(), warnings.append).verdict == expected
     assert [warning.names for warning in warnings] == [("version", "uuid")]
 
 
 def test_ignoring_the_fields_removes_the_warning():
     warnings = []
-    assert check_history(VERSIONED % "1", Reading(ignored=frozenset({"version", "uuid"})), warnings.append)
+    assert check_history(VERSIONED % "1", HistoryOptions(ignored=frozenset({"version", "uuid"})), warnings.append)
     assert warnings == []
 
 

@@ -12,7 +12,7 @@ from raftsim.check import OK, UNKNOWN, VIOLATED
 from raftsim.check.client_history import appends
 from raftsim.check.history_files import forms
 from raftsim.check.history_files.edn_parser import edn_values
-from raftsim.check.history_files.history import BadHistory, Reading
+from raftsim.check.history_files.history import BadHistory, HistoryOptions
 from raftsim.judge.check_history import check_history
 
 
@@ -27,10 +27,10 @@ def porcupine(request: dict[str, Any], response: Any, call: Any = 0, end: Any = 
     return json.dumps({"ClientId": 0, "Input": request, "Call": call, "Output": response, "Return": end}) + "\n"
 
 
-def verdict(text: str, **reading: Any) -> str:
+def verdict(text: str, **options: Any) -> str:
     """Return the verdict, or the line number and message of the error."""
     try:
-        result = check_history(text, Reading(**reading))
+        result = check_history(text, HistoryOptions(**options))
     except BadHistory as error:
         return f"{error.line}: {error}"
     return result.verdict if result else "nobody"
@@ -90,7 +90,7 @@ def test_verdicts(text: str, expected: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "reading", "without"),
+    ("text", "options", "without"),
     [
         (op("read", "nil", "0"), {"initial": "0"}, VIOLATED),
         (op("append", '"b"') + op("get", "nil", '"ab"'), {"initial": '"a"'}, VIOLATED),
@@ -106,9 +106,9 @@ def test_verdicts(text: str, expected: str) -> None:
         (op("write", "1", more=":index 5") + op("write", "1", more=":index 0"), {"order": "file"}, "3: :index 0"),
     ],
 )
-def test_option_resolves_ambiguous_history(text: str, reading: dict[str, Any], without: str) -> None:
+def test_option_resolves_ambiguous_history(text: str, options: dict[str, Any], without: str) -> None:
     assert verdict(text).startswith(without)
-    assert verdict(text, **reading) == OK
+    assert verdict(text, **options) == OK
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.bughunt.sweep.process_pool import BATCH, processes, spread
+from raftsim.bughunt.sweep.process_pool import BATCH, distribute_seeds, processes
 from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.cli.main import main
 from raftsim.grader.findings.stack_traces import Crash, read_crash, read_stacks
@@ -126,7 +126,7 @@ def test_ctrl_c_does_not_cancel_process_pool_futures(monkeypatch) -> None:
     with processes(1) as pool:
         monkeypatch.setattr(pool, "submit", submit)
         with pytest.raises(KeyboardInterrupt):
-            spread(Swarm(), seeds(), pool, 1, lambda _: None)
+            distribute_seeds(Swarm(), seeds(), pool, 1, lambda _: None)
     assert [future.cancelled() for future in futures] == [False]
 
 

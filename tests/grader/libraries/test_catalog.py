@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from raftsim.grader.invariants.rules import SAYS
+from raftsim.grader.invariants.rules import DESCRIPTIONS
 from raftsim.grader.libraries.catalog import GoAdapter, find_library, libraries
 from raftsim.grader.libraries.known_issues import Symptom
 from raftsim.grader.libraries.versions import Versions, release_order
@@ -26,7 +26,7 @@ def test_known_issues_are_well_formed(library) -> None:
     for issue in library.known_issues:
         assert all(release_order(bound) for bound in (issue.affected.since, issue.affected.before) if bound)
         for symptom in issue.symptoms:
-            assert {*symptom.invariants} <= SAYS.keys()
+            assert {*symptom.invariants} <= DESCRIPTIONS.keys()
             assert all(map(re.compile, (*symptom.patterns, *symptom.unless)))
 
 

@@ -161,7 +161,7 @@ class FeatureRecovery(Recovery):
         goal = f"transfer leadership to {target}"
         self._retry(lambda leader: leader.transfer_leadership([target]), is_done, TRANSFERS_COMPLETE, goal)
 
-    def _retry(self, ask: Callable[[FeatureHost], None], is_done: Callable[[], bool], rule: str, goal: str) -> None:
+    def _retry(self, request: Callable[[FeatureHost], None], is_done: Callable[[], bool], rule: str, goal: str) -> None:
         """Keep asking the leader until `is_done`. A leader can refuse until it has committed an entry in its term."""
         deadline = self._deadline()
         leader: UserHost | None = None
@@ -169,7 +169,7 @@ class FeatureRecovery(Recovery):
             self.serve(PROBE_WRITE)
             leader = current_leader(self._world)
             if isinstance(leader, FeatureHost):
-                ask(leader)
+                request(leader)
             self._world.run(0)  # raises any violation that the request caused
             if self._world.run_until(is_done, ATTEMPT_TIMEOUT * self._unit_s):
                 return
