@@ -30,7 +30,7 @@ class HttpPorts:
     def __init__(self, numbers: Mapping[str, int] = MappingProxyType({}), *, acl: bool = False) -> None:
         self.numbers = dict(numbers)
         self._acl = acl
-        self.lives: dict[str, AgentTelemetry] = {}
+        self.telemetry: dict[str, AgentTelemetry] = {}
         self._now_s = 0.0  # time of the latest event
         self._open: dict[str, Port] = {}
         self._live_view = ""
@@ -54,13 +54,13 @@ class HttpPorts:
             port.agent.live_view = url
 
     def begin_life(self, name: str) -> Events:
-        incarnation = self.lives[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
+        incarnation = self.telemetry[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return incarnation.events
 
     def observe(self, event: Event) -> None:
         self._now_s = event.time
-        if event.node in self.lives:
-            self.lives[event.node].observe(event.kind, event.subject)
+        if event.node in self.telemetry:
+            self.telemetry[event.node].observe(event.kind, event.subject)
 
     def follow_servers(self, world: World, input_log: InputLog) -> None:
         """Close the connections to servers that are down, and open the ports of servers that are up.
@@ -75,7 +75,7 @@ class HttpPorts:
             if name not in self.numbers:
                 (self.numbers[name],) = free_ports(LOOPBACK, 1)
             if name not in self._open and world.hosts[name].node is not None:
-                agent = VirtualAgent(world, name, self.lives, input_log, self.numbers[name], acl=self._acl)
+                agent = VirtualAgent(world, name, self.telemetry, input_log, self.numbers[name], acl=self._acl)
                 agent.live_view = self._live_view
                 self._runner.run(self._listen(Port(agent, self.numbers[name], partial(input_log.reach, name))))
 

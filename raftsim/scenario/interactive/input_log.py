@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final, NamedTuple, Protocol
 
-from raftsim.scenario.interactive.paced_target import PacedTarget, Place
+from raftsim.scenario.interactive.paced_target import PacedTarget, RunPosition
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.server.requests import Outcome, Request
 from raftsim.sim.simulation import PendingOutcome
@@ -20,14 +20,14 @@ class InputLog:
 
     def __init__(self, target: PacedTarget, count: Callable[[], int]) -> None:
         self.entries: list[Entry] = []
-        self.full: Full | None = None
+        self.full: LogCutoff | None = None
         self._target = target
         self.count = count
         self._pending: dict[int, PendingOutcome] = {}  # requests that don't have an outcome yet
         self._requests = 0
 
     @property
-    def place(self) -> Place:
+    def place(self) -> RunPosition:
         """The run's current position."""
         return self._target.place
 
@@ -46,7 +46,7 @@ class InputLog:
     def turn(self) -> None:
         """Check whether the run has become too long to replay."""
         if self.full is None and (self.place.events >= MAX_EVENTS or len(self.entries) >= MAX_ENTRIES):
-            self.full = Full(self._target.now(), self.count())
+            self.full = LogCutoff(self._target.now(), self.count())
 
     def reach(self, name: str, callback: Callable[[], None]) -> None:
         """See `World.reach`."""
@@ -89,13 +89,13 @@ class Entry:
     action and it succeeded.
     """
 
-    place: Place
+    place: RunPosition
     events: int
     repeat: Callable[[ReplayTarget], object]
     starts_action: bool = False
 
 
-class Full(NamedTuple):
+class LogCutoff(NamedTuple):
     """The time and trace event count at which the log filled up. Later inputs aren't recorded."""
 
     time: float

@@ -18,7 +18,7 @@ SLICE_S: Final = 0.02  # the maximum length of a slice, in real time
 
 
 class PacedTarget(SimTarget):
-    """A target whose waits take real time, at the rate that `course` sets.
+    """A target whose waits take real time, at the rate that `driver` sets.
 
     The events are the same regardless of the rate. The target suspends its caller after each slice. A blocking caller
     then calls `on_suspend`, which uses up a little real time.
@@ -30,11 +30,11 @@ class PacedTarget(SimTarget):
         seed: int,
         observers: Iterable[Observer],
         listener: Callable[[str], Listener] | None,
-        course: TimeDriver,
+        driver: TimeDriver,
         on_suspend: Callable[[], None],
     ) -> None:
         super().__init__(scenario, seed, observers, listener)
-        self.course = course
+        self.driver = driver
         self._on_suspend = on_suspend
         self._waits = 0
         self._slice_ends = 0.0
@@ -44,8 +44,8 @@ class PacedTarget(SimTarget):
         return self._world
 
     @property
-    def place(self) -> Place:
-        return Place(self._waits, self._world.events, self._world.now)
+    def place(self) -> RunPosition:
+        return RunPosition(self._waits, self._world.events, self._world.now)
 
     @contextmanager
     def bypass_acl(self) -> Iterator[None]:
@@ -68,15 +68,15 @@ class PacedTarget(SimTarget):
         def should_stop() -> bool:
             nonlocal reached
             reached = predicate()
-            return reached or self.course.is_paused or time.monotonic() > self._slice_ends
+            return reached or self.driver.is_paused or time.monotonic() > self._slice_ends
 
         while not reached:
             before = self.now()
-            until = self.course.until(before)
+            until = self.driver.until(before)
             if until is not None and time.monotonic() < self._slice_ends:
                 # Steps that ran while this wait was suspended may have advanced time past its deadline.
                 interrupted = self._world.advance(max(before, min(end, until)), should_stop)
-                self.course.passed(self.now() - before)
+                self.driver.passed(self.now() - before)
                 if not interrupted and self.now() >= end:
                     return False
             if not reached:
@@ -85,7 +85,7 @@ class PacedTarget(SimTarget):
         return True
 
 
-class Place(NamedTuple):
+class RunPosition(NamedTuple):
     """A position in a run, between two events. A replay of the run passes through the same positions."""
 
     waits: int  # number of waits started so far

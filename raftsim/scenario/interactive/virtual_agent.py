@@ -58,14 +58,14 @@ class AgentTelemetry:
 class VirtualAgent(SimAgent):
     """Serves one incarnation of the server `name`, from a start to the next crash.
 
-    `lives` maps each server to its current incarnation. Requests are submitted to the servers through `inputs`.
+    `telemetry` maps each server to its current incarnation. Requests are submitted to the servers through `inputs`.
     """
 
     def __init__(
         self,
         world: World,
         name: str,
-        lives: Mapping[str, AgentTelemetry],
+        telemetry: Mapping[str, AgentTelemetry],
         inputs: World | InputLog,
         port: int,
         *,
@@ -73,11 +73,11 @@ class VirtualAgent(SimAgent):
     ) -> None:
         super().__init__(world, name)
         self._number = world.hosts[name].life
-        self._lives = lives
-        self._life = lives[name]
+        self._telemetry_by_server = telemetry
+        self._telemetry = telemetry[name]
         self._inputs = inputs
         self._pending: dict[Callable[[Outcome], None], Any] = {}  # handles to pass to `hang_up`
-        self.events = self._life.events
+        self.events = self._telemetry.events
         self.acl = SimAcl(0) if acl else None
         self.config = _configuration(name, port, self.raft_protocol, acl)
 
@@ -89,10 +89,10 @@ class VirtualAgent(SimAgent):
 
     @property
     def tape(self) -> ServerEventBuffer:
-        return self._life.tape
+        return self._telemetry.tape
 
     def metrics(self) -> dict[str, Any]:
-        return self._life.metrics.view(self.node.status(measured=False), len(self._pending))
+        return self._telemetry.metrics.view(self.node.status(measured=False), len(self._pending))
 
     def wall_ns(self) -> int:
         return EPOCH_NS + super().wall_ns()
@@ -105,7 +105,7 @@ class VirtualAgent(SimAgent):
         return str(uuid.uuid4())
 
     def follow_log(self, level: str, *, as_json: bool, location: bool) -> LogTap:
-        return self._life.follow_log(level, as_json=as_json, location=location)
+        return self._telemetry.follow_log(level, as_json=as_json, location=location)
 
     async def follow_log_of(
         self, address: str, level: str, *, as_json: bool, location: bool
@@ -115,10 +115,10 @@ class VirtualAgent(SimAgent):
         )
         if not name:
             raise ConnectionRefusedError(address)
-        incarnation = self._lives[name]
+        incarnation = self._telemetry_by_server[name]
         tap = incarnation.follow_log(level, as_json=as_json, location=location)
         try:
-            while self._lives[name] is incarnation:
+            while self._telemetry_by_server[name] is incarnation:
                 yield tap.take()
                 await asyncio.sleep(WINDOW_S)
         finally:

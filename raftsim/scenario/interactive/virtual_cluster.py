@@ -78,7 +78,7 @@ class VirtualCluster:
         self.context = RunContext(self.target, Report(scenario.name, scenario.file, seed), self._say)
         self.step_runner = SimulatedSteps(self.context, self.target, scenario, self.input_log, self._follow_servers)
         self.replay = Replay(self, past) if past else None
-        self.target.course = self.replay or self.pace
+        self.target.driver = self.replay or self.pace
         self._main_coroutine = self._run(scenario)
         self._follow_servers()
 
@@ -137,7 +137,7 @@ class VirtualCluster:
             if not replay.ended:
                 return
             self.replay = None
-            self.target.course = self.pace
+            self.target.driver = self.pace
         if violations := self.target.world.violations:
             self._pause_on_violation(violations[0])
         self._follow_servers()

@@ -133,6 +133,8 @@ def test_web_ui_gets_no_secrets_when_acls_are_enabled() -> None:
 
 def test_secrets_are_not_derived_from_the_seed() -> None:
     with with_leader() as (cluster, ports):
-        agents = [VirtualAgent(cluster.target.world, "n1", ports.lives, cluster.input_log, 1, acl=True) for _ in "ab"]
+        agents = [
+            VirtualAgent(cluster.target.world, "n1", ports.telemetry, cluster.input_log, 1, acl=True) for _ in "ab"
+        ]
         ids = [agent.new_id() for agent in agents]
     assert ids[0] != ids[1]
