@@ -20,9 +20,9 @@ from raftsim.raft.messages import Vote
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS, VIOLATED, Report
-from tests.bughunt.explore.planted import (
-    PLANTED,
-    Plant,
+from tests.bughunt.explore.injected_bugs import (
+    BUGS,
+    Inject,
     any_log_will_do,
     figure_8,
     refusals_ignored,
@@ -40,7 +40,7 @@ CHECKERS: dict[str, type[Any]] = {  # model checker invariant -> the equivalent 
     "election safety": ElectionSafety,
     "leader completeness": LeaderCompleteness,
 }
-FIRST: dict[Plant, str] = {  # the invariant reported first with all checkers enabled, which is often the root cause
+FIRST: dict[Inject, str] = {  # the invariant reported first with all checkers enabled, which is often the root cause
     figure_8: "commit quorum",
     vote_not_durable: "durable before send",
     vote_forgotten: "one vote per term",
@@ -60,15 +60,15 @@ def play(text: str, seed: int = 7) -> Report:
     return run_simulated(parse(text, "x.yaml"), seed, lambda _: None)
 
 
-@pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
+@pytest.mark.parametrize(("inject", "bounds", "invariant"), BUGS)
 def test_counterexample_fails_only_with_the_bug(
-    plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
+    inject: Inject, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
-        plant(patch)
+        inject(patch)
         text = counterexample_for(bounds)
         found = play(text)
-        assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {FIRST[plant]}")
+        assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {FIRST[inject]}")
         patch.setattr("raftsim.sim.world.Checkers", partial(Checkers, invariants=(CHECKERS[invariant], Durability)))
         found = play(text)
         assert (found.verdict, found.reason.split(",")[0]) == (VIOLATED, f"invariant {CHECKERS[invariant].name}")
@@ -77,17 +77,17 @@ def test_counterexample_fails_only_with_the_bug(
 
 
 @pytest.mark.parametrize(
-    ("plant", "bounds", "condition"),
+    ("inject", "bounds", "condition"),
     [
         (vote_kept_into_later_terms, {"terms": 2, "entries": 0, "crashes": 0}, "{leader: one}"),
         (refusals_ignored, {"terms": 2, "entries": 0, "crashes": 1, "nodes": 2}, "{converged: true}"),
     ],
 )
 def test_dead_end_reproduces_in_the_simulator(
-    plant: Plant, bounds: dict[str, Any], condition: str, monkeypatch: pytest.MonkeyPatch
+    inject: Inject, bounds: dict[str, Any], condition: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
-        plant(patch)
+        inject(patch)
         explorer = DeadEndExplorer(Bounds(**bounds))
         result = explorer.run()
         assert result.violation is not None

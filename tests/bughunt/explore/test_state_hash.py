@@ -9,7 +9,7 @@ from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.cluster_states import World
 from raftsim.bughunt.explore.server_transitions import ServerSummary
 from raftsim.bughunt.explore.state_search import Explorer, Result
-from tests.bughunt.explore.planted import PLANTED, Plant
+from tests.bughunt.explore.injected_bugs import BUGS, Inject
 
 pytestmark = pytest.mark.integration
 
@@ -60,11 +60,11 @@ def test_reductions_preserve_the_reachable_states(bounds: dict[str, Any]) -> Non
     assert more.complete
 
 
-@pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED)
+@pytest.mark.parametrize(("inject", "bounds", "invariant"), BUGS)
 def test_reductions_find_the_same_violation_at_the_same_depth(
-    plant: Plant, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
+    inject: Inject, bounds: dict[str, Any], invariant: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    plant(monkeypatch)
+    inject(monkeypatch)
     explorer = Explorer(Bounds(**bounds))
     less, more = explorer.run(), Explorer(Bounds(**bounds), reduced=False).run()
     assert less.violation is not None

@@ -13,7 +13,7 @@ from raftsim.bughunt.explore.bounds import Bounds
 from raftsim.bughunt.explore.dead_ends import GOALS, DeadEndExplorer
 from raftsim.bughunt.explore.invariants import COMMITTED, OLD_COMMITTED, SOMETIMES, TWO_LEADERS
 from raftsim.bughunt.explore.state_search import Explorer, Result
-from tests.bughunt.explore.planted import Plant, figure_8, refusals_ignored, vote_kept_into_later_terms
+from tests.bughunt.explore.injected_bugs import Inject, figure_8, refusals_ignored, vote_kept_into_later_terms
 
 
 @cache
@@ -114,7 +114,7 @@ def test_raft_has_no_dead_end(bounds: dict[str, Any]) -> None:
 
 @pytest.mark.integration
 @pytest.mark.parametrize(
-    ("plant", "bounds", "goal", "steps"),
+    ("inject", "bounds", "goal", "steps"),
     [
         (
             vote_kept_into_later_terms,
@@ -126,9 +126,9 @@ def test_raft_has_no_dead_end(bounds: dict[str, Any]) -> None:
     ],
 )
 def test_dead_end_is_reported_with_the_shortest_path(
-    plant: Plant, bounds: dict[str, Any], goal: str, steps: int, monkeypatch: pytest.MonkeyPatch
+    inject: Inject, bounds: dict[str, Any], goal: str, steps: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    plant(monkeypatch)
+    inject(monkeypatch)
     assert Explorer(Bounds(**bounds)).run().violation is None  # no invariant is violated
     mapper = DeadEndExplorer(Bounds(**bounds))
     result = mapper.run()

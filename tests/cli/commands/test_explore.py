@@ -8,21 +8,21 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.raft.raft import Raft
 from raftsim.scenario.language.load import load
-from tests.bughunt.explore.planted import PLANTED, Plant, vote_forgotten
+from tests.bughunt.explore.injected_bugs import BUGS, Inject, vote_forgotten
 
 pytestmark = pytest.mark.integration
 
 
-@pytest.mark.parametrize(("plant", "bounds", "invariant"), PLANTED[:1])
+@pytest.mark.parametrize(("inject", "bounds", "invariant"), BUGS[:1])
 def test_scenario_is_written_run_and_reported(
-    plant: Plant,
+    inject: Inject,
     bounds: dict[str, Any],
     invariant: str,
     monkeypatch: pytest.MonkeyPatch,
     tmp_path: Path,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    plant(monkeypatch)
+    inject(monkeypatch)
     file = tmp_path / "found.yaml"
     options = [f"-{name}={value}" for name, value in bounds.items()]
     assert main(["explore", *options, f"-scenario={file}"]) == 1

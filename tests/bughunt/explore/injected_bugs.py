@@ -15,7 +15,7 @@ from raftsim.raft.progress import Progress
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import CANDIDATE, FOLLOWER
 
-Plant = Callable[[pytest.MonkeyPatch], None]
+Inject = Callable[[pytest.MonkeyPatch], None]
 
 
 def figure_8(patch: pytest.MonkeyPatch) -> None:
@@ -74,7 +74,7 @@ def votes_counted_not_voters(patch: pytest.MonkeyPatch) -> None:
     patch.setitem(raft_module.HANDLERS, VoteReply, counting)
 
 
-PLANTED: list[tuple[Plant, dict[str, Any], str]] = [
+BUGS: list[tuple[Inject, dict[str, Any], str]] = [
     (figure_8, {"terms": 2, "entries": 0, "crashes": 0}, "commit of the own term"),
     (vote_not_durable, {"terms": 1, "entries": 0, "crashes": 1}, "election safety"),
     (vote_forgotten, {"terms": 1, "entries": 0, "crashes": 0}, "election safety"),
