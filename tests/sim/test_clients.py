@@ -18,7 +18,7 @@ from raftsim.machine.sessions import Sessions
 from raftsim.sim.clients import Clients, Load
 from raftsim.sim.workload import Mix
 from raftsim.sim.world import World
-from tests.bughunt.mutants.planting import force_stale_reads
+from tests.bughunt.mutants.injection import force_stale_reads
 from tests.sim.chaos import Chaos
 
 LOADS = {

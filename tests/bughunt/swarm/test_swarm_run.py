@@ -14,7 +14,7 @@ from raftsim.bughunt.swarm.coverage import FACTS
 from raftsim.bughunt.swarm.swarm_run import Ending, play
 from raftsim.machine.sessions import Sessions
 from tests import hashseeds
-from tests.bughunt.mutants.planting import force_stale_reads
+from tests.bughunt.mutants.injection import force_stale_reads
 
 SEEDS = range(20)
 SHORT_S = 10.0

@@ -15,7 +15,7 @@ from raftsim.bughunt.mutants.run_with_mutant import PACKAGE
 from raftsim.sim.workload import Script
 
 
-def plant(id: str, patch: pytest.MonkeyPatch) -> None:
+def inject(id: str, patch: pytest.MonkeyPatch) -> None:
     """Inject the mutant until `patch` is undone."""
 
     def replace(owner: Any, name: str, by: Any) -> None:
