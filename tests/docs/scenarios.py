@@ -10,7 +10,7 @@ from raftsim.scenario import titles
 from raftsim.scenario.language.load import load
 from raftsim.scenario.language.simulated_only import only_simulated
 from tests.docs.pages import DOCS
-from tests.scenario.planted import TRAPS
+from tests.scenario.reproducers import TRAPS
 
 PAGE = DOCS / "reference" / "scenarios.md"
 FOLDER = Path(__file__).parents[2] / "scenarios"

@@ -10,7 +10,7 @@ import pytest
 from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, runner_in
 from raftsim.scenario.language.load import load
 from raftsim.scenario.steps.run_report import VIOLATED
-from tests.scenario.planted import TRAPS
+from tests.scenario.reproducers import TRAPS
 
 pytestmark = pytest.mark.integration
 
