@@ -77,5 +77,6 @@ def _saying(value: Any, text: str) -> Any:
     if isinstance(value, dict):
         return {_saying(key, text): item for key, item in value.items()}
     if is_dataclass(value) and not isinstance(value, type):
-        return replace(value, **{field.name: _saying(getattr(value, field.name), text) for field in fields(value)})
+        names = [field.name for field in fields(value) if field.init]
+        return replace(value, **{name: _saying(getattr(value, name), text) for name in names})
     return value
