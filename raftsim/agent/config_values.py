@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import base64
 import json
-import os.path
 import re
 import secrets
 from collections.abc import Callable
 
 from raftsim.agent.address_templates import expand_templates
 from raftsim.agent.import_state_machine import is_machine_name
+from raftsim.base.paths import expand_home
 from raftsim.http import go_values
 from raftsim.machine.scheduler_config import ALGORITHMS
 from raftsim.network.addresses import RPC_PORT, endpoint, host_of, join_address, split_address
@@ -34,14 +34,6 @@ _SHOWN_CHARS = 64  # maximum number of characters of an invalid duration to quot
 _BOOLEANS = {"true": True, "1": True, "false": False, "0": False}
 # Headers that frame a response or identify the server.
 _RESERVED_HEADERS = {"connection", "content-encoding", "content-length", "date", "raftsim", "transfer-encoding"}
-
-
-def expand_home(path: str) -> str:
-    """Expand `~` in a path. Shells do this for `-config ~/a.hcl`, but not for `-config=~/a.hcl` or inside files.
-
-    A path that exists as written is left alone, because earlier versions created directories literally named `~`.
-    """
-    return path if os.path.exists(path) else os.path.expanduser(path)
 
 
 def parse_duration(text: str) -> float:

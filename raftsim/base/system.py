@@ -28,7 +28,7 @@ NEEDS_UNIX: Final = "this feature requires Linux or macOS; on Windows, run rafts
 NO_SERVERS: Final = "live servers require Linux or macOS; on Windows, run raftsim in WSL 2"
 
 if sys.platform == "win32" or sys.platform == "emscripten":  # emscripten is Python in a browser
-    TERMINATION_SIGNALS: tuple[int, ...] = (2, 15)  # SIGINT and SIGTERM, without importing `signal` in a browser
+    TERMINATION_SIGNALS: tuple[int, ...] = (2, 15)  # SIGINT and SIGTERM
     resource: Any
 
     def __getattr__(name: str) -> Any:
@@ -97,7 +97,7 @@ def process_info(pid: int) -> ProcessInfo | None:
     On macOS, this also returns None for a process that has exited but hasn't been reaped by its parent.
     """
     if sys.platform == "darwin":
-        import psutil  # only installed on macOS
+        import psutil
 
         try:
             process = psutil.Process(pid)

@@ -1,17 +1,26 @@
-"""The top-level `raftsim` command group, and the function that runs its subcommands."""
+"""The top-level `raftsim` command group, and the function that runs its subcommands.
+
+Commands and their error guidance are loaded on demand. They import modules that have a compiled build, which must not
+happen before `prepare_process`.
+"""
 
 from __future__ import annotations
 
 import builtins
 import sys
+from collections.abc import Sequence
 
 import click
 
-from raftsim.base.errors import Failure
+from raftsim.base.errors import Failure, NoServer
 from raftsim.cli.arguments.go_style_options import GoGroup, Lazy, UnknownCommand
 from raftsim.cli.printing import help_text
+from raftsim.cli.printing.error_output import show_error
 from raftsim.cli.printing.tables import escaped, show_hint
 from raftsim.cli.printing.terminal import Style, reset_color_flags, styled
+from raftsim.cli.process_setup import prepare_process
+from raftsim.http.absent_objects import nomad_command
+from raftsim.local_cluster.errors import NoCluster
 
 COMMANDS = {
     "Run a cluster:": {
@@ -95,6 +104,12 @@ _ALL_FLAGS = ("-a", "-all", "--all")
 class RootGroup(GoGroup):
     """The top-level group, whose help lists only the main commands."""
 
+    def resolve_command(
+        self, ctx: click.Context, args: list[str]
+    ) -> tuple[str | None, click.Command | None, list[str]]:
+        prepare_process(args[0], args[1:])
+        return super().resolve_command(ctx, args)
+
     def get_help(self, ctx: click.Context) -> str:
         overview = {heading: {name: self.lazy[name].summary for name in names} for heading, names in OVERVIEW.items()}
         return self._help_with(ctx, help_text.commands(overview), _MORE_HELP)
@@ -118,9 +133,15 @@ def _lazy(name: str, summary: str) -> Lazy:
     return Lazy(f"raftsim.cli.commands.{module}:{function}", summary)
 
 
+def _absent_command(words: Sequence[str]) -> click.Command | None:
+    """Return the handler for a Nomad command about objects that raftsim doesn't have, or None for any other command."""
+    return Lazy("raftsim.cli.commands.status:absent", "").load() if nomad_command(words) else None
+
+
 raftsim = RootGroup(
     "raftsim",
     lazy={name: _lazy(name, summary) for section in COMMANDS.values() for name, summary in section.items()},
+    fallback=_absent_command,
     help="Run a real Raft cluster with Nomad's operator API, and break it on purpose.",
     examples=[
         ("Show a command's options and examples", "raftsim help operator raft list-peers"),
@@ -168,23 +189,26 @@ def _is_job_command(args: list[str]) -> bool:
 
 
 def _show_failure(error: Failure, args: list[str]) -> None:
-    from raftsim.cli.guidance.no_server import hint_for
-    from raftsim.cli.printing.error_output import show_error
-
     show_error(error.message, args)
     if _is_job_command(args) or args[:1] == ["node"]:
         _suggest(args)
     elif args[:1] == ["show"]:  # Its argument may not be a scenario at all, as in `show peers`.
         _suggest(args, known_words=1)
-    if hint := hint_for(error, args):
+    if hint := _missing_server_hint(error, args):
         show_hint(escaped(hint, keep="\n"), even_if_piped=True)
     elif error.hint:
         show_hint(error.hint)
 
 
-def _show_usage_error(error: click.UsageError, args: list[str]) -> None:
-    from raftsim.cli.printing.error_output import show_error
+def _missing_server_hint(error: Failure, args: list[str]) -> str:
+    if not (isinstance(error, NoServer) or isinstance(error.__context__, NoCluster)):
+        return ""
+    from raftsim.cli.guidance import no_server
 
+    return no_server.no_server_hint(error, args) if isinstance(error, NoServer) else no_server.no_cluster_hint()
+
+
+def _show_usage_error(error: click.UsageError, args: list[str]) -> None:
     path = error.ctx.command_path if error.ctx else "raftsim"
     show_error(error.format_message(), args)
     # An existing command only gets a suggestion if its arguments point elsewhere, as in `list peers`.

@@ -14,9 +14,13 @@ from __future__ import annotations
 
 import os
 import sys
+import traceback
 from collections.abc import Sequence
 
+from raftsim.cli.arguments.shell_completion import candidates, line_before_cursor
+from raftsim.cli.command_tree import raftsim, run_command
 from raftsim.cli.text_encoding import configure_stdout, restart_if_undecodable
+from raftsim.local_cluster.state_dir import state_dir
 
 _VERSION_FLAGS = ("-v", "-version", "--version")
 
@@ -51,9 +55,6 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _complete() -> int:
     """Print shell completions for the line in COMP_LINE."""
-    from raftsim.cli.arguments.shell_completion import candidates, line_before_cursor
-    from raftsim.cli.command_tree import raftsim
-
     for candidate in candidates(raftsim, line_before_cursor(os.environ)):
         print(candidate)
     return 0
@@ -62,8 +63,6 @@ def _complete() -> int:
 def _run(args: list[str]) -> int:
     if args[:1] and args[0] in _VERSION_FLAGS:
         args = ["version", *args[1:]]
-    from raftsim.cli.command_tree import run_command
-
     return run_command(args)
 
 
@@ -82,10 +81,6 @@ def _finish_output() -> None:
 
 def _report_bug(error: Exception) -> None:
     """Save the traceback to a file, replacing any previous one, and print the file's path."""
-    import traceback
-
-    from raftsim.local_cluster.state_dir import state_dir
-
     print(f"raftsim: internal error: {type(error).__name__}: {error}", file=sys.stderr)
     path = state_dir() / "last-crash.txt"
     try:

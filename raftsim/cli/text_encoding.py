@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import codecs
 import io
+import json
 import os
 import sys
 from collections.abc import Sequence
 from contextlib import suppress
+
+from raftsim.base.system import exec_program
 
 _ESCAPE = "raftsim.escape"
 
@@ -19,8 +22,6 @@ def restart_if_undecodable(args: Sequence[str]) -> None:
     a flag, because an environment variable would also affect the user's programs, such as a `var lock` job.
     """
     if sys.getfilesystemencoding() == "ascii" and not all(arg.isascii() for arg in args):
-        from raftsim.base.system import exec_program
-
         exec_program([sys.executable, "-X", "utf8", "-P", "-m", "raftsim", *args], os.environ)
 
 
@@ -33,8 +34,6 @@ def configure_stdout() -> None:
 
 def _escape(error: UnicodeError) -> tuple[bytes, int]:
     """Replace the characters that stdout can't encode with JSON escapes, so that JSON keeps its meaning."""
-    import json
-
     assert isinstance(error, UnicodeEncodeError)
     text = error.object[error.start : error.end]
     if error.encoding == "utf-8":

@@ -14,6 +14,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.config_values import MAX_SERVERS, format_duration
 from raftsim.agent.free_ports import free_ports
 from raftsim.agent.server_files import NODE_ID, read_node_id
+from raftsim.local_cluster.choose_cluster_id import choose_cluster_id
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.addresses import HTTP_PORT, LOOPBACK, MAX_PORT, RPC_PORT, join_address
 from raftsim.raft.config import Server
@@ -181,9 +182,6 @@ def _cluster_id(spec: ClusterSpec, nodes: Sequence[NodePlan]) -> str:
     # A lone server must generate a new ID whenever it's wiped, because it then bootstraps a new cluster.
     if spec.program or len(nodes) == 1:
         return ""
-    # Imported lazily because it loads the server's storage modules.
-    from raftsim.local_cluster.choose_cluster_id import choose_cluster_id
-
     servers = [Server(node.id, node.rpc_address) for node in nodes]
     return choose_cluster_id(servers, [Path(node.data_dir) for node in nodes])
 

@@ -5,15 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, cast
 
 from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.local_node import ClusterNode
-
-if TYPE_CHECKING:
-    from raftsim.server.status_types import ServerStatus
+from raftsim.server.status_types import ServerStatus
 
 
 @dataclass(frozen=True, slots=True)

@@ -17,7 +17,7 @@ from functools import cache
 from http.client import HTTPException
 from math import ceil
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, Final, NamedTuple, TypeVar
+from typing import Any, ClassVar, Final, NamedTuple, TypeVar
 
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
@@ -25,12 +25,10 @@ from raftsim.local_cluster.cluster_spec import BACKEND_HOST, ClusterSpec, NodePl
 from raftsim.local_cluster.credentials import NO_CREDENTIALS, Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import BLOCKED, STATUS_TIMEOUT_S, ClusterNode, blocked_peers, write_atomically
+from raftsim.local_cluster.relay import Relay
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import LOOPBACK
 from raftsim.raft.roles import CANDIDATE, LEADER, PRE_CANDIDATE
-
-if TYPE_CHECKING:
-    from raftsim.local_cluster.relay import Relay
 
 T = TypeVar("T")
 Response = tuple[int, bytes]  # a response's status and body
@@ -251,8 +249,6 @@ class ProductNode(ClusterNode, ABC):
         return [node for node in self._nodes() if isinstance(node, ProductNode) and node is not self]
 
     def launch(self) -> None:
-        from raftsim.local_cluster.relay import Relay  # imported lazily because asyncio is slow to load
-
         # Fail if the port is in use. Otherwise, requests could go to the user's own server.
         socket.create_server((LOOPBACK, self.plan.http_port)).close()
         Path(self.plan.data_dir).mkdir(mode=0o700, exist_ok=True)

@@ -8,7 +8,8 @@ import pytest
 
 from raftsim.agent import ConfigError
 from raftsim.agent.config_schema import check_value
-from raftsim.agent.config_values import expand_home, format_duration, parse_duration, show
+from raftsim.agent.config_values import format_duration, parse_duration, show
+from raftsim.base.paths import expand_home
 from raftsim.network.wire.cluster_key import ClusterKey
 from tests.agent.test_config import SERVER, error_of, load_one
 

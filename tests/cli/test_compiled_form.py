@@ -31,11 +31,6 @@ def test_version(args: list[str], tmp_path: Path) -> None:
     assert run(*args, RAFTSIM_HOME=str(tmp_path)) == (0, f"raftsim v{__version__}\n", "Simulations: pure Python\n")
 
 
-def test_version_fast_path_matches_the_full_command() -> None:
-    """Without options, the command does not load click."""
-    assert run("version", "-json=false") == run("version")
-
-
 @pytest.mark.parametrize("flag", ["-json", "--json"])
 def test_version_as_json(flag: str, tmp_path: Path) -> None:
     found = json.loads(run("version", flag, RAFTSIM_HOME=str(tmp_path)).out)

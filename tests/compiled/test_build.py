@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.cli.compiled_form import compile_hint
+from raftsim.cli.printing.compile_hint import compile_hint
 from raftsim.compiled import build as building
 from raftsim.compiled import import_hook, modules
 
@@ -107,7 +107,7 @@ def test_compiling_is_not_suggested_without_a_long_remaining_time(progress) -> N
 
 
 def test_suggested_commands_use_this_environment(monkeypatch) -> None:
-    monkeypatch.setattr(building, "has_mypyc", lambda: False)
+    monkeypatch.setattr("raftsim.cli.printing.compile_hint.has_mypyc", lambda: False)
     monkeypatch.setenv("PATH", "")
     advice, install, command = compile_hint(20.0, 600, 1.0).splitlines()
     assert "10 minutes" in advice

@@ -24,7 +24,9 @@ SEEDS = range(200)
 FREED = """
 import gc, weakref
 from raftsim.cli.compiled_form import use_compiled_form
-assert not use_compiled_form()
+from raftsim.compiled.import_hook import is_used
+use_compiled_form()
+assert is_used()
 from raftsim.machine.standard import standard_machine
 from raftsim.server.requests import ReadState
 from raftsim.sim.clients import Clients, Load

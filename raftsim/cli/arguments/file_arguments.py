@@ -12,6 +12,7 @@ import click
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.base.text_files import decode_text
+from raftsim.trace.file import BadTrace
 
 
 def read_text(path: str, max_bytes: int) -> str:
@@ -86,6 +87,4 @@ def reject_input_as_output(inputs: Iterable[str], outputs: Mapping[str, str | No
 
 def bad_traces() -> AbstractContextManager[None]:
     """Return a context manager that converts BadTrace to Failure."""
-    from raftsim.trace.file import BadTrace
-
     return failing(BadTrace, code=BAD_INPUT)

@@ -14,11 +14,13 @@ from __future__ import annotations
 import importlib
 import os
 from collections.abc import Callable, Mapping, Sequence
+from difflib import get_close_matches
 from typing import Any, NamedTuple, NoReturn, TypeVar
 
 import click
 
 from raftsim.agent.deferred_signals import DeferredSignals
+from raftsim.base.paths import expand_home
 from raftsim.cli.printing.help_text import commands, examples, join, option_lines, prose, summary
 from raftsim.cli.printing.terminal import COLOR_FLAGS, set_color_flag
 
@@ -44,6 +46,13 @@ class Lazy(NamedTuple):
 
     target: str
     summary: str
+
+    def load(self) -> click.Command:
+        module, _, attribute = self.target.partition(":")
+        with DeferredSignals():  # Python can lose a Ctrl-C that interrupts an import.
+            command = getattr(importlib.import_module(module), attribute)
+        assert isinstance(command, click.Command), self.target
+        return command
 
 
 class GoOption(click.Option):
@@ -184,8 +193,6 @@ class _Go(click.Command):
             elif not equals:
                 value = queue.pop(0) if queue else ctx.fail(f"flag needs an argument: -{name}")
             elif value.startswith("~") and str(entry.metavar).strip("<>").lower() in _PATH_PLACEHOLDERS:
-                from raftsim.agent.config_values import expand_home
-
                 value = expand_home(value)
             if value or not entry.ignores_empty:
                 options.append(f"{entry.opts[0]}={value}")
@@ -252,6 +259,9 @@ class GoGroup(_Go, click.Group):
     """A group of commands, which are either added with its decorators or passed by name in `lazy`.
 
     `aliases` maps other accepted names to commands. Aliases aren't listed in the help.
+
+    If a command is unknown at any level, the root group's `fallback` is called with the whole command line. It can
+    return a command that handles it.
     """
 
     command_class = GoCommand
@@ -261,11 +271,13 @@ class GoGroup(_Go, click.Group):
         *args: Any,
         lazy: Mapping[str, Lazy] | None = None,
         aliases: Mapping[str, str] | None = None,
+        fallback: Callable[[Sequence[str]], click.Command | None] = lambda _: None,
         **attributes: Any,
     ) -> None:
         super().__init__(*args, **attributes)
         self.lazy = lazy or {}
         self.aliases = aliases or {}
+        self.fallback = fallback
 
     def command(  # type: ignore[override]
         self, name: str, *examples: tuple[str, str], **attributes: Any
@@ -280,25 +292,19 @@ class GoGroup(_Go, click.Group):
         name = self.aliases.get(name, name)
         if name not in self.lazy:
             return super().get_command(ctx, name)
-        module, _, attribute = self.lazy[name].target.partition(":")
-        with DeferredSignals():  # Python can lose a Ctrl-C that interrupts an import.
-            command = getattr(importlib.import_module(module), attribute)
-        assert isinstance(command, click.Command), name
-        return command
+        return self.lazy[name].load()
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         command = self.get_command(ctx, args[0])
-        if command is None:
-            from raftsim.http.absent_objects import nomad_command
-
-            words = [*ctx.command_path.split()[1:], *args]
-            if nomad_command(words):
-                module = importlib.import_module("raftsim.cli.commands.status")
-                return args[0], module.absent, words
-            raise UnknownCommand(f'Unknown command "{args[0]}".', ctx)
-        return args[0], command, args[1:]
+        if command is not None:
+            return args[0], command, args[1:]
+        words = [*ctx.command_path.split()[1:], *args]
+        root = ctx.find_root().command
+        if isinstance(root, GoGroup) and (fallback := root.fallback(words)):
+            return args[0], fallback, words
+        raise UnknownCommand(f'Unknown command "{args[0]}".', ctx)
 
     def _check_arguments(self, ctx: click.Context, positional: list[str]) -> None:
         if not positional:
@@ -332,6 +338,4 @@ def _bool(ctx: click.Context, name: str, value: str) -> str:
 
 def closest(word: str, words: Sequence[str]) -> str:
     """Return the closest match in `words`, or "" if nothing is similar."""
-    from difflib import get_close_matches
-
     return next(iter(get_close_matches(word, words, n=1)), "")

@@ -11,7 +11,8 @@ from typing import Any, Final
 import click
 
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable
-from raftsim.cli.arguments.scenario_arguments import check_machine, check_mutant, duration_option
+from raftsim.cli.arguments.machine_arguments import check_machine
+from raftsim.cli.arguments.scenario_arguments import check_mutant, duration_option
 from raftsim.scenario.run_options import RunOptions
 
 MAX_SPEED: Final = 1000.0

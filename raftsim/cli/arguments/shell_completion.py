@@ -8,14 +8,10 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Final
 
 import click
 
 from raftsim.cli.arguments.go_style_options import GoGroup, GoOption
-
-ALL: Final = "all"
-SWARM: Final = "swarm"
 
 
 def line_before_cursor(environ: Mapping[str, str]) -> str:
@@ -106,54 +102,6 @@ def _words(line: str) -> list[str]:
             continue
         return words if words and not line.endswith((" ", "\t")) else [*words, ""]
     return line.split(" ")
-
-
-def scenarios(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    """Complete scenario names. The shell takes care of filenames."""
-    from raftsim.scenario.library import groups, names
-
-    return starting_with(incomplete, [*names(), *(name for group in groups().values() for name in group)])
-
-
-def scenarios_or_all(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """Complete the arguments of `raftsim run`."""
-    return [*scenarios(ctx, param, incomplete), *starting_with(incomplete, [ALL])]
-
-
-def subjects(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
-    """Complete the argument of `raftsim sweep`."""
-    return [*scenarios(ctx, param, incomplete), *starting_with(incomplete, [SWARM])]
-
-
-def mutants(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    """Complete mutant IDs."""
-    from raftsim.bughunt.mutants.catalogue import CATALOGUE
-
-    return starting_with(incomplete, CATALOGUE)
-
-
-def clusters(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
-    """Complete the names of local clusters."""
-    from raftsim.local_cluster.state_dir import cluster_names
-
-    return starting_with(incomplete, cluster_names())
-
-
-def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
-    """Complete server names, plus `leader` and `follower`.
-
-    The servers come from the cluster specified by -name, or from the only cluster if -name isn't set.
-    """
-    from raftsim.local_cluster.cluster import SELECTORS
-    from raftsim.local_cluster.cluster_spec import load_plan
-    from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.select_cluster import select_cluster
-
-    try:
-        plan = load_plan(select_cluster(ctx.params.get("name")))
-    except ClusterError:
-        return []
-    return starting_with(incomplete, [*(node.name for node in plan.nodes), *SELECTORS])
 
 
 def starting_with(incomplete: str, words: Iterable[str]) -> list[str]:

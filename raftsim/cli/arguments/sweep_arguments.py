@@ -4,32 +4,27 @@ from __future__ import annotations
 
 import re
 import sys
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
-from raftsim.cli.arguments import scenario_arguments
+from raftsim.bughunt.swarm.swarm_run import STORM_S
+from raftsim.bughunt.sweep.subjects import ScenarioSubject, Swarm
+from raftsim.cli.arguments import machine_arguments
 from raftsim.cli.arguments.scenario_arguments import duration_option
+from raftsim.cli.arguments.scenario_completion import SWARM
 from raftsim.cli.printing.terminal import show
 from raftsim.scenario.load_by_name import load_all
 from raftsim.scenario.run_options import MAX_SEED
 
-if TYPE_CHECKING:
-    from raftsim.bughunt.sweep.subjects import ScenarioSubject, Swarm
-
 MAX_SEEDS: Final = 1_000_000  # per sweep
 MAX_STORM_S: Final = 3600.0
-
-SWARM: Final = "swarm"
 
 
 def load_subject(name: str, storm: str | None, mutant: str, machine: str) -> Swarm | ScenarioSubject:
     """Return the swarm or scenario that the arguments specify."""
-    from raftsim.bughunt.swarm.swarm_run import STORM_S
-    from raftsim.bughunt.sweep.subjects import ScenarioSubject, Swarm
-
     if name == SWARM:
-        scenario_arguments.check_machine_for_clients(machine)
+        machine_arguments.check_machine_for_clients(machine)
         return Swarm(STORM_S if storm is None else duration_option("storm", storm, MAX_STORM_S), mutant, machine)
     if storm is not None:
         click.get_current_context().fail("-storm only applies to the swarm: a scenario sets its own duration")

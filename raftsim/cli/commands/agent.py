@@ -5,6 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+from raftsim.agent.config import load
+from raftsim.agent.main import run
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.nomad_agent_options import NOMAD_KEYS, AgentCommand, nomad_options
 
@@ -104,8 +106,5 @@ def agent(
     Configuration files can be HCL, JSON, TOML, or YAML, and use the same keys as a Nomad agent. Command-line options
     override the files. By default, the server only listens on 127.0.0.1. Press Ctrl-C to stop it.
     """
-    from raftsim.agent.config import load
-    from raftsim.agent.main import run
-
     paths, flags = sources(config, values)
     return run(lambda: load(paths, flags, dev=dev, nomad=nomad), ready_fd=ready_fd, die_with_parent=die_with_parent)

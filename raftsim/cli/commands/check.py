@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 import click
 
 from raftsim.base.errors import BAD_INPUT
-from raftsim.cli.arguments import shell_completion
+from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command
 from raftsim.cli.arguments.scenario_arguments import product_option
 from raftsim.cli.printing.results import INDENT
 from raftsim.cli.printing.terminal import Style, show, styled
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.simulated_only import only_simulated
+from raftsim.scenario.live.on_product import product_of
 from raftsim.scenario.load_by_name import bad_input, load_one, skip_reasons
-
-if TYPE_CHECKING:
-    from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.scenario_model import Scenario
 
 
 @command(
@@ -24,7 +23,7 @@ if TYPE_CHECKING:
     ("Check that it can run on real etcd servers", "raftsim check my.yaml -on=etcd"),
     usage_code=BAD_INPUT,
 )
-@click.argument("file", nargs=-1, required=True, shell_complete=shell_completion.scenarios)
+@click.argument("file", nargs=-1, required=True, shell_complete=scenario_completion.scenarios)
 @product_option("Also check that each scenario can run on")
 def check(*, file: tuple[str, ...], on: str) -> None:
     """Check scenario files for errors without running them.
@@ -33,8 +32,6 @@ def check(*, file: tuple[str, ...], on: str) -> None:
 
     The exit code is 0 if every file is valid and, with -on, can run on that product. Otherwise, it's 2.
     """
-    from raftsim.scenario.language.problems import BadScenario
-
     problems = []
     for name in file:
         try:
@@ -54,11 +51,7 @@ def check(*, file: tuple[str, ...], on: str) -> None:
 
 
 def _modes(scenario: Scenario, on: str) -> str:
-    from raftsim.scenario.language.simulated_only import only_simulated
-
     if on:
-        from raftsim.scenario.live.on_product import product_of
-
         caveat = "" if scenario.program is None else " (its steps are only checked when they run)"
         return f"runs on {product_of(on).name}{caveat}"
     keys = only_simulated(scenario)

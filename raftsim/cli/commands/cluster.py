@@ -13,9 +13,9 @@ import click
 
 from raftsim.agent.process import DEAD
 from raftsim.base.errors import Failure, failing
-from raftsim.cli.arguments import shell_completion
+from raftsim.cli.arguments import cluster_arguments
+from raftsim.cli.arguments.cluster_arguments import custom_machine_settings
 from raftsim.cli.arguments.go_style_options import GoGroup, option
-from raftsim.cli.arguments.scenario_arguments import custom_machine_settings
 from raftsim.cli.printing.cluster_output import export_line
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.results import command_line, suggestion
@@ -45,13 +45,13 @@ _STATUS_COLUMNS = {
 _name_option = option(
     "name",
     value="NAME",
-    shell_complete=shell_completion.clusters,
+    shell_complete=cluster_arguments.clusters,
     help=(
         "The cluster name. Default: the drill at NOMAD_ADDR, then 'default' if it exists, otherwise the only cluster "
         "or the one at NOMAD_ADDR."
     ),
 )
-_node_argument = click.argument("node", metavar="NODE", shell_complete=shell_completion.nodes)
+_node_argument = click.argument("node", metavar="NODE", shell_complete=cluster_arguments.nodes)
 
 
 class ClusterGroup(GoGroup):
@@ -169,7 +169,7 @@ def stop(*, name: str | None) -> None:
 
 
 @cluster.command("destroy")
-@option("name", value="NAME", default="default", shell_complete=shell_completion.clusters, help="The cluster name.")
+@option("name", value="NAME", default="default", shell_complete=cluster_arguments.clusters, help="The cluster name.")
 def destroy(*, name: str) -> None:
     """Stop a cluster and delete it, along with its data.
 

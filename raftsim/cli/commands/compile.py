@@ -12,6 +12,8 @@ from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.compiled_form import builds_folder
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.terminal import show
+from raftsim.compiled.build import CannotBuild, build, is_profile_guided
+from raftsim.compiled.import_hook import use_compiled
 from raftsim.local_cluster.state_dir import unwritable
 
 
@@ -35,9 +37,6 @@ def compile_(*, pgo: bool, remove: bool) -> int:
 
     The exit code is 0 if the compiled build is ready and 1 if the build fails.
     """
-    from raftsim.compiled.build import CannotBuild, build, is_profile_guided
-    from raftsim.compiled.import_hook import use_compiled
-
     builds = builds_folder()
     if remove:
         shutil.rmtree(builds, ignore_errors=True)

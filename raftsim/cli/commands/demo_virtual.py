@@ -6,22 +6,26 @@ from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 from secrets import randbelow
-from typing import TYPE_CHECKING
 
+from raftsim.agent.client_environment import client_environment
 from raftsim.agent.deferred_signals import DeferredSignals, Interrupted
 from raftsim.base.errors import Failure
 from raftsim.cli.page.demo_page import print_stopping, protocol_line, serve_page
+from raftsim.cli.printing import run_output
 from raftsim.cli.printing.cluster_output import LIST_PEERS, show_next_steps
 from raftsim.cli.printing.terminal import show
+from raftsim.local_cluster.cluster_spec import ClusterSpec, make_plan
+from raftsim.scenario.interactive.http_ports import HttpPorts
+from raftsim.scenario.interactive.paced_target import PacedTarget
+from raftsim.scenario.interactive.time_travel import RewindableCluster
+from raftsim.scenario.language.load import resolve_vary
+from raftsim.scenario.language.read_cluster import MAX_NODES
+from raftsim.scenario.language.read_scenario import scenario_from_head
+from raftsim.scenario.library import shell_quote
 from raftsim.scenario.load_by_name import load_all
-
-if TYPE_CHECKING:
-    from raftsim.local_cluster.cluster_spec import ClusterSpec
-    from raftsim.scenario.interactive.http_ports import HttpPorts
-    from raftsim.scenario.interactive.paced_target import PacedTarget
-    from raftsim.scenario.model.scenario_model import Scenario
-    from raftsim.scenario.steps.run_context import Line
-    from raftsim.scenario.steps.run_report import Report
+from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
+from raftsim.scenario.steps.run_context import Line
+from raftsim.scenario.steps.run_report import Report
 
 
 def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None, signals: DeferredSignals) -> None:
@@ -29,16 +33,6 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None, sign
 
     Raises Failure or ClusterError if the simulation can't start.
     """
-    from raftsim.cli.printing import run_output
-    from raftsim.local_cluster.cluster_spec import make_plan
-    from raftsim.scenario.interactive.http_ports import HttpPorts
-    from raftsim.scenario.interactive.time_travel import RewindableCluster
-    from raftsim.scenario.language.load import resolve_vary
-    from raftsim.scenario.language.read_cluster import MAX_NODES
-    from raftsim.scenario.language.read_scenario import scenario_from_head
-    from raftsim.scenario.library import shell_quote
-    from raftsim.scenario.model.scenario_model import ScenarioCluster
-
     seed = randbelow(1 << 32) if seed is None else seed
     if file:
         loaded = signals.during(lambda: load_all([file], live=False, machine=spec.machine))
@@ -81,8 +75,6 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None, sign
 
 
 def _show_banner(servers: PacedTarget, ports: HttpPorts, scenario: Scenario, seed: int, ui_url: str) -> None:
-    from raftsim.agent.client_environment import client_environment
-
     names = servers.names
     show(f"==> Starting raftsim demo: {len(names)} simulated servers in virtual time, seed {seed}")
     for name in names:

@@ -7,26 +7,39 @@ import shlex
 import time
 from pathlib import Path
 from secrets import randbelow
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
-from raftsim.cli.arguments import shell_completion
+from raftsim.base.manual import guide_to
+from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.scenario_arguments import duration_option, on_option
+from raftsim.cli.printing import drill_output
+from raftsim.cli.printing.cluster_output import name_options
+from raftsim.cli.printing.drill_output import debrief_lines, say, show_alert
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style
 from raftsim.cli.signals import unwind_on_signals
+from raftsim.local_cluster.cluster import LocalCluster, owner_of
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.history import read_history
+from raftsim.local_cluster.port_conflicts import are_ports_available
+from raftsim.local_cluster.state_dir import cluster_dir
 from raftsim.network.addresses import HTTP_PORT, RPC_PORT
+from raftsim.ops.drill import session as drills
+from raftsim.ops.drill.debrief import debrief
+from raftsim.ops.drill.session import MARK, Drill, DrillRecord, available_drills, first_address
 from raftsim.scenario import titles
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.library import find
+from raftsim.scenario.live.live_target import spec_of
+from raftsim.scenario.live.on_product import on_product, product_of
+from raftsim.scenario.live.premises import unmet_premises
 from raftsim.scenario.load_by_name import load_all
+from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.run_options import MAX_SEED
-
-if TYPE_CHECKING:
-    from raftsim.local_cluster.cluster import LocalCluster
-    from raftsim.ops.drill.session import Drill, DrillRecord
-    from raftsim.scenario.model.scenario_model import Scenario
 
 RECOVERED: Final = 0
 NOT_RECOVERED: Final = 1
@@ -42,7 +55,7 @@ _GENERAL_GUIDE: Final = "something-is-wrong"
     ("Practice on real Consul servers, using the Consul CLI", "raftsim drill remove-dead-peer -on=consul"),
     usage_code=BAD_INPUT,
 )
-@click.argument("scenario", required=False, shell_complete=shell_completion.scenarios)
+@click.argument("scenario", required=False, shell_complete=scenario_completion.scenarios)
 @on_option
 @option("limit", value="DURATION", default="15m", help="The time limit for recovery.")
 @number_option("seed", 0, MAX_SEED, help="Reproduce an earlier drill's fault and timing. Default: random.")
@@ -83,11 +96,6 @@ def drill(
     The exit code is 0 if the cluster recovered, 1 if it didn't, 2 for invalid input, 4 if the cluster can't be started,
     and 130 after Ctrl-C, which also deletes the cluster.
     """
-    from raftsim.cli.printing.drill_output import say
-    from raftsim.local_cluster.errors import ClusterError
-    from raftsim.ops.drill import session as drills
-    from raftsim.scenario.live.on_product import on_product
-
     limit_s = duration_option("limit", limit, MAX_LIMIT_S)
     seed = randbelow(1 << 32) if seed is None else seed
     loaded = on_product(_load_drill(scenario or drills.DRILLS[seed % len(drills.DRILLS)], on), on)
@@ -118,9 +126,6 @@ def _load_drill(scenario: str, on: str) -> Scenario:
 
     Raises Failure, listing the available drills, if the scenario doesn't exist.
     """
-    from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.library import find
-
     try:
         find(scenario)
     except BadScenario as error:
@@ -130,27 +135,17 @@ def _load_drill(scenario: str, on: str) -> Scenario:
 
 
 def _invalid_drill(reason: str, on: str) -> Failure:
-    from raftsim.ops.drill.session import available_drills
-
     return Failure(f"{reason}\nAvailable drills: {', '.join(available_drills(on))}", code=BAD_INPUT)
 
 
 def _warn_about_premises(scenario: Scenario) -> None:
     """Say how a product differs from the scenario. The drill still runs, because it only grades the repair."""
-    from raftsim.cli.printing.drill_output import say
-    from raftsim.scenario.live.premises import unmet_premises
-
     if scenario.on and (differences := "; ".join(unmet_premises(scenario))):
         say(f"This drill may not behave as the scenario describes: {differences}.", style=Style.WARNING)
 
 
 def _choose_ports(scenario: Scenario, http_port: int | None, rpc_port: int | None) -> tuple[int, int]:
     """Fill in the ports that weren't specified: the default ports if they're available, and otherwise any free ones."""
-    from raftsim.cli.printing.drill_output import say
-    from raftsim.local_cluster.cluster import owner_of
-    from raftsim.local_cluster.port_conflicts import are_ports_available
-    from raftsim.scenario.live.live_target import spec_of
-
     servers = spec_of(scenario).nodes
     wanted = [default for default, given in ((HTTP_PORT, http_port), (RPC_PORT, rpc_port)) if given is None]
     has_other_drill = http_port is None and owner_of(_directory(HTTP_PORT)) is not None
@@ -162,15 +157,11 @@ def _choose_ports(scenario: Scenario, http_port: int | None, rpc_port: int | Non
 
 
 def _directory(http_port: int) -> Path:
-    from raftsim.local_cluster.state_dir import cluster_dir
-
     return cluster_dir(f"drill-{http_port or os.getpid()}")
 
 
 def _conduct(running: Drill, scenario: Scenario, limit: str, limit_s: float) -> tuple[DrillRecord, bool]:
     """Run the drill until it ends. Return what happened and whether the trainee gave up."""
-    from raftsim.cli.printing import drill_output
-
     drill_output.show_goal(len(running.cluster.nodes), limit)
     drill_output.say("Press Ctrl-C to give up.")
     course = running.inject_faults()
@@ -186,12 +177,6 @@ def _conduct(running: Drill, scenario: Scenario, limit: str, limit_s: float) -> 
 
 
 def _announce_outage(cluster: LocalCluster, scenario: Scenario) -> None:
-    from raftsim.base.manual import guide_to
-    from raftsim.cli.printing.cluster_output import name_options
-    from raftsim.cli.printing.drill_output import say, show_alert
-    from raftsim.ops.drill.session import first_address
-    from raftsim.scenario.live.on_product import product_of
-
     commands = ["raftsim why", " ".join(["raftsim cluster status", *name_options(cluster.directory)])]
     if program := cluster.plan.spec.program:
         commands.append(product_of(program).members)
@@ -200,12 +185,6 @@ def _announce_outage(cluster: LocalCluster, scenario: Scenario) -> None:
 
 
 def _show_debrief(running: Drill, scenario: Scenario, course: DrillRecord, seed: int, *, as_json: bool) -> None:
-    from raftsim.base.manual import guide_to
-    from raftsim.cli.printing.drill_output import debrief_lines, say
-    from raftsim.local_cluster.history import read_history
-    from raftsim.ops.drill.debrief import debrief
-    from raftsim.ops.drill.session import MARK
-
     cluster = running.cluster
     result = debrief(
         course,

@@ -9,11 +9,15 @@ import click
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments.file_arguments import bad_traces, check_writable, write_new
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.arguments.log_files import are_logs, explain_logs
+from raftsim.cli.arguments.log_files import are_logs
 from raftsim.cli.arguments.output_options import document_options
+from raftsim.cli.log_analysis import explain_logs
+from raftsim.cli.printing.log_layout import TerminalLayout
 from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.results import label_style, trace_event
 from raftsim.cli.printing.terminal import styled, wrapped
+from raftsim.ops.logs import timeline_page
+from raftsim.ops.logs.diagnosis import incident_scenario, json_output, text_output
 from raftsim.scenario.verdicts import LABELS
 from raftsim.trace.cause_chain import Chain, read_records
 from raftsim.trace.file import TraceReader
@@ -90,10 +94,6 @@ def _explain_logs(
     report: str | None,
     form: OutputFormat | None,
 ) -> None:
-    from raftsim.cli.printing.log_layout import TerminalLayout
-    from raftsim.ops.logs import timeline_page
-    from raftsim.ops.logs.diagnosis import incident_scenario, json_output, text_output
-
     for name, file in (("scenario", scenario), ("report", report)):
         if file:
             check_writable(name, file)

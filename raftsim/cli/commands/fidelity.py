@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import asdict
 from statistics import median
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import click
 
 from raftsim.base.errors import BAD_INPUT, failing
-from raftsim.cli.arguments import shell_completion
+from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.scenario_arguments import program_of
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
@@ -18,12 +18,12 @@ from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style, wrapped
 from raftsim.cli.signals import unwind_on_signals
+from raftsim.measure.fidelity import Comparison, NotCompared, compare
+from raftsim.measure.product_fidelity import RunSummary, compare_with_product
 from raftsim.products.registry import program_names
+from raftsim.scenario.live.on_product import impossible, on_product
+from raftsim.scenario.live.premises import skip_reason
 from raftsim.scenario.load_by_name import load_all
-
-if TYPE_CHECKING:
-    from raftsim.measure.fidelity import Comparison
-    from raftsim.measure.product_fidelity import RunSummary
 
 MAX_RATIO: Final = 1.5  # the largest ratio of medians that still counts as a match
 INCONCLUSIVE: Final = 3
@@ -37,7 +37,7 @@ FIGURES: Final = {"outage_s": "Outage", "elections": "Elections", "messages": "M
     ("Compare two products side by side", "raftsim fidelity leader-crash -on=nomad -on=etcd"),
     usage_code=BAD_INPUT,
 )
-@click.argument("file", nargs=-1, required=True, shell_complete=shell_completion.scenarios)
+@click.argument("file", nargs=-1, required=True, shell_complete=scenario_completion.scenarios)
 @number_option("runs", 1, 1000, help="Number of runs in each mode. Default: 30, or 3 with -on.")
 @option(
     "on", value="PRODUCT", multiple=True, help=f"Compare with live {', '.join(program_names())}, or raftsim servers."
@@ -67,8 +67,6 @@ def fidelity(
     The exit code is 0 if all outages match within a factor of 1.5, 1 if any doesn't, 2 for an invalid file or option,
     and 3 if no run passed.
     """
-    from raftsim.measure.fidelity import NotCompared, compare
-
     if on:
         return _side_by_side(file, on, range(seed, seed + (runs or 3)), slack, as_json=as_json)
     comparisons = []
@@ -107,10 +105,6 @@ def _side_by_side(files: Sequence[str], on: Sequence[str], seeds: range, slack: 
 
     If a product can't run a scenario, a note below the table explains why.
     """
-    from raftsim.measure.product_fidelity import compare_with_product
-    from raftsim.scenario.live.on_product import impossible, on_product
-    from raftsim.scenario.live.premises import skip_reason
-
     programs = [program_of(product) for product in on]
     scenarios = [on_product(scenario, program) for scenario in load_all(files, live=True) for program in programs]
     rows = []

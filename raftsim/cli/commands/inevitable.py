@@ -6,23 +6,29 @@ import json
 from collections.abc import Iterator
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
-from raftsim.cli.arguments import shell_completion
+from raftsim.bughunt.mutants.run_with_mutant import mutant_runner, package
+from raftsim.bughunt.shrink.inevitable import NOTHING_MORE, Moment, Search
+from raftsim.bughunt.shrink.shrinker import DoesNotFail
+from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
 from raftsim.cli.arguments.scenario_arguments import check_mutant, mutant_option
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import trace_event
 from raftsim.cli.printing.terminal import Style, show, styled, wrapped
+from raftsim.scenario.language.load import PROGRAM
+from raftsim.scenario.language.overrides import with_resolved_machine_path
 from raftsim.scenario.load_by_name import load_all
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.record_replay import run_traced
 from raftsim.scenario.run_options import MAX_SEED
-
-if TYPE_CHECKING:
-    from raftsim.bughunt.shrink.inevitable import Moment, Search
-    from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.trace.cause_chain import read_records
+from raftsim.trace.sentences import event_line
+from raftsim.trace.server_names import Names
 
 FOUND, NO_FAILURE = 0, 3
 _INDENT: Final = " " * 18
@@ -36,7 +42,7 @@ _MAX_EVENTS: Final = 8  # maximum number of simultaneous events to show
     ("Do the same with a mutant", "raftsim inevitable figure-8 -seed=1 -mutant=commit-prior-term"),
     usage_code=BAD_INPUT,
 )
-@click.argument("scenario", shell_complete=shell_completion.scenarios)
+@click.argument("scenario", shell_complete=scenario_completion.scenarios)
 @number_option("seed", 0, MAX_SEED, required=True, help="The seed of the failing run.")
 @mutant_option
 @option("json", dest="as_json", help="Output the result as JSON.")
@@ -54,12 +60,6 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
     The exit code is 0 if there's a result (even if the run could never have passed), 2 for invalid input, 3 if the run
     passes with this seed, and 130 after Ctrl-C.
     """
-    from raftsim.bughunt.mutants.run_with_mutant import package
-    from raftsim.bughunt.shrink.inevitable import Search
-    from raftsim.bughunt.shrink.shrinker import DoesNotFail
-    from raftsim.scenario.language.load import PROGRAM
-    from raftsim.scenario.language.overrides import with_resolved_machine_path
-
     check_mutant(mutant)
     (loaded,) = load_all([scenario], live=False)
     if loaded.file.endswith(PROGRAM):
@@ -96,13 +96,6 @@ def _to_json(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str,
 
 def _describe(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: Moment) -> Iterator[str]:
     """Yield the events between the two points, and how the run could still have passed from the first."""
-    from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
-    from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
-    from raftsim.scenario.record_replay import run_traced
-    from raftsim.trace.cause_chain import read_records
-    from raftsim.trace.sentences import event_line
-    from raftsim.trace.server_names import Names
-
     with TemporaryDirectory(prefix="raftsim-inevitable-") as directory:
         trace = str(Path(directory) / "run.jsonl")
         run_traced(scenario, seed, lambda _: None, trace, mutant_runner(mutant), mutant)

@@ -15,6 +15,8 @@ from raftsim.cli.printing.fitted_table import described_list
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style, styled
+from raftsim.scenario.library import DIRECTORY, groups, is_user_scenario, names
+from raftsim.scenario.live.on_product import product_of
 from raftsim.scenario.load_by_name import skip_reasons
 from raftsim.scenario.titles import TITLES, checksum, summarize
 
@@ -34,8 +36,6 @@ def list_(*, as_json: bool, on: str) -> None:
     Scenarios in ./scenarios come first, followed by the bundled scenarios and their groups. To run any other file, pass
     its path to 'raftsim run'.
     """
-    from raftsim.scenario.library import DIRECTORY, groups, is_user_scenario, names
-
     stored = json.loads((bundled_directory(DIRECTORY) / TITLES).read_bytes())
     grouped = groups()
     scenarios = [
@@ -76,8 +76,6 @@ def list_(*, as_json: bool, on: str) -> None:
 
 
 def _list_for_product(scenarios: list[dict[str, Any]], on: str) -> None:
-    from raftsim.scenario.live.on_product import product_of
-
     runnable = [(row["name"], row["title"]) for row in scenarios if not row["skipped"]]
     skipped = [(row["name"], row["skipped"]) for row in scenarios if row["skipped"]]
     for heading, rows in (f"Can run on {product_of(on).name}", runnable), ("Skipped", skipped):

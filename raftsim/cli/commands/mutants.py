@@ -4,26 +4,26 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from math import isfinite
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import click
 
 from raftsim.base.errors import BAD_INPUT
-from raftsim.cli.arguments import shell_completion
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.mutant import FAULT_LABELS, Mutant
+from raftsim.bughunt.mutants.run_with_mutant import check_trap
+from raftsim.bughunt.sweep.mutant_hunt import Hunt, hunt
+from raftsim.bughunt.sweep.process_pool import run_tasks
+from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.arguments.scenario_arguments import check_mutant, duration_option
 from raftsim.cli.arguments.sweep_arguments import MAX_STORM_S, parse_seeds
-from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.cli.printing import help_text
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import result_line
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style, styled, wrapped
-
-if TYPE_CHECKING:
-    from raftsim.bughunt.mutants.mutant import Mutant
-    from raftsim.bughunt.sweep.mutant_hunt import Hunt
 
 FOUND: Final = 0
 MISSED: Final = 1
@@ -58,7 +58,7 @@ HEADINGS: Final = {
     ("See how it affects a scenario", "raftsim run figure-8 -mutant=commit-prior-term"),
     usage_code=BAD_INPUT,
 )
-@click.argument("id", nargs=-1, shell_complete=shell_completion.mutants)
+@click.argument("id", nargs=-1, shell_complete=scenario_completion.mutants)
 @option("list", dest="only_list", help="List the mutants without running anything.")
 @option("search", help="Measure how many random runs it takes to find each mutant, instead of running the reproducers.")
 @option(
@@ -99,8 +99,6 @@ def mutants(
         click.get_current_context().fail("-list and -search can't be used together")
     if as_json and markdown:
         click.get_current_context().fail("-json and -markdown can't be used together")
-    if search:
-        use_compiled_form()  # speeds up the control runs
     selected = _select(id)
     if only_list:
         rows = [_entry(mutant) for mutant in selected]
@@ -128,8 +126,6 @@ def mutants(
 
 
 def _select(ids: Sequence[str]) -> list[Mutant]:
-    from raftsim.bughunt.mutants.catalogue import CATALOGUE
-
     for id in ids:
         check_mutant(id, "ID")
     return [CATALOGUE[id] for id in ids or CATALOGUE]
@@ -147,8 +143,6 @@ def _entry(mutant: Mutant) -> Row:
 
 def _run_reproducers(selected: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
     """Run each mutant's reproducer with these seeds."""
-    from raftsim.bughunt.mutants.run_with_mutant import check_trap
-
     problems = _run_parallel(jobs, {mutant.id: (check_trap, mutant.id, seeds) for mutant in selected})
     return [
         {
@@ -171,8 +165,6 @@ def _search(
 
     The last row is for the control runs without a mutant, which must not find anything.
     """
-    from raftsim.bughunt.sweep.mutant_hunt import hunt
-
     tasks = {mutant.id: (hunt, mutant.id, seeds, repetitions, storm_s) for mutant in selected}
     if correct:
         tasks[NO_MUTANT] = (hunt, NO_MUTANT, seeds[:correct], correct, storm_s)
@@ -203,8 +195,6 @@ def _finite(number: float) -> float | None:
 
 
 def _run_parallel(jobs: int, tasks: Mapping[str, tuple[Any, ...]]) -> dict[str, Any]:
-    from raftsim.bughunt.sweep.process_pool import run_tasks
-
     with Progress() as progress:
         return run_tasks(jobs, tasks, lambda done: progress.show(f"{done} of {len(tasks)}"))
 
@@ -235,8 +225,6 @@ def _cells(rows: Sequence[Row]) -> list[list[str]]:
 
 
 def _cell(value: object) -> str:
-    from raftsim.bughunt.mutants.mutant import FAULT_LABELS
-
     if value is None:
         return "-"
     if isinstance(value, dict):

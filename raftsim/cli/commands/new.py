@@ -11,6 +11,8 @@ from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command
 from raftsim.cli.printing.results import suggestion
+from raftsim.scenario.language.read_scenario import NAME
+from raftsim.scenario.library import DIRECTORY
 
 _TEMPLATE: Final = """\
 # Describe what happens in this scenario and which failure it tests for.
@@ -60,9 +62,6 @@ def new(*, name: str) -> None:
     The new scenario passes as is, and has comments that explain each step. It's written to ./scenarios if that
     directory exists, and otherwise to the current directory.
     """
-    from raftsim.scenario.language.read_scenario import NAME
-    from raftsim.scenario.library import DIRECTORY
-
     name = name.removesuffix(".yaml")
     if not NAME.fullmatch(name):
         raise Failure(f"a scenario name can only contain a-z, 0-9, and '-', got {name!r}", code=BAD_INPUT)

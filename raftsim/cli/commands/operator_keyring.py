@@ -9,6 +9,7 @@ from typing import Any
 
 import click
 
+from raftsim.agent.config_values import new_gossip_key
 from raftsim.api_client.client import Client, record, records
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
@@ -32,8 +33,6 @@ def generate() -> None:
 
     Use the key as server.encrypt on every server in the cluster.
     """
-    from raftsim.agent.config_values import new_gossip_key
-
     print(new_gossip_key())
 
 

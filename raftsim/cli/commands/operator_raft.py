@@ -1,12 +1,10 @@
-"""`raftsim operator raft`: manages membership, leadership, and log compaction, and generates peers.json."""
+"""`raftsim operator raft`: manages membership, leadership, and log compaction."""
 
 from __future__ import annotations
 
-import json
 from collections.abc import Callable
 from http import HTTPStatus
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from raftsim.api_client.client import ApiError, Client, record, records, reported
 from raftsim.base.errors import Failure
@@ -16,9 +14,6 @@ from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import columnize
 from raftsim.http.go_values import quote
-
-if TYPE_CHECKING:
-    from raftsim.ops.data_directory import Member
 
 _PEER = "/v1/operator/raft/peer"
 _CONFIGURATION = "/v1/operator/raft/configuration"
@@ -39,10 +34,11 @@ raft = GoGroup(
         ("Remove a server that has failed permanently", "raftsim operator raft remove-peer -peer-id=127.0.0.1:4667"),
     ],
     lazy={
-        name: Lazy(f"raftsim.cli.commands.operator_raft_data_dir:{name}", summary)
+        name: Lazy(f"raftsim.cli.commands.operator_raft_data_dir:{name.replace('-', '_')}", summary)
         for name, summary in (
             ("info", "Show the size of the Raft log in a data directory"),
             ("logs", "Print the Raft log in a data directory as JSON"),
+            ("peers-json", "Print a peers.json file listing the current members"),
             ("state", "Print the state stored in a data directory as JSON"),
         )
     },
@@ -292,46 +288,3 @@ def _number(name: str, text: str) -> int:
     if not (text.isascii() and text.isdigit()):
         raise Failure(f"-{name.replace('_', '-')} must be a whole number, got {text}")
     return int(text)
-
-
-@raft.command(
-    "peers-json",
-    ("Get the members from a running cluster", "raftsim operator raft peers-json"),
-    ("Get the members from a stopped server's data", "raftsim operator raft peers-json -data-dir=/var/lib/raftsim"),
-)
-@option("data-dir", value="<path>", default="", help="Read this data directory instead of querying a server.")
-@with_client("Failed to retrieve raft configuration")
-def peers_json(client: Client, *, data_dir: str) -> None:
-    """Print a peers.json file listing the current members.
-
-    Use this file to recover a cluster that has permanently lost a majority of its servers. Delete the lost servers from
-    the file. Then copy it to server/raft in each remaining server's data directory before you start that server. See
-    'raftsim guide lost-quorum' for details.
-
-    You can query a running server even if there's no leader.
-    """
-    from raftsim.cli.commands.operator_raft_data_dir import warn
-    from raftsim.ops.data_directory import inspect_data_directory, stored_members
-
-    members = stored_members(inspect_data_directory(Path(data_dir))) if data_dir else _live_members(client)
-    omitted = []
-    if all(member.id == member.address for member in members):  # Raft protocol 2
-        lines = [json.dumps(member.id) for member in members if member.voter]
-        omitted = [member.id for member in members if not member.voter]
-    else:
-        lines = [
-            json.dumps({"id": member.id, "address": member.address, "non_voter": not member.voter})
-            for member in members
-        ]
-    print("[\n" + ",\n".join(f"  {line}" for line in lines) + "\n]")
-    warn([f"omitted {id} because a list of addresses can't represent non-voters" for id in omitted])
-
-
-def _live_members(client: Client) -> list[Member]:
-    from raftsim.ops.data_directory import Member
-
-    servers = records(record(client.read(_CONFIGURATION, stale="true")).get("Servers"))
-    return [
-        Member(id=str(server.get("ID", "")), address=str(server.get("Address", "")), voter=bool(server.get("Voter")))
-        for server in servers
-    ]

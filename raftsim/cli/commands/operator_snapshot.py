@@ -6,6 +6,7 @@ import json
 import sys
 import time
 from collections.abc import Callable, Iterable, Mapping
+from datetime import datetime
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,8 +21,11 @@ from raftsim.cli.arguments.go_style_options import GoGroup, number_option, optio
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import columnize, format_kv
+from raftsim.http.filter_expressions import Fields, parse_filter
 from raftsim.http.go_values import quote
 from raftsim.ops.snapshot_files import checked, open_error, opened, redact_file, saved_index
+from raftsim.server.storage.archive_content import document, stats
+from raftsim.server.storage.snapshot_archive import archived_state
 
 PATH: Final = "/v1/operator/snapshot"
 _UNITS: Final = ("B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB")
@@ -150,9 +154,6 @@ def inspect(*, file: str, form: OutputFormat | None) -> None:
 
     This checks the entire file, then shows its index, its term, and the count and size of each type of object.
     """
-    from raftsim.server.storage.archive_content import stats
-    from raftsim.server.storage.snapshot_archive import archived_state
-
     with opened(file, "Error opening snapshot file") as archive:
         meta = checked(archive, "Error inspecting snapshot")
         size = sum(map(len, archived_state(archive)))  # counts only the state, to match `stats`
@@ -192,9 +193,6 @@ def state(*, file: str, filter: str) -> None:
 
     Token secrets are omitted. Times are in nanoseconds.
     """
-    from raftsim.server.storage.archive_content import document
-    from raftsim.server.storage.snapshot_archive import archived_state
-
     keep = _filter(filter)
     error_prefix = "Failed to read archive file"
     with opened(file, error_prefix) as archive:
@@ -211,8 +209,6 @@ def _filter(expression: str) -> Callable[[Mapping[str, Any]], bool]:
     """
     if not expression:
         return lambda _: True
-    from raftsim.http.filter_expressions import Fields, parse_filter
-
     with failing(ValueError, f"Invalid filter expression {quote(expression)}"):
         matches = parse_filter(expression, Fields(_STRING_FIELDS, _NUMERIC_FIELDS))
 
@@ -242,8 +238,6 @@ def _created(id: str) -> str:
     milliseconds = id.rpartition("-")[2]
     if not (milliseconds.isascii() and milliseconds.isdigit() and len(milliseconds) < 15):
         return ""
-    from datetime import datetime
-
     return datetime.fromtimestamp(int(milliseconds) // 1000).astimezone().isoformat().replace("+00:00", "Z")
 
 

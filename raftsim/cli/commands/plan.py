@@ -6,23 +6,28 @@ import shlex
 import sys
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
 from raftsim.base.errors import BAD_INPUT
-from raftsim.cli.arguments import shell_completion
+from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.arguments.scenario_arguments import do_option
+from raftsim.cli.commands import plan_rehearsal
+from raftsim.cli.printing import plan_output, plan_rehearsal_output, runbook_output
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import command_line
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import show
+from raftsim.local_cluster.state_dir import state_dir
+from raftsim.ops.plan import example_scenarios, plan_report
+from raftsim.ops.plan.assessment import assess
+from raftsim.ops.plan.example_scenarios import Example
 from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN
-
-if TYPE_CHECKING:
-    from raftsim.ops.plan.example_scenarios import Example
+from raftsim.ops.plan.read_plan import read_plan
+from raftsim.ops.plan.safe_order import suggest as suggest_order
 
 EXIT_CODES: Final = {SAFE: 0, AT_RISK: 1, OUTAGE: 1, IMPOSSIBLE: 1, UNKNOWN: 3}
 SEEDS: Final = 3
@@ -37,7 +42,7 @@ MAX_SEEDS: Final = 1000
     ("Check the steps in the file and write a report", "raftsim plan mine.yaml -report=plan.html"),
     usage_code=BAD_INPUT,
 )
-@click.argument("scenario", metavar="FILE", shell_complete=shell_completion.scenarios)
+@click.argument("scenario", metavar="FILE", shell_complete=scenario_completion.scenarios)
 @do_option(help="The steps to check, such as 'stop n2; remove n2'. Default: the steps in FILE.")
 @number_option("seeds", 1, MAX_SEEDS, default=SEEDS, help="Number of seeds to try when a plan appears to be safe.")
 @jobs_option
@@ -100,13 +105,6 @@ def plan(
     The exit code is 0 if the plan is safe, 1 if it's unsafe or impossible, 2 for invalid input, and 3 if raftsim
     can't tell.
     """
-    from raftsim.cli.commands import plan_rehearsal
-    from raftsim.cli.printing import plan_output, plan_rehearsal_output, runbook_output
-    from raftsim.ops.plan import example_scenarios, plan_report
-    from raftsim.ops.plan.assessment import assess
-    from raftsim.ops.plan.read_plan import read_plan
-    from raftsim.ops.plan.safe_order import suggest as suggest_order
-
     if report is not None:
         check_report_file(report)
         reject_input_as_output([scenario], {"report": str(Path(report).with_suffix(".json"))})
@@ -153,8 +151,6 @@ def _write(example: Example, out: str) -> str:
 
     Returns the path, or an empty string if the file can't be written.
     """
-    from raftsim.local_cluster.state_dir import state_dir
-
     path = Path(out) if out else state_dir() / "plans" / f"{example.name}.yaml"
     try:
         if not out:

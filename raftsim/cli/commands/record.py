@@ -5,17 +5,19 @@ from __future__ import annotations
 import re
 import shlex
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
-from raftsim.cli.arguments import shell_completion
+from raftsim.cli.arguments import cluster_arguments
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.results import suggestion
-
-if TYPE_CHECKING:
-    from raftsim.local_cluster.cluster_spec import Plan
-    from raftsim.ops.record_cluster import ScenarioFromLog
+from raftsim.local_cluster.cluster_spec import Plan, load_plan
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.history import read_history
+from raftsim.local_cluster.select_cluster import select_cluster
+from raftsim.ops.record_cluster import ScenarioFromLog
+from raftsim.scenario.interactive.recorded_steps import cluster_of
+from raftsim.scenario.language.yaml_output import write
 
 NO_ACTIONS, UNREACHABLE = 3, 4
 
@@ -29,7 +31,7 @@ NO_ACTIONS, UNREACHABLE = 3, 4
 @option(
     "name",
     value="NAME",
-    shell_complete=shell_completion.clusters,
+    shell_complete=cluster_arguments.clusters,
     help=(
         "The cluster name. Default: the drill at NOMAD_ADDR, then 'default' if it exists, otherwise the only cluster "
         "or the one at NOMAD_ADDR."
@@ -52,12 +54,6 @@ def record(*, name: str | None, file: str) -> None:
     The exit code is 0 if a scenario was created, 2 for invalid input, 3 if there's nothing to record, and 4 if the
     cluster doesn't exist.
     """
-    from raftsim.local_cluster.cluster_spec import load_plan
-    from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.history import read_history
-    from raftsim.local_cluster.select_cluster import select_cluster
-    from raftsim.ops.record_cluster import ScenarioFromLog
-
     with failing(ClusterError, code=UNREACHABLE):
         directory = select_cluster(name)
         plan = load_plan(directory)
@@ -80,9 +76,6 @@ def record(*, name: str | None, file: str) -> None:
 
 
 def _text(recording: ScenarioFromLog, plan: Plan, name: str) -> str:
-    from raftsim.scenario.interactive.recorded_steps import cluster_of
-    from raftsim.scenario.language.yaml_output import write
-
     comment = ["Recorded from a live cluster."]
     if recording.left_out:
         comment += [

@@ -5,9 +5,17 @@ from __future__ import annotations
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
+from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.results import result_line
 from raftsim.cli.printing.terminal import show
+from raftsim.scenario import record_replay
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.trace.file import TraceReader
+from raftsim.trace.sentences import event_line, printable
+from raftsim.trace.server_names import Names
 
 SAME, DIFFERENT = 0, 1
 
@@ -23,15 +31,6 @@ def replay(*, file: str, machine: str) -> int:
 
     The exit code is 0 if the runs match, 1 if they differ, and 2 if the trace is incomplete or corrupt.
     """
-    from raftsim.bughunt.mutants.catalogue import CATALOGUE
-    from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
-    from raftsim.cli.arguments.file_arguments import bad_traces
-    from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.record_replay import replay
-    from raftsim.trace.file import TraceReader
-    from raftsim.trace.sentences import event_line, printable
-    from raftsim.trace.server_names import Names
-
     try:
         with bad_traces():
             with TraceReader(file) as trace:
@@ -40,7 +39,7 @@ def replay(*, file: str, machine: str) -> int:
                 raise Failure(
                     f"{file}: this version of raftsim has no mutant named {printable(mutant)!r}", code=BAD_INPUT
                 )
-            header, report, difference = replay(file, mutant_runner(mutant), machine)
+            header, report, difference = record_replay.replay(file, mutant_runner(mutant), machine)
             names = Names.of(file)
     except BadScenario as error:
         raise Failure("\n".join(error.lines()), code=BAD_INPUT) from None

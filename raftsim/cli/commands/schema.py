@@ -7,6 +7,7 @@ import json
 import click
 
 from raftsim.cli.arguments.go_style_options import command
+from raftsim.scenario.language.read_scenario import schema as scenario
 
 
 @command("schema", ("Save the schema for your editor", "raftsim schema scenario > scenario.schema.json"))
@@ -19,6 +20,4 @@ def schema(*, what: str) -> None:
     errors that a schema can't, such as unknown server names.
     """
     assert what == "scenario"
-    from raftsim.scenario.language.read_scenario import schema as scenario
-
     print(json.dumps(scenario(), indent=2))

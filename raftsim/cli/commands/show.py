@@ -10,14 +10,17 @@ from typing import Final
 import click
 
 from raftsim.base.errors import BAD_INPUT
-from raftsim.cli.arguments import shell_completion
+from raftsim.base.manual import guide_to
+from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command, number_option
 from raftsim.cli.printing import run_output, terminal, text_timeline
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import Style, styled
 from raftsim.scenario import verdicts
+from raftsim.scenario.library import shell_quote
 from raftsim.scenario.load_by_name import load_all
 from raftsim.scenario.run_options import MAX_SEED
+from raftsim.scenario.runner import run_simulated
 
 _WIDTH: Final = (60, 120)
 
@@ -28,17 +31,13 @@ _WIDTH: Final = (60, 120)
     ("Use a different seed", "raftsim show bridge -seed=7"),
     usage_code=BAD_INPUT,
 )
-@click.argument("scenario", shell_complete=shell_completion.scenarios)
+@click.argument("scenario", shell_complete=scenario_completion.scenarios)
 @number_option("seed", 0, MAX_SEED, default=1, help="The seed of the run to show.")
 def show(*, scenario: str, seed: int) -> int:
     """Show a scenario as a timeline of server roles and steps.
 
     raftsim runs the scenario in virtual time to produce the timeline. The exit code is the same as for 'raftsim run'.
     """
-    from raftsim.base.manual import guide_to
-    from raftsim.scenario.library import shell_quote
-    from raftsim.scenario.runner import run_simulated
-
     (loaded,) = load_all([scenario], live=False)
     columns = max(_WIDTH[0], min(shutil.get_terminal_size().columns, _WIDTH[1]))
     timeline = text_timeline.TextTimeline(loaded)

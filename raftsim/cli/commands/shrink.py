@@ -5,26 +5,32 @@ from __future__ import annotations
 import json
 import sys
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, TextIO
+from typing import Any, Final, TextIO
 
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
-from raftsim.cli.arguments import scenario_arguments, shell_completion
+from raftsim.bughunt.shrink.shrink_subject import shrink_subject
+from raftsim.bughunt.shrink.shrink_swarm import NoScenario
+from raftsim.bughunt.shrink.shrinker import Budget, BudgetExhausted, DoesNotFail
+from raftsim.bughunt.shrink.shrunk_file import SEEDS, Result, result_of
+from raftsim.check.violation import violation_message
+from raftsim.cli.arguments import (
+    machine_arguments,
+    scenario_arguments,
+    scenario_completion,
+)
 from raftsim.cli.arguments.file_arguments import reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, number_option, option
-from raftsim.cli.arguments.scenario_arguments import machine_option, mutant_option
+from raftsim.cli.arguments.machine_arguments import machine_option
+from raftsim.cli.arguments.scenario_arguments import mutant_option
 from raftsim.cli.arguments.sweep_arguments import load_subject
-from raftsim.cli.compiled_form import use_compiled_form
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import result_line, suggestion
 from raftsim.cli.printing.terminal import wrapped
+from raftsim.scenario.language.load import PROGRAM
 from raftsim.scenario.run_options import MAX_SEED
-
-if TYPE_CHECKING:
-    from raftsim.bughunt.shrink.shrinker import Budget
-    from raftsim.bughunt.shrink.shrunk_file import Result
 
 SHRUNK: Final = 0
 NO_RESULT: Final = 3
@@ -43,7 +49,7 @@ MAX_RUNS: Final = 1_000_000
     ("Stop after 200 runs and show the best result so far", "raftsim shrink too-much.yaml -seed=7 -budget=200"),
     usage_code=BAD_INPUT,
 )
-@click.argument("subject", metavar="SCENARIO|swarm", shell_complete=shell_completion.subjects)
+@click.argument("subject", metavar="SCENARIO|swarm", shell_complete=scenario_completion.subjects)
 @number_option("seed", 0, MAX_SEED, required=True, help="The seed of the failing run.")
 @option(
     "storm",
@@ -78,15 +84,8 @@ def shrink(
     this seed or can't be converted to a scenario, and 130 after Ctrl-C, which outputs the smallest scenario found so
     far.
     """
-    use_compiled_form([subject], mutant)
-    from raftsim.bughunt.shrink.shrink_subject import shrink_subject
-    from raftsim.bughunt.shrink.shrink_swarm import NoScenario
-    from raftsim.bughunt.shrink.shrinker import Budget, BudgetExhausted, DoesNotFail
-    from raftsim.bughunt.shrink.shrunk_file import SEEDS, result_of
-    from raftsim.scenario.language.load import PROGRAM
-
     scenario_arguments.check_mutant(mutant)
-    scenario_arguments.check_machine(machine)
+    machine_arguments.check_machine(machine)
     reject_input_as_output([subject], {"o": file})
     target = load_subject(subject, storm, mutant, machine)
     runs = Budget(budget)
@@ -118,16 +117,12 @@ def _summary(result: Result, steps: int, runs: Budget, stream: TextIO, *, interr
         status = "SPENT"
     else:
         status = "SHRUNK"
-    from raftsim.check.violation import violation_message
-
     names_check = result.reason.startswith(violation_message(result.failed_check, ""))
     failure = result.reason if names_check else f"{result.failed_check}: {result.reason}"
     margin = " " * (len(status) + 2)
     reduction = f"from {counted(steps, 'step')} to {result.steps} in {counted(runs.done, 'run')}"
     lines = [result_line(status, reduction, stream=stream), wrapped(margin + failure, stream=stream)]
     if result.failing is not None:
-        from raftsim.bughunt.shrink.shrunk_file import SEEDS
-
         lines.append(f"{margin}{result.failing} of {SEEDS} seeds fail the same way")
     return "\n".join([*lines, suggestion("Replay", result.replay, stream=stream)])
 

@@ -11,7 +11,13 @@ import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.page.play_tour import play
+from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import suggestion
+from raftsim.web import tour_runs
+from raftsim.web.static_site.output_directory import new_site
+from raftsim.web.static_site.pyodide import add_live_cluster
+from raftsim.web.static_site.site_page import site_page
 
 
 @command(
@@ -41,11 +47,6 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
 
     DIR must be new, be empty, or contain a site from an earlier export, which is replaced. Hidden files are kept.
     """
-    from raftsim.cli.printing.progress import Progress
-    from raftsim.web.static_site.output_directory import new_site
-    from raftsim.web.static_site.pyodide import add_live_cluster
-    from raftsim.web.static_site.site_page import site_page
-
     with Progress() as progress, new_site(folder) as staging:
         if pyodide is not None:
             add_live_cluster(staging, pyodide, progress.show)
@@ -58,10 +59,7 @@ def site(*, folder: Path, pyodide: Path | None) -> None:
 
 def _write_runs(site: Path, show_progress: Callable[[str], None]) -> None:
     """Write a compressed trace for every run that the web UI can request."""
-    from raftsim.cli.page.play_tour import play
-    from raftsim.web.tour_runs import run_names
-
-    runs = run_names()
+    runs = tour_runs.run_names()
     for number, name in enumerate(runs, 1):
         show_progress(f"simulating run {number} of {len(runs)}: {name}")
         trace = site / "tour" / f"{name}.jsonl.gz"

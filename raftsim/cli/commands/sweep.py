@@ -4,25 +4,36 @@ from __future__ import annotations
 
 import sys
 import time
+from concurrent.futures import BrokenExecutor
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 import click
 
 from raftsim.base.errors import BAD_INPUT
-from raftsim.cli.arguments import scenario_arguments, shell_completion
+from raftsim.bughunt.sweep import saved_state, seed_result, sweep_output
+from raftsim.bughunt.sweep.seed_result import FAILED
+from raftsim.bughunt.sweep.sweep_job import SweepJob, open_executor
+from raftsim.bughunt.sweep.sweep_report import write_sweep_report
+from raftsim.cli.arguments import (
+    machine_arguments,
+    scenario_arguments,
+    scenario_completion,
+)
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, jobs_option, option
-from raftsim.cli.arguments.scenario_arguments import machine_option, mutant_option
+from raftsim.cli.arguments.machine_arguments import machine_option
+from raftsim.cli.arguments.scenario_arguments import mutant_option
 from raftsim.cli.arguments.sweep_arguments import load_subject, parse_seeds
-from raftsim.cli.compiled_form import compile_hint, use_compiled_form
+from raftsim.cli.printing.compile_hint import compile_hint
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
+from raftsim.cli.printing.sweep_summary import summary_lines
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import show
-
-if TYPE_CHECKING:
-    from raftsim.bughunt.sweep.sweep_job import SweepJob
+from raftsim.cli.process_setup import wants_compiled_build
+from raftsim.compiled import import_hook
+from raftsim.local_cluster.state_dir import state_dir
 
 PASS: Final = 0
 VIOLATED: Final = 1
@@ -46,7 +57,7 @@ KEEP: Final = ("failures", "all", "none")
     ),
     usage_code=BAD_INPUT,
 )
-@click.argument("subject", metavar="SCENARIO|swarm", shell_complete=shell_completion.subjects)
+@click.argument("subject", metavar="SCENARIO|swarm", shell_complete=scenario_completion.subjects)
 @option("seeds", value="A..B", default="0..99", help="An inclusive range of seeds, or a single seed.")
 @option("storm", value="DURATION", help="With swarm, how long to inject faults, in virtual time. Default: 1m.")
 @mutant_option
@@ -118,14 +129,9 @@ def sweep(
     The exit code is 0 if every seed passes, 1 if there's a violation, 2 for invalid input, 3 if there are no violations
     but some runs are inconclusive, 4 if the workers fail, and 130 after Ctrl-C, which prints the results so far.
     """
-    is_slow = use_compiled_form([subject], mutant)
-    from raftsim.bughunt.sweep import saved_state, sweep_output
-    from raftsim.bughunt.sweep.sweep_job import SweepJob
-    from raftsim.cli.printing.sweep_summary import summary_lines
-    from raftsim.local_cluster.state_dir import state_dir
-
+    is_slow = wants_compiled_build("sweep", [subject, f"-mutant={mutant}"]) and not import_hook.is_used()
     scenario_arguments.check_mutant(mutant)
-    scenario_arguments.check_machine(machine)
+    machine_arguments.check_machine(machine)
     reject_input_as_output([subject], {"junit": junit, "report": page})
     if page:
         check_report_file(page)
@@ -149,8 +155,6 @@ def sweep(
     else:
         print("\n".join(summary_lines(job, wall_s)))
     if page:
-        from raftsim.bughunt.sweep.sweep_report import write_sweep_report
-
         write_sweep_report(page, target, document)
         if not as_json:
             print(f"Report: {page}")
@@ -162,10 +166,6 @@ def _run(job: SweepJob, executor: str, workers: int, *, suggests_compile: bool) 
 
     Returns 0 if the sweep finished, or the exit code if it stopped early.
     """
-    from concurrent.futures import BrokenExecutor
-
-    from raftsim.bughunt.sweep.seed_result import FAILED
-    from raftsim.bughunt.sweep.sweep_job import open_executor
 
     def show_progress() -> None:
         nonlocal suggests_compile
@@ -190,8 +190,6 @@ def _run(job: SweepJob, executor: str, workers: int, *, suggests_compile: bool) 
 
 
 def _exit_code(job: SweepJob) -> int:
-    from raftsim.bughunt.sweep import seed_result
-
     if job.tally.count(seed_result.FAILED):
         return VIOLATED
     return VACUOUS if job.tally.count(seed_result.VACUOUS) else PASS

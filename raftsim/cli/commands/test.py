@@ -8,23 +8,31 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
 import click
 
-from raftsim.base import system
+from raftsim import grader
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments.file_arguments import check_writable, reject_input_as_output, write_new
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.sweep_arguments import parse_seeds
+from raftsim.cli.findings_sweep import FindingsSweep
+from raftsim.cli.printing import grader_output
 from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.signals import interruptible
+from raftsim.grader.lab import build
+from raftsim.grader.libraries.loading import build_library
+from raftsim.grader.libraries.pinned import PinnedLibrary
+from raftsim.grader.libraries.pinning import pin
+from raftsim.grader.loading.implementation import BadImplementation
+from raftsim.grader.results import failure_page
+from raftsim.grader.results.grading import grade
+from raftsim.grader.results.sweep_subject import UserRaft
+from raftsim.grader.simulating.run import MIXED, Options
 from raftsim.scenario.run_options import MAX_SEED
-
-if TYPE_CHECKING:
-    from raftsim.grader.libraries.pinned import PinnedLibrary
 
 PASS: Final = 0
 VIOLATED: Final = 1
@@ -169,15 +177,6 @@ def test(
     check is inconclusive. With -keep-going, it's 4 if the workers fail, and 130 after Ctrl-C, which prints the failures
     found so far.
     """
-    from raftsim.cli.findings_sweep import FindingsSweep
-    from raftsim.cli.printing import grader_output
-    from raftsim.grader.lab import build
-    from raftsim.grader.loading.implementation import BadImplementation
-    from raftsim.grader.results import failure_page
-    from raftsim.grader.results.grading import grade
-    from raftsim.grader.results.sweep_subject import UserRaft
-    from raftsim.grader.simulating.run import MIXED, Options
-
     context = click.get_current_context()
     if [file, program, lab, library].count(None) != 3 or (new and not file):
         context.fail("This command takes exactly one of FILE, -exec=COMMAND, -lab=DIR, -library=NAME, or -new FILE")
@@ -196,7 +195,6 @@ def test(
     for name, output_path in (("trace", trace), ("junit", junit)):
         if output_path:
             check_writable(name, output_path)
-    _pin_hash_seed()
     default_servers = MIXED if lab else Options().servers
     part = only or ""
     options = Options(servers or default_servers, LAB_PARTS.get(part, part))
@@ -236,9 +234,6 @@ def test(
 
 
 def _prepare_library(value: str, progress: Progress) -> PinnedLibrary:
-    from raftsim.grader.libraries.loading import build_library
-    from raftsim.grader.libraries.pinning import pin
-
     progress.show(f"looking up {value}")
     pinned = pin(value, progress.note)
     progress.note(f"Testing {pinned}, a fork of {pinned.name}" if pinned.fork else f"Testing {pinned}")
@@ -255,20 +250,7 @@ def _show_passed(progress: Progress, seeds: int) -> None:
     progress.show(f"no bugs found in {counted(seeds, 'seed')}")
 
 
-def _pin_hash_seed() -> None:
-    """Re-execute this process with a fixed hash seed.
-
-    Otherwise, runs of code that iterates over a set wouldn't be reproducible.
-    """
-    arguments = sys.argv[1:]
-    is_cli_process = arguments[:1] == ["test"] and sys.orig_argv[-len(arguments) :] == arguments
-    if is_cli_process and "PYTHONHASHSEED" not in os.environ:
-        system.exec_program([sys.executable, *sys.orig_argv[1:]], {**os.environ, "PYTHONHASHSEED": "0"})
-
-
 def _write_template(file: str) -> int:
-    from raftsim import grader
-
     templates = Path(grader.__file__).parent / "templates"
     template = templates / f"raft{Path(file).suffix}"
     if not template.is_file():

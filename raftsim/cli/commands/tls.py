@@ -210,10 +210,7 @@ def cert_info(*, path: Path) -> None:
 def _show(label: str, path: Path, describe: str) -> None:
     with failing(TlsError, f"Error reading {label} file"):
         pem = read_pem(path)
-        import_certificates()
-        from raftsim.network.tls import certificates as describing
-
-        rows = getattr(describing, describe)(pem)
+        rows = getattr(import_certificates(), describe)(pem)
     print(columnize(rows))
 
 

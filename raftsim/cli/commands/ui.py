@@ -8,7 +8,15 @@ from threading import Event
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.cli.arguments.file_arguments import bad_traces
 from raftsim.cli.arguments.go_style_options import command, number_option
+from raftsim.cli.arguments.log_files import are_logs
+from raftsim.cli.log_analysis import explain_logs
+from raftsim.cli.page.background_commands import BackgroundCommands
+from raftsim.cli.page.play_tour import play
+from raftsim.ops.logs.timeline_page import page
+from raftsim.trace.file import TraceReader
+from raftsim.web.page_server import PageServer
 
 
 @command(
@@ -32,17 +40,8 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
 
     The web UI is served on 127.0.0.1 until you press Ctrl-C. Nothing is sent to other hosts.
     """
-    from raftsim.cli.arguments.file_arguments import bad_traces
-    from raftsim.cli.arguments.log_files import are_logs, explain_logs
-    from raftsim.cli.page.background_commands import BackgroundCommands
-    from raftsim.cli.page.play_tour import play
-    from raftsim.trace.file import TraceReader
-    from raftsim.web.page_server import PageServer
-
     document = None
     if files and are_logs(files):
-        from raftsim.ops.logs.timeline_page import page
-
         document = page(*explain_logs(files))
         files = ()
     if len(files) > 2:

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import sys
+
 from raftsim import __version__
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.compiled_form import print_version, simulation_form
+from raftsim.cli.compiled_form import simulation_form
 from raftsim.cli.printing.tables import show_json
 
 
@@ -23,4 +25,6 @@ def version(*, as_json: bool) -> None:
     if as_json:
         show_json({"Version": __version__, "Simulations": simulation_form()})
     else:
-        print_version()
+        print(f"raftsim v{__version__}", flush=True)
+        # Use stderr, because scripts compare stdout with a version string.
+        print(f"Simulations: {simulation_form()}", file=sys.stderr)

@@ -17,7 +17,8 @@ from raftsim.cli.dashboard.full_screen import FullScreen, Line, Size
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.layout import Frame, render, rows_of
 from raftsim.cli.dashboard.shell_commands import Command, api_url, cluster_command, program
-from raftsim.cli.printing.terminal import rich_console, uses_color
+from raftsim.cli.printing.rich_console import rich_console
+from raftsim.cli.printing.terminal import uses_color
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.merged_events import MergedEvents

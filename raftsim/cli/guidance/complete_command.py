@@ -8,8 +8,13 @@ from typing import Final, NamedTuple
 
 import click
 
+from raftsim.api_client.basic_auth import split_login
 from raftsim.cli.arguments.go_style_options import GoCommand, GoGroup, GoOption
 from raftsim.cli.guidance.vocabulary import SERVER, is_destructive, is_disruptive
+from raftsim.local_cluster.cluster_spec import load_plan
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.select_cluster import select_cluster
+from raftsim.local_cluster.state_dir import cluster_names
 
 _HELP_FLAGS: Final = ("h", "help")
 _SECRET_FLAGS: Final = ("encrypt", "password", "token", "user")  # including other tools' flags
@@ -57,8 +62,6 @@ def complete_command(root: GoGroup, path: Sequence[str], args: Sequence[str]) ->
 
 def _as_option(command: GoCommand, path: Sequence[str], word: str, options: Sequence[str]) -> str:
     """Return the option that a positional argument stands for, as in `destroy staging`, or "" if there isn't one."""
-    from raftsim.local_cluster.state_dir import cluster_names
-
     if _takes_peer(command) and not _has_peer(options):
         address = _peer_address(word)
         return f"-peer-address={address}" if address else ""
@@ -127,17 +130,11 @@ def _without_credentials(name: str, value: str) -> str:
 
 
 def _without_login(url: str) -> str:
-    from raftsim.api_client.basic_auth import split_login
-
     return split_login(url)[0]
 
 
 def _peer_address(server: str) -> str | None:
     """Return the peer address for an address, or for the name of a server in the selected local cluster."""
-    from raftsim.local_cluster.cluster_spec import load_plan
-    from raftsim.local_cluster.errors import ClusterError
-    from raftsim.local_cluster.select_cluster import select_cluster
-
     if ":" in server:
         return server
     try:

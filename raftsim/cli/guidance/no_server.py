@@ -4,30 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import TYPE_CHECKING, Final
+from typing import Final
 from urllib.parse import urlsplit
 
+from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.base.errors import Failure, NoServer
-from raftsim.local_cluster.errors import ClusterError, NoCluster
-
-if TYPE_CHECKING:
-    from raftsim.local_cluster.cluster import LocalCluster
-    from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.cli.printing.cluster_output import export_line
+from raftsim.local_cluster.cluster import LocalCluster, entry_point
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
+from raftsim.products.programs import adapter_of
 
 _CLUSTERS_SHOWN: Final = 3
 _LOCAL_HOSTS: Final = ("127.0.0.1", "localhost")
 _START_DEMO: Final = "To start a local cluster, run:\n    raftsim demo"
 
 
-def hint_for(error: Failure, args: Sequence[str]) -> str:
-    """Return the hint for an error from the command line `args`, or "" if the error isn't about a missing server."""
-    if isinstance(error, NoServer):
-        has_flag = any(arg.lstrip("-").partition("=")[0] == "address" for arg in args if arg.startswith("-"))
-        fallback = "" if error.timed_out else f"is the server running? {_START_DEMO}"
-        return _unreachable_hint(error.address, has_flag=has_flag) or fallback
-    if isinstance(error.__context__, NoCluster):
-        return _no_cluster_hint()
-    return ""
+def no_server_hint(error: NoServer, args: Sequence[str]) -> str:
+    """Return the hint for a server that the command line `args` couldn't reach, or "" if there's none."""
+    has_flag = any(arg.lstrip("-").partition("=")[0] == "address" for arg in args if arg.startswith("-"))
+    fallback = "" if error.timed_out else f"is the server running? {_START_DEMO}"
+    return _unreachable_hint(error.address, has_flag=has_flag) or fallback
 
 
 def _unreachable_hint(address: str, *, has_flag: bool) -> str:
@@ -48,8 +46,6 @@ def _unreachable_hint(address: str, *, has_flag: bool) -> str:
 
 
 def _server_down_hint(cluster: LocalCluster, node: ClusterNode, *, has_flag: bool) -> str:
-    from raftsim.agent.process import DEAD, PAUSED
-
     name, server = cluster.directory.name, node.plan.name
     state, verb = {DEAD: ("is down", "restart"), PAUSED: ("is paused", "resume")}.get(node.state(), ("", ""))
     problem = f"{server} in the local cluster '{name}' {state or 'is not responding'}."
@@ -60,9 +56,6 @@ def _server_down_hint(cluster: LocalCluster, node: ClusterNode, *, has_flag: boo
 
 
 def _how_to_reach(cluster: LocalCluster, *, has_flag: bool) -> str:
-    from raftsim.cli.printing.cluster_output import export_line
-    from raftsim.local_cluster.cluster import entry_point
-
     try:
         server = entry_point(cluster.status())
         variables = export_line(cluster.environment(server.http_address))
@@ -71,7 +64,8 @@ def _how_to_reach(cluster: LocalCluster, *, has_flag: bool) -> str:
     return f"To use its server {server.name}, {'omit -address and ' if has_flag else ''}run:\n    {variables}"
 
 
-def _no_cluster_hint() -> str:
+def no_cluster_hint() -> str:
+    """Return the hint for a command that found no running local cluster."""
     clusters = _local_clusters()
     running = [cluster.directory.name for cluster in clusters if _is_running(cluster)]
     if running:
@@ -89,13 +83,8 @@ def _stopped_hint(cluster: LocalCluster) -> str:
 
 def _local_clusters() -> list[LocalCluster]:
     """Open the local clusters, skipping any that are unreadable or were left behind by a killed demo or drill."""
-    from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
-
     clusters = []
     for name in cluster_names():
-        from raftsim.local_cluster.cluster import LocalCluster
-        from raftsim.products.programs import adapter_of
-
         with suppress(ClusterError, Failure, OSError):
             cluster = LocalCluster.open(cluster_dir(name), adapter_of=adapter_of)
             if cluster.owner() or not (cluster.directory / "owner").exists():
@@ -104,8 +93,6 @@ def _local_clusters() -> list[LocalCluster]:
 
 
 def _is_running(cluster: LocalCluster) -> bool:
-    from raftsim.agent.process import RUNNING
-
     return any(node.state() == RUNNING for node in cluster.nodes.values())
 
 

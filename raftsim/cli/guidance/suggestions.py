@@ -14,6 +14,7 @@ import click
 from raftsim.cli.arguments.go_style_options import GoGroup
 from raftsim.cli.guidance.complete_command import complete_command
 from raftsim.cli.guidance.vocabulary import FILLERS, PADDING, PHRASES, SERVER, SYNONYMS, is_disruptive
+from raftsim.scenario.library import names, shell_quote
 
 _MOST_SUGGESTIONS: Final = 3
 _SHORTEST_TYPO: Final = 4  # Shorter words are too similar to each other.
@@ -206,6 +207,4 @@ def _is_typo(word: str, intended: str) -> bool:
 
 def _named_content(word: str) -> list[str]:
     """Return the command that runs `word` if it's the name of a scenario."""
-    from raftsim.scenario.library import names, shell_quote
-
     return [f"raftsim run {shell_quote(word)}"] if word.endswith(_SCENARIO_SUFFIXES) or word in names() else []

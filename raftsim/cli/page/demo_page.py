@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
 
+from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.cli.page.play_tour import play
-
-if TYPE_CHECKING:
-    from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
-    from raftsim.web.page_server import Feed
+from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
+from raftsim.web.page_server import Feed, PageServer
 
 
 @contextmanager
@@ -27,9 +25,6 @@ def serve_page(
     The UI shows the events from `feed`. Its buttons use `runner` to run steps, `clock` to pause time, and `past` to
     rewind. `link` is called with the read-only URL, which has no token.
     """
-    from raftsim.cli.page.background_commands import BackgroundCommands
-    from raftsim.web.page_server import PageServer
-
     # Searches operate on the steps that users ran through the runner.
     search = BackgroundCommands() if runner else None
     with PageServer(0, feed=feed, runner=runner, tour=play, clock=clock, past=past, search=search) as server:

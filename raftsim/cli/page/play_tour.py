@@ -6,14 +6,18 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
+from raftsim.base.data_files import bundled_directory
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, runner_in
+from raftsim.scenario.language.load import load
+from raftsim.scenario.library import DIRECTORY
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.record_replay import run_traced
+from raftsim.scenario.run_options import LECTURE_SEED
+from raftsim.scenario.runner import ScenarioRunner, run_simulated
+from raftsim.scenario.steps.run_report import Report
 from raftsim.web.tour_runs import TOUR, run_names, scenario_and_mutant
-
-if TYPE_CHECKING:
-    from raftsim.scenario.model.scenario_model import Scenario
-    from raftsim.scenario.runner import ScenarioRunner
-    from raftsim.scenario.steps.run_report import Report
 
 
 @cache
@@ -22,13 +26,6 @@ def play(name: str) -> bytes | None:
 
     Raises OSError if the trace can't be written.
     """
-    from raftsim.base.data_files import bundled_directory
-    from raftsim.scenario.language.load import load
-    from raftsim.scenario.library import DIRECTORY
-    from raftsim.scenario.record_replay import run_traced
-    from raftsim.scenario.run_options import LECTURE_SEED
-    from raftsim.scenario.runner import run_simulated
-
     if name not in run_names():
         return None
     scenario, mutant = scenario_and_mutant(name)
@@ -47,8 +44,6 @@ def _mutant_runner(mutant: str) -> ScenarioRunner:
 
     The returned report still contains the violation.
     """
-    from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, runner_in
-
     copy = MutatedPackage(mutant)  # This copy is never closed, so that no other run can reuse it.
 
     def run_twice(scenario: Scenario, seed: int, *args: Any, **kwargs: Any) -> Report:

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from raftsim.cli.printing.terminal import Style, role_style, styled
-
-if TYPE_CHECKING:
-    from raftsim.local_cluster.status_changes import Change
+from raftsim.local_cluster.status_changes import Change
 
 _LABEL_WIDTH: Final = 9
 _STYLES: Final = {

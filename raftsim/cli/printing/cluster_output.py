@@ -13,6 +13,7 @@ from typing import Final, TextIO
 from raftsim.base import system
 from raftsim.cli.printing.results import announce
 from raftsim.cli.printing.terminal import is_terminal
+from raftsim.local_cluster.state_dir import cluster_names
 
 LIST_PEERS: Final = "raftsim operator raft list-peers"
 
@@ -42,8 +43,6 @@ def shell_setup(environment: Mapping[str, str], stream: TextIO) -> list[str]:
 
 def name_options(directory: Path) -> list[str]:
     """Return the options that `raftsim cluster` needs to select the cluster in `directory`."""
-    from raftsim.local_cluster.state_dir import cluster_names
-
     return [] if len(cluster_names()) == 1 else [f"-name={directory.name}"]
 
 

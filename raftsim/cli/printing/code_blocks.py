@@ -5,8 +5,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from rich.style import Style as RichStyle
+from rich.syntax import ANSISyntaxTheme, Syntax
+
 from raftsim.cli.printing.results import INDENT, command_line
-from raftsim.cli.printing.terminal import Style, rich_console, styled, uses_color
+from raftsim.cli.printing.rich_console import rich_console
+from raftsim.cli.printing.terminal import Style, styled, uses_color
 from raftsim.cli.printing.word_wrap import wrap_line
 
 _PROMPT: Final = "$ "
@@ -59,9 +63,6 @@ def _session_lines(lines: list[str], width: int) -> Iterator[str]:
 
 
 def _highlighted(lines: list[str], language: str) -> list[str]:
-    from rich.style import Style as RichStyle
-    from rich.syntax import ANSISyntaxTheme, Syntax
-
     theme = ANSISyntaxTheme({token: RichStyle.parse(style) for token, style in _TOKEN_STYLES.items()})
     code = "\n".join(lines)
     console = rich_console()

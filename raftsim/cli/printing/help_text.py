@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Iterable, Mapping, Sequence
+from textwrap import fill, indent
 
 _WIDTH = 80
 
@@ -18,8 +19,6 @@ def join(sections: Iterable[str]) -> str:
 
 def prose(text: str) -> str:
     """Wrap the paragraphs of a docstring. Indented paragraphs keep their line breaks."""
-    from textwrap import indent
-
     paragraphs = inspect.cleandoc(text).split("\n\n")
     return join(indent(part, "  ") if part.startswith(" ") else _fill(part, 2) for part in paragraphs)
 
@@ -54,8 +53,6 @@ def examples(entries: Sequence[tuple[str, str]]) -> str:
 
 
 def _fill(text: str, margin: int, first: str = "") -> str:
-    from textwrap import fill
-
     pad = " " * margin
     words = " ".join(text.split())
     return fill(words, _WIDTH, initial_indent=first or pad, subsequent_indent=pad, break_on_hyphens=False)

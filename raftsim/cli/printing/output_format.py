@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from raftsim.base.errors import failing
+from raftsim.cli.printing.go_structs import with_structs
+from raftsim.cli.printing.go_template import TemplateError, render
 from raftsim.cli.printing.tables import format_list, show_json
 
 
@@ -21,9 +23,6 @@ class OutputFormat:
         if not self.template:
             show_json(document)
             return
-        from raftsim.cli.printing.go_structs import with_structs
-        from raftsim.cli.printing.go_template import TemplateError, render
-
         with failing(TemplateError, "Error formatting the data"):
             print(render(self.template, with_structs(document)))
 

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from raftsim.cli.printing.results import label_style, result_line, suggestion
 from raftsim.cli.printing.terminal import Style, role_style, styled, wrapped
 from raftsim.scenario.language import INLINE_PREFIX
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.steps.run_context import Line
+from raftsim.scenario.steps.run_report import Report
 from raftsim.scenario.titles import title
 from raftsim.scenario.verdicts import LABELS, WORST_FIRST, evidence, statistics
-
-if TYPE_CHECKING:
-    from raftsim.scenario.model.scenario_model import Scenario
-    from raftsim.scenario.steps.run_context import Line
-    from raftsim.scenario.steps.run_report import Report
 
 SKIP: Final = "SKIP"
 _TIME_MARGIN: Final = " " * 12

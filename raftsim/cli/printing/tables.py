@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import os
 import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from raftsim.cli.printing.results import with_commands
 from raftsim.cli.printing.terminal import Style, is_terminal, styled
 
 
@@ -63,8 +65,6 @@ def go_text(value: object) -> str:
 
 def show_json(document: Any, indent: int = 4) -> None:
     """Print a document as JSON. The default indent of four spaces matches most of Nomad's commands."""
-    import json
-
     print(json.dumps(document, indent=indent, ensure_ascii=False))
 
 
@@ -75,6 +75,4 @@ def show_hint(text: str, *, even_if_piped: bool = False) -> None:
     """
     is_disabled = os.environ.get("NOMAD_CLI_SHOW_HINTS") in {"0", "f", "false", "False", "FALSE"}
     if (even_if_piped or is_terminal(sys.stderr)) and not is_disabled:
-        from raftsim.cli.printing.results import with_commands
-
         print(with_commands(f"{styled('Hint:', Style.BOLD, sys.stderr)} {text}", sys.stderr), file=sys.stderr)

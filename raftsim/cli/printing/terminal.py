@@ -10,10 +10,9 @@ import re
 import sys
 from contextlib import suppress
 from enum import StrEnum
-from typing import TYPE_CHECKING, Final, TextIO
+from typing import Final, TextIO
 
-if TYPE_CHECKING:
-    from rich.console import Console
+from raftsim.cli.printing.word_wrap import wrap_line
 
 COLOR_FLAGS: Final = ("no-color", "force-color")
 DEFAULT_WIDTH: Final = 80
@@ -139,8 +138,6 @@ def wrapped(text: str, *, indent: str = "", hanging: str | None = None, stream: 
     width = terminal_width(stream)
     if width is None:
         return "\n".join(lines)
-    from raftsim.cli.printing.word_wrap import wrap_line
-
     return "\n".join(part for line in lines for part in wrap_line(_harmless(line), width, hanging))
 
 
@@ -151,21 +148,3 @@ def _harmless(line: str) -> str:
 def show(text: str = "", *, hanging: str | None = None, stream: TextIO | None = None) -> None:
     """Print prose, wrapped as in `wrapped`, and flush it."""
     print(wrapped(text, hanging=hanging, stream=stream), file=stream or sys.stdout, flush=True)
-
-
-def rich_console(stream: TextIO | None = None) -> Console:
-    """Return a rich console that follows `uses_color`, and never interprets markup or emoji codes in the text."""
-    from rich.console import Console
-
-    stream = stream or sys.stdout
-    colored = uses_color(stream)
-    return Console(
-        file=stream,
-        force_terminal=colored or is_terminal(stream),
-        color_system="standard" if colored else None,
-        no_color=not colored,
-        width=None if is_terminal(stream) else DEFAULT_WIDTH,
-        markup=False,
-        emoji=False,
-        highlight=False,
-    )

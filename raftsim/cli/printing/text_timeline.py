@@ -4,13 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from itertools import groupby, pairwise
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from raftsim.cli.printing.terminal import role_style, styled
-
-if TYPE_CHECKING:
-    from raftsim.scenario.model.observed_state import ObservedState
-    from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.observed_state import ObservedState
+from raftsim.scenario.model.scenario_model import Scenario
 
 LEADER: Final = "="
 FOLLOWER: Final = "-"

@@ -7,16 +7,17 @@ import time
 from collections.abc import Iterator
 from contextlib import AbstractContextManager
 from math import inf
-from typing import TYPE_CHECKING, Final
+from shutil import get_terminal_size
+from typing import Final
 
+from raftsim.cli.printing.fitted_table import Cell, Row, described_list
 from raftsim.cli.printing.run_output import line_text
 from raftsim.cli.printing.terminal import Style, is_terminal, role_style, styled
 from raftsim.cli.printing.text_timeline import steps
-
-if TYPE_CHECKING:
-    from raftsim.scenario.model.observed_state import ObservedState
-    from raftsim.scenario.model.scenario_model import Scenario
-    from raftsim.scenario.steps.run_context import Line
+from raftsim.cli.printing.word_wrap import clipped
+from raftsim.scenario.model.observed_state import ObservedState
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.steps.run_context import Line
 
 _REDRAW_INTERVAL_S: Final = 0.1  # time between redraws
 _STEPS_SHOWN: Final = 7  # number of steps to show
@@ -71,10 +72,6 @@ class WatchView(AbstractContextManager["WatchView"]):
 
     def _draw(self, lines: list[str]) -> None:
         if lines:
-            from shutil import get_terminal_size
-
-            from raftsim.cli.printing.word_wrap import clipped
-
             columns, rows = get_terminal_size()
             self._drawn = [clipped(line, columns - 1) for line in lines[: rows - 1]]
             print("\n".join(self._drawn), flush=True)
@@ -86,8 +83,6 @@ class WatchView(AbstractContextManager["WatchView"]):
 
 
 def _servers(view: ObservedState) -> list[str]:
-    from raftsim.cli.printing.fitted_table import Cell, Row, described_list
-
     rows: list[Row] = []
     for name, status in view.statuses.items():
         cells: Row = ["-", "", ""]

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.bughunt.mutants import run_with_mutant
 from raftsim.cli.main import main
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.simulated import sim_target
@@ -43,7 +42,7 @@ def test_replay_with_a_different_length(
     shorter.write_bytes(b"".join(lines[:-1]) + json.dumps(ending).encode() + b"\n")
     assert main(["replay", str(shorter)]) == 1
     assert "recorded (end of run)" in capsys.readouterr().out
-    monkeypatch.setattr(run_with_mutant, "mutant_runner", lambda _: lambda *args: run_simulated(*args[:3]))
+    monkeypatch.setattr("raftsim.cli.commands.replay.mutant_runner", lambda _: lambda *args: run_simulated(*args[:3]))
     assert main(["replay", crash]) == 1
     assert "replayed (end of run)" in capsys.readouterr().out
 

@@ -6,7 +6,6 @@ import json
 
 import pytest
 
-from raftsim.bughunt.single_run import scenario_run
 from raftsim.cli.main import main
 from raftsim.local_cluster.cluster_spec import with_dotted_keys
 from raftsim.scenario.language.load import parse
@@ -166,7 +165,7 @@ def test_group_run_skips_unsupported_scenarios(programs, capsys, monkeypatch, tm
         played.append(scenario.name)
         return Report(scenario.name, scenario.file, seed)
 
-    monkeypatch.setattr(scenario_run, "run_scenario", play)
+    monkeypatch.setattr("raftsim.cli.commands.run.run_scenario", play)
     flags = ["-live", f"-on={programs / 'etcd'}"]
     assert main(["run", "outages", *flags, f"-junit={tmp_path / 'x.xml'}"]) == 0
     assert "SKIP  outages/omni-quorum-loss: the scenario sets check_quorum" in capsys.readouterr().out

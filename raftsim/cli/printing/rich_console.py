@@ -1,0 +1,26 @@
+"""Creates the console for output that rich renders."""
+
+from __future__ import annotations
+
+import sys
+from typing import TextIO
+
+from rich.console import Console
+
+from raftsim.cli.printing.terminal import DEFAULT_WIDTH, is_terminal, uses_color
+
+
+def rich_console(stream: TextIO | None = None) -> Console:
+    """Return a rich console that follows `uses_color`, and never interprets markup or emoji codes in the text."""
+    stream = stream or sys.stdout
+    colored = uses_color(stream)
+    return Console(
+        file=stream,
+        force_terminal=colored or is_terminal(stream),
+        color_system="standard" if colored else None,
+        no_color=not colored,
+        width=None if is_terminal(stream) else DEFAULT_WIDTH,
+        markup=False,
+        emoji=False,
+        highlight=False,
+    )
