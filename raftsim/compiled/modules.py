@@ -64,6 +64,7 @@ _COMPILED: Final = (
 _RARELY_USED: Final = {
     "bughunt/swarm/blocks.py",
     "bughunt/swarm/change_faults.py",
+    "bughunt/swarm/fault_menu.py",
     "bughunt/swarm/fault_mix.py",
     "bughunt/swarm/final_repair.py",
     "bughunt/swarm/slow_network.py",
@@ -92,6 +93,7 @@ _NEEDED: Final = (
     "trace",
     "check",
     "server",
+    "faults",
     "sim",
     "bughunt/explore",
     "bughunt/swarm",

@@ -3,24 +3,25 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Final
 
+from raftsim.faults.kinds.processes import Crash
+
+# An action is the name of a fault, or one of these.
 START: Final = "start"  # includes starting after a stop or a crash
-STOP: Final = "stop"
-KILL: Final = "kill"
 RESTART: Final = "restart"
-PAUSE: Final = "pause"
 RESUME: Final = "resume"
-WIPE: Final = "wipe"
 READDRESS: Final = "readdress"
-ISOLATE: Final = "isolate"
 HEAL: Final = "heal"  # applies to all servers, although the entry names only one
 
 MAX_BYTES: Final = 1 << 20  # size limit, which is enough for tens of thousands of actions; later actions aren't logged
 _FILE: Final = "doings.jsonl"
+_STORED_NAMES: Final = {Crash.name: "kill"}
+_LOADED_NAMES: Final = {stored: name for name, stored in _STORED_NAMES.items()}
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +37,7 @@ def note(directory: Path, action: Action) -> None:
     with suppress(OSError):
         if not path.exists() or path.stat().st_size < MAX_BYTES:
             with path.open("a", encoding="utf-8") as file:
-                file.write(json.dumps(asdict(action)) + "\n")
+                file.write(json.dumps(asdict(_renamed(action, _STORED_NAMES))) + "\n")
 
 
 def read(directory: Path) -> list[Action]:
@@ -48,5 +49,9 @@ def read(directory: Path) -> list[Action]:
     actions = []
     for line in lines:
         with suppress(ValueError, TypeError):
-            actions.append(Action(**json.loads(line)))
+            actions.append(_renamed(Action(**json.loads(line)), _LOADED_NAMES))
     return actions
+
+
+def _renamed(action: Action, names: Mapping[str, str]) -> Action:
+    return replace(action, what=names.get(action.what, action.what))

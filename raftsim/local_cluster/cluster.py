@@ -31,6 +31,8 @@ from raftsim.agent.config_values import new_gossip_key
 from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
 from raftsim.base import system
+from raftsim.faults.kinds.links import Isolate
+from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.certificates import Certificates
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, load_plan, make_plan
@@ -169,7 +171,7 @@ class LocalCluster:
         with self._locked():
             running = [name for name, node in self.nodes.items() if node.state() != DEAD]
             self._stop(list(self.nodes.values()))
-        self._log_action(action_log.STOP, *running)
+        self._log_action(Stop.name, *running)
 
     def kill_all(self) -> None:
         for node in self.nodes.values():
@@ -186,14 +188,14 @@ class LocalCluster:
         node = self.select(selector)
         if not node.kill():
             raise ClusterError(f"{node.plan.name} is not running")
-        return self._log_node_action(action_log.KILL, node)
+        return self._log_node_action(Crash.name, node)
 
     def stop_node(self, selector: str) -> str:
         """Stop one node with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
         node = self.select(selector)
         with self._locked():
             self._stop([node])
-        return self._log_node_action(action_log.STOP, node)
+        return self._log_node_action(Stop.name, node)
 
     def add(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
         """Start a new node, which waits for an operator to add it to the cluster.
@@ -248,7 +250,7 @@ class LocalCluster:
         node = self.select(selector)
         node.kill()
         node.wipe()
-        return self._log_node_action(action_log.WIPE, node)
+        return self._log_node_action(Wipe.name, node)
 
     def restart(self, selector: str) -> str:
         """Restart a node with its existing data, or start it if it's down."""
@@ -270,7 +272,7 @@ class LocalCluster:
 
     def pause(self, selector: str) -> str:
         """Pause a node's process with SIGSTOP. Its connections stay open."""
-        return self._log_node_action(action_log.PAUSE, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
+        return self._log_node_action(Pause.name, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
 
     def resume(self, selector: str) -> str:
         """Resume a paused node."""
@@ -281,7 +283,7 @@ class LocalCluster:
         node = self.select(selector)
         others = [other.plan.id for other in self.nodes.values() if other is not node]
         node.block(others, self.credentials)
-        return self._log_node_action(action_log.ISOLATE, node)
+        return self._log_node_action(Isolate.name, node)
 
     def heal(self) -> list[str]:
         """Clear all link faults between running nodes and return the nodes' names."""

@@ -6,6 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 from urllib.parse import parse_qs, urlsplit
 
+from raftsim.faults.catalog import STEP_FAULTS
+from raftsim.faults.kinds.links import Isolate
+from raftsim.faults.kinds.processes import Crash, Stop, Wipe
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster_spec import Plan
 from raftsim.local_cluster.history import HistoryEvent, Membership
@@ -17,24 +20,16 @@ _TRANSFER: Final = "/v1/operator/raft/transfer-leadership"
 # The effects of these requests show up in the logged configurations.
 _MEMBERSHIP: Final = ("/v1/operator/raft/peer", "/v1/raftsim/members")
 _ENDS_LEADERSHIP: Final = (
-    action_log.KILL,
-    action_log.STOP,
-    action_log.PAUSE,
-    action_log.WIPE,
-    action_log.ISOLATE,
+    *(name for name, kind in STEP_FAULTS.items() if kind.interrupts_service),
     action_log.RESTART,
     action_log.READDRESS,
     history.ROLE,
 )
 _VERBS: Final = {
+    **{name: name for name in STEP_FAULTS},
     action_log.START: "restart",
-    action_log.STOP: "stop",
-    action_log.KILL: "crash",
-    action_log.WIPE: "wipe",
-    action_log.PAUSE: "pause",
     action_log.RESUME: "resume",
     action_log.READDRESS: "readdress",
-    action_log.ISOLATE: "isolate",
 }
 
 
@@ -72,7 +67,7 @@ class ScenarioFromLog(RecordedSteps):
             if event.what == action_log.START and name not in self._started:
                 self._started.add(name)
                 return  # a scenario's servers are already running when it starts
-        elif event.what in (action_log.STOP, action_log.KILL, action_log.WIPE):
+        elif event.what in (Stop.name, Crash.name, Wipe.name):
             self._up.discard(name)
         if event.what == history.REQUEST:
             yield from self._request(history.logged_request(event))
@@ -87,7 +82,7 @@ class ScenarioFromLog(RecordedSteps):
         elif event.what == action_log.HEAL:
             yield from self._heal()
         elif event.what in _VERBS:
-            if event.what == action_log.ISOLATE:
+            if event.what == Isolate.name:
                 self._isolated.add(name)
             yield {_VERBS[event.what]: name}
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final, Protocol
 
 from raftsim.check import UNKNOWN, CheckResult
 from raftsim.check.violation import violation_message
+from raftsim.faults.kinds.links import LinkFault
 from raftsim.products.needs import Need
 from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.language.python_scenario import error_text, line_in
@@ -117,9 +118,9 @@ def _ineffective_faults(context: RunContext) -> list[str]:
     """Return a message for each active link fault that hasn't had an effect yet."""
     try:
         return [
-            f"{fault.text}: {fault.no_effect_message}"
-            for fault in context.fault_table.of("links")
-            if not fault.effect_count()
+            f"{watch.text}: {watch.effect.no_effect_reason}"
+            for watch in context.effects.of(LinkFault)
+            if not watch.effect.count()
         ]
     except TargetError:  # Live servers may have exited.
         return []

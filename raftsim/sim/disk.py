@@ -112,6 +112,14 @@ class SimDisk(Disk):
         """Return what a server would restore if it started now. Raises StorageError if the contents are unusable."""
         return self.store.peek()
 
+    def has_data(self) -> bool:
+        """Return whether the disk holds more than a server's initial state. Corrupt data counts."""
+        try:
+            stored = self.restored()
+        except StorageError:
+            return True
+        return stored.hard.term > 0 or stored.snapshot is not None or len(stored.entries) > 1
+
     def start(self) -> Restored:
         """Open the disk for a starting server. Raises StorageError if the contents are unusable, or PowerCut."""
         return self.store.start()

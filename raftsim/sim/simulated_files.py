@@ -259,7 +259,7 @@ class SimFiles(FileFaults):
         inode.durable[offset] ^= 1
         inode.cached[offset] ^= 1
 
-    def mend(self) -> None:
+    def repair(self) -> None:
         """Clear all faults."""
         self.capacity = ENDLESS
         self.power = None

@@ -15,6 +15,8 @@ from typing import Final
 from raftsim.check.all_checkers import Checkers
 from raftsim.check.expected_state import Limits
 from raftsim.check.violation import Violation
+from raftsim.faults.fault import EffectCount
+from raftsim.faults.table import FaultTable
 from raftsim.machine.base import Listener, Machine
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.config import Config, Server, check, initial
@@ -65,7 +67,7 @@ class World(Simulation[Host]):
     - `identities` maps server names to predefined IDs and addresses.
 
     Useful attributes include `names`, `ids` and `hosts` (both keyed by name), `network` and its counters, `cluster_id`,
-    `judges`, and `reference`. The last two may be None.
+    `judges`, and `reference`. The last two may be None. `faults` injects and clears the faults in raftsim/faults.
     """
 
     def __init__(
@@ -100,6 +102,7 @@ class World(Simulation[Host]):
         )
         checkers = Checkers(self._members.names, limits=limits) if judges else None
         super().__init__(names, seed=seed, network=network, judges=checkers, strict=strict, observers=observers)
+        self.faults: FaultTable[World] = FaultTable(self)
         self._machine = machine
         self._pings = False
         self._timers: dict[tuple[str, float], float] = {}  # start times, keyed by server and deadline
@@ -248,13 +251,15 @@ class World(Simulation[Host]):
         self._set_up(name, self._new_store(name))
         self.start(name)
 
-    def wipe(self, name: str) -> None:
+    def wipe(self, name: str) -> EffectCount:
         """Erase a server's disk, killing the server first if it's up. It can then be restarted under the same name."""
         if self.hosts[name].node is not None:
             self.crash(name)
         self._record_fault("wipe", name)
+        old_disk = self.hosts[name].disk
         self.hosts[name].wipe(self._new_store(name))
         self._wiped.add(name)
+        return old_disk.has_data
 
     def restart_with_stale_data(self, name: str, requests: Iterable[Request] = ()) -> None:
         """Restart a server with a data directory left over from an earlier cluster at the same addresses.
@@ -323,14 +328,16 @@ class World(Simulation[Host]):
                 if old_checkers.observe in listeners:
                     listeners[listeners.index(old_checkers.observe)] = self.judges.observe
 
-    def slow_apply(self, name: str, apply_s: float) -> None:
+    def slow_apply(self, name: str, apply_s: float) -> EffectCount:
         """Make a server take `apply_s` seconds to apply each entry, even after restarts. Pass 0 to remove the delay."""
         self._record_fault("slow apply", name, repr(apply_s))
         self.hosts[name].slow_apply(apply_s)
+        slow = self.hosts[name].slow
+        return lambda: slow is not None and slow.applied > 0
 
     def disk(self, name: str) -> DiskFaults:
-        """Return the fault injector for a server's disk. The server can be up or down."""
-        return DiskFaults(name, self.hosts[name].disk, self._record_fault)
+        """Return the fault primitives of a server's disk. The server can be up or down."""
+        return DiskFaults(self.hosts[name], self._record_fault)
 
     # Internals
 

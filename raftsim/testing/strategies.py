@@ -11,6 +11,8 @@ from typing import Any, Final
 from hypothesis import note
 from hypothesis import strategies as st
 
+from raftsim.faults.kinds.links import Isolate
+from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.machine.base import Machine
 from raftsim.scenario import Cluster
 from raftsim.scenario.steps.run_context import Ended, Line
@@ -25,7 +27,7 @@ _SERVERS: Final = ("leader", "leader", "follower")
 _TIMES: Final = ("100ms", "1s")
 _STEPS: Final[list[Step | None]] = [
     *[None] * 4,  # These come first because failing examples shrink toward the first element.
-    *({verb: server} for server in _SERVERS for verb in ("crash", "isolate", "pause")),
+    *({kind.name: server} for server in _SERVERS for kind in (Crash, Isolate, Pause)),
     *({verb: "all"} for verb in ("restart", "restart", "heal", "heal", "resume")),
     *({"run": time} for time in _TIMES),
     *({"disk": {"node": server, "stall": time}} for server in ("leader", "follower") for time in _TIMES),

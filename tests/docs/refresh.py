@@ -1,6 +1,6 @@
 """Updates the command output shown on pages: `python -m tests.docs.refresh docs/tutorial.md`.
 
-Without a page it updates the table of steps in the reference of the scenario language.
+Without a page it updates the tables of steps and faults in the reference of the scenario language.
 
 Output that still matches stays unchanged. Review the diff before you commit it: the surrounding text must still fit.
 """

@@ -1,38 +1,92 @@
-"""Generate the table of steps in the scenario language reference from the step definitions."""
+"""Generate the tables of steps and faults in the scenario language reference from their definitions."""
 
 from __future__ import annotations
 
 from pathlib import Path
 from typing import Any
 
+from raftsim.faults.catalog import BACKGROUND_FAULTS, DISK_FAULTS
+from raftsim.faults.fault import Needs
+from raftsim.faults.parameters import (
+    Choice,
+    Duration,
+    Integer,
+    Number,
+    Parameter,
+    Probability,
+    RandomChoice,
+    RandomDuration,
+)
 from raftsim.scenario.language.read_steps import VERBS
 from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "scenario-language.md"
-HEADING = "| Verb | Value | Options | Description |"
 NAMES = {"name": "a name", "amount": "a number", "look": "a condition", "server": "a selector"}
 TYPES = {"object": "a mapping", "array": "a list", "string": "a string"}
 
 
-def rows() -> list[str]:
-    """Return the lines of the table that follow its heading."""
-    lines = ["|---|---|---|---|"]
+def tables() -> dict[str, list[str]]:
+    """Return the lines that follow each table's heading, by heading."""
+    bodies = {
+        "| Verb | Value | Options | Description |": _step_rows(),
+        "| Fault | Additional key | Effect |": _background_rows(),
+        "| Key | Value | Effect | Needs files | Live |": _disk_rows(),
+    }
+    return {
+        heading: ["|---" * (heading.count("|") - 1) + "|", *(row.replace("|  |", "| |") for row in rows)]
+        for heading, rows in bodies.items()
+    }
+
+
+def _background_rows() -> list[str]:
+    rows = []
+    for name, kind in BACKGROUND_FAULTS.items():
+        keys = "; ".join(f"`{value.key}`: {_describe(value)}" for value in kind.background_parameters().values())
+        rows.append(f"| `{name}` | {keys} | {kind.summary()} |")
+    return rows
+
+
+def _disk_rows() -> list[str]:
+    rows = []
+    for key, kind in DISK_FAULTS.items():
+        value = next(map(_describe, kind.parameters().values()), "`true`")
+        files, live = ("Yes" if fact else "No" for fact in (kind.needs_files, kind.needs < Needs.SIMULATION))
+        rows.append(f"| `{key}` | {value} | {kind.summary()} | {files} | {live} |")
+    return rows
+
+
+def _describe(value: Parameter) -> str:
+    match value:
+        case Duration():
+            return "A duration, or `forever`" if value.may_be_infinite else "A duration"
+        case Integer() | Number():
+            return f"{value.low:,} to {value.high:,}"
+        case Choice():
+            return _alternatives([f"`{option}`" for option in value.options])
+        case RandomChoice():
+            return _alternatives([*(f"`{option}`" for option in value.options), "`{choose: [...]}`"])
+    return {Probability: "A fraction", RandomDuration: "A duration, in the same format as `delay`"}[type(value)]
+
+
+def _step_rows() -> list[str]:
+    lines = []
     for name, verb in VERBS.items():
         options = ", ".join(f"`{key}`" for key in sorted(verb.keys))
         forms = [form for form in verb.value.get("anyOf", [verb.value]) if form != {"$ref": "#/$defs/varies"}]
         value = _alternatives(list(dict.fromkeys(map(_form, forms))))
-        lines.append(f"| `{name}` | {value} | {options} | {verb.about} |".replace("|  |", "| |"))
+        lines.append(f"| `{name}` | {value} | {options} | {verb.about} |")
     return lines
 
 
 def write(page: Path = PAGE) -> int:
-    """Replace the table, and return the number of lines that changed."""
-    lines = page.read_text().splitlines()
-    first = lines.index(HEADING) + 1
-    last = first + next(count for count, line in enumerate(lines[first:]) if not line.startswith("|"))
-    old, new = lines[first:last], rows()
-    page.write_text("\n".join([*lines[:first], *new, *lines[last:]]) + "\n")
-    return len(set(old) ^ set(new))
+    """Replace the tables, and return the number of lines that changed."""
+    old = page.read_text().splitlines()
+    lines = old.copy()
+    for heading, rows in tables().items():
+        first = lines.index(heading) + 1
+        lines[first : lines.index("", first)] = rows
+    page.write_text("\n".join(lines) + "\n")
+    return len(set(old) ^ set(lines))
 
 
 def _alternatives(forms: list[str]) -> str:

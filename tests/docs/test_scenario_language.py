@@ -6,6 +6,7 @@ from dataclasses import fields
 
 import pytest
 
+from raftsim.faults.partition_shapes import SHAPES
 from raftsim.scenario.language import (
     bound_names,
     load,
@@ -15,7 +16,6 @@ from raftsim.scenario.language import (
     read_cluster,
     read_conditions,
     read_disks,
-    read_fault_steps,
     read_final_checks,
     read_network,
     read_scenario,
@@ -27,12 +27,10 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_settings import SETTINGS
 from raftsim.scenario.model import selectors
-from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, ScenarioCluster
 from raftsim.scenario.steps.run_report import Report
 from raftsim.scenario.verdicts import EXIT_CODES, LABELS, WORST_FIRST
 from raftsim.server.faults.delays import Uniform
-from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.faults.message_match import KINDS, OPERATORS
 from tests.docs import step_rows
@@ -52,19 +50,15 @@ def test_file_keys() -> None:
     assert tuple(table(PAGE, "disks").column("Value")) == tuple(read_disks.DISK_KEYS)
 
 
-def test_step_table() -> None:
-    _, _, table = TEXT.partition(f"{step_rows.HEADING}\n")
-    assert table.partition("\n\n")[0].splitlines() == step_rows.rows(), "run python -m tests.docs.refresh to update it"
+def test_generated_tables() -> None:
+    for heading, rows in step_rows.tables().items():
+        _, _, table = TEXT.partition(f"{heading}\n")
+        assert table.partition("\n\n")[0].splitlines() == rows, "run python -m tests.docs.refresh to update it"
 
 
 def test_faults() -> None:
     assert set(table(PAGE, "Message faults").column("Value")) == {"kind", "from", "to", "term", "index", "limit"}
     assert sorted(marked(table(PAGE, "Message faults").column("Value")["kind"])) == sorted(KINDS)
-    disks = table(PAGE, "Disk faults")
-    assert tuple(disks.column("Value")) == tuple(read_fault_steps.DISK)
-    assert sorted(marked(disks.column("Value")["fail"])) == sorted(MUTATING)
-    others = [key for key in read_fault_steps.DISK if key not in read_fault_steps.IN_BYTES]
-    assert f"in this table other than {', '.join(f'`{key}`' for key in others[:-1])}, and `{others[-1]}`" in UNWRAPPED
 
 
 def test_clients() -> None:
@@ -76,9 +70,7 @@ def test_clients() -> None:
 
 def test_background() -> None:
     keys, faults = tables(PAGE, "background")
-    assert (*keys.column("Value"), *read_background.MENU) == tuple(read_background.BACKGROUND_KEYS)
-    needed = {fault: [] if needs is None else [needs[0]] for fault, needs in read_background.MENU.items()}
-    assert {fault: marked(cell)[:1] for fault, cell in faults.column("Additional key").items()} == needed
+    assert (*keys.column("Value"), *faults.column("Effect")) == tuple(read_background.BACKGROUND_KEYS)
 
 
 def test_settings() -> None:

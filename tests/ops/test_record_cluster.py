@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
+from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan
@@ -31,11 +32,11 @@ def recorded_steps(*events: HistoryEvent) -> list[str]:
 
 def test_recorded_steps_keep_names_and_leaders() -> None:
     assert recorded_steps(
-        HistoryEvent(5.0, action_log.KILL, "n1"),
+        HistoryEvent(5.0, Crash.name, "n1"),
         HistoryEvent(6.0, history.ROLE, "n3", "candidate"),
         HistoryEvent(6.1, history.ROLE, "n3", "leader"),
         HistoryEvent(9.0, action_log.RESTART, "n1"),
-        HistoryEvent(90.0, action_log.PAUSE, "n2"),
+        HistoryEvent(90.0, Pause.name, "n2"),
     ) == [
         "until {'leader': 'one'}",
         "transfer n1",
@@ -77,7 +78,7 @@ def test_membership_changes_are_recorded() -> None:
 def test_delays_are_rounded_up() -> None:
     times = (2.0, 2.003, 2.103, 2.2031, 3.4)
     recorded = recorded_steps(
-        *(HistoryEvent(time_s, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i, time_s in enumerate(times))
+        *(HistoryEvent(time_s, (Pause.name, action_log.RESUME)[i % 2], "n2") for i, time_s in enumerate(times))
     )
     assert recorded[3:] == [
         "pause n2", "run 100ms", "resume n2", "run 100ms", "pause n2", "run 100ms", "resume n2", "run 1.2s", "pause n2"
@@ -87,18 +88,18 @@ def test_delays_are_rounded_up() -> None:
 def test_unsupported_changes_are_listed_and_the_length_is_limited() -> None:
     other = HistoryEvent(2.0, history.REQUEST, "n1", "PUT path=/v1/operator/autopilot/configuration?cas=3 status=200")
     assert ScenarioFromLog(PLAN, [*STARTUP, other]).left_out == ["PUT /v1/operator/autopilot/configuration"]
-    endless = [HistoryEvent(2.0 + i, (action_log.PAUSE, action_log.RESUME)[i % 2], "n2") for i in range(100)]
+    endless = [HistoryEvent(2.0 + i, (Pause.name, action_log.RESUME)[i % 2], "n2") for i in range(100)]
     assert ScenarioFromLog(PLAN, [*STARTUP, *endless]).action_count == MAX_ACTIONS
 
 
 def test_action_log_is_bounded_and_tolerates_torn_writes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(action_log, "MAX_BYTES", 100)
     for second in range(10):
-        action_log.note(tmp_path, action_log.Action(second, action_log.KILL, "n1"))
+        action_log.note(tmp_path, action_log.Action(second, Crash.name, "n1"))
     found = action_log.read(tmp_path)
     assert 1 < len(found) < 5
     (tmp_path / "doings.jsonl").write_text('{"time": 1, "what": "kill", "node": "n1"}\n{"time": 2, "wh')
-    assert action_log.read(tmp_path) == [action_log.Action(1, action_log.KILL, "n1")]
+    assert action_log.read(tmp_path) == [action_log.Action(1, Crash.name, "n1")]
 
 
 @pytest.mark.integration

@@ -77,7 +77,7 @@ from tests.scenario.steps.test_fault_actions import HEAD, simulate
         ),
         ("  - check: {acked: present}\n", INVALID, 5, "no write was acknowledged"),
         # vacuous
-        ("  - crash: n2\n  - crash: n2\n", VACUOUS, 0, "crash n2: n2 was already down"),
+        ("  - crash: n2\n  - crash: n2\n", VACUOUS, 0, "crash n2: n2 is not running"),
         ("  - isolate: leader\n", VACUOUS, 0, "isolate n"),
         ("  - isolate: leader\n  - heal: all\n  - run: 1s\n", VACUOUS, 0, ": no messages were dropped"),
         ("  - heal: all\n", VACUOUS, 0, "heal all: no server was isolated"),

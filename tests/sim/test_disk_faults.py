@@ -120,7 +120,7 @@ def test_restart_persists_writes_from_failed_sync() -> None:
     assert world.run_until(bench.down(name), 1)
     assert bench.store(name).files.clean
     held = world.hosts[name].disk.restored()
-    world.disk(name).mend()
+    world.disk(name).repair()
     world.restart(name)
     bench.crash(name)
     assert world.hosts[name].disk.restored() == held
@@ -180,7 +180,7 @@ def test_a_crash_cancels_stalled_operations(form: Form) -> None:
     world.disk(name).stall()
     bench.put(3)
     world.crash(name)
-    world.disk(name).mend()
+    world.disk(name).repair()
     world.restart(name)
     settle(world)
 
@@ -196,7 +196,7 @@ def test_a_snapshot_is_abandoned_when_the_disk_is_full() -> None:
     assert all(world.disk(name).effect_count("fill") for name in world.names)
     assert world.alive == world.names
     for name in world.names:
-        world.disk(name).mend()
+        world.disk(name).repair()
     bench.put(20)
     assert all(status and status["snapshot_index"] for status in map(world.status, world.names))
     settle(world)
@@ -315,7 +315,7 @@ def test_lying_syncs_are_harmless_without_power_loss() -> None:
     world.disk(name).lie()
     bench.put(4)
     world.run(0.5)
-    world.disk(name).mend()
+    world.disk(name).repair()
     bench.put(1)
     world.run(0.5)
     bench.crash(name)

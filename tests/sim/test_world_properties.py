@@ -234,7 +234,7 @@ class AnyWorld(RuleBasedStateMachine):
 
     @rule(name=name)
     def repair_disk(self, name: str) -> None:
-        self.world.disk(name).mend()
+        self.world.disk(name).repair()
 
     @rule(name=name)
     def pause_or_resume(self, name: str) -> None:

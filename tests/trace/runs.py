@@ -111,7 +111,7 @@ def troubled(path: Path, *observers: Observer) -> None:
             lambda: world.disk("n3").misdirect(),
             lambda: world.slow_apply("n2", 0),
             lambda: world.set_clock("n1"),
-            lambda: world.disk("n1").mend(),
+            lambda: world.disk("n1").repair(),
             lambda: world.wipe("n2"),
             lambda: world.link("n2", "n1", None),
         )

@@ -17,10 +17,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
+from raftsim.faults.catalog import FAULTS
+from raftsim.faults.kinds.processes import Outage
 from raftsim.trace import events
 from raftsim.trace.events import Event
 
 _DATA_LOSS_FAULTS: Final = ("lying syncs", "rot")  # faults that lose data after the disk reported it as durable
+# Events that add to the active faults. A primitive records its event under its fault's name.
+_LASTING_FAULTS: Final = {"hold", "slow apply", *(name for name, kind in FAULTS.items() if kind.family is not Outage)}
 _ROUNDING: Final = 0.99
 
 
@@ -130,7 +134,7 @@ class FaultMeter:
             self._clear("link", args[:2])
         elif verb in ("cut", "link", "clog"):
             self._activate(event, verb, args[:2])
-        elif verb in ("hold", "clock", "slow apply"):
+        elif verb in _LASTING_FAULTS:
             self._activate(event, verb, args)
 
     def _activate(self, event: Event, kind: str, target: object) -> None:

@@ -10,8 +10,9 @@ from typing import Final, TypeVar
 from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.play_candidate import Played
+from raftsim.bughunt.shrink.recorded_action import APPEND_CHANGE, LEAD, Act
 from raftsim.bughunt.shrink.shrinker import TRIES, Budget, BudgetExhausted, DoesNotFail, OnProgress
-from raftsim.bughunt.shrink.swarm_recording import APPEND_CHANGE, LEAD, Act, Recording
+from raftsim.bughunt.shrink.swarm_recording import Recording
 from raftsim.bughunt.shrink.swarm_replay import FINAL_CHECKS, Replayed
 from raftsim.bughunt.swarm.final_repair import SERVICE
 from raftsim.bughunt.sweep.seed_result import signature

@@ -6,6 +6,8 @@ from collections.abc import Iterator
 from itertools import combinations
 from typing import Any, Final
 
+from raftsim.faults.catalog import FAULTS
+from raftsim.faults.parameters import Integer
 from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
 from raftsim.scenario.language.yaml_output import ORDER, Document, Step, duration, verb_of, with_steps
 from raftsim.scenario.model.scenario_model import ScenarioCluster
@@ -13,7 +15,13 @@ from raftsim.scenario.model.scenario_model import ScenarioCluster
 CONFIG_KEYS: Final = tuple(
     key for key in ORDER if key not in ("name", "about", "violates", "machine", "steps", "expect")
 )
-COUNTS: Final = ("put", "count", "keys", "clients", "limit", "fill", "cut_power", "slow")
+_FAULT_COUNTS: Final = [
+    parameter.key
+    for kind in FAULTS.values()
+    for parameter in kind.parameters().values()
+    if isinstance(parameter, Integer) and not parameter.is_position
+]
+COUNTS: Final = ("put", "count", "keys", "clients", "limit", *_FAULT_COUNTS)
 SMALL_COUNT: Final = 10
 TIMES_S: Final = (0.01, 0.1, 1.0)
 _REMOVED: Final = object()

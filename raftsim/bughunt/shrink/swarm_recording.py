@@ -2,49 +2,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
-from typing import Any, Final
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
 
 from raftsim.agent.import_state_machine import NamedMachine
+from raftsim.bughunt.shrink.recorded_action import ADD, APPEND_CHANGE, LEAD, Act
 from raftsim.bughunt.swarm.fault_schedule import Storm
 from raftsim.bughunt.swarm.swarm_run import Run
+from raftsim.faults.fault import AnyFault
+from raftsim.faults.table import Repair
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.language.read_settings import SETTINGS
+from raftsim.scenario.language.write_faults import fault_steps
 from raftsim.scenario.language.yaml_output import Document, duration
 from raftsim.server.faults.delays import Delay, Exponential, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import ChangeMembership, Command, Query, Relay, TransferLeadership
 from raftsim.sim.disk import DiskModel
+from raftsim.sim.world import World
 from raftsim.trace import events
 from raftsim.trace.events import Event
-
-MERGED: Final = ("cut", "mend")  # simultaneous actions with one of these verbs are merged
-LEAD: Final = "lead"  # the verb for winning an election
-APPEND_CHANGE: Final = "append-change"  # the verb for appending a configuration, if the next action is timed to that
-_UNCHANGED_VERBS: Final = ("crash", "wipe", "restart", "heal", "add")
-# Maps the name of a disk fault in the trace to its name and value in a scenario.
-_FAULTS: Final[Mapping[str, Callable[..., tuple[str, Any]]]] = {
-    "stall": lambda for_s: ("stall", float(for_s)),
-    "slow": lambda factor: ("slow", int(factor)),
-    "fail": lambda operation, _: ("fail", operation),
-    "read-only": lambda: ("fail", "write"),
-    "full": lambda room: ("fill", int(room)),
-    "rot": lambda _, offset: ("rot", int(offset)),  # always in the oldest log segment
-    "power cut": lambda after: ("cut_power", int(after)),
-}
-
-
-@dataclass(frozen=True, slots=True)
-class Act:
-    """A fault or a request.
-
-    `args` holds its server names and values. `time_s` is rounded to microseconds, as it would be in a scenario file.
-    """
-
-    time_s: float
-    verb: str
-    args: tuple[Any, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,6 +49,7 @@ def record(seed: int, storm_s: float, machine: str = "") -> Recording:
     recorder = _Recorder()
     run = Run(seed, [recorder.observe], machine=NamedMachine(machine) if machine else None)
     recorder.name_of = run.world.name_of
+    run.world.faults.observer = partial(recorder.observe_fault, run.world)
     head = scenario_head(run.storm, f"swarm-{seed}")
     if machine:
         head["machine"] = machine
@@ -87,12 +67,10 @@ class _Recorder:
 
     def observe(self, event: Event) -> None:
         node, subject = event.node, event.subject
-        if event.kind == events.FAULT:
-            self._fault(event, *subject)
-        elif event.kind in (events.PAUSE, events.RESUME):
-            self._act(event, event.kind, node)
+        if event.kind == events.FAULT and subject[0] == ADD:
+            self._record(event, *subject)
         elif event.kind == events.ROLE and subject.role == LEADER:
-            self._act(event, LEAD, node)
+            self._record(event, LEAD, node)
         elif event.kind == events.CONFIG:
             self._new_config = event
         elif event.kind == events.DELIVER and isinstance(subject, Relay):
@@ -100,41 +78,29 @@ class _Recorder:
         elif event.kind == events.REQUEST and self._relayed.pop(node, None) is not subject[1]:
             self._request(event, node, subject[1])
 
-    def _fault(self, event: Event, verb: str, *args: str) -> None:
-        if verb in _UNCHANGED_VERBS:
-            self._act(event, verb, *args)
-        elif verb == "stop":
-            self._act(event, "crash", *args)
-        elif verb == "cut":
-            self._act(event, verb, args)
-        elif verb == "clog":
-            self._act(event, verb, args[0], args[1], float(args[2]))
-        elif verb == "clock":
-            self._act(event, verb, args[0], round(float(args[1]), 9))
-        elif verb == "disk":
-            name, fault, *value = args
-            if fault == "mend":
-                self._act(event, "mend", name)
-            else:
-                self._act(event, "disk", name, *_FAULTS[fault](*value))
+    def observe_fault(self, world: World, change: AnyFault | Repair) -> None:
+        """Record a fault or a repair, unless a scenario couldn't express it."""
+        if isinstance(change, Repair) or fault_steps(change, world.names):
+            self._append(Act.of(world.now, change))
 
     def _request(self, event: Event, node: str, request: Any) -> None:
         if isinstance(request, Command | Query):
-            self._act(event, "put" if isinstance(request, Command) else "get", node)
+            self._record(event, "put" if isinstance(request, Command) else "get", node)
         elif isinstance(request, TransferLeadership):
-            self._act(event, "transfer", node, self.name_of(request.id) if request.id else "")
+            self._record(event, "transfer", node, self.name_of(request.id) if request.id else "")
         elif isinstance(request, ChangeMembership):
             changes = tuple((op, self.name_of(id)) for op, id, _ in request.changes)
-            self._act(event, "change", node, changes)
+            self._record(event, "change", node, changes)
 
-    def _act(self, event: Event, verb: str, *args: Any) -> None:
-        time_s = round(event.time, 6)
-        if self._new_config is not None and self._new_config.time == event.time:
+    def _record(self, event: Event, verb: str, *args: Any) -> None:
+        self._append(Act(event.time, verb, args))
+
+    def _append(self, act: Act) -> None:
+        time_s = round(act.time_s, 6)
+        if self._new_config is not None and self._new_config.time == act.time_s:
             self.acts.append(Act(time_s, APPEND_CHANGE, (self._new_config.node,)))
         self._new_config = None
-        if verb in MERGED and self.acts and (self.acts[-1].time_s, self.acts[-1].verb) == (time_s, verb):
-            args = self.acts.pop().args + args
-        self.acts.append(Act(time_s, verb, args))
+        self.acts.append(replace(act, time_s=time_s))
 
 
 def scenario_head(storm: Storm, name: str) -> Document:

@@ -5,14 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import permutations
 from typing import Any, Final
 
-from raftsim.bughunt.shrink.swarm_recording import APPEND_CHANGE, LEAD, MERGED, Act
+from raftsim.bughunt.shrink.recorded_action import ADD, APPEND_CHANGE, LEAD, Act, fault_or_repair
 from raftsim.bughunt.swarm import cluster_queries, final_repair
 from raftsim.bughunt.swarm.cluster_queries import raft_of, wipeable
+from raftsim.bughunt.swarm.fault_menu import DRAWN_FAMILIES
 from raftsim.bughunt.sweep.seed_result import signature
 from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
 from raftsim.check.violation import InvariantViolated, violation_message
+from raftsim.faults.fault import AnyFault, ServerFault
+from raftsim.faults.kinds.links import ClogLinks, Cut, CutLinks
+from raftsim.faults.kinds.processes import Outage, Pause, Wipe
+from raftsim.faults.table import Repair
 from raftsim.machine.variable_commands import put_command
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Document, write
@@ -26,15 +32,6 @@ CONVERGE_S: Final = 60.0
 TAIL_S: Final = 2.0  # how long the run continues after the last action
 FINAL_CHECKS: Final = {final_repair.CONVERGENCE: LIVENESS, final_repair.DURABILITY: DURABILITY, LOST: DURABILITY}
 _PATH: Final = "scenario/put-1/key-0"
-
-# Maps each server action to a predicate that reports whether the action would currently have an effect.
-_ON_SERVER: Final[Mapping[str, Callable[[World, str], bool]]] = {
-    "crash": lambda world, name: name in world.alive,
-    "restart": lambda world, name: name not in world.alive,
-    "wipe": lambda world, _: wipeable(world),  # one disk at a time, as in the swarm, so the quorum survives
-    "pause": lambda world, name: name in world.alive and not world.hosts[name].paused,
-    "resume": lambda world, name: world.hosts[name].paused,
-}
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,7 +102,7 @@ def _retimed(world: World, acts: Sequence[Act]) -> Iterator[Act]:
             names.setdefault(winner, winner)
             swap = {expected: winner, winner: expected}
             names = {old: swap.get(new, new) for old, new in names.items()}
-        yield _with_target(world, Act(round(world.now, 6), act.verb, _renamed(act.args, names)))
+        yield _with_target(world, replace(act, time_s=round(world.now, 6), args=_renamed(act.args, names)))
 
 
 def _has_pending_change(world: World, name: str) -> bool:
@@ -114,7 +111,9 @@ def _has_pending_change(world: World, name: str) -> bool:
 
 
 def _renamed(value: Any, names: Mapping[str, str]) -> Any:
-    return tuple(_renamed(part, names) for part in value) if isinstance(value, tuple) else names.get(value, value)
+    if isinstance(value, tuple | frozenset):
+        return type(value)(_renamed(part, names) for part in value)
+    return names.get(value, value)
 
 
 def _with_target(world: World, act: Act) -> Act:
@@ -134,12 +133,9 @@ def _with_target(world: World, act: Act) -> Act:
 
 def repair_acts(world: World) -> list[Act]:
     """Return the actions that clear every fault in the simulation."""
-    now = round(world.now, 6)
-    return [
-        Act(now, "heal"),
-        Act(now, "mend", world.names),
-        *(Act(now, verb, (name,)) for name in world.names for verb in ("resume", "restart")),
-    ]
+    families: list[type[AnyFault]] = [*DRAWN_FAMILIES, Pause, Outage]
+    on_servers = [Repair(family, name) for name in world.names for family in families]
+    return [Act.of(round(world.now, 6), repair) for repair in (Repair(Cut, ""), *on_servers)]
 
 
 def _final_check(world: World) -> str:
@@ -153,49 +149,43 @@ def _final_check(world: World) -> str:
 
 def perform(world: World, act: Act) -> bool:
     """Perform the action unless it would have no effect, and return whether it was performed."""
-    if act.verb not in (*MERGED, "add", "heal") and act.args[0] not in world.names:
+    change = fault_or_repair(act)
+    if change is not None:
+        return _repair(world, change) if isinstance(change, Repair) else _inject(world, change)
+    if act.verb == ADD:
+        world.add(*act.args)
+        return True
+    if act.args[0] not in world.names:
         return False
     if act.verb == LEAD:
         return bool(world.leader() == act.args[0])
     if act.verb == APPEND_CHANGE:
         return _has_pending_change(world, act.args[0])
-    if act.verb in _ON_SERVER:
-        (name,) = act.args
-        if not _ON_SERVER[act.verb](world, name):
-            return False
-        getattr(world, act.verb)(name)
-        return act.verb != "restart" or name in world.alive  # a disk fault may prevent it from starting
-    if act.verb in _REQUESTS:
-        return _submit(world, act.verb, *act.args)
-    return _fault(world, act)
+    return _submit(world, act.verb, *act.args)
 
 
-def _fault(world: World, act: Act) -> bool:
-    parts: list[Any] = [act.verb, *act.args]
-    match parts:
-        case ["add", name]:
-            world.add(name)
-        case ["heal"]:
-            healed = bool(world.network.cuts)
-            world.heal()
-            return healed
-        case ["cut", *pairs]:
-            known = [(src, dst) for src, dst in pairs if {src, dst} <= set(world.names)]
-            for src, dst in known:
-                world.cut(src, dst)
-            return bool(known)
-        case ["clog", src, dst, for_s] if dst in world.names:
-            world.clog(src, dst, for_s)
-        case ["disk", name, fault, value]:
-            getattr(world.disk(name), "rot_log" if fault == "rot" else fault)(value)
-        case ["mend", *names]:
-            for name in (name for name in names if name in world.names):
-                world.disk(name).mend()
-        case ["clock", name, rate]:
-            world.set_clock(name, rate=rate)
-        case _:
+def _inject(world: World, fault: AnyFault) -> bool:
+    """Inject a fault, although the action that added one of its servers may have been removed."""
+    if isinstance(fault, CutLinks | ClogLinks):
+        fault = replace(fault, targets=fault.targets.intersection(permutations(world.names, 2)))
+        if not fault.targets:
             return False
-    return True
+    if isinstance(fault, ServerFault) and fault.server not in world.names:
+        return False
+    if isinstance(fault, Wipe) and not wipeable(world):  # Lose one disk at a time, so that the quorum survives.
+        return False
+    try:
+        return world.faults.try_inject(fault) is not None
+    except ValueError:  # For example, this run's log is too short to be corrupted at the recorded offset.
+        return False
+
+
+def _repair(world: World, repair: Repair) -> bool:
+    """Return whether a repair was needed and worked. For example, a disk fault may keep a server from restarting."""
+    if repair.location not in ("", *world.names):
+        return False
+    was_needed = world.faults.repair(repair.family, repair.location)
+    return was_needed and not world.faults.needs_repair(repair.family, repair.location)
 
 
 def _submit(world: World, verb: str, name: str, *args: Any) -> bool:

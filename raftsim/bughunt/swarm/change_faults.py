@@ -12,6 +12,9 @@ from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, c
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, ELECT_S, SERVICE, STUCK_S, clear_faults, require
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.check.violation import Violation
+from raftsim.faults.kinds.disks import StallDisk
+from raftsim.faults.kinds.links import Cut, CutLinks, Isolate
+from raftsim.faults.kinds.processes import Crash, Outage, Wipe
 from raftsim.raft.messages import AppendReply
 from raftsim.raft.roles import LEARNER, REMOVE
 from raftsim.raft.settings import Settings
@@ -70,14 +73,14 @@ class ChangeFaults:
             return raft.durable.index == raft.log.last_index
 
         if world.run_until(agreed, 1.0):
-            world.cut(last_voter, leader)
-            world.crash(last_voter)
-            world.restart(last_voter)
+            world.faults.inject(CutLinks(frozenset([(last_voter, leader)])))
+            world.faults.inject(Crash(last_voter))
+            world.faults.repair(Outage, last_voter)
         for number in range(LEASE_READS):
             world.submit(last_voter, write(world, "lease", str(number)))
             world.submit(leader, read(world, "lease"))
             world.run(self._settings.election_timeout_min_s / LEASE_READS)
-        world.heal()
+        world.faults.repair(Cut)
 
     def lose_disks(self, leader: str) -> None:
         """Wipe disks that a membership change depends on, either before it's requested or as soon as it starts.
@@ -110,15 +113,15 @@ class ChangeFaults:
         for name in lost:
             self._losses.wipe(name)
         if isolated:
-            world.isolate(leader)
+            world.faults.inject(Isolate(leader))
         if loss_first:
             world.submit(leader, request)
         world.run(rng.uniform(0, 0.05))
         for name in lost:
-            world.restart(name)
+            world.faults.repair(Outage, name)
         if isolated:
             world.run(2 * self._settings.election_timeout_max_s)
-            world.heal()
+            world.faults.repair(Cut)
         # A voter may first need to receive a snapshot in tiny chunks.
         recovered = world.run_until(lambda: settled(world), STUCK_S)
         problem = f"losing the data on {', '.join(lost)} during a membership change blocked the cluster"
@@ -163,7 +166,7 @@ class ChangeFaults:
         loss_first = rng.random() < LOSS_FIRST
         leader_fault = rng.choice(FAULTS_AFTER_LOSS if loss_first else FAULTS_DURING_CHANGE)
         if leader_fault == "stall":  # stall first, so that the leader detects the stall before the dead follower
-            world.disk(leader).stall(2 * timeout_s)
+            world.faults.inject(StallDisk(leader, 2 * timeout_s))
             world.submit(leader, write(world, "removal", ""))
             world.run(timeout_s / 2)
         # A transfer needs a healthy target that keeps its vote, so remove the leader instead of the target.
@@ -184,8 +187,8 @@ class ChangeFaults:
         if leader_fault == "isolation":
             self._isolate_and_restart_on_change(leader)
         elif leader_fault == "restart" and leader in world.alive:
-            world.crash(leader)
-            world.restart(leader)
+            world.faults.inject(Crash(leader))
+            world.faults.repair(Outage, leader)
         else:
             world.run(2 * timeout_s)
 
@@ -194,16 +197,16 @@ class ChangeFaults:
         world, raft = self._world, raft_of(self._world, leader)
         if raft is None:
             return
-        world.isolate(leader)
+        world.faults.inject(Isolate(leader))
         config_index = raft.config_index
         for _ in range(2 * STEPS_PER_TIMEOUT):
             world.submit(leader, read(world, "removal"))  # each request makes the leader retry a pending change
             world.run(self._settings.election_timeout_max_s / STEPS_PER_TIMEOUT)
             if raft.config_index != config_index:
-                world.crash(leader)
-                world.restart(leader)
+                world.faults.inject(Crash(leader))
+                world.faults.repair(Outage, leader)
                 break
-        world.heal()
+        world.faults.repair(Cut)
 
     def hand_over_twice(self, leader: str) -> None:
         """Interrupt two leadership transfers in a joint configuration.
@@ -214,18 +217,18 @@ class ChangeFaults:
         if self._settings.check_quorum or len(others) < 4:
             return
         target, *outgoing = others[:3]
-        world.cut(leader, target)
+        world.faults.inject(CutLinks(frozenset([(leader, target)])))
         start_change(world, leader, self._request(LEARNER, outgoing))
         world.submit(leader, TransferLeadership(id=world.ids[target]))
         world.run(self._settings.election_timeout_min_s * 0.8)
-        world.crash(leader)
+        world.faults.inject(Crash(leader))
         if world.run_until(lambda: world.leader() not in {None, leader}, ELECT_S):
             new_leader = world.leader() or ""
             world.submit(new_leader, TransferLeadership())
-            world.isolate(new_leader)
+            world.faults.inject(Isolate(new_leader))
             world.run(2 * self._settings.election_timeout_max_s)
-        world.heal()
-        world.restart(leader)
+        world.faults.repair(Cut)
+        world.faults.repair(Outage, leader)
 
     def reject_all_appends(self) -> None:
         """Make a follower reject every Append, as a 0.1.0 follower does after losing its last entry.
@@ -262,8 +265,8 @@ class ChangeFaults:
         others = self._others(leader) if leader else []
         if not self._settings.check_quorum and leader == min(world.names) and len(others) > 1:
             for name in others:
-                world.wipe(name)
-                world.restart(name)
+                world.faults.inject(Wipe(name))
+                world.faults.repair(Outage, name)
             world.run(4 * self._settings.election_timeout_max_s)
 
     def _others(self, leader: str) -> list[str]:

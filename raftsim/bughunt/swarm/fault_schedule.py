@@ -5,16 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from math import inf
 from random import Random
 from typing import Final
 
 from raftsim.bughunt.swarm.change_faults import remove_peer
 from raftsim.bughunt.swarm.client_requests import write
 from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, TORN, Coverage
+from raftsim.bughunt.swarm.fault_menu import RefuseConnections, draw_server_fault, repair_drawn_faults
 from raftsim.bughunt.swarm.fault_mix import Weather
 from raftsim.bughunt.swarm.leader_faults import LeaderFaults
 from raftsim.bughunt.swarm.losses import Losses
+from raftsim.faults.kinds.clocks import SkewClock
+from raftsim.faults.kinds.links import Cut, CutLinks, Isolate
+from raftsim.faults.kinds.processes import Crash, Outage, Pause
+from raftsim.faults.partition_shapes import links_around
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
@@ -127,7 +131,8 @@ class Storm:
                 del death_times[0]
             self._break_or_repair()
             if self._disk_rng.random() < self.disk_faults:
-                self._break_a_disk()
+                name = self._disk_rng.choice(self.world.names)
+                self.world.faults.try_inject(draw_server_fault(self._disk_rng, name, has_files=self.form != RECORDS))
             if self.drift and self._clocks.random() < 0.1:
                 self._set_clock()
             self._leader_faults.strike()
@@ -169,19 +174,36 @@ class Storm:
             roll -= probability
 
     def _cut_links(self, name: str) -> None:
-        lose_links = partial(self.world.isolate, refused=True)
-        cuts: list[Callable[[str], None]] = [self.world.isolate, lose_links, self._split, self._cut]
+        cuts: list[Callable[[str], None]] = [
+            self._isolate,
+            self._refuse_and_isolate,
+            self._isolate_pair,
+            self._cut_link,
+        ]
         self.rng.choice(cuts)(name)
 
+    def _isolate(self, name: str) -> None:
+        self.world.faults.inject(Isolate(name))
+
+    def _refuse_and_isolate(self, name: str) -> None:
+        self.world.faults.inject(RefuseConnections(name))
+        self._isolate(name)
+
+    def _isolate_pair(self, name: str) -> None:
+        pair = name, self.rng.choice(self.world.names)
+        self.world.faults.inject(CutLinks(frozenset(links_around(pair, self.world.names))))
+
+    def _cut_link(self, name: str) -> None:
+        link = name, self.rng.choice(self.world.names)
+        self.world.faults.inject(CutLinks(frozenset([link])))
+
     def _pause(self, name: str) -> None:
-        if name in self.world.alive and not self.world.hosts[name].paused:
-            self.world.pause(name)
+        self.world.faults.try_inject(Pause(name))
 
     def _crash(self, name: str) -> None:
         world, steadiness = self.world, self.steadiness
-        if name not in world.alive or not self._may_change_state(name):
+        if not self._may_change_state(name) or world.faults.try_inject(Crash(name)) is None:
             return
-        world.crash(name)
         down_s = steadiness.down_s
         if steadiness.windows and self._windows.random() < steadiness.windows:
             down_s = self.weather.settings.election_timeout_min_s * self._windows.uniform(0.5, 2)
@@ -193,7 +215,7 @@ class Storm:
             self._restart(name)
 
     def _restart(self, name: str) -> None:
-        self.world.restart(name)
+        self.world.faults.repair(Outage, name)
         self._until[name] = self.world.now + self.steadiness.up_s
         store = self.world.hosts[name].disk.store
         if isinstance(store, ByteStore) and store.torn:
@@ -202,29 +224,11 @@ class Storm:
     def _may_change_state(self, name: str) -> bool:
         return self.world.now >= self._until.get(name, 0)
 
-    def _break_a_disk(self) -> None:
-        """Inject a recoverable disk fault. The server either keeps running or recovers once the fault is cleared."""
-        rng = self._disk_rng
-        disk = self.world.disk(rng.choice(self.world.names))
-        slow: list[Callable[[], None]] = [
-            lambda: disk.stall(rng.choice([0.01, 0.5, 3, inf])),
-            lambda: disk.slow(rng.choice([3, 20])),
-        ]
-        broken: list[Callable[[], None]] = [
-            lambda: disk.fail("write"),
-            lambda: disk.fail("sync"),
-            lambda: disk.fill(rng.randrange(2_000)),
-            disk.read_only,
-            lambda: disk.cut_power(rng.randrange(1_000)),
-            lambda: disk.cut_power(rng.randrange(300)),
-        ]
-        rng.choice(slow if self.form == RECORDS else slow + broken)()
-
     def _repair(self) -> None:
         world = self.world
-        world.heal()
+        world.faults.repair(Cut)
         for name in world.names:
-            world.disk(name).mend()
+            repair_drawn_faults(world, name)
         down = [name for name in world.names if name not in world.alive and name not in self.losses.dead]
         next_up = next((name for name in down if self._may_change_state(name)), None)
         if next_up is not None:
@@ -232,20 +236,13 @@ class Storm:
                 self.losses.wipe(next_up)
             self._restart(next_up)
         for name in world.alive:
-            if world.hosts[name].paused:
-                world.resume(name)
+            world.faults.repair(Pause, name)
 
     def _set_clock(self) -> None:
         """Change a clock's rate, keeping the drift between any two clocks within the limit that leases assume."""
         name = self._clocks.choice(self.world.names)
         rate = self._clocks.choice([1, 1 + self.drift, self._clocks.uniform(1, 1 + self.drift)])
-        self.world.set_clock(name, rate=rate)
-
-    def _split(self, name: str) -> None:
-        self.world.partition([[name, self.rng.choice(self.world.names)]])
-
-    def _cut(self, name: str) -> None:
-        self.world.cut(name, self.rng.choice(self.world.names))
+        self.world.faults.inject_untracked(SkewClock(name, rate))
 
     def _kill_permanently(self) -> bool:
         """Kill a member permanently. Return False if the cluster can't tolerate that right now."""

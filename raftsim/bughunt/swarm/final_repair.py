@@ -10,7 +10,10 @@ from typing import Final
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put, read, write
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members, settled
+from raftsim.bughunt.swarm.fault_menu import repair_drawn_faults
 from raftsim.check.violation import InvariantViolated, Violation
+from raftsim.faults.kinds.links import Cut
+from raftsim.faults.kinds.processes import Outage, Pause, Stop, Wipe
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.world import World
@@ -45,8 +48,8 @@ def repair(world: World, dead: Collection[str], corrupt: Collection[str]) -> Non
     clear_faults(world, dead)
     for name in world.names:
         if name in corrupt and name not in dead and name not in world.alive:
-            world.wipe(name)
-            world.restart(name)
+            world.faults.inject(Wipe(name))
+            world.faults.repair(Outage, name)
     world.run(CALM_S)
 
 
@@ -83,23 +86,21 @@ def _keep_only(world: World, names: Collection[str], dead: Collection[str]) -> N
     """Stop every server that isn't in `names`, and start the ones that are, unless they're `dead`."""
     for name in world.names:
         if name in world.alive and name not in names:
-            world.stop(name)
+            world.faults.inject(Stop(name))
         elif name in names and name not in world.alive and name not in dead:
-            world.restart(name)
+            world.faults.repair(Outage, name)
 
 
 def clear_faults(world: World, broken: Collection[str] = ()) -> None:
     """Clear all network faults, and get every server that isn't in `broken` running again."""
     world.network.model = NetworkModel()
-    world.heal()
+    world.faults.repair(Cut)
     for name in world.names:
         if name in broken:
             continue
-        world.disk(name).mend()
-        if world.hosts[name].paused:
-            world.resume(name)
-        if name not in world.alive:
-            world.restart(name)
+        repair_drawn_faults(world, name)
+        world.faults.repair(Pause, name)
+        world.faults.repair(Outage, name)
 
 
 def converge(world: World, broken: Collection[str] = ()) -> None:

@@ -8,6 +8,7 @@ from random import Random
 from typing import Final
 
 from raftsim.bughunt.swarm.client_requests import read, write
+from raftsim.faults.kinds.links import ClogLinks, Isolate
 from raftsim.server.requests import TransferLeadership
 from raftsim.sim.world import World
 from raftsim.trace.events import CONFIG, Event
@@ -53,7 +54,8 @@ class LeaderFaults:
         """Clog one direction of one of the leader's links, so that messages arrive late, possibly in a later term."""
         link = leader, self._rng.choice([name for name in self._world.names if name != leader])
         src, dst = link if self._rng.random() < 0.5 else reversed(link)
-        self._world.clog(src, dst, self._timeout_s * self._rng.uniform(0.2, 3))
+        for_s = self._timeout_s * self._rng.uniform(0.2, 3)
+        self._world.faults.inject_untracked(ClogLinks(frozenset([(src, dst)]), for_s, may_shorten=True))
 
     def _isolate_and_read(self, leader: str) -> None:
         """Isolate the leader, possibly during a transfer or a membership change, and send it many reads.
@@ -66,7 +68,7 @@ class LeaderFaults:
             world.submit(leader, TransferLeadership())
         elif roll < 0.7:
             self._change(leader)
-        self._after(rng.uniform(0, 0.02), lambda: world.isolate(leader))
+        self._after(rng.uniform(0, 0.02), lambda: world.faults.inject(Isolate(leader)))
         for number in range(ISOLATED_READS):
             delay_s = 3 * self._timeout_s * number / ISOLATED_READS
             self._after(delay_s, lambda: world.submit(leader, read(world, KEY)))

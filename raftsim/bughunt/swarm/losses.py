@@ -14,6 +14,8 @@ from random import Random
 
 from raftsim.bughunt.swarm.change_history import ChangeHistory, expected_state
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, raft_of
+from raftsim.faults.kinds.disks import CorruptLog
+from raftsim.faults.kinds.processes import Crash, Outage, Wipe
 from raftsim.raft.config import Config
 from raftsim.raft.quorum import vote_result
 from raftsim.sim.world import World
@@ -92,22 +94,20 @@ class Losses:
     def kill_permanently(self, name: str) -> None:
         """Kill a server and mark it as dead, so that it's never restarted."""
         self.dead[name] = self._world.now
-        if name in self._world.alive:
-            self._world.crash(name)
+        self._world.faults.try_inject(Crash(name))
 
     def wipe(self, name: str) -> None:
         """Erase a server's disk. The server stays down."""
         self.record_lost_disk(name)
         self.corrupt.discard(name)
-        self._world.wipe(name)
+        self._world.faults.inject(Wipe(name))
 
     def corrupt_log(self, name: str, offset: int) -> None:
         """Kill a server, corrupt its log at `offset`, and try to restart it."""
         world = self._world
-        if name in world.alive:
-            world.crash(name)
-        world.disk(name).rot_log(offset)
-        world.restart(name)
+        world.faults.try_inject(Crash(name))
+        world.faults.inject(CorruptLog(name, offset))
+        world.faults.repair(Outage, name)
         if name not in world.alive:
             self.record_lost_disk(name)
             self.corrupt.add(name)

@@ -9,6 +9,7 @@ from typing import Final
 from raftsim.bughunt.swarm.cluster_queries import leading, members
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, require
 from raftsim.bughunt.swarm.losses import has_quorum
+from raftsim.faults.kinds.processes import Crash, Outage
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
@@ -37,10 +38,10 @@ def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, bro
     world.network.model = NetworkModel(Uniform(delay_s * (1 - jitter), delay_s * (1 + jitter)), fifo=True)
     world.run(settings.election_timeout_max_s)
 
-    world.crash(old_leader)
+    world.faults.inject(Crash(old_leader))
     stays_down = has_quorum(config, others)
     if not stays_down:
-        world.restart(old_leader)
+        world.faults.repair(Outage, old_leader)
     is_fast = stays_down and settings.fast_failover and settings.pre_vote
     limit_s = (FAST_FAILOVER_TIMEOUTS if is_fast else PLAIN_TIMEOUTS) * settings.election_timeout_max_s
     recovered = world.run_until(lambda: _has_ready_leader(world, broken), limit_s)
@@ -49,7 +50,7 @@ def fail_over_on_slow_network(world: World, settings: Settings, rng: Random, bro
 
     world.network.model = NetworkModel()
     if stays_down:
-        world.restart(old_leader)
+        world.faults.repair(Outage, old_leader)
     converge(world, broken)
 
 

@@ -10,6 +10,7 @@ from raftsim.bughunt.swarm import cluster_queries, final_repair
 from raftsim.bughunt.swarm.client_requests import read, write
 from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.losses import Losses
+from raftsim.faults.kinds.processes import Outage, Wipe
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
@@ -50,8 +51,8 @@ def _inject_and_repair(world: World, name: str, rng: Random, dead: Collection[st
     require(world, not served, final_repair.SERVICE, f"{name} served a request with data from an earlier cluster")
 
     # Follow the instructions in the rejection message, as an operator would.
-    world.wipe(name)
-    world.restart(name)
+    world.faults.inject(Wipe(name))
+    world.faults.repair(Outage, name)
     world.run(final_repair.CALM_S)
     final_repair.converge(world, dead)
     has_vote_again = world.run_until(

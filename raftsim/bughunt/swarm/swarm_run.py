@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from hashlib import blake2b
+from math import inf
 from random import Random
 from typing import Any, Final, Literal
 
@@ -27,6 +28,11 @@ from raftsim.bughunt.swarm.stale_data import maybe_restart_with_stale_data
 from raftsim.check import UNKNOWN, Map, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, freshness, lost_writes
 from raftsim.check.violation import InvariantViolated, Violation, violation_message
+from raftsim.faults.fault import AnyFault
+from raftsim.faults.kinds.disks import StallDisk
+from raftsim.faults.kinds.links import CutLinks, Isolate
+from raftsim.faults.kinds.processes import Crash, Pause
+from raftsim.faults.partition_shapes import links_around
 from raftsim.machine.base import Machine
 from raftsim.server.requests import OK, TransferLeadership
 from raftsim.sim.clients import Clients, Load
@@ -271,25 +277,21 @@ class Run:
         down each time. In that case, the last link is cut as well.
         """
         world, settings = self.world, self.storm.weather.settings
-        modes = ["dead", "frozen", "alone"]
+        faults: list[AnyFault | None] = [Crash(name), Pause(name), Isolate(name)]
         if settings.check_quorum:
-            modes.append("stuck")
+            faults.append(StallDisk(name, inf))
             if len(world.names) > 3:
-                modes.append("bridged")
-        mode = self._rng.choice(modes)
-        if mode == "stuck":
-            world.disk(name).stall()
+                faults.append(None)  # cut all links but one
+        fault = self._rng.choice(faults)
+        if fault is not None:
+            world.faults.try_inject(fault)
+        if isinstance(fault, StallDisk):
             return
-        if name in world.alive and mode == "dead":
-            world.crash(name)
-        elif name in world.alive and mode == "frozen" and not world.hosts[name].paused:
-            world.pause(name)
         bridge = self._rng.choice([other for other in world.names if other not in self.broken])
-        for other in world.names:
-            is_bridge = other == bridge and mode == "bridged" and settings.pre_vote
-            if other != name and not is_bridge:
-                world.cut(name, other)
-                world.cut(other, name)
+        links = links_around([name], world.names)
+        if fault is None and settings.pre_vote:
+            links -= {(name, bridge), (bridge, name)}
+        world.faults.inject(CutLinks(frozenset(links)))
 
     def _transfer_to_broken_server(self) -> None:
         """Sometimes request a leadership transfer to a broken server. Its failure must not stall the cluster."""

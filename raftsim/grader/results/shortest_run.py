@@ -23,8 +23,8 @@ from raftsim.grader.loading.program_process import MAX_PRINTED
 from raftsim.grader.results.call_journal import CallJournal
 from raftsim.grader.results.clues import Clue, Clues
 from raftsim.grader.results.next_steps import Missing, missing_part
-from raftsim.grader.simulating.fault_injector import Burst
-from raftsim.grader.simulating.faults import Fault, Plan
+from raftsim.grader.simulating.fault_scheduler import Burst
+from raftsim.grader.simulating.faults import Plan, PlannedFault
 from raftsim.grader.simulating.link_faults import fault_steps
 from raftsim.grader.simulating.run import Options, Run, RunResult
 from raftsim.trace.event_json import plain
@@ -88,7 +88,7 @@ class Search:
         self._simplify_faults(lambda fault: replace(fault, comeback=False))
         return self._best
 
-    def _simplify_faults(self, simplified: Callable[[Fault], Fault]) -> None:
+    def _simplify_faults(self, simplified: Callable[[PlannedFault], PlannedFault]) -> None:
         """Replace each fault with a simpler version, as long as the run still fails."""
         for fault in self._best.faults:
             faults = tuple(simplified(other) if other is fault else other for other in self._best.faults)

@@ -2,7 +2,9 @@
 
 - `run.py`: the phases of a run
 - `trial_runs.py`: probes a newly loaded implementation with fault-free runs
-- `faults.py`: the faults, which `fault_schedules.py` draws, and `fault_injector.py` and `stale_messages.py` inject
+- `faults.py`: a run's plan, which `fault_schedules.py` draws from the items in `fault_patterns.py`
+- `fault_scheduler.py`: starts each item, and `timed_faults.py` ends its faults
+- `host_faults.py` and `stale_messages.py`: the faults that only the grader has
 - `link_faults.py`: describes a change to several links as one step
 - `liveness.py`: checks that the cluster recovers after the faults
 - `message_storms.py`: ends a run early if the servers keep exchanging messages without making progress

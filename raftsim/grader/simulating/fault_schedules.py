@@ -14,14 +14,41 @@ from math import exp, log
 from random import Random
 from typing import Final
 
-from raftsim.grader.simulating.faults import BASELINE_LATE, FAULT_PHASE, MEDIAN_DELAY, Fault, Plan, Trigger
+from raftsim.grader.simulating import fault_patterns as patterns
+from raftsim.grader.simulating.fault_patterns import Pattern
+from raftsim.grader.simulating.faults import BASELINE_LATE, FAULT_PHASE, MEDIAN_DELAY, Plan, PlannedFault, Trigger
 
-# A kind that's listed twice is chosen twice as often.
-CUTS: Final = ("isolate", "isolate", "split", "cut", "cut outbound", "cut inbound")
-NETWORK_FAULTS: Final = (*CUTS, "clog", "clog inbound", "delay outbound", "delay inbound")
-CRASH_FAULTS: Final = ("crash", "crash", "crash in call", "crash in call", "restart after send")
-OTHER_FAULTS: Final = ("pause", "clock", "clock jump", "timeout", "slow disk")
-DEPOSING_FAULTS: Final = ("isolate", "split", "split", "split", "cut outbound")
+# A pattern that's listed twice is chosen twice as often.
+CUTS: Final = (
+    patterns.isolate,
+    patterns.isolate,
+    patterns.isolate_pair,
+    patterns.cut_link,
+    patterns.cut_outbound,
+    patterns.cut_inbound,
+)
+NETWORK_FAULTS: Final = (
+    *CUTS,
+    patterns.clog_link,
+    patterns.clog_inbound,
+    patterns.delay_outbound,
+    patterns.delay_inbound,
+)
+CRASH_FAULTS: Final = (
+    patterns.crash,
+    patterns.crash,
+    patterns.crash_in_call,
+    patterns.crash_in_call,
+    patterns.restart_after_send,
+)
+OTHER_FAULTS: Final = (patterns.pause, patterns.skew_clock, patterns.jump_clock, patterns.time_out, patterns.slow_saves)
+DEPOSING_FAULTS: Final = (
+    patterns.isolate,
+    patterns.isolate_pair,
+    patterns.isolate_pair,
+    patterns.isolate_pair,
+    patterns.cut_outbound,
+)
 DEPOSING_TRIGGERS: Final[Sequence[Sequence[Trigger | None]]] = (
     (None,),
     (Trigger.ELECTED,),
@@ -64,7 +91,7 @@ def draw(rng: Random, names: Sequence[str], *, crashes: bool, is_lab: bool) -> P
     return replace(plan, faults=_in_order(schedule.slow_heals())) if rng.random() < SLOW_HEAL_SHARE else plan
 
 
-def _in_order(faults: Iterable[Fault]) -> tuple[Fault, ...]:
+def _in_order(faults: Iterable[PlannedFault]) -> tuple[PlannedFault, ...]:
     return tuple(sorted(faults, key=lambda fault: fault.at))
 
 
@@ -77,19 +104,19 @@ class _Schedule:
     crashes: bool
     largest_burst: int
 
-    def random_faults(self) -> Iterator[Fault]:
+    def random_faults(self) -> Iterator[PlannedFault]:
         """Generate overlapping faults of a few randomly chosen kinds."""
         rng = self.rng
-        all_kinds = (*NETWORK_FAULTS, *(CRASH_FAULTS if self.crashes else ()), *OTHER_FAULTS, "burst")
-        kinds = rng.sample(all_kinds, rng.randint(3, len(all_kinds)))
+        menu = (*NETWORK_FAULTS, *(CRASH_FAULTS if self.crashes else ()), *OTHER_FAULTS, patterns.burst)
+        chosen = rng.sample(menu, rng.randint(3, len(menu)))
         mean_gap = rng.choice(MEAN_GAPS)
         at = FIRST_FAULT_AT
         while (at := at + rng.expovariate(1 / mean_gap)) < FAULT_PHASE:
             length = rng.uniform(*rng.choice([BRIEF, BRIEF, ONE_ELECTION, ONE_ELECTION, SEVERAL_ELECTIONS]))
-            fault = self._fault(rng.choice(kinds), at, length)
+            fault = self._fault(rng.choice(chosen), at, length)
             yield replace(fault, at_leader=rng.random() < 0.5, trigger=rng.choice([None, None, None, *Trigger]))
 
-    def short_terms(self) -> Iterator[Fault]:
+    def short_terms(self) -> Iterator[PlannedFault]:
         """Depose each leader while it has uncommitted commands, as in Figure 8 of the paper."""
         rng = self.rng
         triggers = rng.choice(DEPOSING_TRIGGERS)
@@ -99,40 +126,44 @@ class _Schedule:
             yield replace(self._deposal(at, length), trigger=rng.choice(triggers))
             at += length + rng.uniform(-0.5, 0.7)
 
-    def stranded_leaders(self) -> Iterator[Fault]:
+    def stranded_leaders(self) -> Iterator[PlannedFault]:
         """Cut off a busy leader for so long that its log diverges from the logs of several later leaders."""
         rng = self.rng
         at = FIRST_FAULT_AT
         while at < FAULT_PHASE:
-            yield self._fault("burst", at, 0.0)
+            yield self._fault(patterns.burst, at, 0.0)
             at += rng.uniform(*ONE_ELECTION)
             end = at + rng.uniform(*SEVERAL_ELECTIONS)
-            yield self._fault(rng.choice(["isolate", "split", "split"]), at, end - at)
+            yield self._fault(
+                rng.choice([patterns.isolate, patterns.isolate_pair, patterns.isolate_pair]), at, end - at
+            )
             while (at := at + rng.uniform(*ONE_ELECTION)) < end:
                 length = rng.uniform(*rng.choice([BRIEF, ONE_ELECTION]))
-                yield self._deposal(at, length) if rng.random() < 0.6 else self._fault("burst", at, 0.0)
+                yield self._deposal(at, length) if rng.random() < 0.6 else self._fault(patterns.burst, at, 0.0)
             at = end + rng.uniform(*ONE_ELECTION)
 
-    def slow_heals(self) -> Iterator[Fault]:
+    def slow_heals(self) -> Iterator[PlannedFault]:
         """Make a former leader replace its long uncommitted tail, a few terms later, over links that reorder."""
         rng = self.rng
         at = FIRST_FAULT_AT
         while (at := at + rng.uniform(*ONE_ELECTION)) < FAULT_PHASE:
-            yield replace(self._fault("burst", at, 0.0), commands=self._log_uniform(*SLOW_HEAL_BURST))
+            yield replace(self._fault(patterns.burst, at, 0.0), commands=self._log_uniform(*SLOW_HEAL_BURST))
             start = at = at + rng.uniform(*MOMENT)
             for _ in range(rng.randint(1, 3)):
                 at += rng.uniform(*ONE_ELECTION) / 2
-                yield from (self._fault_on(name, "timeout", at + rng.uniform(*MOMENT), 0.0) for name in self.names)
+                yield from (
+                    self._fault_on(name, patterns.time_out, at + rng.uniform(*MOMENT), 0.0) for name in self.names
+                )
             at += rng.uniform(*ONE_ELECTION) / 2
             yield replace(
-                self._fault("split", start, at - start),
+                self._fault(patterns.isolate_pair, start, at - start),
                 commands=self._log_uniform(*SLOW_HEAL_BURST),
                 slow_heal=(slow_heal := rng.uniform(*SLOW_HEAL)),
                 comeback=False,
             )
             at += slow_heal
 
-    def contested_elections(self) -> Iterator[Fault]:
+    def contested_elections(self) -> Iterator[PlannedFault]:
         """Time out two servers at once, while others restart between one message and the next."""
         rng = self.rng
         at = FIRST_FAULT_AT
@@ -140,48 +171,50 @@ class _Schedule:
             rivals = rng.sample(self.names, min(2, len(self.names)))
             if rng.random() < 0.7:  # otherwise, the faster one usually ends the contest
                 for name, other in permutations(rivals, 2):
-                    yield replace(self._fault_on(name, "clog", at, rng.uniform(*MOMENT)), other=other, commands=0)
+                    yield replace(
+                        self._fault_on(name, patterns.clog_link, at, rng.uniform(*MOMENT)), other=other, commands=0
+                    )
             for name in self.names:
                 if name in rivals:
-                    yield self._fault_on(name, "timeout", at + rng.uniform(0, ROUND_TRIP / 2), 0.0)
+                    yield self._fault_on(name, patterns.time_out, at + rng.uniform(0, ROUND_TRIP / 2), 0.0)
                 if self.crashes and rng.random() < (0.15 if name in rivals else 0.8):
-                    yield self._fault_on(name, "restart after send", at, rng.uniform(*BRIEF))
+                    yield self._fault_on(name, patterns.restart_after_send, at, rng.uniform(*BRIEF))
             at += rng.uniform(*rng.choice([BRIEF, ONE_ELECTION]))
 
-    def lagging_replies(self) -> Iterator[Fault]:
+    def lagging_replies(self) -> Iterator[PlannedFault]:
         """Keep the leader behind on what its followers have, so that it sends them things that they no longer need."""
         rng = self.rng
         at = FIRST_FAULT_AT
         while at < FAULT_PHASE:
             length = rng.uniform(*ONE_ELECTION)
             for name in rng.sample(self.names, len(self.names) // 2):
-                yield self._fault_on(name, rng.choice(["cut outbound", "delay outbound"]), at, length)
+                yield self._fault_on(name, rng.choice([patterns.cut_outbound, patterns.delay_outbound]), at, length)
             if rng.random() < 0.5:
-                yield replace(self._fault("delay inbound", at, length), commands=round(length * COMMAND_RATE))
+                yield replace(self._fault(patterns.delay_inbound, at, length), commands=round(length * COMMAND_RATE))
             for _ in range(3):
-                delay = self._fault("delay outbound", at + rng.uniform(0, length), rng.uniform(*MOMENT))
+                delay = self._fault(patterns.delay_outbound, at + rng.uniform(0, length), rng.uniform(*MOMENT))
                 yield replace(delay, trigger=rng.choice([None, Trigger.SNAPSHOTTED]), commands=rng.randint(1, 6))
             at += length + rng.uniform(*BRIEF)
 
     def _log_uniform(self, low: float, high: float) -> int:
         return round(exp(self.rng.uniform(log(low), log(high))))
 
-    def _fault_on(self, server: str, kind: str, at: float, length: float) -> Fault:
-        return replace(self._fault(kind, at, length), server=server, at_leader=False)
+    def _fault_on(self, server: str, pattern: Pattern, at: float, length: float) -> PlannedFault:
+        return replace(self._fault(pattern, at, length), server=server, at_leader=False)
 
-    def _deposal(self, at: float, length: float) -> Fault:
-        return self._fault(self.rng.choice([*DEPOSING_FAULTS, *(["crash"] if self.crashes else [])]), at, length)
+    def _deposal(self, at: float, length: float) -> PlannedFault:
+        return self._fault(self.rng.choice([*DEPOSING_FAULTS, *([patterns.crash] if self.crashes else [])]), at, length)
 
-    def _fault(self, kind: str, at: float, length: float) -> Fault:
+    def _fault(self, pattern: Pattern, at: float, length: float) -> PlannedFault:
         """Return a fault that targets the leader."""
         rng = self.rng
         server = rng.choice(self.names)
         other = rng.choice([name for name in self.names if name != server] or [server])
-        smallest_burst = self.largest_burst / 4 if kind == "burst" else 0.5
+        smallest_burst = self.largest_burst / 4 if pattern is patterns.burst else 0.5
         commands = self._log_uniform(smallest_burst, self.largest_burst)
-        has_commands = kind == "burst" or (kind in NETWORK_FAULTS and rng.random() < 0.8)
-        return Fault(
-            kind,
+        has_commands = pattern is patterns.burst or (pattern in NETWORK_FAULTS and rng.random() < 0.8)
+        return PlannedFault(
+            pattern,
             at,
             length,
             server,
@@ -189,5 +222,5 @@ class _Schedule:
             at_leader=True,
             fraction=round(rng.random(), 2),
             commands=commands if has_commands else 0,
-            comeback=kind in DEPOSING_FAULTS and rng.random() < 0.5,
+            comeback=pattern in DEPOSING_FAULTS and rng.random() < 0.5,
         )

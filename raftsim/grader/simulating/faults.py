@@ -1,4 +1,4 @@
-"""A run's faults, which `fault_schedules.py` generates and `fault_injector.py` injects.
+"""A run's faults, which `fault_schedules.py` generates and `fault_scheduler.py` starts.
 
 The faults are kept in a list so that a run can replay any subset of them. All times are multiples of the
 implementation's election timeout, so faults overlap with elections no matter which timeouts it uses.
@@ -9,6 +9,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Final
+
+from raftsim.grader.simulating.fault_patterns import Pattern
 
 FAULT_PHASE: Final = 25.0  # duration of the fault phase
 MEDIAN_DELAY: Final = 0.02
@@ -25,12 +27,12 @@ class Trigger(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Fault:
+class PlannedFault:
     """A scheduled fault.
 
     `server` and `other` are server names. If `at_leader` is true, the fault targets whichever server is the leader at
     the time, and falls back to `server` if there is none. `fraction` is a random number between 0 and 1 whose meaning
-    depends on the kind of fault.
+    depends on the pattern.
 
     `commands` is the size of a burst of commands that the target receives as the fault starts. A fault with a `trigger`
     waits for the next server that does that, and targets that server instead. If `comeback` is true, the target's timer
@@ -38,7 +40,7 @@ class Fault:
     the fault ends, messages to the target are delayed, so they arrive out of order while it catches up.
     """
 
-    kind: str
+    pattern: Pattern
     at: float
     length: float
     server: str
@@ -69,7 +71,7 @@ class Plan:
     extend the deadline for recovery. That shortens a stuck run, but it can also fail a correct implementation.
     """
 
-    faults: tuple[Fault, ...]
+    faults: tuple[PlannedFault, ...]
     loss: float = 0.0
     duplicate: float = 0.0
     late: float = BASELINE_LATE

@@ -186,6 +186,12 @@ class UserHost:
     def reseed(self, seed: str) -> None:
         self._rng.seed(f"{seed}/node/{self.name}")
 
+    def is_paused(self) -> bool:
+        return self.paused
+
+    def queued_inputs(self) -> int:
+        return len(self._waiting)
+
     def pause(self) -> None:
         self.paused = True
         self.emit(events.PAUSE, None)

@@ -32,14 +32,14 @@ from raftsim.grader.loading.feature_declaration import (
 )
 from raftsim.grader.loading.implementation import Implementation
 from raftsim.grader.simulating.cluster import Livelock, SourceLocator, UserCluster
-from raftsim.grader.simulating.fault_injector import Burst
+from raftsim.grader.simulating.fault_scheduler import Burst, FaultScheduler
 from raftsim.grader.simulating.fault_schedules import draw
 from raftsim.grader.simulating.faults import BASELINE_LATE, FAULT_PHASE, MEDIAN_DELAY, Plan
 from raftsim.grader.simulating.features.configurations import SPARE_SERVERS, MembershipCommands
 from raftsim.grader.simulating.features.connections import Connections
 from raftsim.grader.simulating.features.feature_host import FeatureHost
 from raftsim.grader.simulating.features.feature_liveness import FeatureRecovery
-from raftsim.grader.simulating.features.operations import FeatureInjector, with_features
+from raftsim.grader.simulating.features.operations import with_features
 from raftsim.grader.simulating.host import UserHost
 from raftsim.grader.simulating.liveness import ATTEMPT_TIMEOUT, Recovery, current_leader
 from raftsim.grader.simulating.stale_messages import StaleMessages
@@ -176,7 +176,7 @@ class Run:
         self._seed = run_seed
         self._options = options
         self._final_checks: frozenset[str] = frozenset()  # the invariants that were checked at the end of the run
-        self._injector = FeatureInjector(world, self.cluster, sends_commands=options.only != ELECTIONS)
+        self._scheduler = FaultScheduler(world, self.cluster, sends_commands=options.only != ELECTIONS)
         self._undecided = ""
         self.is_livelocked = False
 
@@ -199,8 +199,8 @@ class Run:
             violation = self._service_violation(str(livelock)).violation
         return RunResult(
             violation=violation,
-            plan=replace(self.plan, faults=tuple(self._injector.started)),
-            bursts=self._injector.bursts,
+            plan=replace(self.plan, faults=tuple(self._scheduler.started)),
+            bursts=self._scheduler.bursts,
             exercised=frozenset(self.judges.first_checked) | self._final_checks,
             tracebacks=self.cluster.tracebacks,
             calls=self.cluster.calls,
@@ -259,12 +259,12 @@ class Run:
         self.cluster.stall_s = plan.stall * unit_s
         self.cluster.snapshot_s = plan.snapshot_time * unit_s
         stale_messages = StaleMessages(world, unit_s, plan.echo, Random(f"{self._seed}/echo"))
-        self._injector.schedule(plan.faults)
+        self._scheduler.schedule(plan.faults)
         world.run(FAULT_PHASE * unit_s)
         world.network.model = NetworkModel(_delay(BASELINE_LATE, unit_s))
         self.cluster.stall_s = 0.0
         stale_messages.end()
-        self._injector.end()
+        self._scheduler.end()
 
     def _election_timeout(self, timer_s: float) -> float:
         """Estimate the implementation's election timeout.

@@ -9,6 +9,8 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import unquote
 
+from raftsim.faults.kinds.links import Isolate
+from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.history import HistoryEvent
 from raftsim.raft.roles import LEADER
@@ -23,18 +25,18 @@ OUTAGE_S: Final = 1.5  # gap between successful writes above which the cluster i
 GRADES: Final = "ABCD"  # each penalty lowers the grade by one level
 FAILED: Final = "F"  # the cluster wasn't repaired
 _FAULT_REQUEST: Final = "path=/v1/raftsim/fault"  # fault requests, which 'raftsim cluster' also logs as actions
-_STOPS: Final = (action_log.KILL, action_log.STOP)
-_HARMFUL: Final = (*_STOPS, action_log.PAUSE, action_log.WIPE, action_log.ISOLATE)
+_STOPS: Final = (Crash.name, Stop.name)
+_HARMFUL: Final = (*_STOPS, Pause.name, Wipe.name, Isolate.name)
 _ACTION_LABELS: Final = {
     action_log.START: "started",
-    action_log.STOP: "stopped",
-    action_log.KILL: "killed",
+    Stop.name: "stopped",
+    Crash.name: "killed",
     action_log.RESTART: "restarted",
-    action_log.PAUSE: "paused",
+    Pause.name: "paused",
     action_log.RESUME: "resumed",
-    action_log.WIPE: "wiped",
+    Wipe.name: "wiped",
     action_log.READDRESS: "moved",
-    action_log.ISOLATE: "isolated",
+    Isolate.name: "isolated",
     action_log.HEAL: "healed all links via",
 }
 

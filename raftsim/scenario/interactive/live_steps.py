@@ -10,6 +10,9 @@ from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED
 from raftsim.base.errors import Refused
+from raftsim.faults.kinds.links import Isolate, LinkFault
+from raftsim.faults.kinds.processes import Crash, Pause
+from raftsim.faults.table import out_of_service
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
@@ -80,24 +83,24 @@ class LiveInteractiveSteps:
             spec = self._cluster.plan.spec
             self._steps = InteractiveSteps(self._target, self._head, acl=spec.acl, on=spec.program)
         links = link_faults(self._cluster)
-        table = self._steps.fault_table
+        table = self._faults.table
         if not links:
-            table.end(table.of("links"))  # another command healed the links
+            table.clear(table.of(LinkFault))  # another command healed the links
         current = observe_faults(self._cluster, links)
         for external_step in changes(self._last_faults, current):
             self._steps.notice(external_step)
-        table.observe("down", current.crashed)
-        table.observe("pause", current.paused)
-        table.observe("links", current.isolated)
+        table.adopt(Crash, current.crashed)
+        table.adopt(Pause, current.paused)
+        table.adopt(Isolate, current.isolated)
         if "heal" in step:
             self._cluster.heal()
         try:
             reply = self._steps.do(step)
         finally:
             self._last_faults = observe_faults(self._cluster, link_faults(self._cluster))
-        isolated = {fault.server for fault in table.of("links") if fault.server}
+        isolated = out_of_service(table.of(Isolate))
         for name in sorted(isolated - current.isolated):  # the cluster logs all other actions itself
-            action_log.note(self._cluster.directory, action_log.Action(time.time(), action_log.ISOLATE, name))
+            action_log.note(self._cluster.directory, action_log.Action(time.time(), Isolate.name, name))
         return reply
 
 
@@ -117,10 +120,10 @@ def changes(before: ObservedFaults, after: ObservedFaults) -> Iterator[Step]:
     for verb, names in (
         ("resume", before.paused - after.paused - after.crashed),
         ("restart", before.crashed - after.crashed),
-        ("crash", after.crashed - before.crashed),
-        ("pause", after.paused - before.paused),
+        (Crash.name, after.crashed - before.crashed),
+        (Pause.name, after.paused - before.paused),
     ):
         yield from ({verb: name} for name in sorted(names))
     if before.isolated - after.isolated:
         yield {"heal": "all"}
-    yield from ({"isolate": name} for name in sorted(after.isolated - before.isolated))
+    yield from ({Isolate.name: name} for name in sorted(after.isolated - before.isolated))

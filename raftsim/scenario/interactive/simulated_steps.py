@@ -60,9 +60,7 @@ class SimulatedSteps:
         self._input_log = input_log
         self._after_step = after_step
         head = {"cluster": _cluster(scenario)}
-        self._steps = InteractiveSteps(
-            target, head, target.now, acl=scenario.cluster.acl, fault_table=context.fault_table
-        )
+        self._steps = InteractiveSteps(target, head, target.now, acl=scenario.cluster.acl)
         self._caught: dict[str, dict[str, Any]] = {}  # hold name -> the intercepted message's fields
         self._queue: deque[tuple[Step, bool, Future[str]]] = deque()
         self._in_progress: Coroutine[Any, None, None] | None = None  # the step in progress

@@ -10,17 +10,19 @@ from http import HTTPStatus
 from typing import Final
 
 from raftsim.base.errors import Refused
+from raftsim.faults.kinds.disks import DiskFault
+from raftsim.faults.kinds.processes import Crash
 from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import Document, Step, write
-from raftsim.scenario.model.fault_table import FaultTable
 from raftsim.scenario.model.operator_calls import Reply
 from raftsim.scenario.model.target import Target, TargetError
 from raftsim.scenario.python_api import Cluster
 from raftsim.scenario.steps import response_matching, run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
-from raftsim.scenario.steps.fault_actions import Disk, Release, Wipe
+from raftsim.scenario.steps.fault_actions import Release
+from raftsim.scenario.steps.inject_and_repair import InjectFault
 from raftsim.scenario.steps.operator_actions import Operator, send_request
 from raftsim.scenario.steps.run_context import Ended, Line, RunContext
 from raftsim.scenario.steps.run_report import Report
@@ -72,7 +74,7 @@ class InteractiveSteps:
     Set `acl` if the cluster has ACLs enabled. Steps don't require a token, so they must not reveal secrets. The
     operator API is then limited to variables, and values written by others are hidden.
 
-    Pass `fault_table` to share the faults of a scenario that runs on the same target. For `on`, see `Scenario`.
+    For `on`, see `Scenario`.
     """
 
     steps = tuple(STEPS)
@@ -84,22 +86,16 @@ class InteractiveSteps:
         now: Callable[[], float] = time.monotonic,
         *,
         acl: bool = False,
-        fault_table: FaultTable | None = None,
         on: str = "",
     ) -> None:
         self._acl = acl
         self._head = {"name": NAME, **head}
         self._now = now
         self._lines: list[Line] = []
-        self._context = RunContext(target, Report(NAME, NAME, 0), self._lines.append, fault_table=fault_table)
+        self._context = RunContext(target, Report(NAME, NAME, 0), self._lines.append)
         self._cluster = Cluster(self._context, replace(scenario_from_head(self._head, NAME), on=on))
         self._script = RecordedSteps([ONE_LEADER])
         self._hold_arguments: dict[str, Step] = {}  # for each hold that the user started, by name
-        self._broken_disks: set[str] = set()  # servers with a disk fault, which may exit on their own
-
-    @property
-    def fault_table(self) -> FaultTable:
-        return self._context.fault_table
 
     @property
     def script(self) -> str:
@@ -152,7 +148,8 @@ class InteractiveSteps:
 
         A crash isn't recorded if the server has a disk fault, because the fault caused it.
         """
-        if step.get("crash") not in self._broken_disks:
+        is_caused_by_disk = Crash.name in step and self._context.fault_table.of(DiskFault, step[Crash.name])
+        if not is_caused_by_disk:
             self._script.add([step], self._now(), None, 0)
 
     async def _take(self, document: Step) -> tuple[str, list[Step]]:
@@ -177,13 +174,8 @@ class InteractiveSteps:
         if had_no_effect and not isinstance(step.action, Release):
             raise Refused(context.vacuous[-1])
         # A `crash` step with `wipe: true` runs as a wipe, and is announced as one.
-        verb = "wipe" if isinstance(step.action, Wipe) else step.verb
+        verb = step.action.verb if isinstance(step.action, InjectFault) else step.verb
         announced = next((line for line in self._lines if line.verb == verb), Line(0.0, ""))
-        if isinstance(step.action, Disk):
-            if step.action.fault == "mend":
-                self._broken_disks.difference_update(announced.servers)
-            else:
-                self._broken_disks.update(announced.servers)
         reply = STEPS[verb].format(announced.subject) or self._lines[-1].text
         if step.verb == "transfer":  # the API responds before the transfer is complete
             transfer, until_leader = transfer_steps(announced.servers[0])
@@ -205,7 +197,7 @@ class InteractiveSteps:
 
     def _fault_counts(self) -> tuple[int, int]:
         """Return the number of reported faults and the number of active faults."""
-        return len(self._context.report.faults), len(self.fault_table.rows)
+        return len(self._context.report.faults), len(self._context.fault_table.rows)
 
 
 def _without_values(document: Step, action: Operator) -> Step:

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from functools import partial
-from typing import Any, Final
+from typing import Final
 
+from raftsim.faults.catalog import BACKGROUND_FAULTS
+from raftsim.faults.fault import AnyFault
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
+from raftsim.scenario.language.fault_parameters import parameter_schemas, read_parameters, required_keys
 from raftsim.scenario.language.read_network import delay
-from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list
+from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_or_list
 from raftsim.scenario.language.yaml_fields import Field
-from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.scenario_model import Background, BackgroundFaultSpec
 from raftsim.scenario.model.selectors import ANY
 from raftsim.server.faults.delays import Exponential
@@ -21,14 +22,14 @@ DEFAULT_DELAY: Final = Exponential(1.0)
 
 def background(field: Field, names: Names) -> Background:
     block = field.block("'background'", BACKGROUND_KEYS)
-    configured = tuple(kind for kind in MENU if kind in block)
+    configured = tuple(kind for kind in BACKGROUND_FAULTS if kind in block)
     if not configured:
-        raise field.problem(f"'background' requires at least one fault (choose from: {', '.join(MENU)})")
+        raise field.problem(f"'background' requires at least one fault (choose from: {', '.join(BACKGROUND_FAULTS)})")
     picked = block.get("pick", lambda value: tuple(item.choice(configured) for item in value.one_or_more()), configured)
     menu = [block.get(kind, partial(_fault, kind, names=names), None) for kind in picked]
     return Background(
         every=block.require("every", delay, DEFAULT_DELAY),
-        menu=tuple(chance for chance in menu if chance is not None),
+        menu=tuple(spec for spec in menu if spec is not None),
         use_all="pick" in block,
         keep_quorum=block.get("keep_quorum", Field.boolean, default=True),
         keep_copies=block.get("keep_copies", Field.boolean, default=True),
@@ -43,47 +44,21 @@ def _fault(kind: str, field: Field, names: Names) -> BackgroundFaultSpec:
     block.get("unit", lambda value: value.choice(("election",)), "")
     server = block.get("node", names.selector, ANY)
     for_s = block.require("for", delay, DEFAULT_DELAY)
-    argument = MENU[kind]
-    if argument is None:
-        return BackgroundFaultSpec(kind, server, for_s, value=None)
-    key, read, _ = argument
-    return BackgroundFaultSpec(kind, server, for_s, value=block.require(key, read, None))
+    fault = BACKGROUND_FAULTS[kind]
+    values = read_parameters(block, fault.background_parameters(), fault.defaults())
+    return BackgroundFaultSpec(fault, server, for_s, values)
 
 
-def _fault_schema(kind: str) -> Schema:
-    argument_schema = {}
-    if argument := MENU[kind]:
-        key, _, schema = argument
-        argument_schema[key] = schema
-    return object_with(
-        {"node": schemas.SELECTOR, "for": schemas.DELAY, "unit": enum_of(("election",)), **argument_schema},
-        ("for", *argument_schema),
-    )
+def _fault_schema(kind: type[AnyFault]) -> Schema:
+    parameters = kind.background_parameters()
+    common = {"node": schemas.SELECTOR, "for": schemas.DELAY, "unit": enum_of(("election",))}
+    return object_with(common | parameter_schemas(parameters), ("for", *required_keys(parameters, kind.defaults())))
 
 
-def _shapes(field: Field) -> tuple[str, ...]:
-    """Parse a single partition shape, or a choice such as `{choose: [halves, ring]}`."""
-    if field.is_mapping:
-        field = field.block("'split'", ("choose",)).entries["choose"][1]
-    return tuple(item.choice(SHAPES) for item in field.one_or_more())
-
-
-_SHAPES: Final = one_or_list(enum_of(SHAPES))
-# Maps each fault to its argument's key, parser, and schema, or to None if it takes no argument.
-MENU: Final[dict[str, tuple[str, Callable[[Field], Any], Schema] | None]] = {
-    "crash": None,
-    "pause": None,
-    "isolate": None,
-    "partition": ("split", _shapes, one_of(_SHAPES, object_with({"choose": _SHAPES}))),
-    "slow_disk": ("fsync", delay, schemas.DELAY),
-    "duplicate": ("rate", Field.share, schemas.SHARE),
-    "loss": ("rate", Field.share, schemas.SHARE),
-    "wipe": None,
-}
 BACKGROUND_KEYS: Final = {
     "every": schemas.DELAY,
-    "pick": one_or_list(enum_of(MENU)),
+    "pick": one_or_list(enum_of(BACKGROUND_FAULTS)),
     **dict.fromkeys(("keep_quorum", "keep_copies"), schemas.BOOLEAN),
     **dict.fromkeys(("min_up", "min_down"), schemas.DURATION),
-    **{kind: _fault_schema(kind) for kind in MENU},
+    **{name: _fault_schema(kind) for name, kind in BACKGROUND_FAULTS.items()},
 }

@@ -1,33 +1,43 @@
 """Parse the steps that inject or clear faults.
 
-These cover messages (`hold`, `deliver`, `drop`, `duplicate`), the network (`link`, `partition`), and servers (`disk`,
-`clock`, `wipe`, `slow`, `pause`, `resume`). `FaultSteps` has a method for each step.
+`FaultSteps` has a method for each step. Those that only take servers and parameters are derived from the catalog.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from math import inf
 from typing import Any, Final
 
+from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
+from raftsim.faults.kinds.disks import REPAIR_KEYS, DiskFault
+from raftsim.faults.kinds.links import LinkFault
+from raftsim.faults.kinds.processes import Crash, Outage, Pause, Wipe
+from raftsim.faults.kinds.slow_apply import SlowApply
+from raftsim.faults.partition_shapes import SHAPES
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
+from raftsim.scenario.language.catalog_steps import selector_step
+from raftsim.scenario.language.fault_parameters import parameter_schemas, read_parameters
 from raftsim.scenario.language.problems import did_you_mean
 from raftsim.scenario.language.read_comparisons import comparison
 from raftsim.scenario.language.read_network import LINK, LINK_KEYS, changes
-from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list
+from raftsim.scenario.language.schema import enum_of, object_with, one_of, one_or_list
 from raftsim.scenario.language.step_table import StepMethods, for_servers, step
 from raftsim.scenario.language.yaml_fields import Block, Field
-from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.model.selectors import ALL
 from raftsim.scenario.steps import fault_actions
-from raftsim.server.faults.file_faults import MUTATING
+from raftsim.scenario.steps.inject_and_repair import (
+    ClearFaults,
+    Heal,
+    InjectCrash,
+    InjectFault,
+    InjectPause,
+    RepairFault,
+    Resume,
+)
 from raftsim.server.faults.message_match import KINDS
 
 MAX_COUNT: Final = 100_000
-MAX_BYTES: Final = 1 << 30
-MAX_FACTOR: Final = 1_000_000
-MAX_RATE: Final = 1000.0
 
 
 _HOLD: Final = {
@@ -43,8 +53,16 @@ _LINK: Final = {
     "clog": schemas.DURATION,
     **LINK_KEYS,
 }
-_CLOCK: Final = {"node": schemas.SELECTOR, "rate": schemas.AMOUNT, "jump": schemas.DURATION}
-_SLOW: Final = {"node": schemas.SELECTOR, "apply": schemas.DURATION}
+
+
+_DISK_FAULTS: Final = {
+    key: parameter_schemas(kind.parameters()).get(key, schemas.TRUE) for key, kind in DISK_FAULTS.items()
+}
+_DISK: Final = {"node": schemas.SELECTOR, **_DISK_FAULTS, **dict.fromkeys(REPAIR_KEYS, schemas.TRUE)}
+# Links can only be healed all at once, and `restart` also waits for the servers.
+_CLEARABLE: Final = {
+    name: schemas.SELECTOR for name, kind in STEP_FAULTS.items() if not issubclass(kind, LinkFault | Outage)
+}
 
 
 def _hold(block: Block, field: Field, names: Names) -> fault_actions.Hold:
@@ -104,30 +122,47 @@ def _partition(_block: Block, field: Field, names: Names) -> fault_actions.Parti
     return fault_actions.Partition(groups, "", field.render())
 
 
-def _disk(block: Block, field: Field, names: Names) -> fault_actions.Disk:
+def _disk(block: Block, field: Field, names: Names) -> InjectFault | RepairFault:
     spec = field.block("'disk'", _DISK)
     server = spec.require("node", names.selector, ALL)
-    faults = [key for key in spec.entries if key in DISK]
-    if len(faults) != 1:
-        raise field.problem(f"'disk' requires exactly one fault{did_you_mean('', DISK)}, got {field.show()}")
-    value = spec.get(faults[0], DISK[faults[0]][0], None)
-    return fault_actions.Disk(server, faults[0], value, field.render(), names.bind(block))
+    keys = [key for key in spec.entries if key != "node"]
+    if len(keys) != 1:
+        hint = did_you_mean("", [*DISK_FAULTS, REPAIR_KEYS[0]])
+        raise field.problem(f"'disk' requires exactly one fault{hint}, got {field.show()}")
+    (key,) = keys
+    if _DISK[key] == schemas.TRUE:
+        spec.get(key, _true, None)
+    if key in REPAIR_KEYS:
+        return RepairFault(DiskFault, server, "disk", key, field.render(), names.bind(block))
+    kind = DISK_FAULTS[key]
+    return InjectFault(kind, server, names.bind(block), read_parameters(spec, kind.parameters(), ()), field.render())
 
 
-def _clock(_block: Block, field: Field, names: Names) -> fault_actions.Clock:
-    spec = field.block("'clock'", _CLOCK)
-    if "rate" not in spec and "jump" not in spec:
-        raise field.problem(f"'clock' requires 'rate' or 'jump', got {field.show()}")
-    server = spec.require("node", names.selector, ALL)
-    rate = spec.get("rate", lambda value: value.number(0.001, MAX_RATE), None)
-    return fault_actions.Clock(server, rate, spec.get("jump", Field.duration_s, 0.0), field.render())
+def _crash(block: Block, field: Field, names: Names) -> InjectFault:
+    if block.get("wipe", Field.boolean, default=False):
+        return InjectFault(Wipe, names.selector(field), names.bind(block))
+    return InjectCrash(Crash, names.selector(field), names.bind(block))
 
 
-def _slow(block: Block, field: Field, names: Names) -> fault_actions.Slow:
-    spec = field.block("'slow'", _SLOW)
-    return fault_actions.Slow(
-        spec.require("node", names.selector, ALL), spec.require("apply", Field.duration_s, 1.0), names.bind(block)
-    )
+def _heal(_block: Block, field: Field, _names: Names) -> Heal:
+    field.choice(("all",))
+    return Heal()
+
+
+def _clear_faults(_block: Block, field: Field, names: Names) -> ClearFaults | RepairFault:
+    if not field.is_mapping:
+        _true(field)
+        return ClearFaults("clear_faults")
+    spec = field.block("'clear_faults'", _CLEARABLE)
+    if len(spec.entries) != 1:
+        raise field.problem(f"expected true or exactly one fault{did_you_mean('', _CLEARABLE)}, got {field.show()}")
+    (name,) = spec.entries
+    return RepairFault(STEP_FAULTS[name], spec.require(name, names.selector, ALL), "clear_faults", name, field.render())
+
+
+def _calm(_block: Block, field: Field, _names: Names) -> ClearFaults:
+    _true(field)
+    return ClearFaults("calm", kept=(SlowApply,))
 
 
 def _true(field: Field) -> bool:
@@ -136,33 +171,20 @@ def _true(field: Field) -> bool:
     return True
 
 
-def _integer_between(low: int, high: int) -> tuple[Callable[[Field], int], Schema]:
-    return lambda field: field.integer(low, high), schemas.AMOUNT
-
-
-def _stall(field: Field) -> float:
-    return inf if field.node.value == "forever" else field.duration_s()
-
-
-DISK: Final[dict[str, tuple[Callable[[Field], Any], Schema]]] = {  # fault -> (value parser, schema)
-    "stall": (_stall, one_of(schemas.DURATION, {"const": "forever"})),
-    "slow": _integer_between(2, MAX_FACTOR),
-    "fail": (lambda field: field.choice(MUTATING), enum_of(MUTATING)),
-    "read_only": (_true, schemas.TRUE),
-    "fill": _integer_between(0, MAX_BYTES),
-    "cut_power": _integer_between(0, MAX_BYTES),
-    "lie": (_true, schemas.TRUE),
-    "misdirect": _integer_between(1, MAX_BYTES),
-    "rot": _integer_between(0, MAX_BYTES),
-    "mend": (_true, schemas.TRUE),
-}
-_DISK: Final = {"node": schemas.SELECTOR, **{fault: schema for fault, (_, schema) in DISK.items()}}
-# These faults require a simulated disk that runs the real log code on simulated files.
-IN_BYTES: Final = tuple(fault for fault in DISK if fault not in ("stall", "slow", "mend"))
-
-
 class FaultSteps(StepMethods):
     """Steps that inject or clear faults."""
+
+    # These declarations are only for type checkers. See `add_catalog_steps`.
+    clock: Callable[..., None]
+    isolate: Callable[..., None]
+    slow: Callable[..., None]
+    wipe: Callable[..., None]
+
+    @step(_crash, schemas.SELECTOR, "as", "wipe")
+    def crash(self, servers: Any, **options: Any) -> None:
+        """Kill servers (`kill -9` in live mode). Unsynced data may be lost. `wipe: true` also erases their disks."""
+
+    pause = selector_step(Pause, InjectPause)
 
     @step(_hold, object_with(_HOLD), "as")
     def hold(self, spec: dict[str, Any], **options: Any) -> None:
@@ -192,22 +214,21 @@ class FaultSteps(StepMethods):
     def disk(self, spec: dict[str, Any], **options: Any) -> None:
         """Inject or clear a disk fault."""
 
-    @step(_clock, object_with(_CLOCK, required=("node",)))
-    def clock(self, spec: dict[str, Any]) -> None:
-        """Change a server's clock. The change persists across restarts."""
-
-    @step(for_servers(fault_actions.Wipe), schemas.SELECTOR, "as")
-    def wipe(self, servers: Any, **options: Any) -> None:
-        """Kill servers and erase their disks."""
-
-    @step(_slow, object_with(_SLOW, required=_SLOW), "as")
-    def slow(self, spec: dict[str, Any], **options: Any) -> None:
-        """Make servers slow to apply entries."""
-
-    @step(for_servers(fault_actions.Pause), schemas.SELECTOR, "as")
-    def pause(self, servers: Any, **options: Any) -> None:
-        """Pause servers. Incoming messages queue up, timers fire late, and the servers don't report their status."""
-
-    @step(for_servers(fault_actions.Resume), schemas.SELECTOR)
+    @step(for_servers(Resume), schemas.SELECTOR)
     def resume(self, servers: Any) -> None:
         """Resume paused servers."""
+
+    @step(_heal, enum_of(("all",)))
+    def heal(self, links: str = "all") -> None:
+        """Heal all cuts and partitions, and reset every link to its initial properties."""
+
+    @step(_clear_faults, one_of(schemas.TRUE, {**object_with(_CLEARABLE), "minProperties": 1, "maxProperties": 1}))
+    def clear_faults(self, faults: bool | dict[str, Any] = True) -> None:
+        """Stop background faults, clear all faults, and bring back stopped and paused servers.
+
+        `{slow: n2}` clears only that fault on those servers.
+        """
+
+    @step(_calm, schemas.TRUE)
+    def calm(self, everything: bool = True) -> None:
+        """The same as `clear_faults: true`, except that `slow` stays in effect."""

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
+from raftsim.scenario.language.catalog_steps import add_catalog_steps
 from raftsim.scenario.language.problems import FieldError, did_you_mean
 from raftsim.scenario.language.read_basic_steps import BasicSteps
 from raftsim.scenario.language.read_fault_steps import FaultSteps
@@ -32,6 +33,7 @@ class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps):
         """Run the steps in `steps` the given number of times."""
 
 
+add_catalog_steps(ClusterSteps)
 VERBS: Final = verbs_of(ClusterSteps)
 
 

@@ -2,16 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Final
-
+from raftsim.faults.fault import Needs
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.selectors import ALL
-from raftsim.scenario.steps.fault_actions import Disk, Hold
+from raftsim.scenario.steps.fault_actions import Hold
 from raftsim.scenario.steps.final_checks import Watched
 from raftsim.scenario.steps.operator_actions import Join
-from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps
-
-NOT_LIVE: Final = ("cut_power", "lie", "misdirect")  # faults that require a simulated disk
+from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps, fault_kinds
 
 
 def only_simulated(scenario: Scenario) -> list[str]:
@@ -22,10 +19,9 @@ def only_simulated(scenario: Scenario) -> list[str]:
         keys.append("settings.stickiness")
     if scenario.cluster.acl:
         keys.append("cluster.acl")
+    keys += [key for key, kind in fault_kinds(scenario).items() if kind.needs is Needs.SIMULATION]
     for step in all_steps(scenario.steps):
         action = step.action
-        if isinstance(action, Disk) and action.fault in NOT_LIVE:
-            keys.append(f"disk: {action.fault}")
         if isinstance(action, Join) and action.raft_protocol is not None:
             keys.append("join: raft_protocol")
         # Each server counts its own held messages, so a limit can't span multiple servers.

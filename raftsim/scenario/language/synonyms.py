@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import Final
 
+from raftsim.faults.catalog import ALIASES
+
 SYNONYMS: Final = {  # the words that plans, the CLI, and other tools use -> the verb with the same meaning
     "wait": "run",
     "sleep": "run",
-    "kill": "crash",
-    "freeze": "pause",
+    **ALIASES,
     "unfreeze": "resume",
     "unpause": "resume",
     "write": "put",

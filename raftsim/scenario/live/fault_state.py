@@ -19,6 +19,7 @@ from raftsim.server.faults.clock_model import TRUE_CLOCK, ClockModel
 from raftsim.server.faults.fault_json import plain_model
 from raftsim.server.faults.link_model import Link, NetworkModel
 
+FOREVER_S: Final = 1e12  # JSON has no infinity
 EXIT_TIMEOUT_S: Final = 10.0  # how long a process may take to exit after it stops serving
 # Keys are (link, src ID, dst ID, effect), (disk, name, fault), (slow, name), and (messages,).
 Counts = Counter[tuple[str, ...]]

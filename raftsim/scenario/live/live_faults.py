@@ -9,50 +9,68 @@ from dataclasses import fields, replace
 from typing import Any, Final
 
 from raftsim.agent.peers_json import PEERS_JSON
-from raftsim.agent.process import DEAD, PAUSED, RUNNING
+from raftsim.agent.process import DEAD, RUNNING
+from raftsim.faults.fault import EffectCount
+from raftsim.faults.kinds.clocks import Clocks
+from raftsim.faults.kinds.disks import Disks
+from raftsim.faults.kinds.links import LinkChanges, Links
+from raftsim.faults.kinds.slow_apply import StateMachines
 from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.network.addresses import endpoint
 from raftsim.raft.settings import Settings
-from raftsim.scenario.live.fault_state import DesiredFaults, LiveFaultState
+from raftsim.scenario.live.fault_state import FOREVER_S, DesiredFaults, LiveFaultState
 from raftsim.scenario.live.live_api import call
+from raftsim.scenario.live.live_disk import LiveDisk
 from raftsim.scenario.live.live_hold import LiveHold
 from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.model.target import EffectCount, Pairs
+from raftsim.scenario.model.target import Pairs
 from raftsim.server.faults.delays import Uniform
-from raftsim.server.faults.fault_json import plain_delay
-from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.faults.link_model import Link, NetworkModel, zoned
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.storage.data_dir import WAL
-from raftsim.sim.disk import DiskModel
 
 PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # adds no delay or faults to the real link between two processes
-FOREVER_S: Final = 1e12  # JSON has no infinity
 
 
-class LiveFaults:
-    """Implements `Faults`. On live servers, a scenario's `network` and `disks` sections are also injected as faults."""
+class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
+    """Implements `Faults` and the fault primitives.
+
+    On live servers, a scenario's `network` and `disks` sections are also injected as faults.
+    """
 
     def __init__(self, cluster: LocalCluster, scenario: Scenario) -> None:
+        super().__init__(cluster)
         servers = scenario.cluster
         self.fault_state = LiveFaultState(cluster, _plain(servers.settings) | _plain(servers.node_settings))
         self._desired = self.fault_state.desired
         self.holds: list[LiveHold] = []
-        self.cluster = cluster
         self.zone_of = dict(servers.zone_of)
         self._network = scenario.network
-        self._changes: Mapping[tuple[str, str], Mapping[str, Any]] = {}  # link model changes from active faults
+        self._cuts: set[tuple[str, str]] = set()
+        self._changes: LinkChanges = {}  # link model changes from active faults
         self._disk = scenario.disks.model if scenario.disks.given else None
         for name in cluster.nodes:
             self._prepare_server(name)
 
     # Links
 
-    def set_links(self, cuts: Pairs, changes: Mapping[tuple[str, str], Mapping[str, Any]]) -> None:
+    def cut_links(self, links: Pairs) -> None:
+        self._cuts.update(links)
+        self._push_links()
+
+    def heal(self, but: Pairs = ()) -> None:
+        self._cuts.intersection_update(but)
+        self._push_links()
+
+    def change_links(self, changes: LinkChanges) -> None:
         self._changes = changes
+        self._push_links()
+
+    def _push_links(self) -> None:
         for name, desired in self._desired.items():
-            desired.cuts = {self._link(*pair) for pair in cuts if name in pair}
+            desired.cuts = {self._link(*pair) for pair in self._cuts if name in pair}
             desired.models = self._models(name)
         # Update isolated servers first, because each of them receives all of its cuts in a single request.
         self.fault_state.push(sorted(self._desired, key=lambda name: -len(self._desired[name].cuts)), "links")
@@ -61,14 +79,13 @@ class LiveFaults:
         usual = self._network.model if self._network.given else PERFECT
         return zoned(self.zone_of, self._network.zones).get((src, dst), usual)
 
-    def clog(self, pairs: Pairs, for_s: float) -> None:
-        """Clog the links. This never shortens an existing clog."""
+    def clog_links(self, links: Pairs, for_s: float, *, may_shorten: bool) -> None:
         until = time.monotonic() + min(for_s, FOREVER_S)
-        for src, dst in pairs:
+        for src, dst in links:
             clogs = self._desired[dst].clogs
             link = self._link(src, dst)
-            clogs[link] = max(until, clogs.get(link, until))
-        self.fault_state.push({dst for _, dst in pairs}, "links")
+            clogs[link] = until if may_shorten else max(until, clogs.get(link, until))
+        self.fault_state.push({dst for _, dst in links}, "links")
 
     def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:
         counts = self.fault_state.counts()
@@ -102,82 +119,44 @@ class LiveFaults:
 
     # Disks and clocks
 
-    def disk(self, name: str, fault: str, value: Any) -> EffectCount:
-        """Inject a disk fault. `fault` is a key of the `disk` step. Raises ValueError if it can't be injected."""
-        exits_before = self.fault_state.unexpected_exits(name)
-        count_key = ("disk", name, fault)
-        if fault == "rot":
-            self._rot(name, value)
-            return lambda: (
-                self.fault_state.unexpected_exits(name) > exits_before
-            )  # the next start fails on the corrupt log
-        count_before = self.fault_state.counts()[count_key]
-        sync = self._disk or DiskModel()
-        desired = self._desired[name].disk
-        match fault:
-            case "stall":  # never shorten an existing stall
-                desired["stalled_until"] = max(
-                    time.monotonic() + min(value, FOREVER_S), desired.get("stalled_until", 0)
-                )
-            case "slow" if value == 1:  # one fault has ended, but the disk keeps its other faults
-                desired.pop("slow", None)
-                desired.pop("sync", None)
-                desired |= self._baseline_disk()
-            case "slow":
-                desired |= {
-                    "sync": plain_delay(Uniform(sync.sync_min_s * value, sync.sync_max_s * value)),
-                    "slow": value,
-                }
-            case "fail":
-                desired.setdefault("failing", {})[value] = "EIO"
-            case "read_only":
-                desired["failing"] = dict.fromkeys(MUTATING, "EROFS")
-            case "fill":
-                desired["room"] = value
-            case "mend":
-                self._desired[name].disk = self._baseline_disk()
-            case _:
-                raise ValueError("only simulated disks support this fault")
-        self.fault_state.push([name], "disk")
-        # Most of these faults make the server exit, possibly before it can report them.
-        return lambda: (
-            fault == "mend"
-            or self.fault_state.counts()[count_key] > count_before
-            or self.fault_state.unexpected_exits(name) > exits_before
-        )
+    def disk(self, name: str) -> LiveDisk:
+        return LiveDisk(self.cluster.nodes[name], self.fault_state, self._disk)
 
-    def clock(self, name: str, rate: float, jump_s: float) -> EffectCount:
+    def set_clock(self, name: str, *, rate: float = 1.0, jump_s: float = 0.0) -> EffectCount:
         now = time.monotonic()
         self._desired[name].dial = self._desired[name].dial.adjusted(now, rate, jump_s)
         self.fault_state.push([name], "clock")
-        return lambda: self.cluster.nodes[name].state() != DEAD and time.monotonic() > now
+        return lambda: self.is_up(name) and time.monotonic() > now
 
     # Servers
 
-    def pause(self, name: str) -> EffectCount:
-        """Pause a server. This counts as an effect as soon as any time passes."""
-        since = time.monotonic()
-        self.cluster.pause(name)
-        return lambda: time.monotonic() > since
-
-    def resume(self, name: str) -> None:
-        """Resume a server. Does nothing if it's no longer paused."""
-        if self.cluster.nodes[name].state() == PAUSED:
-            self.cluster.resume(name)
-            self.fault_state.apply_pending(name)
+    def crash(self, name: str) -> None:
+        self.fault_state.before_stop(name)
+        super().crash(name)
 
     def stop(self, name: str) -> None:
         self.fault_state.before_stop(name)
-        self.cluster.stop_node(name)
+        super().stop(name)
+
+    def restart(self, name: str) -> None:
+        self.fault_state.before_restart(name)
+        try:
+            super().restart(name)
+        except ClusterError:
+            if self.is_up(name):
+                raise
+            # The server found a problem on its disk and refused to start, which the scenario may expect.
+
+    def resume(self, name: str) -> None:
+        super().resume(name)
+        self.fault_state.apply_pending(name)
 
     def wipe(self, name: str) -> EffectCount:
-        """Wipe a server's disk. This counts as an effect if the server had a log."""
-        had_log = self.cluster.nodes[name].raft_dir.is_dir()
         self.fault_state.before_stop(name)
-        self.cluster.wipe(name)
-        self._desired[name].disk = self._baseline_disk()
+        had_log = super().wipe(name)
+        self.disk(name).reset()
         self.fault_state.write(name)
-        return lambda: had_log
+        return had_log
 
     def add(self, name: str, zone: str | None, raft_protocol: int | None) -> None:
         assert raft_protocol is None, "the scenario should have been rejected before the run"
@@ -227,7 +206,8 @@ class LiveFaults:
 
     def _prepare_server(self, name: str) -> None:
         """Write the initial fault file for a server that is about to start, and update the other servers' files."""
-        self._desired[name] = DesiredFaults(disk=self._baseline_disk())
+        self._desired[name] = DesiredFaults()
+        self.disk(name).reset()
         for other, desired in self._desired.items():
             desired.models = self._models(other)
             self.fault_state.write(other)
@@ -239,21 +219,6 @@ class LiveFaults:
             peer: replace(self.baseline_link(name, peer), **self._changes.get((name, peer), {})) for peer in peers
         }
         return {self._id(peer): model for peer, model in models.items() if model != PERFECT}
-
-    def _baseline_disk(self) -> dict[str, Any]:
-        disk = self._disk
-        return {} if disk is None else {"sync": plain_delay(Uniform(disk.sync_min_s, disk.sync_max_s))}
-
-    def _rot(self, name: str, offset: int) -> None:
-        """Flip a bit in the oldest log file."""
-        first = min((self.cluster.nodes[name].raft_dir / WAL).iterdir(), default=None)
-        if first is None or offset >= first.stat().st_size:
-            raise ValueError(f"the log has no durable byte at offset {offset}")
-        with first.open("r+b") as file:
-            file.seek(offset)
-            byte = file.read(1)[0]
-            file.seek(offset)
-            file.write(bytes([byte ^ 1]))
 
     def _id(self, name: str) -> str:
         return self.cluster.nodes[name].plan.id

@@ -77,6 +77,7 @@ class LiveTarget:
         self._poll_s = PRODUCT_POLL_S if program else POLL_S
         self._seed = seed
         self.faults = faults
+        self.fault_table = faults.table
         machine = cluster.plan.spec.machine
         self.samples = Samples(import_state_machine(machine)) if machine else None
         self._cluster = cluster
@@ -136,27 +137,16 @@ class LiveTarget:
     def halted(self, name: str) -> str:
         return "" if self.is_up(name) else self._cluster.nodes[name].failure()
 
-    def crash(self, name: str) -> None:
-        self.faults.fault_state.before_stop(name)
-        self._cluster.kill(name)
-        self.discard_statuses()
-
     def restart(self, *names: str) -> None:
-        for name in names:
-            self.faults.fault_state.before_restart(name)
         if self._cluster.plan.spec.program and len(names) > 1:
             # A product starts slowly, so the first servers would elect a leader before the last one is launched.
+            for name in names:
+                self.faults.fault_state.before_restart(name)
             self._cluster.start_together(names)
-            return
-        for name in names:
-            self._restart(name)
+        else:
+            for name in names:
+                self.faults.restart(name)
 
-    def _restart(self, name: str) -> None:
-        try:
-            self._cluster.restart(name)
-        except ClusterError:
-            if self.is_up(name):
-                raise
             # The server found a problem on its disk and refused to start, which the scenario may expect.
 
     def lost(self) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Final
 
+from raftsim.faults.fault import Needs
 from raftsim.products.facts import RAFTSIM, Product
 from raftsim.products.programs import adapter_of
 from raftsim.products.registry import PRODUCTS
@@ -18,12 +19,12 @@ from raftsim.scenario.steps.basic_actions import Restart
 from raftsim.scenario.steps.fault_actions import Link
 from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
 from raftsim.scenario.steps.operator_actions import Change, Join, Operator
-from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps
+from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps, fault_kinds
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.peer_messages import PEER_PROTOCOL
 
 # Steps that need access to a server's internals or its messages.
-_NEEDS_INTERNALS: Final = ("hold", "deliver", "drop", "duplicate", "disk", "clock", "slow", "save", "restore")
+_NEEDS_INTERNALS: Final = ("hold", "deliver", "drop", "duplicate", "save", "restore")
 _NOT_ON_TCP: Final = ("loss", "duplicate")
 _OWN_TERM: Final = "term without role: leader"
 _FOLLOWER: Final = "role: follower without pre-vote"
@@ -113,8 +114,7 @@ def impossible(scenario: Scenario) -> list[str]:
         **{f"network.{key}": any(getattr(model, key) for model in models) for key in _NOT_ON_TCP},
     }
     keys = [key for key, value in used.items() if value]
-    menu = scenario.background.menu if scenario.background else ()
-    keys += [f"background: {chance.kind}" for chance in menu if chance.kind in ("slow_disk", *_NOT_ON_TCP)]
+    keys += [key for key, kind in fault_kinds(scenario).items() if kind.needs > Needs.ANY_SERVER]
     keys += [
         *_step_features(all_steps(scenario.steps), adapter.paths),
         *_condition_features(all_conditions(scenario), adapter.paths),

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
+from raftsim.faults.fault import AnyFault
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
 from raftsim.products.facts import RAFTSIM, Product
@@ -179,15 +180,12 @@ class Background:
 
 @dataclass(frozen=True, slots=True)
 class BackgroundFaultSpec:
-    """One kind of background fault.
+    """One kind of background fault, with the values of its `background_parameters`."""
 
-    `kind` is a key in `read_background.MENU`, and `value` is its argument, or None if it doesn't take one.
-    """
-
-    kind: str
+    kind: type[AnyFault]
     server: Selector
     lasts: Delay
-    value: Any
+    values: Mapping[str, object]
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,8 @@ from typing import Any, Protocol
 
 from raftsim.check import Operation
 from raftsim.check.violation import Violation
+from raftsim.faults.fault import EffectCount
+from raftsim.faults.table import FaultTable
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.operator_calls import Call, Reply
 from raftsim.scenario.model.variable_requests import ClientRequest
@@ -15,7 +17,6 @@ from raftsim.server.requests import Outcome
 from raftsim.server.status_types import ServerStatus
 from raftsim.sim.sample_requests import Samples
 
-EffectCount = Callable[[], int]  # how many times a fault has taken effect, or True if effects aren't counted
 Pairs = Collection[tuple[str, str]]  # one-way links, as (src, dst) server names
 
 
@@ -44,6 +45,10 @@ class Target(Protocol):
     @property
     def faults(self) -> Faults: ...
 
+    @property
+    def fault_table(self) -> FaultTable[Any]:
+        """The table that injects and clears faults. A scenario is rejected up front if the world lacks a primitive."""
+
     def now(self) -> float:
         """Return the scenario time, in seconds since the start."""
 
@@ -69,8 +74,6 @@ class Target(Protocol):
 
     def halted(self, name: str) -> str:
         """Return the reason a server exited on its own or failed to start, or "" if it did neither."""
-
-    def crash(self, name: str) -> None: ...
 
     def restart(self, *names: str) -> None: ...
 
@@ -102,10 +105,7 @@ class Target(Protocol):
 
 
 class Faults(Protocol):
-    """Injects every kind of fault except crashes. Servers are identified by name.
-
-    The runner monitors each returned `EffectCount`. If any fault has no effect, the run is vacuous.
-    """
+    """What steps need beyond the fault table: held messages, link statistics, and changes to the servers' setup."""
 
     def hold(self, kinds: Any, src: Any, dst: Any, term: Any, index: Any, limit: int | None) -> Held:
         """Hold back messages that match the given kinds, senders, recipients, and term and index comparisons.
@@ -113,38 +113,11 @@ class Faults(Protocol):
         A filter of None matches every message.
         """
 
-    def set_links(self, cuts: Pairs, changes: Mapping[tuple[str, str], Mapping[str, Any]]) -> None:
-        """Cut the links in `cuts`, and override `NetworkModel` fields for the links in `changes`.
-
-        All other links behave normally.
-        """
-
     def baseline_link(self, src: str, dst: str) -> NetworkModel:
         """Return a link's model as it would be without any faults."""
 
-    def clog(self, pairs: Pairs, for_s: float) -> None:
-        """Hold back all messages on these links for `for_s` seconds, then deliver them."""
-
     def link_effects(self, pairs: Pairs, effects: Sequence[str]) -> list[int]:
         """Return how many times each of these effects has occurred on the links so far."""
-
-    def disk(self, name: str, fault: str, value: Any) -> EffectCount:
-        """Inject a disk fault, where `fault` is a key of the `disk` step.
-
-        Raises ValueError if the fault targets a byte that doesn't exist on the disk.
-        """
-
-    def clock(self, name: str, rate: float, jump_s: float) -> EffectCount: ...
-
-    def pause(self, name: str) -> EffectCount: ...
-
-    def resume(self, name: str) -> None: ...
-
-    def stop(self, name: str) -> None:
-        """Stop a running server gracefully, as SIGTERM does."""
-
-    def wipe(self, name: str) -> EffectCount:
-        """Replace a server's disk with an empty, healthy one. The server is killed first and stays down."""
 
     def add(self, name: str, zone: str | None, raft_protocol: int | None) -> None:
         """Start a new server with an empty disk, without adding it to any configuration.
@@ -162,9 +135,6 @@ class Faults(Protocol):
         Pass "" to allocate a new address. If `told` is set, the server is given the current addresses of the other
         servers, which may also have moved.
         """
-
-    def slow_apply(self, name: str, apply_s: float) -> EffectCount:
-        """Make a server take `apply_s` seconds to apply each entry."""
 
     def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
         """Write a peers.json file for a stopped server. It takes effect when the server starts and reads the file.

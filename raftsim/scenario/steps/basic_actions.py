@@ -1,29 +1,24 @@
-"""Basic steps: wait, check, write, read, and crash, restart, or isolate servers. Each step's `take` method runs it."""
+"""Basic steps: wait, check, write, read, and restart servers. Each step's `take` method runs it."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Final
 
+from raftsim.faults.kinds.processes import Outage
 from raftsim.raft.roles import LEARNER, REMOVE
 from raftsim.scenario.model.conditions import Condition
-from raftsim.scenario.model.fault_table import Fault, Kind
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import change_members
-from raftsim.scenario.model.partition_shapes import links_of_server
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, WriteVariable
 from raftsim.scenario.steps.put_and_get import PATH, Batch, DirectWrites, Reads, describe_writes, numbered_writes
 from raftsim.scenario.steps.run_context import Ended, RunContext
-from raftsim.scenario.steps.run_report import INVALID, VACUOUS
+from raftsim.scenario.steps.run_report import INVALID
 from raftsim.scenario.steps.server_step import ServerStep
 from raftsim.server.faults.message_match import Comparison
 from raftsim.server.requests import OK
-
-NO_LOSS: Final = "no messages were dropped"
-CLEARED_BY_CALM: Final[tuple[Kind, ...]] = ("background", "links", "disk", "clock", "pause")
 
 
 @dataclass(frozen=True, slots=True)
@@ -104,20 +99,6 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], keyword
 
 
 @dataclass(frozen=True, slots=True)
-class Crash(ServerStep):
-    async def take_for(self, context: RunContext, name: str) -> None:
-        if not context.target.is_up(name):
-            context.vacuous.append(f"crash {self.server.text}: {name} was already down")
-            return
-        context.goes_down(name)
-        context.target.crash(name)
-        is_down = not context.target.is_up(name)
-        context.report.faults.append((f"crash {name}", int(is_down)))
-        if not is_down:
-            raise Ended(VACUOUS, f"crash {self.server.text}: {name} is still up")
-
-
-@dataclass(frozen=True, slots=True)
 class Restart:
     server: Selector
     within_s: float
@@ -138,7 +119,7 @@ class Restart:
                 context.target.restart(name)
         if self.starts:
             for name in servers:
-                context.fault_table.forget(context.fault_table.of("down", name))
+                context.fault_table.forget(context.fault_table.of(Outage, name))
 
         def all_exited(_: ObservedState) -> bool:
             return not any(context.target.is_up(name) for name in servers)
@@ -172,25 +153,6 @@ async def re_add(context: RunContext, name: str, within_s: float) -> None:
         context.target.call(leader, change_members([(LEARNER, id, context.target.address(name))]))
         if await context.wait(lambda view: view.membership(id) == LEARNER, within_s):
             context.say(f"{context.product.title} re-added {name}, initially as a non-voter")
-
-
-@dataclass(frozen=True, slots=True)
-class Isolate(ServerStep):
-    async def take_for(self, context: RunContext, name: str) -> None:
-        links = links_of_server(name, context.target.names)
-        context.watch(Fault("links", name, f"isolate {name}", no_effect_message=NO_LOSS, links=links))
-
-
-@dataclass(frozen=True, slots=True)
-class Heal:
-    async def take(self, context: RunContext) -> None:
-        faults = context.fault_table.of("links")
-        isolated = sorted(context.server_groups.isolated)
-        if not faults:
-            context.vacuous.append("heal all: no server was isolated")
-        context.fault_table.end(faults)
-        without_isolation = "links" if faults else "nothing"
-        context.announce("heal", "all", tuple(isolated), subject=", ".join(isolated) or without_isolation)
 
 
 @dataclass(frozen=True, slots=True)
@@ -334,22 +296,3 @@ class ControlClients:
             else:
                 results.stop()
         context.say(f"clients {', '.join(self.clients)} {'resumed' if self.works else 'stopped'}")
-
-
-@dataclass(frozen=True, slots=True)
-class EndFaults:
-    """Stop the background faults, clear all link, disk, and clock faults, and start or resume all servers."""
-
-    async def take(self, context: RunContext) -> None:
-        """Clear all faults, including those that steps injected."""
-        context.timed_actions.clear()
-        table = context.fault_table
-        target = context.target
-        for kind in CLEARED_BY_CALM:
-            table.end(sorted(table.of(kind), key=lambda fault: fault.server))
-        down = [name for name in target.names if not target.is_up(name)]
-        table.forget(table.of("down"))
-        for name in down:  # some of these may have exited on their own
-            target.restart(name)
-        started = f": started {', '.join(down)}" if down else ""
-        context.say(f"calm{started}", verb="calm")

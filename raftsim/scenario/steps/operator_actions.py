@@ -9,6 +9,7 @@ from functools import partial
 from typing import Any, Final
 from urllib.parse import quote
 
+from raftsim.faults.kinds.processes import Wipe
 from raftsim.products.facts import Membership
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.direct_writes import is_new, write_in_call
@@ -184,9 +185,8 @@ def _rejoin(context: RunContext, name: str, *, keeps: bool) -> None:
         raise Ended(INVALID, f"{name} is already a member, so it can't join")
     if not keeps:
         raise Ended(INVALID, f"{name} can't change its zone or Raft protocol when it rejoins")
-    context.wipe(name)
-    context.target.restart(name)
-    context.fault_table.forget(context.fault_table.of("down", name))
+    context.inject(Wipe(name))
+    context.fault_table.repair(Wipe, name)
 
 
 @dataclass(frozen=True, slots=True)

@@ -10,6 +10,10 @@ from math import inf
 from random import Random
 from typing import Final
 
+from raftsim.faults.fault import AnyFault
+from raftsim.faults.kinds.clocks import ClockFault
+from raftsim.faults.kinds.links import Cut
+from raftsim.faults.kinds.processes import Outage, Wipe
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.roles import FOLLOWER, LEADER
@@ -17,11 +21,11 @@ from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.client_results import ClientGroupResults
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.direct_writes import DirectWrite
-from raftsim.scenario.model.fault_table import Fault, FaultTable
+from raftsim.scenario.model.effect_monitor import EffectMonitor, Watch
 from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import EffectCount, Held, Target
+from raftsim.scenario.model.target import Held, Target
 from raftsim.scenario.steps.put_and_get import Batch, DirectWrites, Expected, Reads
 from raftsim.scenario.steps.role_lines import RoleLines
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, STOPPED, VIOLATED, Report, with_state
@@ -35,8 +39,7 @@ Look = Callable[[float, int, ObservedState], None]  # receives each observation:
 class RunContext:
     """The state that all steps of one run share.
 
-    The run stops at `until_s`, in the middle of a step if necessary. Pass `fault_table` to share the faults of an
-    earlier context for the same cluster.
+    The run stops at `until_s`, in the middle of a step if necessary.
     """
 
     def __init__(
@@ -46,11 +49,12 @@ class RunContext:
         tell: Callable[[Line], None],
         look: Look | None = None,
         until_s: float = inf,
-        fault_table: FaultTable | None = None,
     ) -> None:
         self.target = target
         self.report = report
-        self.fault_table = fault_table or FaultTable(target)
+        self.fault_table = target.fault_table
+        self.effects = EffectMonitor(target, self.report_effect)
+        self.background: list[Watch] = []  # the combined effect of the background faults, if there are any
         self._rngs: dict[str, Random] = {}
         self.server_groups = ServerGroups(target.names, self.random_for("scenario"), self.fault_table.rows)
         self.server_groups.zone_of = {name: target.zone_of(name) for name in target.names}
@@ -173,16 +177,27 @@ class RunContext:
             batch.expect(values)
         return values
 
-    def watch(self, fault: Fault) -> Fault:
-        """Add a fault to the table, unless it changes nothing.
+    def inject(self, fault: AnyFault, text: str = "") -> None:
+        """Inject a fault. If it has a `text`, its effect is reported when it's cleared or the run ends."""
+        self.prepare_for(fault)
+        if not text:
+            self.fault_table.inject(fault)
+        elif isinstance(fault, Cut) and self.effects.is_redundant(fault):
+            self.vacuous.append(f"{text}: these links were already cut")
+        else:
+            self.effects.inject(fault, text)
 
-        Its effect is reported when the fault is cleared or the run ends.
-        """
-        fault.report = self.report_effect
-        if self.fault_table.is_redundant(fault):
-            self.vacuous.append(f"{fault.text}: these links were already cut")
-            return fault
-        return self.fault_table.begin(fault)
+    def prepare_for(self, fault: AnyFault) -> None:
+        """Record what can't be observed once the fault has been injected."""
+        if not isinstance(fault, Outage):
+            return
+        name = fault.server
+        self.effects.finish(self.effects.of(ClockFault, name))  # a server can't read its clock while it's down
+        if (status := self._view.statuses.get(name)) is not None:
+            self.server_groups.history.committed[name] = status["commit_index"] + status.get("index_offset", 0)
+        if isinstance(fault, Wipe):
+            self.server_groups.configurations.forget(name)
+        self.target.discard_statuses()
 
     def report_effect(self, fault: str, effect_count: int, no_effect_reason: str) -> None:
         """Report how many times a fault took effect. A run proves nothing if one of its faults had no effect."""
@@ -209,7 +224,8 @@ class RunContext:
 
     def joined(self, name: str) -> None:
         """Record that a server was added to the cluster."""
-        self.fault_table.joined(name)
+        for isolated in sorted(self.server_groups.isolated):
+            self.fault_table.world.cut_links({(isolated, name), (name, isolated)})
         self.server_groups.names = self.target.names
         self.server_groups.zone_of[name] = self.target.zone_of(name)
         self._names_by_id[self.target.ids[name]] = name
@@ -225,21 +241,6 @@ class RunContext:
             )
             noun = "clients" if group.count > 1 else "client"
             self.say(f"{group.name}: {group.count} {noun}, {group.rate:g} calls/s")
-
-    def goes_down(self, name: str) -> Fault:
-        """Record that a server is about to be killed or stopped, and return the new fault table entry."""
-        self.fault_table.forget(self.fault_table.of("pause", name))
-        for fault in self.fault_table.of("clock", name):  # a server can't read its clock while it's down
-            fault.report_effects()
-        if (status := self._view.statuses.get(name)) is not None:
-            self.server_groups.history.committed[name] = status["commit_index"] + status.get("index_offset", 0)
-        return self.fault_table.begin(Fault("down", name))
-
-    def wipe(self, name: str) -> EffectCount:
-        """Kill a server and give it an empty disk. The old disk's faults don't carry over."""
-        self.fault_table.forget(self.fault_table.of("disk", name))
-        self.server_groups.configurations.forget(name)
-        return self.target.faults.wipe(name)
 
     def committed_by(self, servers: tuple[str, ...]) -> int:
         """Return the highest index that any of these servers knew was committed when it last went down."""

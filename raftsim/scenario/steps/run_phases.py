@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from raftsim.faults.fault import Effect
 from raftsim.scenario.model.conditions import Condition
-from raftsim.scenario.model.fault_table import Fault
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.steps.background_faults import BackgroundFaults, drift_clock
 from raftsim.scenario.steps.basic_actions import expect
@@ -32,14 +32,8 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
         drift_clock(context, clock)
     if scenario.background is not None:
         background = BackgroundFaults(context, scenario.background)
-        context.watch(
-            Fault(
-                "background",
-                text="background",
-                effect_count=background.count_effective,
-                no_effect_message="none of the faults took effect",
-            )
-        )
+        effect = Effect(background.count_effective, "none of the faults took effect")
+        context.background.append(context.effects.watch("background", effect))
 
 
 async def take(context: RunContext, step: Step) -> None:
@@ -74,8 +68,7 @@ async def finish(context: RunContext, scenario: Scenario) -> None:
     context.target.discard_statuses()
     await expect(context, final_conditions(scenario), "expect")
     context.report.line = 0
-    for fault in context.fault_table.rows:
-        fault.report_effects()
+    context.effects.finish(context.effects.watches)
     for name, results in context.server_groups.history.client_results.items():
         if not results.acked(0.0):
             context.vacuous.append(f"clients {name}: no operation was ever acknowledged")

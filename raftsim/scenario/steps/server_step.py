@@ -1,4 +1,4 @@
-"""The base class for steps that act on each selected server, such as `crash` and `isolate`."""
+"""The base class for steps that act on each selected server, such as `stop` and `resume`."""
 
 from __future__ import annotations
 

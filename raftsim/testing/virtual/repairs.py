@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Final
 
+from raftsim.faults.kinds.disks import REPAIR_KEYS
+
 DISRUPTIVE_REPAIRS: Final = ("restart",)  # The other repairs do nothing to a healthy cluster.
 _REPAIRED_FAULTS: Final = {"heal": ("partition",), "resume": ("pause",), "restart": ("kill", "wipe", "disk")}
 
@@ -12,6 +14,6 @@ _REPAIRED_FAULTS: Final = {"heal": ("partition",), "resume": ("pause",), "restar
 def repaired_faults(method: str, options: Mapping[str, object]) -> Collection[str]:
     """Return the methods whose faults are repaired by calling `method` with these keyword arguments."""
     restores_defaults = method in ("link", "clock") and not options
-    if restores_defaults or "mend" in options:
+    if restores_defaults or not options.keys().isdisjoint(REPAIR_KEYS):
         return (method,)
     return _REPAIRED_FAULTS.get(method, ())

@@ -6,17 +6,21 @@ import asyncio
 import inspect
 from collections.abc import Callable, Collection
 from functools import partial, wraps
+from itertools import permutations
 from typing import Any, Final, TypeVar, cast
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
+from raftsim.faults.kinds.clocks import SkewClock
+from raftsim.faults.kinds.links import ChangeLinks, Cut, CutLinks
+from raftsim.faults.kinds.processes import Crash, Outage, Pause, Stop, Wipe
+from raftsim.faults.partition_shapes import links_around
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.raft.quorum import vote_result
 from raftsim.raft.roles import FOLLOWER
 from raftsim.server.faults.delays import Uniform
-from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
-from raftsim.testing.cluster import disk_fault
+from raftsim.testing.cluster import change_disk
 from raftsim.testing.virtual.isolation import note_leak
 from raftsim.testing.virtual.repairs import repaired_faults
 from raftsim.testing.virtual.schedule import Schedule
@@ -53,6 +57,7 @@ class VirtualCluster:
 
     def __init__(self, world: World, schedule: Schedule) -> None:
         self._world = world
+        self._faults = world.faults
         self._schedule = schedule
 
     @property
@@ -95,17 +100,15 @@ class VirtualCluster:
     def kill(self, name: str) -> str:
         """Kill a server. Every write that it has synced to disk survives."""
         name = self._select(name)
-        if name in self._world.alive:
-            self._world.crash(name)
+        self._faults.try_inject(Crash(name))
         return name
 
     @_recorded
     def restart(self, name: str) -> str:
         """Restart a server with its existing data, stopping it first if it's running. Partitions stay in place."""
         name = self._select(name)
-        if name in self._world.alive:
-            self._world.stop(name)
-        self._world.restart(name)
+        self._faults.try_inject(Stop(name))
+        self._faults.repair(Outage, name)
         if halted := self._world.hosts[name].halted:
             raise ClusterError(f"{name} failed to start: {halted}")
         return name
@@ -114,23 +117,21 @@ class VirtualCluster:
     def pause(self, name: str) -> str:
         """Pause a server. Its connections stay open."""
         name = self._running(name)
-        if not self._world.hosts[name].paused:
-            self._world.pause(name)
+        self._faults.try_inject(Pause(name))
         return name
 
     @_recorded
     def resume(self, name: str) -> str:
         """Resume a paused server."""
         name = self._running(name)
-        if self._world.hosts[name].paused:
-            self._world.resume(name)
+        self._faults.repair(Pause, name)
         return name
 
     @_recorded
     def wipe(self, name: str) -> str:
         """Kill a server and delete its log and snapshots. It stays down until you restart it."""
         name = self._select(name)
-        self._world.wipe(name)
+        self._faults.inject(Wipe(name))
         return name
 
     @_recorded
@@ -142,22 +143,18 @@ class VirtualCluster:
         - `fail="sync"` or `fail="write"` makes that operation fail.
         - `read_only=True` makes it read-only.
         - `fill=1000` leaves that many bytes of free space.
-        - `mend=True` clears all of these faults.
+        - `rot=100` flips a bit at that offset in the oldest log file.
+        - `repair=True`, or its alias `mend=True`, clears all of these faults.
         """
         name = self._select(name)
-        (kind, value) = disk_fault(fault)
-        inject = getattr(self._world.disk(name), kind)
-        if kind in ("read_only", "mend"):
-            inject()
-        else:
-            inject(value)
+        change_disk(self._faults, name, fault)
         return name
 
     @_recorded
     def clock(self, name: str, *, rate: float = 1.0, jump_s: float = 0.0) -> str:
         """Move a server's clock forward by `jump_s` seconds, then run it at `rate` times normal speed."""
         name = self._select(name)
-        self._world.set_clock(name, rate=rate, jump_s=jump_s)
+        self._faults.inject_untracked(SkewClock(name, rate, jump_s))
         return name
 
     @_recorded
@@ -168,13 +165,12 @@ class VirtualCluster:
         still reach every server, unless you put `client` in a group.
         """
         listed = [[self._select(name, CLIENT) for name in group] for group in groups]
-        self._world.heal()
-        self._world.partition([[name for name in group if name != CLIENT] for group in listed])
+        group_of = {name: number for number, group in enumerate(listed) for name in group}
+        links = {(src, dst) for src, dst in permutations(self.names, 2) if group_of.get(src) != group_of.get(dst)}
         for client_group in (group for group in listed if CLIENT in group):
-            for server in self._world.names:
-                if server not in client_group:
-                    self._world.cut(CLIENT, server)
-                    self._world.cut(server, CLIENT)
+            links |= links_around([CLIENT], {CLIENT, *set(self.names).difference(client_group)})
+        self._faults.repair(Cut)
+        self._faults.inject(CutLinks(frozenset(links)))
 
     def isolate(self, name: str) -> str:
         """Isolate a host from all the others, and return its name."""
@@ -185,7 +181,7 @@ class VirtualCluster:
     @_recorded
     def heal(self) -> None:
         """Heal the partition."""
-        self._world.heal()
+        self._faults.repair(Cut)
 
     @_recorded
     def link(
@@ -198,8 +194,12 @@ class VirtualCluster:
         """
         shortest, longest = delay_s if isinstance(delay_s, tuple) else (delay_s, delay_s)
         ends = [self._select(name, CLIENT) for name in (a, b)]
-        for src, dst in (ends, reversed(ends)):
-            self._world.link(src, dst, NetworkModel(delay=Uniform(shortest, longest), loss=loss))
+        links = frozenset(permutations(ends, 2))
+        replaced = [
+            row for row in self._faults.rows if isinstance(row.fault, ChangeLinks) and row.fault.targets == links
+        ]
+        self._faults.inject(ChangeLinks(links, {"delay": Uniform(shortest, longest), "loss": loss}))
+        self._faults.forget(replaced)
 
     def after(self, seconds: float, action: Callable[..., object], *args: Any) -> None:
         """Call `action(*args)` after `seconds` of virtual time, even if the program is in a blocking call.

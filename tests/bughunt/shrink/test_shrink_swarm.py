@@ -9,9 +9,13 @@ import pytest
 from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
 from raftsim.bughunt.shrink.play_candidate import play
+from raftsim.bughunt.shrink.recorded_action import Act
 from raftsim.bughunt.shrink.shrink_swarm import NoScenario, SwarmShrinker, first_that_replays
 from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Shrinker
-from raftsim.bughunt.shrink.swarm_recording import Act, Recording
+from raftsim.bughunt.shrink.swarm_recording import Recording
+from raftsim.faults.kinds.disks import CutPower, DiskFault, StallDisk
+from raftsim.faults.kinds.links import CutLinks, Isolate
+from raftsim.faults.table import Repair
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import verb_of, write
 from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
@@ -88,12 +92,11 @@ def test_failure_that_does_not_replay_falls_back_to_a_later_seed() -> None:
 
 def test_every_action_converts_to_steps() -> None:
     acts = [
-        Act(0.5, "cut", (("n1", "n2"), ("n1", "n3"), ("n2", "n1"), ("n3", "n1"))),
-        Act(0.5, "cut", (("n2", "n3"),)),
-        Act(0.75, "disk", ("n2", "stall", float("inf"))),
-        Act(0.75, "disk", ("n3", "cut_power", 30)),
-        Act(0.75, "mend", ("n1", "n3", "n4")),
-        Act(0.75, "mend", ("n1", "n2", "n3", "n4")),
+        Act.of(0.5, Isolate("n1")),
+        Act.of(0.5, CutLinks(frozenset([("n2", "n3")]))),
+        Act.of(0.75, StallDisk("n2", float("inf"))),
+        Act.of(0.75, CutPower("n3", 30)),
+        Act.of(0.75, Repair(DiskFault, "n3")),
         Act(0.75, "put", ("n2",)),
         Act(0.75, "put", ("n2",)),
         Act(0.75, "get", ("n2",)),
@@ -110,9 +113,7 @@ def test_every_action_converts_to_steps() -> None:
         {"run": "250ms"},
         {"disk": {"node": "n2", "stall": "forever"}},
         {"disk": {"node": "n3", "cut_power": 30}},
-        {"disk": {"node": "n1", "mend": True}},
-        {"disk": {"node": "n3", "mend": True}},
-        {"disk": {"node": "all", "mend": True}},
+        {"disk": {"node": "n3", "repair": True}},
         {"put": {"count": 2, "clients": 2}, "via": "n2", "wait": False},
         {"get": {"count": 1, "every": "1s"}, "via": "n2", "wait": False},
         {"clock": {"node": "n1", "rate": 1.125}},

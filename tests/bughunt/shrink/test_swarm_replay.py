@@ -4,9 +4,13 @@ import pytest
 
 from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-from raftsim.bughunt.shrink.swarm_recording import Act, record
+from raftsim.bughunt.shrink.recorded_action import Act, fault_or_repair
+from raftsim.bughunt.shrink.swarm_recording import record
 from raftsim.bughunt.shrink.swarm_replay import replay
 from raftsim.bughunt.swarm import swarm_run as swarm
+from raftsim.faults.kinds.links import ClogLinks, Cut, CutLinks
+from raftsim.faults.kinds.processes import Outage, Pause
+from raftsim.faults.table import Repair
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import write
 from raftsim.scenario.steps.run_report import LIVENESS
@@ -17,7 +21,9 @@ from tests.bughunt.shrink.test_shrink_swarm import HEAD
 def test_recording_is_complete_and_does_not_change_the_run() -> None:
     recordings = [record(seed, 4.0) for seed in range(9)]
     verbs = {act.verb for recording in recordings for act in recording.acts}
-    assert verbs >= {"crash", "restart", "heal", "cut", "disk", "mend", "pause", "resume", "put", "get", "change"}
+    assert verbs >= {"crash", "isolate", "cut", "stall", "pause", "put", "get", "change"}
+    repaired = {act.verb for recording in recordings for act in recording.acts if act.is_repair}
+    assert repaired == {"outage", "cuts", "disk", "pause"}
     assert {recording.failed_check for recording in recordings} == {""}
     acts = [act for recording in recordings for act in recording.acts]
     changed = {name for act in acts if act.verb == "change" for _, name in act.args[1]}
@@ -42,13 +48,13 @@ def test_replay_retargets_faults_at_elected_leaders() -> None:
 
 def test_actions_with_no_effect_are_skipped() -> None:
     acts = [
-        Act(1.0, "restart", ("n1",)),
-        Act(1.0, "resume", ("n1",)),
-        Act(1.0, "heal"),
-        Act(1.0, "cut", (("n1", "n4"),)),
+        Act.of(1.0, Repair(Outage, "n1")),
+        Act.of(1.0, Repair(Pause, "n1")),
+        Act.of(1.0, Repair(Cut, "")),
+        Act.of(1.0, CutLinks(frozenset([("n1", "n4")]))),
         Act(1.0, "crash", ("n4",)),
         Act(1.0, "transfer", ("n1", "n4")),
-        Act(1.0, "clog", ("n1", "n4", 1.0)),
+        Act.of(1.0, ClogLinks(frozenset([("n1", "n4")]), 1.0)),
         Act(1.0, "change", ("n1", (("voter", "n4"),))),
         Act(1.5, "crash", ("n1",)),
         Act(1.5, "crash", ("n1",)),
@@ -64,4 +70,4 @@ def test_all_faults_are_cleared_before_the_final_check() -> None:
     acts = [Act(1.0, "crash", ("n1",)), Act(1.0, "pause", ("n2",))]
     found = replay(HEAD, acts, 1, LIVENESS)
     assert found.failed_check == ""
-    assert [act.verb for act in found.acts[2:]] == ["mend", "restart", "resume"]
+    assert [fault_or_repair(act) for act in found.acts[2:]] == [Repair(Outage, "n1"), Repair(Pause, "n2")]

@@ -4,13 +4,19 @@ from __future__ import annotations
 
 from raftsim.grader.loading.feature_declaration import MEMBERSHIP
 from raftsim.grader.loading.implementation import implementation
-from raftsim.grader.simulating.faults import Fault, Plan
+from raftsim.grader.simulating.faults import Plan, PlannedFault
+from raftsim.grader.simulating.features.operations import PATTERNS
 from raftsim.grader.simulating.run import Options, Run
 from raftsim.trace import events
 from tests.grader import full_raft
 
 FEATURES = {"membership": True, "membership_on_apply": True, "settings": full_raft.Raft.raftsim_features["settings"]}
-CHANGES = Plan(tuple(Fault(MEMBERSHIP, at, 0.0, "n1", "n2", at_leader=True, fraction=0.0) for at in range(2, 24, 3)))
+CHANGES = Plan(
+    tuple(
+        PlannedFault(PATTERNS[MEMBERSHIP][0], at, 0.0, "n1", "n2", at_leader=True, fraction=0.0)
+        for at in range(2, 24, 3)
+    )
+)
 
 
 class OnApply(full_raft.Raft):

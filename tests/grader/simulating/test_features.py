@@ -14,7 +14,8 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.grader.loading.feature_declaration import declaration_of
 from raftsim.grader.loading.implementation import BadImplementation, implementation
-from raftsim.grader.simulating.faults import Fault, Plan
+from raftsim.grader.simulating.faults import Plan, PlannedFault
+from raftsim.grader.simulating.features.operations import PATTERNS
 from raftsim.grader.simulating.run import REPLICATION, Options, Run
 from raftsim.grader.simulating.trial_runs import load_and_probe
 from tests.grader import full_raft, my_raft
@@ -195,7 +196,7 @@ def test_only_flag_omits_feature_operations() -> None:
 
 
 def test_frozen_machine_is_paused_and_isolated() -> None:
-    freeze = Fault("freezes", 5.0, 3.0, "n2", "n1", at_leader=False, fraction=0.5)
+    freeze = PlannedFault(PATTERNS["freezes"][0], 5.0, 3.0, "n2", "n1", at_leader=False, fraction=0.5)
     events = events_of(declaring(my_raft.Raft, freezes=True), plan=Plan((freeze,)))
     start, end = (event.time for event in events if event.kind in ("pause", "resume"))
     assert {event.kind for event in events if event.node == "n2" and start < event.time < end} == {"drop"}
@@ -219,7 +220,10 @@ def test_connection_delivers_a_prefix_and_can_be_overtaken() -> None:
         def disconnected(self, peer):
             disconnections.append(peer)
 
-    stalls = tuple(Fault("connections", at, 3.0, "n1", "n2", at_leader=True, fraction=0.3) for at in (3.0, 9.0, 15.0))
+    stalls = tuple(
+        PlannedFault(PATTERNS["connections"][0], at, 3.0, "n1", "n2", at_leader=True, fraction=0.3)
+        for at in (3.0, 9.0, 15.0)
+    )
     events_of(Raft, plan=Plan(stalls, loss=0.05, late=1.0))
     for messages in received.values():
         for earlier, later in pairwise(sorted(messages, key=lambda message: message[0])):

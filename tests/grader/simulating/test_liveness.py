@@ -5,8 +5,9 @@ from __future__ import annotations
 import pytest
 
 from raftsim.grader.loading.implementation import implementation
+from raftsim.grader.simulating import fault_patterns
 from raftsim.grader.simulating.cluster import MAX_CALLS, Livelock
-from raftsim.grader.simulating.faults import Fault, Plan
+from raftsim.grader.simulating.faults import Plan, PlannedFault
 from raftsim.grader.simulating.message_storms import MAX_REPEATED_REJECTIONS, MessageStorms
 from raftsim.grader.simulating.run import Run
 from raftsim.raft.messages import AppendReply
@@ -64,13 +65,18 @@ class RepairsOnlyOnRequest(Raft):
 
 
 def test_new_command_does_not_hide_a_stuck_follower() -> None:
-    crashes = [Fault("crash", 10, 100, name, name, at_leader=False, fraction=0) for name in ("n1", "n2")]
+    crashes = [
+        PlannedFault(fault_patterns.crash, 10, 100, name, name, at_leader=False, fraction=0) for name in ("n1", "n2")
+    ]
     violations = [violation_of(RepairsOnlyOnRequest, crash) for crash in crashes]  # at least one hits a follower
     assert "catch-up" in [violation and violation.invariant for violation in violations]
 
 
 def test_restarted_cluster_gets_a_command_before_it_must_apply() -> None:
-    crashes = [Fault("crash", 10, 100, name, name, at_leader=False, fraction=0) for name in ("n1", "n2", "n3")]
+    crashes = [
+        PlannedFault(fault_patterns.crash, 10, 100, name, name, at_leader=False, fraction=0)
+        for name in ("n1", "n2", "n3")
+    ]
     assert violation_of(Raft, *crashes) is None
 
 
@@ -80,7 +86,9 @@ class AcceptsOnlyInTheFirstTerm(Raft):
 
 
 def test_every_leader_must_accept_commands() -> None:
-    violation = violation_of(AcceptsOnlyInTheFirstTerm, Fault("crash", 10, 5, "n1", "n2", at_leader=True, fraction=0))
+    violation = violation_of(
+        AcceptsOnlyInTheFirstTerm, PlannedFault(fault_patterns.crash, 10, 5, "n1", "n2", at_leader=True, fraction=0)
+    )
     assert violation.sentence.startswith(f"{violation.node} is the leader but didn't accept a command")
 
 
@@ -97,8 +105,8 @@ class NeverStepsBack(Raft):
 
 def test_endless_rejections_are_reported_as_a_storm(monkeypatch) -> None:
     monkeypatch.setattr("raftsim.grader.simulating.message_storms.MAX_REPEATED_REJECTIONS", 50)
-    follower_is_down = Fault("crash", 5, 100, "n1", "n1", at_leader=False, fraction=0)
-    leader_restarts = Fault("crash", 15, 3, "n2", "n2", at_leader=True, fraction=0)
+    follower_is_down = PlannedFault(fault_patterns.crash, 5, 100, "n1", "n1", at_leader=False, fraction=0)
+    leader_restarts = PlannedFault(fault_patterns.crash, 15, 3, "n2", "n2", at_leader=True, fraction=0)
     violation = violation_of(NeverStepsBack, follower_is_down, leader_restarts)
     assert (violation.invariant, violation.node) == ("catch-up", "n1")
     assert "in a message storm, rejecting" in violation.sentence

@@ -10,7 +10,9 @@ from raftsim.grader.loading.contract import Node, unpacked
 from raftsim.grader.loading.implementation import implementation
 from raftsim.grader.loading.program import ProgramRaft
 from raftsim.grader.results.shortest_run import record
-from raftsim.grader.simulating.faults import FAULT_PHASE, Fault, Plan
+from raftsim.grader.simulating import fault_patterns
+from raftsim.grader.simulating.faults import FAULT_PHASE, Plan, PlannedFault
+from raftsim.grader.simulating.features.operations import PATTERNS
 from raftsim.grader.simulating.run import Options, Run
 from raftsim.trace import events
 from tests.grader import my_raft
@@ -43,8 +45,8 @@ def test_feature_adds_its_faults_and_leaves_the_others_unchanged(feature) -> Non
     added = 0
     for seed in range(10):
         faults = Run(threaded, seed).plan.faults
-        assert tuple(fault for fault in faults if fault.kind != feature) == Run(plain, seed).plan.faults
-        added += sum(fault.kind == feature for fault in faults)
+        assert tuple(fault for fault in faults if fault.pattern != PATTERNS[feature][0]) == Run(plain, seed).plan.faults
+        added += sum(fault.pattern == PATTERNS[feature][0] for fault in faults)
     assert added
 
 
@@ -65,7 +67,7 @@ def test_fault_affects_one_server_is_listed_and_ends_with_the_fault_phase(featur
                 affected.append((self.node.id, self.node.now))
 
     user = implementation(declaring(Raft, **{feature: True}))
-    plan = Plan((Fault(feature, 5.0, 10 * FAULT_PHASE, "n2", "n1", at_leader=False, fraction=0.5),))
+    plan = Plan((PlannedFault(PATTERNS[feature][0], 5.0, 10 * FAULT_PHASE, "n2", "n1", at_leader=False, fraction=0.5),))
     steps = record(user, 0, Options(), plan, trace=str(tmp_path / "trace")).steps
     (start, first_step), (end, _) = steps
     assert first_step == step
@@ -93,7 +95,7 @@ def test_crash_discards_the_steps_after_a_checkpoint() -> None:
             self.node.send(self.node.peers[0], "late")
 
     seen = []
-    crash = Fault("crash in call", 5.5, 3.0, "n2", "n1", at_leader=False, fraction=0.0)
+    crash = PlannedFault(fault_patterns.crash_in_call, 5.5, 3.0, "n2", "n1", at_leader=False, fraction=0.0)
     Run(implementation(Raft), 0, plan=Plan((crash,)), observers=[seen.append]).simulate()
     kinds = [event.kind for event in seen if event.node == "n2" and event.kind != events.DROP]
     assert kinds[kinds.index(events.CRASH) + 1] == events.START

@@ -110,7 +110,7 @@ def test_failover_during_a_rotation_leaves_one_active_key(servers: SimulatedAclC
     [old] = states(servers)
     replies = servers.begin("PUT", f"{KEYRING}/rotate", via=servers.follower)
     servers.pass_time(delay_ms / 1000)
-    servers.target.crash(servers.leader)
+    servers.target.fault_table.world.crash(servers.leader)
     servers.pass_time(15)
     [reply] = replies
     keys = states(servers)
@@ -124,7 +124,7 @@ def test_new_leader_activates_a_prepublished_key(servers: SimulatedAclCluster) -
     servers.ahead_s[servers.leader] = EPOCH_NS / 1e9  # match the clock that the leader activates keys by
     [old] = states(servers)
     new = rotate(servers, f"publish_time={write(servers, 'a')['ModifyTime'] + 4 * 10**9}")
-    servers.target.crash(servers.leader)
+    servers.target.fault_table.world.crash(servers.leader)
     servers.pass_time(15)
     assert states(servers) == {old: "inactive", new: "active"}
 

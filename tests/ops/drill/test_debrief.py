@@ -1,6 +1,7 @@
 """Building a drill's debrief from a live cluster's history."""
 
 from raftsim.cli.printing.drill_output import debrief_lines
+from raftsim.faults.kinds.processes import Crash, Stop
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.history import HistoryEvent
 from raftsim.ops.drill.debrief import debrief
@@ -22,11 +23,11 @@ def test_debrief_timeline_and_grade() -> None:
             request(161.0, "GET /v1/raftsim/status"),
             request(165.0, "GET /v1/status/leader"),
             request(170.0, "DELETE /v1/operator/raft/peer?id=x%3A1", 500),
-            HistoryEvent(171.0, action_log.KILL, "n3"),
+            HistoryEvent(171.0, Crash.name, "n3"),
             HistoryEvent(180.0, action_log.RESTART, "n1"),
             HistoryEvent(181.0, history.ROLE, "n2", "leader"),
             HistoryEvent(182.0, history.ROLE, "n1", "follower"),
-            HistoryEvent(999.0, action_log.KILL, "n2"),
+            HistoryEvent(999.0, Crash.name, "n2"),
         ],
         190.0,
         MARK,
@@ -60,20 +61,20 @@ def test_debrief_timeline_and_grade() -> None:
 def test_stopping_a_survivor_for_peers_json_is_not_penalized() -> None:
     record = DrillRecord(100.0, ["wipe others: survivor = n1, n3"], 120.0, [99.9])
     recovery = HistoryEvent(112.0, history.RECOVERY, "n2", "/x/peers.json")
-    stops = [HistoryEvent(110.0, action_log.KILL, "n2"), HistoryEvent(111.0, action_log.START, "n2")]
+    stops = [HistoryEvent(110.0, Crash.name, "n2"), HistoryEvent(111.0, action_log.START, "n2")]
     found = debrief(record, [*stops, recovery], 120.0, MARK)
     assert (found.wrong, found.grade) == (0, "A")
     assert "  00:12  n2 started from its peers.json" in debrief_lines("x", "", found)
     assert debrief(record, stops, 120.0, MARK).wrong == 1
-    late = HistoryEvent(113.0, action_log.KILL, "n2")
+    late = HistoryEvent(113.0, Crash.name, "n2")
     assert debrief(record, [*stops, recovery, late], 120.0, MARK).wrong == 1
 
 
 def test_stopping_the_isolated_server_is_not_penalized() -> None:
     record = DrillRecord(100.0, ["the drill isolated n1"], 120.0, [99.9], frozenset({"n1"}))
-    restart = [HistoryEvent(110.0, action_log.STOP, "n1"), HistoryEvent(111.0, action_log.RESTART, "n1")]
+    restart = [HistoryEvent(110.0, Stop.name, "n1"), HistoryEvent(111.0, action_log.RESTART, "n1")]
     assert debrief(record, restart, 120.0, MARK).grade == "A"
-    assert debrief(record, [HistoryEvent(105.0, action_log.STOP, "n2"), *restart], 120.0, MARK).grade == "B"
+    assert debrief(record, [HistoryEvent(105.0, Stop.name, "n2"), *restart], 120.0, MARK).grade == "B"
 
 
 def test_debrief_when_the_trainee_did_nothing() -> None:

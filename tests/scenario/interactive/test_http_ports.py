@@ -98,7 +98,7 @@ def test_crashed_server_refuses_connections_and_a_paused_one_delays_them() -> No
         target = cluster.target
         with send_request(ports, "n2", "/v1/vars?index=999") as client:
             target.wait(lambda: False, 0.1)
-            target.crash("n2")
+            target.fault_table.world.crash("n2")
             ports.serve(cluster.turn())
             assert try_receive(client) == b""
         with pytest.raises(ConnectionRefusedError), send_request(ports, "n2", "/"):

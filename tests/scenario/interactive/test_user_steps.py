@@ -115,7 +115,7 @@ def test_disk_and_clock_faults_are_recorded() -> None:
     runner.do({"disk": {"node": leader, "mend": True}})  # the disk is no longer faulty
     runner.notice({"crash": leader})
     assert f"crash: {leader}" in runner.script
-    target.crash(leader)
+    target.fault_table.world.crash(leader)
     assert runner.do({"wipe": other}) == f"wiped the disk on {other}"
     assert runner.do({"restart": other}) == f"restarted {other}"
     report = run_simulated(parse(runner.script, "again"), 1, lambda _: None)

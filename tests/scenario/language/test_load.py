@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
+from raftsim.faults.kinds.processes import Crash
 from raftsim.raft.settings import Settings
 from raftsim.scenario.language.load import MAX_BYTES, load, parse
 from raftsim.scenario.language.problems import BadScenario
@@ -16,7 +17,7 @@ from raftsim.scenario.language.read_settings import EXCLUDED_FIELDS, SETTINGS
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
-from raftsim.scenario.steps.basic_actions import Crash, Put, Run, Until
+from raftsim.scenario.steps.basic_actions import Put, Run, Until
 from raftsim.scenario.steps.final_checks import Durable
 from raftsim.server.faults.delays import Exponential, LongTail, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
@@ -25,7 +26,7 @@ from raftsim.server.node_settings import NodeSettings
 HEAD = "name: x\nsteps:\n"
 CLIENTS = "name: x\nclients: [{name: app}]\nsteps:\n"
 LINK = "(choose from: bandwidth, delay, duplicate, loss, queue_bytes, reorder)"
-DISK = "(choose from: cut_power, fail, fill, lie, mend, misdirect, read_only, rot, slow, stall)"
+DISK = "(choose from: cut_power, fail, fill, lie, misdirect, read_only, repair, rot, slow, stall)"
 KNOWN = f"(choose from: {', '.join(sorted(VERBS))})"
 SERVERS = "(choose from: all, any, follower, leader, majority, minority, n1, n2, n3)"
 
@@ -325,7 +326,7 @@ def test_values_and_defaults() -> None:
     until, crash, run, put = (step.action for step in scenario.steps)
     assert isinstance(until, Until)
     assert until.within_s == DEFAULT_WITHIN_S
-    assert isinstance(crash, Crash)
+    assert crash.kind is Crash
     assert crash.bind == "old"
     assert isinstance(run, Run)
     assert run.for_s == 120

@@ -7,10 +7,13 @@ from typing import Any
 
 import pytest
 
+from raftsim.faults.kinds.links import Isolate
+from raftsim.faults.kinds.processes import Crash
+from raftsim.faults.table import ActiveFault
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.model.fault_table import Fault
 from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
-from raftsim.scenario.steps.basic_actions import Check, Crash, Run
+from raftsim.scenario.steps.basic_actions import Check, Run
+from raftsim.scenario.steps.inject_and_repair import InjectFault
 from raftsim.server.status_types import ServerStatus
 
 NAMES = ("n1", "n2", "n3")
@@ -144,16 +147,16 @@ def test_selector_finds_servers_by_role(
     selector: str, changes: dict[str, ServerStatus | None], found: list[str]
 ) -> None:
     (step,) = parse(f"name: x\nsteps:\n  - crash: {selector}\n", "x").steps
-    assert isinstance(step.action, Crash)
+    assert isinstance(step.action, InjectFault)
     assert list(step.action.server.find(view(**changes))) == found
 
 
 def test_any_selects_only_healthy_members() -> None:
     (step,) = parse("name: x\nsteps:\n  - crash: any\n", "x").steps
-    assert isinstance(step.action, Crash)
+    assert isinstance(step.action, InjectFault)
     state = view()
-    state.server_groups.faults.append(Fault("links", "n2"))
+    state.server_groups.faults.append(ActiveFault(Isolate("n2")))
     assert {step.action.server.find(state) for _ in range(40)} == {("n1",), ("n3",)}
-    state.server_groups.faults.append(Fault("down", "n1"))
+    state.server_groups.faults.append(ActiveFault(Crash("n1")))
     state.server_groups.removed.add("n3")
     assert step.action.server.find(state) == ()

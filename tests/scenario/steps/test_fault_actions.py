@@ -11,7 +11,7 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.simulated_only import only_simulated
-from raftsim.scenario.live.live_faults import LiveFaults
+from raftsim.scenario.live.live_disk import LiveDisk
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import INVALID, PASS, VACUOUS, VIOLATED, Report
@@ -108,9 +108,10 @@ def test_ending_a_live_fault_leaves_others_active(
 
 def test_short_live_disk_stall_does_not_shorten_a_longer_one() -> None:
     disk_state: dict[str, float] = {}
-    faults, began = MagicMock(_disk=None, _desired={"n1": MagicMock(disk=disk_state)}), time.monotonic()
+    node, began = MagicMock(), time.monotonic()
+    disk = LiveDisk(node, MagicMock(desired={node.plan.name: MagicMock(disk=disk_state)}), None)
     for seconds in (3600, 0.1):
-        LiveFaults.disk(faults, "n1", "stall", seconds)
+        disk.stall(seconds)
     assert disk_state["stalled_until"] >= began + 3600
 
 
@@ -136,7 +137,7 @@ def test_fault_takes_effect_on_live_servers(name: str, tmp_path: Path, capsys: p
     [
         ("  - hold: {kind: install}\n    as: h\n  - run: 1s\n", "hold h: no messages matched"),
         (HEARTBEATS + "  - deliver: h\n", "deliver h: no messages were held"),
-        ("  - link: {from: n1, to: n2, cut: true}\n  - heal: all\n  - run: 1s\n", "no messages were affected"),
+        ("  - link: {from: n1, to: n2, cut: true}\n  - heal: all\n  - run: 1s\n", "no messages were dropped"),
         ("  - link: {from: n1, to: n1, delay: 5ms}\n  - run: 1s\n", "no messages were affected"),
         ("  - partition: [[n1, n2, n3], [n3]]\n  - run: 1s\n", "no messages were dropped"),
         ("  - isolate: n1\n  - run: 2s\n  - partition: [[n1], [n2, n3]]\n  - run: 1s\n", "were already cut"),
@@ -151,8 +152,8 @@ def test_fault_takes_effect_on_live_servers(name: str, tmp_path: Path, capsys: p
         ("  - clock: {node: n1, rate: 1}\n  - run: 1s\n", "n1's clock already runs at this rate"),
         ("  - pause: n1\n  - resume: n1\n", "resumed before"),
         ("  - pause: n1\n  - run: 1us\n  - resume: n1\n", "resumed before"),
-        ("  - pause: n1\n  - pause: n1\n  - run: 1s\n", "pause n1: n1 was already paused"),
-        ("  - slow: {node: n1, apply: 5ms}\n  - run: 1s\n", "slow n1: the server didn't apply any entries"),
+        ("  - pause: n1\n  - pause: n1\n  - run: 1s\n", "pause n1: n1 is already paused"),
+        ("  - slow: {node: n1, apply: 5ms}\n  - run: 1s\n", "the server didn't apply any entries"),
     ],
 )
 def test_ineffective_fault_makes_the_run_vacuous(steps: str, reason: str) -> None:

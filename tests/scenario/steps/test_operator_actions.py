@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
+from raftsim.faults.partition_shapes import SHAPES
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.simulated_only import only_simulated
-from raftsim.scenario.model.partition_shapes import SHAPES
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, PASS, VIOLATED, Report
 

@@ -7,11 +7,12 @@ generator, and leave the rest of the plan unchanged.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import replace
-from functools import partial
+from dataclasses import dataclass, replace
 from random import Random
 from typing import Final
 
+from raftsim.faults.fault import AnyFault, InstantFault
+from raftsim.faults.kinds.processes import Crash
 from raftsim.grader.loading.client_commands import PROBE_READ
 from raftsim.grader.loading.feature_declaration import (
     CONNECTIONS,
@@ -22,24 +23,16 @@ from raftsim.grader.loading.feature_declaration import (
     THREAD_STALLS,
     TRANSFER,
 )
-from raftsim.grader.simulating.fault_injector import FaultInjector
+from raftsim.grader.simulating.fault_patterns import Aim, Pattern, isolate, pause
 from raftsim.grader.simulating.fault_schedules import BRIEF, FIRST_FAULT_AT, ONE_ELECTION, SEVERAL_ELECTIONS
-from raftsim.grader.simulating.faults import FAULT_PHASE, Fault, Plan, Trigger
+from raftsim.grader.simulating.faults import FAULT_PHASE, Plan, PlannedFault, Trigger
 from raftsim.grader.simulating.features.configurations import draw_changes, eligible_servers
 from raftsim.grader.simulating.features.feature_host import FeatureHost
+from raftsim.grader.simulating.host_faults import SlowWrites, StallThreads, UserWorld
+from raftsim.grader.simulating.timed_faults import TimedFaults
 from raftsim.sim.simulation import notify
 from raftsim.trace import events
 
-# Each of these features adds a kind of fault with the same name. These are the possible numbers of them in a run.
-COUNTS: Final = {
-    MEMBERSHIP: (0, 3, 8, 20),
-    TRANSFER: (0, 3, 12),
-    READS: (0, 10, 30),
-    CONNECTIONS: (0, 3, 10),
-    FREEZES: (0, 0, 2, 5),
-    THREAD_STALLS: (0, 4, 12),
-    SLOW_WRITES: (0, 0, 3, 8),
-}
 TRIGGERS: Final = (None, None, None, Trigger.ELECTED, Trigger.APPLIED)
 REPEAT_CHANCE: Final = 0.25  # how often the next fault of a kind closely follows the previous one
 # The following durations are in election timeouts.
@@ -50,19 +43,20 @@ SLOWEST_WRITE: Final = 2.0
 
 def with_features(plan: Plan, seed: int, names: Sequence[str], features: Collection[str]) -> Plan:
     """Adapt a plan to the features that a run tests."""
-    added = [fault for kind in COUNTS if kind in features for fault in _draw(Random(f"{seed}/{kind}"), kind, names)]
+    added = [fault for kind in PATTERNS if kind in features for fault in _draw(Random(f"{seed}/{kind}"), kind, names)]
     if added:
         plan = replace(plan, faults=tuple(sorted([*plan.faults, *added], key=lambda fault: fault.at)))
     return replace(plan, duplicate=0.0, echo=0.0) if CONNECTIONS in features else plan
 
 
-def _draw(rng: Random, kind: str, names: Sequence[str]) -> Iterator[Fault]:
+def _draw(rng: Random, kind: str, names: Sequence[str]) -> Iterator[PlannedFault]:
     at = FIRST_FAULT_AT
-    for _ in range(rng.choice(COUNTS[kind])):
+    pattern, counts = PATTERNS[kind]
+    for _ in range(rng.choice(counts)):
         is_repeat = rng.random() < REPEAT_CHANCE
         at = at + rng.uniform(0, REPEAT_GAP) if is_repeat else rng.uniform(FIRST_FAULT_AT, FAULT_PHASE)
-        yield Fault(
-            kind,
+        yield PlannedFault(
+            pattern,
             at,
             length=rng.uniform(*rng.choice([BRIEF, ONE_ELECTION, ONE_ELECTION, SEVERAL_ELECTIONS])),
             server=rng.choice(names),
@@ -73,48 +67,83 @@ def _draw(rng: Random, kind: str, names: Sequence[str]) -> Iterator[Fault]:
         )
 
 
-class FeatureInjector(FaultInjector):
-    """Also injects the faults that `with_features` adds."""
+def _freeze(faults: TimedFaults, aim: Aim) -> None:
+    isolate(faults, aim)
+    pause(faults, aim)
 
-    def end(self) -> None:
-        for host in self._world.hosts.values():
-            host.stall_threads(0.0)
-            host.slow_writes(0.0)
-        super().end()
 
-    def _inject(self, fault: Fault, server: str) -> None:
-        host = self._world.hosts[server]
-        if fault.kind not in COUNTS:
-            super()._inject(fault, server)
-        elif fault.kind == FREEZES:
-            super()._inject(replace(fault, kind="isolate"), server)
-            super()._inject(replace(fault, kind="pause"), server)
-        elif fault.kind == THREAD_STALLS:
-            host.stall_threads(self._seconds(fault.fraction * LONGEST_STALL))
-            self._later(fault.length, partial(host.stall_threads, 0.0))
-        elif fault.kind == SLOW_WRITES:
-            host.slow_writes(self._seconds(fault.fraction**2 * SLOWEST_WRITE))
-            self._later(fault.length, partial(host.slow_writes, 0.0))
-        elif fault.kind == READS:
-            self._read_everywhere()
-        else:
-            assert isinstance(host, FeatureHost)
-            self._operate(fault, host)
+def _stall_threads(faults: TimedFaults, aim: Aim) -> None:
+    faults.inject(StallThreads(aim.server, faults.seconds(aim.fraction * LONGEST_STALL)), aim.length)
 
-    def _operate(self, fault: Fault, host: FeatureHost) -> None:
-        names = self._world.names
-        rng = Random(fault.at)  # makes the same choices after other faults are removed from the plan
-        peers = [name for name in rng.sample(names, len(names)) if name != host.name]
-        if fault.kind == MEMBERSHIP:
-            eligible = partial(eligible_servers, self._cluster)
-            host.change_membership(lambda config: draw_changes(rng, config, eligible(config), self._cluster.user.facts))
-        elif fault.kind == TRANSFER:
-            host.transfer_leadership(peers)
-        elif peers and host.node is not None:
-            host.stall_connection(peers[0], self._seconds(fault.length), self._seconds(fault.length * fault.fraction))
 
-    def _read_everywhere(self) -> None:
-        """Send a read to every server, since the ones that clients have left are the most likely to be stale."""
-        notify(self._world.listeners[events.FAULT], self._world.now, "", events.FAULT, ("reads",))
-        for name in self._world.names:
-            self._world.submit(name, PROBE_READ)
+def _slow_writes(faults: TimedFaults, aim: Aim) -> None:
+    faults.inject(SlowWrites(aim.server, faults.seconds(aim.fraction**2 * SLOWEST_WRITE)), aim.length)
+
+
+def _stall_connection(faults: TimedFaults, aim: Aim) -> None:
+    if peers := _shuffled_peers(faults, aim, _random_for(aim)):
+        patience_s = faults.seconds(aim.length * aim.fraction)
+        faults.table.try_inject(StallConnection(aim.server, peers[0], faults.seconds(aim.length), patience_s))
+
+
+def _change_membership(faults: TimedFaults, aim: Aim) -> None:
+    rng = _random_for(aim)
+    _shuffled_peers(faults, aim, rng)  # The documented seeds depend on these draws.
+    cluster = faults.cluster
+    _host(faults.world, aim.server).change_membership(
+        lambda config: draw_changes(rng, config, eligible_servers(cluster, config), cluster.user.facts)
+    )
+
+
+def _transfer_leadership(faults: TimedFaults, aim: Aim) -> None:
+    _host(faults.world, aim.server).transfer_leadership(_shuffled_peers(faults, aim, _random_for(aim)))
+
+
+def _read_everywhere(faults: TimedFaults, _aim: Aim) -> None:
+    """Send a read to every server, since the ones that clients have left are the most likely to be stale."""
+    world = faults.world
+    notify(world.listeners[events.FAULT], world.now, "", events.FAULT, ("reads",))
+    for name in world.names:
+        world.submit(name, PROBE_READ)
+
+
+@dataclass(frozen=True)
+class StallConnection(InstantFault[UserWorld]):
+    """Stall a server's connection to a peer. The server opens a new one after `patience_s`."""
+
+    peer: str
+    for_s: float
+    patience_s: float
+
+    def unmet_precondition(self, world: UserWorld, /) -> str:
+        return Crash(self.server).unmet_precondition(world)
+
+    def inject(self, world: UserWorld, _earlier: Sequence[AnyFault], /) -> None:
+        _host(world, self.server).stall_connection(self.peer, self.for_s, self.patience_s)
+
+
+def _host(world: UserWorld, name: str) -> FeatureHost:
+    host = world.hosts[name]
+    assert isinstance(host, FeatureHost)
+    return host
+
+
+def _random_for(aim: Aim) -> Random:
+    return Random(aim.at)  # makes the same choices after other faults are removed from the plan
+
+
+def _shuffled_peers(faults: TimedFaults, aim: Aim, rng: Random) -> list[str]:
+    names = faults.world.names
+    return [name for name in rng.sample(names, len(names)) if name != aim.server]
+
+
+# Each of these features adds a pattern, which occurs one of these numbers of times in a run.
+PATTERNS: Final[dict[str, tuple[Pattern, tuple[int, ...]]]] = {
+    MEMBERSHIP: (_change_membership, (0, 3, 8, 20)),
+    TRANSFER: (_transfer_leadership, (0, 3, 12)),
+    READS: (_read_everywhere, (0, 10, 30)),
+    CONNECTIONS: (_stall_connection, (0, 3, 10)),
+    FREEZES: (_freeze, (0, 0, 2, 5)),
+    THREAD_STALLS: (_stall_threads, (0, 4, 12)),
+    SLOW_WRITES: (_slow_writes, (0, 0, 3, 8)),
+}

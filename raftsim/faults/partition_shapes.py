@@ -6,7 +6,8 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from itertools import permutations
 from typing import Final
 
-LinkSet = set[tuple[str, str]]
+Link = tuple[str, str]  # the names of the sender and the receiver
+LinkSet = set[Link]
 
 
 def links_between_groups(names: Collection[str], groups: Iterable[Collection[str]]) -> LinkSet:
@@ -15,9 +16,9 @@ def links_between_groups(names: Collection[str], groups: Iterable[Collection[str
     return set(permutations(names, 2)) - together
 
 
-def links_of_server(name: str, names: Collection[str]) -> LinkSet:
-    """Return all links to and from a server."""
-    return {link for link in permutations(names, 2) if name in link}
+def links_around(group: Collection[str], names: Collection[str]) -> LinkSet:
+    """Return all links between a group and the other servers."""
+    return {(src, dst) for src, dst in permutations(names, 2) if (src in group) != (dst in group)}
 
 
 def _halves(names: Sequence[str]) -> LinkSet:
@@ -46,7 +47,7 @@ def _one_way(names: Sequence[str]) -> LinkSet:
 
 
 SHAPES: Final[dict[str, Callable[[Sequence[str]], LinkSet]]] = {
-    "isolate_one": lambda names: links_of_server(names[0], names),
+    "isolate_one": lambda names: links_around(names[:1], names),
     "halves": _halves,
     "bridge": _bridge,
     "ring": _ring,

@@ -1,0 +1,145 @@
+"""Check that faults take effect. A run proves nothing if one of its faults doesn't."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import partial
+from itertools import product
+from typing import Any, Final
+
+from raftsim.faults.fault import AnyFault, Effect, EffectCount
+from raftsim.faults.kinds.links import Cut, Isolate, LinkChange, LinkFault
+from raftsim.faults.partition_shapes import Link
+from raftsim.faults.table import ActiveFault
+from raftsim.scenario.model.target import Target
+from raftsim.server.faults.link_model import CLOG, CUT, SENT, effects_of
+
+ReportEffect = Callable[[str, int, str], None]  # takes a fault's text, its effect count, and the reason if that's 0
+_Setting = tuple[Any, str]  # a link or a server, and the name of one of its settings
+
+_NOT_AFFECTED: Final = "no messages were affected"
+_NO_CHANGE: Final = Effect(lambda: 0, "it didn't change anything")
+_CERTAIN: Final = Effect(lambda: 1, "")
+
+
+@dataclass(slots=True, eq=False)
+class Watch:
+    """An effect that hasn't been reported yet. `fault` is None for a step that isn't a fault, such as `hold`."""
+
+    text: str
+    effect: Effect
+    fault: AnyFault | None = None
+    settings: Mapping[_Setting, object] = field(default_factory=dict)
+
+
+class EffectMonitor:
+    """Injects faults, and calls `report` for each one when it ends.
+
+    Only settings that actually change count toward a fault's effects. Faults from other monitors aren't considered,
+    because they can end at any time.
+    """
+
+    def __init__(self, target: Target, report: ReportEffect) -> None:
+        self.watches: list[Watch] = []
+        self._target = target
+        self._report = report
+
+    def of(self, kind: type[AnyFault], location: str = "") -> list[Watch]:
+        """Return the watches for a class of faults, on one server or everywhere."""
+        return [
+            watch for watch in self.watches if isinstance(watch.fault, kind) and location in ("", watch.fault.location)
+        ]
+
+    def watch(self, text: str, effect: Effect) -> Watch:
+        """Monitor an effect that doesn't belong to a fault in the table."""
+        self.watches.append(Watch(text, effect))
+        return self.watches[-1]
+
+    def inject(self, fault: AnyFault, text: str) -> ActiveFault:
+        """Inject a fault and monitor it. See `FaultTable.inject`."""
+        watch = Watch(text, _CERTAIN, fault, self._settings(fault))
+        before = self._owned_settings(self.watches)
+        after = self._owned_settings([*self.watches, watch])
+        for overridden in before.keys() - after.keys():
+            final_count = overridden.effect.count()
+            overridden.effect = replace(overridden.effect, count=partial(int, final_count))
+        if isinstance(fault, LinkFault):
+            watch.effect = self._link_effect(fault, after.get(watch, ()))
+        row = self._target.fault_table.inject(fault)
+        changes_nothing = bool(watch.settings) and watch not in after
+        watch.effect = _NO_CHANGE if changes_nothing else row.effect or watch.effect
+        self.watches.append(watch)
+        row.on_end = partial(self.finish, [watch])
+        return row
+
+    def finish(self, watches: Iterable[Watch]) -> None:
+        """Report whichever of these effects haven't been reported yet."""
+        for watch in list(watches):
+            if watch in self.watches:
+                self.watches.remove(watch)
+                self._report(watch.text, int(watch.effect.count()), watch.effect.no_effect_reason)
+
+    def is_redundant(self, cut: Cut) -> bool:
+        """Return whether earlier faults have already cut all of these links.
+
+        Such a cut is redundant, because steps always heal all links together. Isolating a server after all the others
+        is an exception, because it also separates that server from any that join later.
+        """
+        earlier = self.watches
+        if isinstance(cut, Isolate):
+            earlier = [watch for watch in earlier if not isinstance(watch.fault, Isolate) or watch.fault == cut]
+        links = cut.links(self._target.names)
+        return bool(links) and self._cut_links(earlier).issuperset(links)
+
+    def _settings(self, fault: AnyFault) -> dict[_Setting, object]:
+        subjects: Iterable[object] = (
+            fault.links(self._target.names) if isinstance(fault, LinkFault) else [fault.location]
+        )
+        settings = fault.settings(self._target.now())
+        return {(subject, name): settings[name] for subject, name in product(subjects, settings)}
+
+    def _owned_settings(self, watches: Sequence[Watch]) -> dict[Watch, list[_Setting]]:
+        """Return the faults that are responsible for the current value of any setting, with those settings."""
+        cut = self._cut_links(watches)
+        owners: dict[_Setting, Watch] = {}
+        for watch in watches:
+            for setting, value in watch.settings.items():
+                subject, name = setting
+                if setting in owners:
+                    current = owners[setting].settings[setting]
+                elif isinstance(watch.fault, LinkFault):
+                    current = getattr(self._target.faults.baseline_link(*subject), name)
+                else:
+                    current = None
+                if subject not in cut and watch.fault is not None and watch.fault.overrides(current, value):
+                    owners[setting] = watch
+        owned: dict[Watch, list[_Setting]] = {}
+        for setting, owner in owners.items():
+            owned.setdefault(owner, []).append(setting)
+        return owned
+
+    def _cut_links(self, watches: Iterable[Watch]) -> set[Link]:
+        cuts = [watch.fault for watch in watches if isinstance(watch.fault, Cut)]
+        return {link for cut in cuts for link in cut.links(self._target.names)}
+
+    def _link_effect(self, fault: LinkFault[Any], owned: Sequence[_Setting]) -> Effect:
+        links = fault.links(self._target.names)
+        if isinstance(fault, Cut):
+            return Effect(self._count_from_now(links, {CUT}), "no messages were dropped")
+        if isinstance(fault, LinkChange):
+            # Reordering and the removal of message loss have no dedicated counter, because they affect every message.
+            counters = effects_of({name: fault.properties()[name] for _, name in owned}) or {SENT}
+            return Effect(self._count_from_now({link for link, _ in owned}, counters), _NOT_AFFECTED)
+        return Effect(self._count_from_now(links, {CLOG}), _NOT_AFFECTED)
+
+    def _count_from_now(self, links: Collection[Link], counters: Collection[str]) -> EffectCount:
+        """Count these effects on these links. The count is 0 until every effect has occurred at least once."""
+        read_counters = partial(self._target.faults.link_effects, links, sorted(counters))
+        initial_counts = read_counters()
+
+        def count() -> int:
+            deltas = [current - initial for current, initial in zip(read_counters(), initial_counts, strict=True)]
+            return sum(deltas) if all(deltas) else 0
+
+        return count

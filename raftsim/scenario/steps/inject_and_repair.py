@@ -1,0 +1,149 @@
+"""The steps that inject a fault from the catalog into selected servers, and the steps that clear faults."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from raftsim.faults.fault import AnyFault, ServerFault
+from raftsim.faults.kinds.disks import DiskFault
+from raftsim.faults.kinds.links import LinkFault
+from raftsim.faults.kinds.processes import Outage, Pause
+from raftsim.scenario.model.selectors import Selector
+from raftsim.scenario.steps.run_context import Ended, RunContext
+from raftsim.scenario.steps.run_report import INVALID, VACUOUS
+from raftsim.scenario.steps.server_step import ServerStep
+
+
+@dataclass(frozen=True)
+class InjectFault:
+    """Inject a fault into each selected server.
+
+    `values` holds the fault's parameters. `text` is the step's value as written, if it's more than a selector.
+    """
+
+    kind: type[ServerFault[Any]]
+    server: Selector
+    bind: str | None = None
+    values: Mapping[str, object] = field(default_factory=dict)
+    text: str = ""
+
+    @property
+    def verb(self) -> str:
+        return DiskFault.name if issubclass(self.kind, DiskFault) else self.kind.name
+
+    @property
+    def keywords(self) -> str:
+        """The words that identify the fault in a file."""
+        return f"{self.verb}: {self.kind.key()}" if issubclass(self.kind, DiskFault) else self.verb
+
+    async def take(self, context: RunContext) -> None:
+        servers = self._find(context)
+        binding = context.bind(self.bind, servers)
+        value = self.text or self.server.text
+        for name in servers:
+            fault = self.kind(name, **self.values)
+            if problem := self._unmet_precondition(context, fault):
+                context.vacuous.append(f"{self.verb} {value}: {problem}")
+                continue
+            try:
+                self._inject(context, fault, f"{self.verb} {self.text or name}")
+            except ValueError as error:
+                raise Ended(INVALID, f"{self.verb} {value}: {error}") from None
+        context.announce(self.verb, value, servers, binding)
+
+    def _find(self, context: RunContext) -> tuple[str, ...]:
+        return context.find(self.server)
+
+    def _unmet_precondition(self, context: RunContext, fault: AnyFault) -> str:
+        return fault.unmet_precondition(context.fault_table.world)
+
+    def _inject(self, context: RunContext, fault: AnyFault, text: str) -> None:
+        context.inject(fault, text)
+
+
+class InjectCrash(InjectFault):
+    """The `crash` step, whose effect is checked immediately."""
+
+    def _inject(self, context: RunContext, fault: AnyFault, text: str) -> None:
+        context.inject(fault)
+        is_down = not context.target.is_up(fault.location)
+        context.report.faults.append((text, int(is_down)))
+        if not is_down:
+            raise Ended(VACUOUS, f"{self.verb} {self.server.text}: {fault.location} is still up")
+
+
+class InjectPause(InjectFault):
+    """The `pause` step, which skips servers that are down, and can take over a background pause."""
+
+    def _find(self, context: RunContext) -> tuple[str, ...]:
+        return context.find(self.server, where=context.target.is_up, qualifier=" that is up")
+
+    def _unmet_precondition(self, context: RunContext, fault: AnyFault) -> str:
+        is_paused_by_step = context.effects.of(Pause, fault.location)
+        return super()._unmet_precondition(context, fault) if is_paused_by_step else ""
+
+
+@dataclass(frozen=True, slots=True)
+class RepairFault:
+    """Clear the faults in `kind`'s family on each selected server. `key` is the key under `verb` that asks for it."""
+
+    kind: type[AnyFault]
+    server: Selector
+    verb: str
+    key: str
+    text: str
+    bind: str | None = None
+
+    @property
+    def keywords(self) -> str:
+        return f"{self.verb}: {self.key}"
+
+    async def take(self, context: RunContext) -> None:
+        servers = context.find(self.server)
+        binding = context.bind(self.bind, servers)
+        for name in servers:
+            context.fault_table.repair(self.kind, name)
+        context.announce(self.verb, self.text, servers, binding)
+
+
+@dataclass(frozen=True, slots=True)
+class Resume(ServerStep):
+    def find(self, context: RunContext) -> tuple[str, ...]:
+        return context.find(self.server, where=context.server_groups.paused.__contains__, qualifier=" that is paused")
+
+    async def take_for(self, context: RunContext, name: str) -> None:
+        context.fault_table.repair(Pause, name)
+
+
+@dataclass(frozen=True, slots=True)
+class Heal:
+    async def take(self, context: RunContext) -> None:
+        faults = context.fault_table.of(LinkFault)
+        isolated = sorted(context.server_groups.isolated)
+        if not faults:
+            context.vacuous.append("heal all: no server was isolated")
+        context.fault_table.clear(faults)
+        without_isolation = "links" if faults else "nothing"
+        context.announce("heal", "all", tuple(isolated), subject=", ".join(isolated) or without_isolation)
+
+
+@dataclass(frozen=True, slots=True)
+class ClearFaults:
+    """Stop the background faults, clear every fault except those of the `kept` classes, and start all servers."""
+
+    verb: str
+    kept: tuple[type[AnyFault], ...] = ()
+
+    async def take(self, context: RunContext) -> None:
+        table = context.fault_table
+        context.timed_actions.clear()
+        context.effects.finish(context.background)
+        table.clear(table.of(LinkFault))
+        # Repair a server before it resumes or restarts.
+        on_servers = [row for row in table.rows if not isinstance(row.fault, (Outage, *self.kept))]
+        table.clear(sorted(on_servers, key=lambda row: (row.fault.interrupts_service, row.fault.location)))
+        restarted = [name for name in context.target.names if table.repair(Outage, name)]
+        started = f": started {', '.join(restarted)}" if restarted else ""
+        context.say(f"{self.verb}{started}", verb=self.verb)

@@ -1,0 +1,126 @@
+"""Every fault in the catalog works in each place that's derived from the catalog."""
+
+from __future__ import annotations
+
+from random import Random
+from typing import get_type_hints
+
+import pytest
+
+from raftsim.bughunt.shrink.recorded_action import Act, fault_or_repair
+from raftsim.bughunt.swarm import final_repair
+from raftsim.bughunt.swarm.fault_menu import draw_server_fault
+from raftsim.faults.catalog import DISK_FAULTS, FAULTS, SERVER_FAULTS, STEP_FAULTS
+from raftsim.faults.fault import Needs
+from raftsim.faults.kinds.links import Cut, CutLinks
+from raftsim.faults.kinds.slow_apply import SlowApply
+from raftsim.faults.parameters import Choice, Integer, Number
+from raftsim.faults.table import Repair
+from raftsim.scenario import BadScenario, Cluster
+from raftsim.scenario.language.load import parse
+from raftsim.scenario.language.write_faults import fault_steps, repair_step
+from raftsim.scenario.language.yaml_output import write
+from raftsim.scenario.live.live_faults import LiveFaults
+from raftsim.sim.disk import BYTES, DiskModel
+from raftsim.sim.world import World
+
+NAMES = ("n1", "n2", "n3")
+IN_STEPS = [*STEP_FAULTS.values(), *DISK_FAULTS.values()]
+
+
+def example(kind):
+    return kind("n2", **{name: example_value(definition) for name, definition in kind.parameters().items()})
+
+
+def example_value(definition):
+    if isinstance(definition, Integer | Number):
+        return min(definition.low + 2, definition.high)
+    return definition.options[0] if isinstance(definition, Choice) else 0.25
+
+
+def observed_cluster():
+    cluster = Cluster.simulated(seed=1, disks={"form": "bytes"})
+    cluster.until({"leader": "one"})
+    table = cluster._context.fault_table
+    changes = []
+    table.observer = changes.append
+    return cluster, table, changes
+
+
+def run_step(cluster, step):
+    ((verb, value),) = step.items()
+    getattr(cluster, verb)(value)
+
+
+@pytest.mark.parametrize("kind", IN_STEPS)
+def test_written_steps_inject_and_clear_the_same_fault(kind):
+    fault = example(kind)
+    (inject,) = fault_steps(fault, NAMES)
+    clear = repair_step(Repair(kind.family, fault.location))
+    assert len(parse(write({"name": "x", "steps": [inject, clear]}), "x").steps) == 2
+    cluster, table, changes = observed_cluster()
+    run_step(cluster, inject)
+    assert changes == [CutLinks(frozenset(fault.links(NAMES))) if isinstance(fault, Cut) else fault]
+    run_step(cluster, clear)
+    assert not table.needs_repair(kind, fault.location)
+
+
+@pytest.mark.parametrize("kind", IN_STEPS)
+def test_fault_survives_a_recording(kind):
+    fault = example(kind)
+    for change in (fault, Repair(kind.family, fault.location)):
+        assert fault_or_repair(Act.of(1.0, change)) == change
+
+
+@pytest.mark.parametrize("kind", [kind for kind in SERVER_FAULTS.values() if kind.draws])
+def test_cluster_recovers_from_each_drawn_fault(kind):
+    for draw in kind.draws:
+        world = World(3, seed=1, disk=DiskModel(form=BYTES))
+        fault = kind(final_repair.elected(world), *draw(Random(1)))
+        row = world.faults.inject(fault)
+        for number in range(30):
+            world.submit(fault.server, final_repair.put(f"key-{number}", "x" * 100))
+            world.run(0.05)
+        assert row.effect is None or row.effect.count(), fault
+        final_repair.settle(world)
+        assert world.faults.rows == []
+
+
+def test_swarm_draws_every_fault_that_has_draws():
+    rng = Random(1)
+    drawn = {type(draw_server_fault(rng, "n1", has_files=True)) for _ in range(500)}
+    assert drawn == {kind for kind in SERVER_FAULTS.values() if kind.draws}
+
+
+@pytest.mark.parametrize("kind", FAULTS.values())
+def test_worlds_have_the_primitives_that_a_fault_needs(kind):
+    protocol = get_type_hints(kind.inject)["world"]
+    primitives = {name for name in dir(protocol) if not name.startswith("_")}
+    assert primitives <= set(dir(World(1)))
+    assert kind.needs is Needs.SIMULATION or primitives <= set(dir(LiveFaults))
+
+
+@pytest.mark.parametrize("key", ["repair", "mend"])
+def test_disk_repair_and_its_alias(key):
+    cluster, table, _ = observed_cluster()
+    cluster.disk({"node": "all", "stall": "forever"})
+    cluster.disk({"node": "all", key: True})
+    assert table.rows == []
+    cluster.put(3)
+
+
+def test_only_clear_faults_ends_a_slow_state_machine():
+    cluster, table, _ = observed_cluster()
+    cluster.slow({"node": "n1", "apply": "1ms"})
+    cluster.crash("n2")
+    cluster.calm()
+    assert [row.fault for row in table.rows] == [SlowApply("n1", 0.001)]
+    cluster.clear_faults()
+    assert table.rows == []
+    assert table.world.hosts["n1"].slow is None
+
+
+@pytest.mark.parametrize("split", [{}, [], {"chose": "ring"}, {"choose": []}])
+def test_background_partition_needs_a_shape(split):
+    with pytest.raises(BadScenario):
+        Cluster.simulated(background={"every": "1s", "partition": {"split": split, "for": "1s"}})
