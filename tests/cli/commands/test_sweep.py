@@ -150,7 +150,7 @@ def test_vacuous_scenario_exits_with_3(tmp_path: Path, capsys: Capture) -> None:
     file = tmp_path / "double-crash.yaml"
     file.write_text(VACUOUS_SCENARIO)
     assert main(["sweep", str(file), "-seeds=0..2", "-j=1"]) == 3
-    assert "VACUOUS  3 seeds: vacuous: crash #: # was already down" in capsys.readouterr().out
+    assert "VACUOUS  3 seeds: vacuous: crash #: # is not running" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
