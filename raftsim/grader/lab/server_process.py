@@ -45,9 +45,9 @@ class LabServer(Process):
         super().__init__(command, first_s=2 * CALL_S)
         self._directory = command[1]
 
-    def ask(self, call: dict[str, Any]) -> tuple[dict[str, Any], str]:
+    def request(self, call: dict[str, Any]) -> tuple[dict[str, Any], str]:
         try:
-            return super().ask(call)
+            return super().request(call)
         except ProgramFailed as failure:
             crash = read_crash(failure.printed, self._directory)
             if crash is None:

@@ -163,7 +163,7 @@ class ProgramRaft:
         if self._node.write_s:
             arguments["slow_write"] = self._node.write_s
         try:
-            response, printed = self._process.ask({"call": name, "now": self._node.now, **arguments})
+            response, printed = self._process.request({"call": name, "now": self._node.now, **arguments})
             if printed:
                 sys.stdout.write(printed)  # treat it like output from Python code
             self._update_state(response.get("state") or {})

@@ -68,7 +68,7 @@ class Process:
         self._printed = b""
         self.ended = False
 
-    def ask(self, call: dict[str, Any]) -> tuple[dict[str, Any], str]:
+    def request(self, call: dict[str, Any]) -> tuple[dict[str, Any], str]:
         """Send a call, and return the response along with anything written to stderr. Raises ProgramFailed."""
         self._printed = b""
         try:

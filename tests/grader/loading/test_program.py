@@ -72,16 +72,16 @@ def test_failure_identifies_the_call(tmp_path, at_timeout, reason) -> None:
 def test_unresponsive_program_is_killed() -> None:
     process = Process([sys.executable, "-c", "while True: pass"], first_s=0.2)
     with pytest.raises(ProgramFailed, match=r"no response within 0\.2 s"):
-        process.ask({"call": "start"})
+        process.request({"call": "start"})
     assert process.ended
 
 
 def test_endless_stderr_output_still_times_out() -> None:
     code = "import sys\nprint('{}', flush=True)\nwhile True: print('x' * 999, file=sys.stderr)"
     process = Process([sys.executable, "-c", code], call_s=0.5)
-    process.ask({"call": "start"})  # on a busy machine, starting Python can take longer than the limit
+    process.request({"call": "start"})  # on a busy machine, starting Python can take longer than the limit
     with pytest.raises(ProgramFailed, match="no response") as failed:
-        process.ask({"call": "timeout"})
+        process.request({"call": "timeout"})
     assert "xxx" in failed.value.printed
 
 
@@ -90,7 +90,7 @@ def test_long_call_is_written_while_the_program_prints() -> None:
         "import sys\nprint('x' * 200_000, file=sys.stderr)\nfor line in sys.stdin: print('{\"size\":%d}' % len(line))"
     )
     process = Process([sys.executable, "-u", "-c", code])
-    answer, printed = process.ask({"call": "x" * 300_000})
+    answer, printed = process.request({"call": "x" * 300_000})
     assert answer["size"] > 300_000
     assert printed
     process.close()
@@ -129,7 +129,7 @@ class Scripted:
     def __init__(self, *responses):
         self.responses = iter(responses)
 
-    def ask(self, _call):
+    def request(self, _call):
         return {"do": [], **next(self.responses)}, ""
 
 

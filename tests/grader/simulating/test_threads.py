@@ -120,7 +120,7 @@ class Script:
         self.calls = []
         self._responses = [{"do": [], "state": {"term": 1}}, *responses]
 
-    def ask(self, call):
+    def request(self, call):
         self.calls.append(call)
         return self._responses.pop(0), ""
 
