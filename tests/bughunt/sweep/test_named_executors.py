@@ -13,9 +13,9 @@ from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
         ("nothing", "module:factory.*'nothing'"),
         (":factory", "module:factory.*':factory'"),
         ("no.such.module:x", "can't import no.such.module: ModuleNotFoundError"),
-        ("tests.bughunt.sweep.planted:absent", "callable.*'absent'"),
-        ("tests.bughunt.sweep.planted:failing", "OSError: no workers today"),
-        ("tests.bughunt.sweep.planted:nothing", "Executor.*object"),
+        ("tests.bughunt.sweep.faulty_executors:absent", "callable.*'absent'"),
+        ("tests.bughunt.sweep.faulty_executors:failing", "OSError: no workers today"),
+        ("tests.bughunt.sweep.faulty_executors:nothing", "Executor.*object"),
     ],
 )
 def test_invalid_executor_is_rejected(name: str, why: str) -> None:

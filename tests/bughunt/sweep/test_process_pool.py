@@ -22,7 +22,7 @@ from raftsim.bughunt.sweep.seed_result import FAILED
 from raftsim.bughunt.sweep.subjects import ScenarioSubject, Subject, Swarm
 from raftsim.bughunt.sweep.sweep_job import open_executor
 from raftsim.bughunt.sweep.tally import Tally
-from tests.bughunt.sweep import planted
+from tests.bughunt.sweep import faulty_executors
 
 SCENARIOS = Path(__file__).parents[3] / "scenarios"
 CRASH = ScenarioSubject("leader-crash.yaml", (SCENARIOS / "leader-crash.yaml").read_text())
@@ -66,7 +66,7 @@ def test_dask_cluster_matches_a_single_process() -> None:
 
 @pytest.mark.integration
 def test_injected_bug_is_reported_once() -> None:
-    tally = tally_of(Swarm(10.0), range(12), planted.hasty())
+    tally = tally_of(Swarm(10.0), range(12), faulty_executors.hasty())
     assert tally.count(FAILED) > 4
     judges = {group.failed_check for _, group in tally.ordered()}
     assert "durable before send" in {failed_check.replace("-", " ") for failed_check in judges}
@@ -77,7 +77,7 @@ def test_injected_bug_is_reported_once() -> None:
 
 
 def test_run_that_raises_is_a_finding() -> None:
-    tally = tally_of(CRASH, range(5), planted.clumsy())
+    tally = tally_of(CRASH, range(5), faulty_executors.clumsy())
     ((name, group),) = tally.ordered()
     assert name == "exception: RuntimeError: run # of # fell over (_raise, line #)"
     assert sorted(group.seeds) == list(range(5))
@@ -86,7 +86,7 @@ def test_run_that_raises_is_a_finding() -> None:
 def test_interruption_cancels_waiting_jobs() -> None:
     tally = Tally()
     with pytest.raises(KeyboardInterrupt):
-        distribute_seeds(CRASH, range(1_000_000), planted.interrupted(), 2, tally.add)
+        distribute_seeds(CRASH, range(1_000_000), faulty_executors.interrupted(), 2, tally.add)
     assert tally.done == set(range(4))
 
 

@@ -67,7 +67,7 @@ def test_single_number_selects_one_seed(capsys: Capture) -> None:
 
 def test_failures_include_a_replay_command(tmp_path: Path, capsys: Capture) -> None:
     arguments = [
-        "-executor=tests.bughunt.sweep.planted:clumsy",
+        "-executor=tests.bughunt.sweep.faulty_executors:clumsy",
         f"-dir={tmp_path / 'x'}",
         f"-junit={tmp_path / 'j.xml'}",
     ]
@@ -117,7 +117,7 @@ def test_keep_option(keep: str, files: int, tmp_path: Path) -> None:
 
 def test_interrupted_sweep_prints_its_results_and_can_be_resumed(capsys: Capture) -> None:
     words = ["sweep", SCENARIO, "-seeds=0..6"]
-    assert main([*words, "-executor=tests.bughunt.sweep.planted:interrupted"]) == 130
+    assert main([*words, "-executor=tests.bughunt.sweep.faulty_executors:interrupted"]) == 130
     out = capsys.readouterr().out
     assert "STOPPED  leader-crash: 4 of 4 seeds passed" in out
     assert "3 seeds remaining" in out
@@ -142,7 +142,7 @@ def test_resume_requires_a_matching_sweep(capsys: Capture) -> None:
 
 
 def test_worker_crash_exits_with_4(capsys: Capture) -> None:
-    assert main(["sweep", SCENARIO, "-seeds=0..3", "-executor=tests.bughunt.sweep.planted:dying"]) == 4
+    assert main(["sweep", SCENARIO, "-seeds=0..3", "-executor=tests.bughunt.sweep.faulty_executors:dying"]) == 4
     assert "the workers failed" in capsys.readouterr().err
 
 

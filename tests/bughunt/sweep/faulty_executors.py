@@ -1,4 +1,4 @@
-"""Executors whose workers run a Raft with a bug, for `-executor=tests.bughunt.sweep.planted:...`."""
+"""Executors whose workers run a Raft with a bug, for `-executor=tests.bughunt.sweep.faulty_executors:...`."""
 
 from __future__ import annotations
 
@@ -17,18 +17,18 @@ WORKERS = 2
 def hasty() -> Executor:
     """Promises are sent before they are durable (B01)."""
     return ProcessPoolExecutor(
-        WORKERS, initializer=_plant, initargs=("raftsim.raft.raft:Raft", "send_after_sync", Raft.send)
+        WORKERS, initializer=_patch, initargs=("raftsim.raft.raft:Raft", "send_after_sync", Raft.send)
     )
 
 
 def clumsy() -> Executor:
     """Every run of a scenario raises an exception."""
-    return ProcessPoolExecutor(WORKERS, initializer=_plant, initargs=(runner.__name__, "run", _raise))
+    return ProcessPoolExecutor(WORKERS, initializer=_patch, initargs=(runner.__name__, "run", _raise))
 
 
 def dying() -> Executor:
     """The worker processes exit during their first task."""
-    return ProcessPoolExecutor(WORKERS, initializer=_plant, initargs=(runner.__name__, "run", _die))
+    return ProcessPoolExecutor(WORKERS, initializer=_patch, initargs=(runner.__name__, "run", _die))
 
 
 class _Interrupted(Inline):
@@ -56,7 +56,7 @@ def nothing() -> object:
     return object()
 
 
-def _plant(owner: str, name: str, what: object) -> None:
+def _patch(owner: str, name: str, what: object) -> None:
     where = resolve_name(owner)  # a worker that isn't forked can't receive a module
     assert hasattr(where, name), name
     setattr(where, name, what)
