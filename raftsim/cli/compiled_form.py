@@ -24,7 +24,7 @@ def use_compiled_form() -> None:
         print(f"==> Can't load the compiled build ({error}). Run 'raftsim compile' to rebuild it.", file=sys.stderr)
 
 
-def simulation_form() -> str:
+def active_build() -> str:
     """Return which build simulations use: "compiled" or "pure Python"."""
     return "compiled" if existing_build(builds_folder()) else "pure Python"
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from raftsim.cli.page.play_tour import play
+from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.record_replay import run_traced
 from tests.web.node import node
@@ -39,7 +39,7 @@ def lessons(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
         assert page.stdout is not None
         while "told" not in (request := json.loads(page.stdout.readline())):
             if "name" in request:
-                file.write_bytes(play(request["name"]) or b"")
+                file.write_bytes(tour_trace(request["name"]) or b"")
             else:
                 run_traced(parse(request["scenario"], "task.yaml"), int(request["seed"]), lambda _: None, str(file))
             print(json.dumps(file.read_text()), file=page.stdin, flush=True)
@@ -51,7 +51,7 @@ def captions(lessons: dict[str, Any], name: str) -> list[str]:
 
 
 def events(name: str) -> list[dict[str, Any]]:
-    return [json.loads(line) for line in (play(name) or b"").splitlines()[1:-1]]
+    return [json.loads(line) for line in (tour_trace(name) or b"").splitlines()[1:-1]]
 
 
 def test_first_timers_differ_visibly_and_the_shortest_wins() -> None:
@@ -115,12 +115,12 @@ def test_solution_completes_challenge_on_last_move(lessons: dict[str, Any], name
 
 
 def test_only_tour_runs_can_be_requested() -> None:
-    assert play("storm") is None
-    assert play("../scenarios/split-vote") is None
+    assert tour_trace("storm") is None
+    assert tour_trace("../scenarios/split-vote") is None
 
 
 @pytest.mark.parametrize(
     "name", ["split-vote", "figure-8/commit-prior-term", "lectures/figure-8/any-log-gets-the-vote"]
 )
 def test_links_from_earlier_tours_still_work(name) -> None:
-    assert play(name)
+    assert tour_trace(name)

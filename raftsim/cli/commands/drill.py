@@ -110,11 +110,11 @@ def drill(
         _warn_about_premises(loaded)
         http_port, rpc_port = _choose_ports(loaded, http_port, rpc_port)
         with drills.drill(loaded, seed, _directory(http_port), http_port, rpc_port) as running:
-            course, gave_up = _conduct(running, loaded, limit, limit_s)
-            _show_debrief(running, loaded, course, seed, as_json=as_json)
+            record, gave_up = _run_drill(running, loaded, limit, limit_s)
+            _show_debrief(running, loaded, record, seed, as_json=as_json)
             if gave_up:
                 raise KeyboardInterrupt
-            return NOT_RECOVERED if course.repaired_at is None else RECOVERED
+            return NOT_RECOVERED if record.repaired_at is None else RECOVERED
     except drills.NoDrill as error:
         raise _invalid_drill(str(error), on) from None
     except ClusterError as error:
@@ -160,20 +160,20 @@ def _directory(http_port: int) -> Path:
     return cluster_dir(f"drill-{http_port or os.getpid()}")
 
 
-def _conduct(running: Drill, scenario: Scenario, limit: str, limit_s: float) -> tuple[DrillRecord, bool]:
+def _run_drill(running: Drill, scenario: Scenario, limit: str, limit_s: float) -> tuple[DrillRecord, bool]:
     """Run the drill until it ends. Return what happened and whether the trainee gave up."""
     drill_output.show_goal(len(running.cluster.nodes), limit)
     drill_output.say("Press Ctrl-C to give up.")
-    course = running.inject_faults()
+    record = running.inject_faults()
     try:
         _announce_outage(running.cluster, scenario)
         with drill_output.progress_display(limit_s) as report:
-            running.wait(course, limit_s, report)
+            running.wait(record, limit_s, report)
     except KeyboardInterrupt:
-        return course, True
-    if course.repaired_at is None:
+        return record, True
+    if record.repaired_at is None:
         drill_output.say("Time is up.", style=Style.BAD)
-    return course, False
+    return record, False
 
 
 def _announce_outage(cluster: LocalCluster, scenario: Scenario) -> None:
@@ -184,10 +184,10 @@ def _announce_outage(cluster: LocalCluster, scenario: Scenario) -> None:
     say("If you get stuck, read the guide:", f"raftsim guide {guide_to(scenario.name) or _GENERAL_GUIDE}")
 
 
-def _show_debrief(running: Drill, scenario: Scenario, course: DrillRecord, seed: int, *, as_json: bool) -> None:
+def _show_debrief(running: Drill, scenario: Scenario, record: DrillRecord, seed: int, *, as_json: bool) -> None:
     cluster = running.cluster
     result = debrief(
-        course,
+        record,
         read_history(cluster.directory, cluster.plan),
         time.time(),
         MARK,

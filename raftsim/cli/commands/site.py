@@ -11,7 +11,7 @@ import click
 
 from raftsim.base.errors import BAD_INPUT
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.page.play_tour import play
+from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import suggestion
 from raftsim.web import tour_runs
@@ -64,4 +64,4 @@ def _write_runs(site: Path, show_progress: Callable[[str], None]) -> None:
         show_progress(f"simulating run {number} of {len(runs)}: {name}")
         trace = site / "tour" / f"{name}.jsonl.gz"
         trace.parent.mkdir(parents=True, exist_ok=True)
-        trace.write_bytes(gzip.compress(play(name) or b"", mtime=0))
+        trace.write_bytes(gzip.compress(tour_trace(name) or b"", mtime=0))

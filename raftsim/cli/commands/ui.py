@@ -13,7 +13,7 @@ from raftsim.cli.arguments.go_style_options import command, number_option
 from raftsim.cli.arguments.log_files import are_logs
 from raftsim.cli.log_analysis import explain_logs
 from raftsim.cli.page.background_commands import BackgroundCommands
-from raftsim.cli.page.play_tour import play
+from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.ops.logs.timeline_page import page
 from raftsim.trace.file import TraceReader
 from raftsim.web.page_server import PageServer
@@ -52,7 +52,7 @@ def ui(*, files: tuple[str, ...], port: int) -> None:
     trace = Path(files[0]) if files else None
     other = Path(files[1]) if len(files) > 1 else None
     try:
-        server = PageServer(port, trace, tour=play, other=other, search=BackgroundCommands(), document=document)
+        server = PageServer(port, trace, tour=tour_trace, other=other, search=BackgroundCommands(), document=document)
     except OSError as error:
         raise Failure(f"can't listen on 127.0.0.1:{port}: {error.strerror}") from None
     with server:

@@ -6,7 +6,7 @@ import sys
 
 from raftsim import __version__
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.compiled_form import simulation_form
+from raftsim.cli.compiled_form import active_build
 from raftsim.cli.printing.tables import show_json
 
 
@@ -23,8 +23,8 @@ def version(*, as_json: bool) -> None:
     The output also shows whether simulations use the compiled build or pure Python.
     """
     if as_json:
-        show_json({"Version": __version__, "Simulations": simulation_form()})
+        show_json({"Version": __version__, "Simulations": active_build()})
     else:
         print(f"raftsim v{__version__}", flush=True)
         # Use stderr, because scripts compare stdout with a version string.
-        print(f"Simulations: {simulation_form()}", file=sys.stderr)
+        print(f"Simulations: {active_build()}", file=sys.stderr)

@@ -109,7 +109,7 @@ def _compact(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
         "hint": panels.hint_lines(canvas, frame.hint),
         "addresses": panels.addresses(canvas, frame.api_url, frame.description, frame.ui_url),
     }
-    parts, free_rows = _those_that_fit(by_importance, canvas, height)
+    parts, free_rows = _fitting_parts(by_importance, canvas, height)
     if parts["servers"]:
         free_rows += len(parts["servers"])
         parts["servers"] = _indent(server_table(indented, view, free_rows), canvas)
@@ -133,7 +133,7 @@ def _help(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
         left, right = canvas._replace(width=_KEYS_WIDTH), canvas.narrowed(_KEYS_WIDTH)
         boxes = left.box("Keys", keys, box_height), right.box("Legend", legend, box_height)
         by_importance["keys"] = _side_by_side(*boxes)
-    parts, free_rows = _those_that_fit(by_importance, canvas, height)
+    parts, free_rows = _fitting_parts(by_importance, canvas, height)
     commands = _padded(_other_terminal(frame.help_commands, canvas, free_rows), canvas, free_rows)
     return [*parts["status"], *parts["addresses"], *parts["keys"], *commands, *parts["footer"]]
 
@@ -149,7 +149,7 @@ def _other_terminal(commands: Sequence[Command], canvas: Canvas, height: int) ->
     return lines if len(lines) > 1 else []
 
 
-def _those_that_fit(parts: dict[str, list[Text]], canvas: Canvas, height: int) -> tuple[dict[str, list[Text]], int]:
+def _fitting_parts(parts: dict[str, list[Text]], canvas: Canvas, height: int) -> tuple[dict[str, list[Text]], int]:
     """Empty each part that no longer fits after the earlier ones. Also return the number of unused rows."""
     kept = {}
     for name, lines in parts.items():

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
 from raftsim.cli.page.background_commands import BackgroundCommands
-from raftsim.cli.page.play_tour import play
+from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.web.cluster_control import Clock, StepRunner, TimeTravel
 from raftsim.web.page_server import Feed, PageServer
 
@@ -27,7 +27,7 @@ def serve_page(
     """
     # Searches operate on the steps that users ran through the runner.
     search = BackgroundCommands() if runner else None
-    with PageServer(0, feed=feed, runner=runner, tour=play, clock=clock, past=past, search=search) as server:
+    with PageServer(0, feed=feed, runner=runner, tour=tour_trace, clock=clock, past=past, search=search) as server:
         link(server.url.partition("#")[0])
         yield server.url
 

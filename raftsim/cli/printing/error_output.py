@@ -35,11 +35,11 @@ def show_error(message: str, args: Sequence[str]) -> None:
     text = escaped(message, keep="\n\t")
     command_name = next((word for word in args if not word.startswith("-")), "")
     if is_terminal(sys.stderr) and command_name not in _MATCH_NOMAD:
-        text = "\n".join(map(_laid_out, text.split("\n")))
+        text = "\n".join(map(_format_line, text.split("\n")))
     print(text, file=sys.stderr)
 
 
-def _laid_out(line: str) -> str:
+def _format_line(line: str) -> str:
     """Wrap a line, and move a command that it ends with to a separate line."""
     step = _NEXT_STEP.fullmatch(line)
     if step is None:

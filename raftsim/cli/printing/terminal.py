@@ -138,10 +138,10 @@ def wrapped(text: str, *, indent: str = "", hanging: str | None = None, stream: 
     width = terminal_width(stream)
     if width is None:
         return "\n".join(lines)
-    return "\n".join(part for line in lines for part in wrap_line(_harmless(line), width, hanging))
+    return "\n".join(part for line in lines for part in wrap_line(_escape_controls(line), width, hanging))
 
 
-def _harmless(line: str) -> str:
+def _escape_controls(line: str) -> str:
     return re.sub(_FOREIGN_CONTROL, lambda match: match[0].encode("unicode_escape").decode(), line)
 
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.cli.main import main
-from raftsim.cli.page import play_tour
+from raftsim.cli.page import tour_traces
 from raftsim.web import tour_runs
 
 pytestmark = pytest.mark.integration
@@ -33,7 +33,7 @@ def test_site_is_written_and_replaced(tmp_path: Path, capsys: pytest.CaptureFixt
     assert f"python3 -m http.server 0 -b 127.0.0.1 -d '{directory}'" in capsys.readouterr().out
     first = files(directory)
     assert {*first} == {"SHA256SUMS", "icon.svg", "index.html", "page.css", "page.js", f"tour/{RUN}.jsonl.gz"}
-    assert gzip.decompress(first[f"tour/{RUN}.jsonl.gz"]) == play_tour.play(RUN)
+    assert gzip.decompress(first[f"tour/{RUN}.jsonl.gz"]) == tour_traces.tour_trace(RUN)
     assert str(Path.cwd()).encode() not in gzip.decompress(first[f"tour/{RUN}.jsonl.gz"])
     checksums = [
         f"{hashlib.sha256(content).hexdigest()}  {name}" for name, content in first.items() if name != "SHA256SUMS"

@@ -13,7 +13,7 @@ from tempfile import TemporaryDirectory
 from playwright.sync_api import Page, expect, sync_playwright
 
 from raftsim.cli.page.background_commands import BackgroundCommands
-from raftsim.cli.page.play_tour import play
+from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.web.page_server import PageServer
 from tests.docs.pages import DOCS
 from tests.web.browser.conftest import BROWSERS, FLAGS, PATIENCE_MS
@@ -157,7 +157,7 @@ PICTURES = {
 
 def take(names: list[str]) -> None:
     expect.set_options(timeout=PATIENCE_MS)
-    with PageServer(0, tour=play, search=BackgroundCommands()) as server, sync_playwright() as playwright:
+    with PageServer(0, tour=tour_trace, search=BackgroundCommands()) as server, sync_playwright() as playwright:
         path = next(filter(None, map(shutil.which, BROWSERS)))
         browser = playwright.chromium.launch(executable_path=path, args=FLAGS)
         for name in names:

@@ -10,7 +10,7 @@ import pytest
 from playwright.async_api import Page, expect
 
 from raftsim.cli.page.background_commands import BackgroundCommands
-from raftsim.cli.page.play_tour import play
+from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.record_replay import run_traced
 from raftsim.web.page_server import PageServer
@@ -49,7 +49,7 @@ UNREADABLE = """() => {
 
 @pytest.fixture(scope="module")
 def address() -> Iterator[str]:
-    with PageServer(0, tour=play, search=BackgroundCommands()) as server:
+    with PageServer(0, tour=tour_trace, search=BackgroundCommands()) as server:
         yield server.url
 
 

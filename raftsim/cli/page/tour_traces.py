@@ -21,7 +21,7 @@ from raftsim.web.tour_runs import TOUR, run_names, scenario_and_mutant
 
 
 @cache
-def play(name: str) -> bytes | None:
+def tour_trace(name: str) -> bytes | None:
     """Return the trace of the named run, or None if there's no such run.
 
     Raises OSError if the trace can't be written.
