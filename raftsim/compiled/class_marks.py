@@ -31,6 +31,8 @@ _DATA: Final = {
 }
 _FIRST_IMPORT: Final = "from __future__ import annotations\n"
 _CLASS: Final = re.compile(r"^class \w+:", re.MULTILINE)
+# A native dataclass with a generic base fails on import, so these requests stay ordinary Python classes.
+_TYPED_REQUEST: Final = re.compile(r"^class (\w+\()?Returns\b", re.MULTILINE)
 
 
 def with_class_marks(path: str, source: str) -> str:
@@ -43,4 +45,5 @@ def with_class_marks(path: str, source: str) -> str:
     if not marks:
         return source
     marked = _CLASS.sub(rf"@mypyc_attr({', '.join(marks)})\n\g<0>", source)
+    marked = _TYPED_REQUEST.sub(r"@mypyc_attr(native_class=False)\n\g<0>", marked)
     return marked.replace(_FIRST_IMPORT, f"{_FIRST_IMPORT}from mypy_extensions import mypyc_attr\n", 1)
