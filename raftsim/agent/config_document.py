@@ -3,15 +3,13 @@
 from __future__ import annotations
 
 from dataclasses import asdict
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from raftsim import __version__
+from raftsim.agent.config import AgentConfig
 from raftsim.agent.config_schema import SCHEDULER_ALGORITHM
 from raftsim.http.endpoints.operator_scheduler import render_config
 from raftsim.network.addresses import endpoint, join_address
-
-if TYPE_CHECKING:
-    from raftsim.agent.config import AgentConfig
 
 COLLECTION_INTERVAL_S: Final = 1.0  # sampling interval for polled metrics
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import socket
 from collections.abc import Iterator
+from difflib import get_close_matches
 from ipaddress import ip_address
 
 from raftsim.agent.config_schema import KEYS
@@ -22,8 +23,6 @@ def unreachable_addresses(resolved: Resolved) -> Iterator[str]:
 
 def likely_mistakes(resolved: Resolved) -> Iterator[str]:
     """Yield a warning for each setting that is probably a mistake."""
-    from difflib import get_close_matches
-
     region = resolved.values["region"]
     default_region = str(KEYS["region"].default)
     if not region.value.startswith(default_region) and get_close_matches(region.value, [default_region], 1, 0.8):

@@ -6,6 +6,7 @@ errors.
 
 from __future__ import annotations
 
+import difflib
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -289,8 +290,6 @@ def _suggest_key(key: str) -> str:
     A unique exact match on the last component is preferred. Otherwise, look for a similar name in the same block, and
     then in all blocks.
     """
-    import difflib
-
     block, _, name = key.rpartition(".")
     known = {full: full.rpartition(".") for full in [*KEYS, *BLOCKS]}
     exact = [full for full, parts in known.items() if parts[2] == name]

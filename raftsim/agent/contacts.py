@@ -25,7 +25,7 @@ class Contacts:
 
     def __init__(self) -> None:
         self._tasks: set[asyncio.Task[None]] = set()
-        self._pending: dict[Callable[[ContactResult], None], tuple[str, ...]] = {}  # pending calls to `meet`
+        self._pending: dict[Callable[[ContactResult], None], tuple[str, ...]] = {}  # addresses by callback
 
     async def contact(self, address: str) -> str:
         """Contact the server at `address` and return its reason for rejecting this server, or "" on success.
@@ -34,23 +34,23 @@ class Contacts:
         """
         raise NotImplementedError
 
-    def meet(self, addresses: tuple[str, ...], done: Callable[[ContactResult], None]) -> None:
+    def contact_in_background(self, addresses: tuple[str, ...], done: Callable[[ContactResult], None]) -> None:
         """Contact the given servers in the background, then call `done` with the result for `ContactServers`."""
 
-        async def meet_all() -> None:
+        async def contact_and_report() -> None:
             errors = await self.contact_each(self.contact, addresses)
             del self._pending[done]
             done({"joined": errors.count(""), "errors": [error for error in errors if error]})
 
         self._pending[done] = addresses
-        self.run(meet_all())
+        self.run(contact_and_report())
 
     async def replace_by(self, successor: Contacts) -> None:
         """Cancel all tasks and pass the pending requests to `successor`, which retries and completes them."""
         pending, self._pending = self._pending, {}
         await self.cancel()
         for done, addresses in pending.items():
-            successor.meet(addresses, done)
+            successor.contact_in_background(addresses, done)
 
     async def contact_each(self, contact: Callable[[str], Awaitable[str]], addresses: tuple[str, ...]) -> list[str]:
         """Call `contact` for every resolved address, and return an error message for each ("" on success)."""

@@ -3,19 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from raftsim import __version__
+from raftsim.agent.config import AgentConfig
+from raftsim.base.log_markers import STARTING
 from raftsim.network.addresses import join_address
 
-if TYPE_CHECKING:
-    from raftsim.agent.config import AgentConfig
-
-STARTING: Final = "==> Starting raftsim agent..."
 STARTED: Final = "==> raftsim agent started! Log data will stream in below:"
-ERROR_PREFIX: Final = "==> Error starting agent: "
-STOPPING_PREFIX: Final = "stopping the server: "  # logged before the reason for a failure
-OLD_STOPPING_PREFIX: Final = "this server stops: "  # the same marker in logs written by earlier releases
 _KEY_WIDTH = 18
 
 

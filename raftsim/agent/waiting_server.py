@@ -54,15 +54,15 @@ class _NullPorts:
 
 
 class _WaitingView(NodeView):
-    def __init__(self, node: Node, assembly: Discovery) -> None:
+    def __init__(self, node: Node, discovery: Discovery) -> None:
         super().__init__(node)
-        self._assembly = assembly
+        self._discovery = discovery
 
     def status(self, *, measured: bool = True) -> ServerStatus:
         status = super().status(measured=measured)
-        status["why"]["waits_for"] = self._assembly.waits_for
-        status["why"]["waits_for_join"] = self._assembly.waits_for_join
-        status["why"]["waits_for_leader"] = self._assembly.waits_for_leader
+        status["why"]["waits_for"] = self._discovery.waits_for
+        status["why"]["waits_for_join"] = self._discovery.waits_for_join
+        status["why"]["waits_for_leader"] = self._discovery.waits_for_leader
         return status
 
 
@@ -101,19 +101,19 @@ class WaitingServer(Contacts):
             cluster_id="",
             history_id="",  # it has no history yet, and never registers a session
         )
-        self._assembly = _discovery_for(info, settings, startup, regions)
-        self.node = _WaitingView(self._node, self._assembly)
+        self._discovery = _discovery_for(info, settings, startup, regions)
+        self.node = _WaitingView(self._node, self._discovery)
         self._has_plan = settings.plan is not None
         self._waits_to_be_added = self._has_plan or startup.action is Action.JOIN
         self._max_tries = _max_discovery_tries(config, info, settings.plan)
         # With a plan, `log_progress` reports every change, so the periodic reports would only repeat it.
         self._on_progress: Callable[[str], None] = _logger.debug if self._has_plan else _logger.info
-        self._port = DiscoveryPort(self._assembly, config.retry_interval_s, self._report, tls, regions, config.key)
+        self._port = DiscoveryPort(self._discovery, config.retry_interval_s, self._report, tls, regions, config.key)
 
     @property
     def members_to_join(self) -> list[str]:
         """The cluster members that discovery found, unless this server may join only through `retry_join`."""
-        return [] if self._waits_to_be_added else self._assembly.found_members
+        return [] if self._waits_to_be_added else self._discovery.found_members
 
     async def start(self) -> None:
         """Raises OSError with a user-facing message if the port can't be opened."""
@@ -121,7 +121,7 @@ class WaitingServer(Contacts):
         self._clock.start(self._node.turn)
         self._node.start()
         if self._has_plan:
-            self.run(log_progress(lambda: self._assembly.waits_for))
+            self.run(log_progress(lambda: self._discovery.waits_for))
 
     async def stop(self) -> None:
         await self.cancel()
@@ -149,7 +149,7 @@ class WaitingServer(Contacts):
         decision = await self._port.run(self._max_tries)
         if decision is None:
             attempts = "attempt" if config.retry_max == 1 else "attempts"
-            raise ConfigError(f"gave up after {config.retry_max} {attempts}: {self._assembly.waits_for}")
+            raise ConfigError(f"gave up after {config.retry_max} {attempts}: {self._discovery.waits_for}")
         if config.cluster_id not in ("", decision.cluster_id):
             raise ConfigError(
                 f"the servers in retry_join belong to cluster {decision.cluster_id!r}, not {config.cluster_id!r}"
@@ -173,7 +173,7 @@ class WaitingServer(Contacts):
         self._on_progress(text)
 
     async def contact(self, address: str) -> str:
-        refusal = await self._port.meet(address)
+        refusal = await self._port.query(address)
         if not refusal:
             self.met.append(address)
         return refusal

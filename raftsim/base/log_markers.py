@@ -1,4 +1,4 @@
-"""Fragments of agent log lines that raftsim parses (local_cluster/history.py).
+"""Fragments of agent log lines that local_cluster/ parses.
 
 Existing cluster directories contain logs with these markers, so they must not change.
 """
@@ -10,3 +10,7 @@ REQUEST_ANSWERED: Final = "answered: method="
 REQUEST_FIELDS: Final = "%s path=%s status=%s"  # follows REQUEST_ANSWERED and starts with the method
 CONFIG_IN_EFFECT: Final = "configuration in force:"
 PEERS_JSON_APPLIED: Final = ": followed."
+STARTING: Final = "==> Starting raftsim agent..."
+ERROR_PREFIX: Final = "==> Error starting agent: "
+STOPPING_PREFIX: Final = "stopping the server: "  # logged before the reason for a failure
+OLD_STOPPING_PREFIX: Final = "this server stops: "  # the same marker in logs written by earlier releases

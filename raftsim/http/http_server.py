@@ -135,7 +135,7 @@ class HttpServer:
         if self._tls is None:
             return connection
         return self._tls.accept_client(
-            connection, in_the_clear=lambda _: (NO_CLEARTEXT, TLS_REQUIRED), complain=self._warnings.warn
+            connection, on_cleartext=lambda _: (NO_CLEARTEXT, TLS_REQUIRED), on_error=self._warnings.warn
         )
 
     def _stop_listening(self) -> bool:

@@ -21,8 +21,8 @@ from typing import Any, Final
 
 from raftsim.agent.process import DEAD, ProcessId
 from raftsim.agent.server_files import FAULTS, NODE_ID
-from raftsim.agent.startup_text import ERROR_PREFIX, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
 from raftsim.base import system
+from raftsim.base.log_markers import ERROR_PREFIX, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
 from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError

@@ -52,14 +52,14 @@ class DiscoveryPort:
 
     def __init__(
         self,
-        assembly: Discovery,
+        discovery: Discovery,
         retry_interval_s: float,
         on_progress: Callable[[str], None],
         tls: TlsPorts | None = None,
         regions: Regions | None = None,
         key: ClusterKey = NO_KEY,
     ) -> None:
-        self._assembly = assembly
+        self._discovery = discovery
         self._regions = regions
         self._api_url = regions.mine.url if regions else ""
         self._retry_interval_s = retry_interval_s
@@ -85,12 +85,12 @@ class DiscoveryPort:
     async def run(self, max_tries: int) -> Decision | None:
         """Query other servers until discovery reaches a decision, then close the port and return the decision.
 
-        Returns None after `max_tries` attempts plus the assembly's grace period. A `max_tries` of 0 means no limit.
+        Returns None after `max_tries` attempts plus the discovery's grace period. A `max_tries` of 0 means no limit.
         """
         try:
-            while self._assembly.decision is None and not self._should_give_up(max_tries):
+            while self._discovery.decision is None and not self._should_give_up(max_tries):
                 await self._round_until_decided()
-            return self._assembly.decision
+            return self._discovery.decision
         finally:
             await self.close()
 
@@ -110,7 +110,7 @@ class DiscoveryPort:
             return False
         now = asyncio.get_running_loop().time()
         self._out_of_tries_at = min(self._out_of_tries_at, now)
-        return now >= self._out_of_tries_at + self._assembly.grace_s
+        return now >= self._out_of_tries_at + self._discovery.grace_s
 
     async def _round_until_decided(self) -> None:
         """Run one round of queries, without waiting for slow or paused servers once a decision is reached."""
@@ -126,27 +126,27 @@ class DiscoveryPort:
             await asyncio.gather(round_task, decided, return_exceptions=True)
 
     async def _round(self) -> None:
-        assembly = self._assembly
+        discovery = self._discovery
         loop = asyncio.get_running_loop()
         self._view_changed.clear()
         retry_due = loop.time() >= self._next_try
-        to_try = assembly.to_try if retry_due or self._retry_early else ()
+        to_try = discovery.to_try if retry_due or self._retry_early else ()
         self._retry_early = False
         resolved = await asyncio.gather(*map(self._resolve, to_try))
-        addresses = sorted(set(assembly.others).union(*resolved))
+        addresses = sorted(set(discovery.others).union(*resolved))
         problems = await asyncio.gather(*map(self._try_query, addresses))
-        self._update(assembly.searched)
+        self._update(discovery.searched)
         if retry_due:
             self._tries += 1
             self._next_try = loop.time() + self._retry_interval_s
-        if assembly.decision is not None:
+        if discovery.decision is not None:
             return
-        has_found_cluster = assembly.waits_for_leader and not self._waited_for_leader
-        self._waited_for_leader = assembly.waits_for_leader
+        has_found_cluster = discovery.waits_for_leader and not self._waited_for_leader
+        self._waited_for_leader = discovery.waits_for_leader
         if retry_due or has_found_cluster:
-            for message in (*filter(None, problems), assembly.waits_for):
+            for message in (*filter(None, problems), discovery.waits_for):
                 self._on_progress(message)
-        wait_s = ROUND_S if assembly.others else self._next_try - loop.time()
+        wait_s = ROUND_S if discovery.others else self._next_try - loop.time()
         with suppress(TimeoutError):
             async with asyncio.timeout(max(wait_s, 0)):
                 await self._view_changed.wait()
@@ -156,54 +156,54 @@ class DiscoveryPort:
         try:
             addresses = await addresses_of(address)
         except (OSError, ValueError) as error:
-            self._assembly.unresolved[address] = getattr(error, "strerror", None) or str(error)
+            self._discovery.unresolved[address] = getattr(error, "strerror", None) or str(error)
             return []
         if has_name(address):
-            self._assembly.resolved(address, addresses)
+            self._discovery.resolved(address, addresses)
         return addresses
 
-    async def meet(self, address: str) -> str:
+    async def query(self, address: str) -> str:
         """Query a server on behalf of an operator.
 
         Returns the reason that the two servers can't be in the same cluster, or "" if they can. Raises the same
         exceptions as `request_discovery`.
         """
-        request = DiscoveryRequest(self._assembly.view)
+        request = DiscoveryRequest(self._discovery.view)
         try:
             response = await request_discovery(address, request, self._tls, self._key)
         except NoResponse:
             # A server drops its pending queries when it finishes discovery, so one drop isn't a rejection.
             response = await request_discovery(address, request, self._tls, self._key)
         self._record_view(response.view, address)
-        return self._assembly.ineligible_reason_for(response.view.info.name)
+        return self._discovery.ineligible_reason_for(response.view.info.name)
 
     async def _try_query(self, address: str) -> str:
         """Query a server. Return an error message if either server rejects the other, and "" otherwise."""
         try:
             async with asyncio.timeout(_REQUEST_TIMEOUT_S):  # a paused server must not hold up the decision
-                await self.meet(address)
+                await self.query(address)
         except (ProtocolViolation, TlsError) as error:  # the operator needs to fix the address or a configuration
             self._warnings.warn(address, str(error))
-            self._assembly.rejections[address] = str(error)
+            self._discovery.rejections[address] = str(error)
             return f"{address}: {error}"
         except OSError as error:
             _logger.debug("can't query %s: %s", address, str(error) or type(error).__name__)
-            self._update(partial(self._assembly.unreachable, address))
-        self._assembly.rejections.pop(address, None)
+            self._update(partial(self._discovery.unreachable, address))
+        self._discovery.rejections.pop(address, None)
         return ""
 
     def _record_view(self, view: DiscoveryView, queried_address: str) -> None:
         if self._regions is not None:
             self._regions.merge(view.regional, time.monotonic())
-        self._update(partial(self._assembly.receive_view, view, queried_address))
+        self._update(partial(self._discovery.receive_view, view, queried_address))
 
     def _update(self, change: Callable[[], None]) -> None:
         """Apply a change to the discovery state, and start the next round early if the other servers need to know."""
-        old_view = self._assembly.view
+        old_view = self._discovery.view
         change()
-        if self._assembly.decision is not None:
+        if self._discovery.decision is not None:
             self._decided.set()
-        elif self._assembly.view != old_view:
+        elif self._discovery.view != old_view:
             self._view_changed.set()
 
     def _connect(self) -> asyncio.Protocol:
@@ -247,13 +247,13 @@ class DiscoveryPort:
             if exchange.challenge:
                 writer.write(exchange.challenge)
                 exchange.check(await frames.expect())
-            met = self._assembly.view.met
+            met = self._discovery.view.met
             self._record_view(request.view, "")
             # The sender may be on the join list under another address, such as its gossip port.
-            self._retry_early |= self._assembly.view.met != met
-            writer.write(exchange.with_proof(encode_discovery(Answer(self._assembly.view))))
+            self._retry_early |= self._discovery.view.met != met
+            writer.write(exchange.with_proof(encode_discovery(Answer(self._discovery.view))))
             return
         require_certificate(writer.transport, self._tls, writer.write)
         address = read_hello(payload).info.address
-        if self._assembly.dialed_by_member(address):
+        if self._discovery.dialed_by_member(address):
             self._view_changed.set()

@@ -190,7 +190,9 @@ class Inbound(Connection):
         if is_discovery_message(payload):
             request = decode_discovery_request(payload)
             require_certificate(self.transport, self._port.tls, self.transport.write, request.view.region)
-            self._require_proof(payload, request.nonce, lambda: self._port.service.knocked(request, self.answer))
+            self._require_proof(
+                payload, request.nonce, lambda: self._port.service.on_discovery_request(request, self.answer)
+            )
         elif (log_request := decode_log_request(payload)) is not None:
             require_certificate(self.transport, self._port.tls, self.transport.write)
             self._require_proof(payload, log_request.nonce, partial(self._follow_log, log_request))

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final
 
 from raftsim.network.tls.handshake_errors import TLS_REQUIRED
-from raftsim.network.tls.ports import Complain, TlsPorts
+from raftsim.network.tls.ports import ErrorCallback, TlsPorts
 from raftsim.network.wire import refusal
 from raftsim.network.wire.foreign_protocols import foreign_protocol
 
@@ -41,7 +41,7 @@ async def listen(
     host: str,
     port: int,
     tls: TlsPorts | None,
-    complain: Complain,
+    on_error: ErrorCallback,
     api_url: str,
 ) -> asyncio.Server:
     """Start listening, and call `connect` for each new connection before its TLS handshake.
@@ -53,7 +53,7 @@ async def listen(
     def accepted() -> asyncio.Protocol:
         if tls is None:
             return connect()
-        return tls.accept_peer(connect(), in_the_clear=partial(refuse_cleartext, api_url), complain=complain)
+        return tls.accept_peer(connect(), on_cleartext=partial(refuse_cleartext, api_url), on_error=on_error)
 
     try:
         return await asyncio.get_running_loop().create_server(accepted, host, port, backlog=BACKLOG)

@@ -91,7 +91,7 @@ def require_certificate(
 
     Call this before acting on its message.
     """
-    reason = tls.objection(transport.get_extra_info("peercert") or {}, region) if tls is not None else ""
+    reason = tls.certificate_error(transport.get_extra_info("peercert") or {}, region) if tls is not None else ""
     if reason:
         write(encode_refusal(reason))
         raise ProtocolViolation(reason)

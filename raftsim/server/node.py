@@ -141,20 +141,20 @@ class Node:
             catch_up=self.catch_up,
             session_binding=SessionBinding(self.raft, self.continuity, known, history_id, cluster_id),
         )
-        self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.take)
+        self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.submit)
         self.autopilot = Autopilot(
             raft=self.raft,
             machine=autopilot_machine,
             clock=clock,
             seen=seen,
             settings=node_settings,
-            submit=self.router.take,
+            submit=self.router.submit,
             observe=self._observe,
         )
-        self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.take)
-        self.token_expiry = TokenExpiry(acl_machine, clock, self.router.take)
-        self.root_key_activation = RootKeyActivation(acl_machine, clock, self.router.take)
-        self.membership_cleanup = MembershipCleanup(self.raft, self.failure_detector, self.router.take)
+        self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.submit)
+        self.token_expiry = TokenExpiry(acl_machine, clock, self.router.submit)
+        self.root_key_activation = RootKeyActivation(acl_machine, clock, self.router.submit)
+        self.membership_cleanup = MembershipCleanup(self.raft, self.failure_detector, self.router.submit)
 
     # Inputs
 
@@ -202,7 +202,7 @@ class Node:
 
     def request(self, request: Request, done: Callable[[Outcome], None]) -> None:
         """Handle a client request. `done` is called exactly once with the outcome, possibly before this returns."""
-        self.router.take(request, done)
+        self.router.submit(request, done)
         self.clock.schedule_turn()
 
     def clients_gone(self, callbacks: Collection[Callable[[Outcome], None]]) -> None:

@@ -277,3 +277,21 @@ async def test_gossip_port_opens_before_the_operator_api(start, monkeypatch):
 async def test_operator_api_wins_a_port_conflict_with_gossip(start, config, caplog):
     await start(gossip_bind=config.http_bind)
     assert "ports.serf" in caplog.text
+
+
+async def test_start_canceled_after_the_api_opens_releases_its_ports(start, config, monkeypatch):
+    with monkeypatch.context() as patch:
+        patch.setattr(agent_module.GossipPort, "start", AsyncMock(side_effect=asyncio.CancelledError))
+        with pytest.raises(asyncio.CancelledError):
+            await start(gossip_bind=config.http_bind)
+    await start()
+
+
+async def test_failed_start_releases_the_gossip_port(start, config, caplog):
+    with socket.create_server(config.http_bind):
+        with socket.create_server(config.rpc_bind), socket.create_server(("127.0.0.1", 0)) as unused:
+            gossip_bind = unused.getsockname()
+        with pytest.raises(OSError, match="can't listen for clients"):
+            await start(gossip_bind=gossip_bind)
+    await start(gossip_bind=gossip_bind)
+    assert "ports.serf" not in caplog.text

@@ -57,8 +57,8 @@ async def test_successor_completes_only_the_pending_requests():
     first.contact = contact
     successor.contact = AsyncMock(side_effect=["", "rejected", ""])
     completed, pending = Mock(), Mock()
-    first.meet((A, B, C), pending)
-    first.meet((A,), completed)
+    first.contact_in_background((A, B, C), pending)
+    first.contact_in_background((A,), completed)
     await eventually(lambda: completed.called)
     await first.replace_by(successor)
     await eventually(lambda: pending.called)

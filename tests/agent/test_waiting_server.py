@@ -146,7 +146,7 @@ async def test_earlier_members_are_queried_but_not_required(port) -> None:
 
 
 async def test_only_servers_that_accept_are_recorded(port) -> None:
-    port.meet.side_effect = ["other region", ""]
+    port.query.side_effect = ["other region", ""]
     waiting = create_server()
     assert [await waiting.contact(address) for address in (B, C)] == ["other region", ""]
     assert waiting.met == [C]

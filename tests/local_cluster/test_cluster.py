@@ -15,7 +15,7 @@ from threading import Thread
 import pytest
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
-from raftsim.agent.startup_text import STARTING, STOPPING_PREFIX
+from raftsim.base.log_markers import STARTING, STOPPING_PREFIX
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError

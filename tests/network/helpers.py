@@ -74,12 +74,12 @@ class FakeNode:
         self.rejected: dict[str, str] = {}
         self.taken: list[str] = []
         self.asked: list[Request] = []
-        self.objection = ""
+        self.violation = ""
         self.taps: list[FakeTap] = []
 
     def receive(self, message: PeerMessage) -> None:
-        if self.objection:
-            raise ProtocolViolation(self.objection)
+        if self.violation:
+            raise ProtocolViolation(self.violation)
         self.received.append(message)
 
     def peer_seen(self, info: PeerInfo) -> None:
@@ -101,7 +101,7 @@ class FakeNode:
         self.asked.append(request)
         done(Outcome(OK))
 
-    def knocked(self, knock: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:
+    def on_discovery_request(self, knock: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:
         answer(Answer(knock.view, "fake refusal"))
 
     def open_log(self, wanted: LogRequest) -> LogTap:

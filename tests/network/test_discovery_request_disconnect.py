@@ -25,7 +25,9 @@ def test_late_response_is_dropped(
         member = await peers.start("n1")
         pending: asyncio.Queue[Callable[[Answer], None]] = asyncio.Queue()
         with monkeypatch.context() as patch:
-            patch.setattr(type(member.node), "knocked", lambda _node, _request, respond: pending.put_nowait(respond))
+            patch.setattr(
+                type(member.node), "on_discovery_request", lambda _node, _request, respond: pending.put_nowait(respond)
+            )
             reader, writer = await asyncio.open_connection("127.0.0.1", ports[0])
             writer.write(encode_discovery(request))
             respond = await pending.get()

@@ -35,7 +35,7 @@ class Process(FakeNode):
         await self.network.start(self, ("127.0.0.1", int(self.info.address.rpartition(":")[2])))
         self.network.set_peers({id: f"127.0.0.1:{port}" for id, port in peers.items()})
 
-    def knocked(self, _: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:
+    def on_discovery_request(self, _: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:
         answer(Answer(DiscoveryView(self.info, "c", process=self.network.process)))
 
 

@@ -153,9 +153,9 @@ async def test_connection_that_closes_without_sending_is_not_logged(
 
 
 async def test_message_rejected_by_the_node_closes_the_connection(pair: Pair, caplog: pytest.LogCaptureFixture) -> None:
-    pair.nodes[0].objection = "a vote from the future"
+    pair.nodes[0].violation = "a vote from the future"
     await attack(pair.ports[0], encode(vote("n3", "n1")), greeted=True)
-    pair.nodes[0].objection = ""
+    pair.nodes[0].violation = ""
     (line,) = warnings(caplog)
     assert line.endswith("a vote from the future")
     await pair.check_undisturbed()
@@ -365,7 +365,7 @@ async def test_client_limit_of_zero_rejects_all_clients() -> None:
 async def test_handshake_timeout_only_closes_silent_connections(monkeypatch: pytest.MonkeyPatch) -> None:
     use_virtual_time(monkeypatch)
     listener = Listener(rpc_port())
-    monkeypatch.setattr(listener.port.service, "knocked", Mock())  # never responds
+    monkeypatch.setattr(listener.port.service, "on_discovery_request", Mock())  # never responds
     silent, *others = [connect(listener, data) for data in (b"", hello("c"), CLIENT_HELLO, DISCOVERY_REQUEST)]
     await asyncio.sleep(4.9)
     assert not silent.closed

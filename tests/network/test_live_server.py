@@ -419,7 +419,7 @@ class OfflineServer:
 
     def discover(self, view: DiscoveryView, *, joins: bool = True) -> Answer:
         responses: list[Answer] = []
-        self.server.knocked(DiscoveryRequest(view, joins), responses.append)
+        self.server.on_discovery_request(DiscoveryRequest(view, joins), responses.append)
         (response,) = responses
         return response
 

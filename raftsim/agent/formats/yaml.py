@@ -6,8 +6,12 @@ import math
 from functools import partial
 from typing import Any, Final
 
+from ruamel.yaml import YAML
+from ruamel.yaml.error import MarkedYAMLError, YAMLError
+
 from raftsim.agent.formats.document import MAX_DEPTH, Document, Unreadable, joined
 from raftsim.agent.formats.yaml_errors import error_at, explain_error, misread_word
+from raftsim.agent.formats.yaml_limits import LimitedParser, LimitedScanner
 from raftsim.base.text_files import lookalike
 
 _TAG: Final = "tag:yaml.org,2002:"
@@ -18,11 +22,6 @@ def compose_yaml(text: str, what: str, max_depth: int) -> Any:
 
     `what` describes the document in error messages, for example "a scenario". Raises Unreadable.
     """
-    from ruamel.yaml import YAML
-    from ruamel.yaml.error import MarkedYAMLError, YAMLError
-
-    from raftsim.agent.formats.yaml_limits import LimitedParser, LimitedScanner
-
     yaml = YAML(typ="safe", pure=True)
     yaml.Scanner = LimitedScanner
     yaml.Parser = partial(LimitedParser, what, max_depth)

@@ -9,7 +9,7 @@ from raftsim.http.go_json import decode_body, json_response
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.http.server_interface import ServerInfo
 
-if TYPE_CHECKING:
+if TYPE_CHECKING:  # simulated servers run these handlers too, and must not import asyncio
     from raftsim.network.faults import Faults
 
 

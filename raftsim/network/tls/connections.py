@@ -25,7 +25,7 @@ from raftsim.network.wire.foreign_protocols import HTTP_PORT, HTTP_RESPONSE
 LINGER_S: Final = 1.0
 _READ_BYTES: Final = 256 << 10
 _HANDSHAKE_RECORD: Final = 0x16
-InTheClear = Callable[[bytes], tuple[bytes, str]]
+CleartextHandler = Callable[[bytes], tuple[bytes, str]]
 
 # Connection phases
 _HANDSHAKING: Final = "handshaking"
@@ -38,12 +38,12 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
 
     - `server_name` is the name of the server being dialed, or None on the accepting side.
     - `handshake_s` is the handshake timeout, or None if the protocol above has its own.
-    - `objection` checks the other side's certificate before any data is sent. It returns the reason to reject the
-      certificate, or "" to accept it.
+    - `certificate_error` checks the other side's certificate before any data is sent. It returns the reason to reject
+      the certificate, or "" to accept it.
     - `refusal` encodes that reason for the other side.
-    - `in_the_clear` is called with the first bytes from a client that isn't using TLS. It returns the response to send
+    - `on_cleartext` is called with the first bytes from a client that isn't using TLS. It returns the response to send
       and the reason to report.
-    - `complain` is called with the remote address and the reason for a failure, unless the connection closed before the
+    - `on_error` is called with the remote address and the reason for a failure, unless the connection closed before the
       first byte. The protocol above receives the same reason as a TlsError.
     """
 
@@ -54,20 +54,20 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         *,
         server_name: str | None = None,
         handshake_s: float | None = None,
-        objection: Callable[[Mapping[str, Any]], str] | None = None,
+        certificate_error: Callable[[Mapping[str, Any]], str] | None = None,
         refusal: Callable[[str], bytes] = str.encode,
-        in_the_clear: InTheClear = lambda _: (b"", TLS_REQUIRED),
-        complain: Callable[[str, str], None] | None = None,
+        on_cleartext: CleartextHandler = lambda _: (b"", TLS_REQUIRED),
+        on_error: Callable[[str, str], None] | None = None,
     ) -> None:
         super().__init__()
         self._above = above
         self._below: asyncio.Transport
         self._dials = server_name is not None
         self._handshake_s = handshake_s
-        self._objection = objection
+        self._certificate_error = certificate_error
         self._refusal = refusal
-        self._in_the_clear = in_the_clear
-        self._complain = complain
+        self._on_cleartext = on_cleartext
+        self._on_error = on_error
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls = context.wrap_bio(
             self._incoming, self._outgoing, server_side=not self._dials, server_hostname=server_name
@@ -102,7 +102,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         if not self._started:
             self._started = True
             if data[0] != _HANDSHAKE_RECORD:
-                response, reason = self._in_the_clear(data)
+                response, reason = self._on_cleartext(data)
                 self._below.write(response)
                 self._fail(TlsError(reason))
                 return
@@ -125,9 +125,9 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
         if self._error is None and self._phase == _HANDSHAKING and self._started and not self._closes:
             self._error = TlsError(CLOSED_IN_HANDSHAKE)
         self._phase = _ENDING
-        if self._error is not None and self._complain is not None:
+        if self._error is not None and self._on_error is not None:
             address = self._below.get_extra_info("peername")
-            self._complain(f"{address[0]}:{address[1]}" if address else "an unknown address", str(self._error))
+            self._on_error(f"{address[0]}:{address[1]}" if address else "an unknown address", str(self._error))
         self._above.connection_lost(self._error or error)
 
     def pause_writing(self) -> None:
@@ -207,7 +207,7 @@ class TlsLayer(asyncio.Protocol, asyncio.Transport):
             return
         self._cancel_timer()
         self._phase = _OPEN
-        reason = self._objection(self._tls.getpeercert() or {}) if self._objection is not None else ""
+        reason = self._certificate_error(self._tls.getpeercert() or {}) if self._certificate_error is not None else ""
         if reason:
             self._encrypt(self._refusal(reason))
             self._fail(TlsError(reason))

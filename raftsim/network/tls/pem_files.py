@@ -7,9 +7,10 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING
 
+from raftsim.base.extras import install_hint
 from raftsim.network.tls import TlsError
 
-if TYPE_CHECKING:
+if TYPE_CHECKING:  # cryptography is an optional dependency
     from raftsim.network.tls.certificates import Issued
 
 MAX_FILE_BYTES = 1 << 20
@@ -30,8 +31,6 @@ def import_certificates() -> ModuleType:
     try:
         from raftsim.network.tls import certificates
     except ImportError:
-        from raftsim.base.extras import install_hint
-
         raise TlsError(f"working with certificates requires the cryptography package. {install_hint('tls')}") from None
     return certificates
 

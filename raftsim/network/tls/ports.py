@@ -10,12 +10,12 @@ from dataclasses import dataclass
 from typing import Any, Final
 
 from raftsim.network.tls import TlsError
-from raftsim.network.tls.connections import InTheClear, TlsLayer
+from raftsim.network.tls.connections import CleartextHandler, TlsLayer
 from raftsim.network.tls.contexts import accepting, client_context, dialing
 from raftsim.network.tls.handshake_errors import describe_error
 from raftsim.network.tls.settings import TlsSettings
 
-Complain = Callable[[str, str], None]
+ErrorCallback = Callable[[str, str], None]
 _SERVER: Final = re.compile(r"server\.[^.]+\.nomad")
 
 
@@ -49,17 +49,21 @@ class TlsPorts:
         self._contexts = _load(settings, self._name)
         self._settings = settings
 
-    def accept_client(self, above: asyncio.Protocol, *, in_the_clear: InTheClear, complain: Complain) -> TlsLayer:
+    def accept_client(
+        self, above: asyncio.Protocol, *, on_cleartext: CleartextHandler, on_error: ErrorCallback
+    ) -> TlsLayer:
         """Return the TLS layer for an inbound connection to the HTTP port."""
         assert self._contexts.https is not None
         context = self._contexts.https
         timeout_s = self._settings.https_handshake_s
-        return TlsLayer(above, context, handshake_s=timeout_s, in_the_clear=in_the_clear, complain=complain)
+        return TlsLayer(above, context, handshake_s=timeout_s, on_cleartext=on_cleartext, on_error=on_error)
 
-    def accept_peer(self, above: asyncio.Protocol, *, in_the_clear: InTheClear, complain: Complain) -> TlsLayer:
+    def accept_peer(
+        self, above: asyncio.Protocol, *, on_cleartext: CleartextHandler, on_error: ErrorCallback
+    ) -> TlsLayer:
         """Return the TLS layer for an inbound connection to the RPC port."""
         assert self._contexts.accepting is not None
-        return TlsLayer(above, self._contexts.accepting, in_the_clear=in_the_clear, complain=complain)
+        return TlsLayer(above, self._contexts.accepting, on_cleartext=on_cleartext, on_error=on_error)
 
     def dial_peer(
         self, above: asyncio.Protocol, *, refusal: Callable[[str], bytes], any_region: bool = False
@@ -70,8 +74,8 @@ class TlsPorts:
         """
         context = self._contexts.dialing_any_region if any_region else self._contexts.dialing
         assert context is not None
-        objection = None if any_region else self.objection
-        return TlsLayer(above, context, server_name=self._name, objection=objection, refusal=refusal)
+        certificate_error = None if any_region else self.certificate_error
+        return TlsLayer(above, context, server_name=self._name, certificate_error=certificate_error, refusal=refusal)
 
     def client(self) -> ssl.SSLContext:
         """Return the context for calling other servers' operator APIs. Raises TlsError."""
@@ -80,7 +84,7 @@ class TlsPorts:
         context.check_hostname = settings.verify_server_hostname
         return context
 
-    def objection(self, certificate: Mapping[str, Any], region: str = "") -> str:
+    def certificate_error(self, certificate: Mapping[str, Any], region: str = "") -> str:
         """Return why `certificate` isn't valid for a server in `region` (by default, this region), or "" if it is."""
         name = f"server.{region}.nomad" if region else self._name
         return _name_mismatch(certificate, name) if self._settings.verify_server_hostname else ""

@@ -45,7 +45,7 @@ class _Agent(VirtualAgent):
     def leader_address(self) -> str:
         return self.node.leader_address
 
-    def knocked(self, knock: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:  # noqa: ARG002
+    def on_discovery_request(self, request: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:  # noqa: ARG002
         raise ProtocolViolation(_NO_PEERS)
 
     def open_log(self, wanted: LogRequest) -> LogTap:

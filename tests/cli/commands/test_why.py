@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from raftsim.agent.startup_text import STOPPING_PREFIX
+from raftsim.base.log_markers import STOPPING_PREFIX
 from raftsim.cli.main import main
 from raftsim.cli.printing.why_output import format_diagnosis
 from raftsim.ops.why.diagnosis import diagnose

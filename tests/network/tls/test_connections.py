@@ -97,8 +97,8 @@ class TlsEchoServer:
             self.echoes[-1],
             self.context,
             handshake_s=self.handshake_s,
-            in_the_clear=lambda _: (IN_THE_CLEAR, TLS_REQUIRED),
-            complain=lambda who, why: self.complaints.append(f"{who.partition(':')[0]} {why}"),
+            on_cleartext=lambda _: (IN_THE_CLEAR, TLS_REQUIRED),
+            on_error=lambda who, why: self.complaints.append(f"{who.partition(':')[0]} {why}"),
         )
 
 
@@ -445,22 +445,22 @@ async def test_resume_reading_delivers_all_buffered_records(pki: Pki) -> None:
 
 
 async def test_http_response_is_only_diagnosed_during_a_client_handshake(pki: Pki) -> None:
-    complain = Mock()
-    client, server = endpoints(pki, complain=complain)
+    on_error = Mock()
+    client, server = endpoints(pki, on_error=on_error)
     connected, peer = endpoints(pki)
     connected.exchange(peer)
     for endpoint in (client, server, connected):
         endpoint.layer.data_received(b"HTTP/1.1 400 Bad Request\r\n")
     assert str(client.disconnect()) == HTTP_PORT
     assert str(server.disconnect()) == TLS_REQUIRED
-    complain.assert_called_once_with("::1:7", TLS_REQUIRED)
+    on_error.assert_called_once_with("::1:7", TLS_REQUIRED)
     error = connected.disconnect()
     assert isinstance(error, TlsError)
     assert str(error) != HTTP_PORT
 
 
 async def test_rejected_peer_gets_the_reason_instead_of_buffered_output(pki: Pki) -> None:
-    client, server = endpoints(pki, objection=lambda _: "wrong name")
+    client, server = endpoints(pki, certificate_error=lambda _: "wrong name")
     client.layer.write(b"request")
     server.layer.write(b"secret")
     client.exchange(server)

@@ -76,7 +76,7 @@ async def test_servers_with_the_same_ca_connect(pki: Pki, peers: Peers) -> None:
 
 
 @pytest.mark.parametrize(
-    ("kind", "ca", "objection", "verdict"),
+    ("kind", "ca", "certificate_error", "verdict"),
     [
         ("cli", "ca", rf"the certificate is valid for cli\.global\.nomad, localhost, {SERVER}", "Hostname mismatch"),
         (
@@ -101,7 +101,7 @@ async def test_invalid_peer_certificate_is_rejected_in_both_directions(
     monkeypatch: pytest.MonkeyPatch,
     kind: str,
     ca: str,
-    objection: str,
+    certificate_error: str,
     verdict: str,
 ) -> None:
     monkeypatch.setattr(tls_ports, "_test_handshake", lambda *_, **__: "")  # otherwise the server would refuse to start
@@ -110,13 +110,13 @@ async def test_invalid_peer_certificate_is_rejected_in_both_directions(
     two = await peers.start("n2", knows="n1", tls=wrong)
     addresses = peers.addresses
     verdict = verdict if kind != "foreign" else "(unable to get local issuer|self-signed certificate)"
-    objection = objection if kind != "foreign" else f"certificate verification failed: {verdict}"
+    certificate_error = certificate_error if kind != "foreign" else f"certificate verification failed: {verdict}"
     await wait_for_logs(
         lines,
         # n1 dials
         rf"'n2' at {addresses['n2']}: certificate verification failed: {verdict}",
         rf"with 127\.0\.0\.1:\d+: the remote side {BAD}",  # n2 accepts
-        rf"with 127\.0\.0\.1:\d+: {objection}",  # n1 accepts
+        rf"with 127\.0\.0\.1:\d+: {certificate_error}",  # n1 accepts
         rf"'n1' at {addresses['n1']}: the remote side rejected",  # n2 dials
     )
     assert_not_connected(one, two)

@@ -25,9 +25,11 @@ from tests.network.tls.pki import Pki
 )
 def test_peer_name_verification(pki: Pki, kind: str, name: str, common_name: str, reason: str) -> None:
     subject = [[("businessCategory", "IT")], [("countryName", "FI")], [("commonName", common_name)]]
-    objection = TlsPorts(pki.settings(), "global").objection({"subjectAltName": [(kind, name)], "subject": subject})
-    assert reason in objection
-    assert bool(objection) is bool(reason)
+    certificate_error = TlsPorts(pki.settings(), "global").certificate_error(
+        {"subjectAltName": [(kind, name)], "subject": subject}
+    )
+    assert reason in certificate_error
+    assert bool(certificate_error) is bool(reason)
 
 
 @pytest.mark.parametrize("http", [False, True])
@@ -41,5 +43,5 @@ def test_reload_cannot_enable_tls(pki: Pki, http: bool) -> None:
 def test_reload_changes_hostname_verification(pki: Pki, verify: bool) -> None:
     ports = TlsPorts(pki.settings(verify_server_hostname=not verify), "global")
     ports.reload(pki.settings(verify_server_hostname=verify))
-    assert bool(ports.objection({})) is verify
+    assert bool(ports.certificate_error({})) is verify
     assert (ports.client().check_hostname, ports.client().verify_mode) == (verify, ssl.CERT_REQUIRED)
