@@ -14,7 +14,7 @@ import hashlib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import astuple, dataclass, field
 from itertools import chain
-from typing import Any, Final, TypeVar
+from typing import Any, Final, TypedDict, TypeVar
 
 import msgpack
 
@@ -34,6 +34,34 @@ _LENGTH_BYTES: Final = 4
 _FRAME_BYTES: Final = 1 << 20
 _MAX_FRAME_BYTES: Final = 4 << 20
 _HASH_BYTES: Final = 32
+
+
+class TokenData(TypedDict):
+    """A `Token` as plain data, which is how queries, commands, and events report it."""
+
+    accessor: str
+    secret: str
+    name: str
+    type: str
+    policies: Sequence[str]
+    is_global: bool
+    create_ns: int
+    expires_ns: int
+    ttl_ns: int
+    create_index: int
+    modify_index: int
+    hash: bytes
+
+
+class PolicyData(TypedDict):
+    """A `Policy` as plain data, which is how queries, commands, and events report it."""
+
+    name: str
+    description: str
+    text: str
+    create_index: int
+    modify_index: int
+    hash: bytes
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,11 +84,22 @@ class Token:
     create_index: int = 0  # 0 until the token is stored
     modify_index: int = 0
 
-    def view(self) -> dict[str, Any]:
+    def view(self) -> TokenData:
         """Return the token as plain data, with a 32-byte `hash` of its name and permissions."""
-        view = {name: getattr(self, name) for name in self.__slots__}
-        hashed_fields = self.name, self.type, self.policies, self.is_global
-        return view | {"policies": list(self.policies), "hash": _hash(hashed_fields)}
+        return {
+            "accessor": self.accessor,
+            "secret": self.secret,
+            "name": self.name,
+            "type": self.type,
+            "policies": list(self.policies),
+            "is_global": self.is_global,
+            "create_ns": self.create_ns,
+            "expires_ns": self.expires_ns,
+            "ttl_ns": self.ttl_ns,
+            "create_index": self.create_index,
+            "modify_index": self.modify_index,
+            "hash": _hash((self.name, self.type, self.policies, self.is_global)),
+        }
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,10 +113,16 @@ class Policy:
     create_index: int
     modify_index: int
 
-    def view(self) -> dict[str, Any]:
+    def view(self) -> PolicyData:
         """Return the policy as plain data, with a `hash` and without the parsed rules."""
-        view = {name: getattr(self, name) for name in self.__slots__ if name != "rules"}
-        return view | {"hash": _hash((self.name, self.description, self.text))}
+        return {
+            "name": self.name,
+            "description": self.description,
+            "text": self.text,
+            "create_index": self.create_index,
+            "modify_index": self.modify_index,
+            "hash": _hash((self.name, self.description, self.text)),
+        }
 
 
 class Views(Sequence[Any]):  # noqa: PLW1641 - a list has no hash

@@ -16,7 +16,7 @@ from typing import Any, Final
 
 from raftsim.machine.acl_commands import is_uuid, put_policy_command
 from raftsim.machine.acl_policy import read_rules
-from raftsim.machine.acl_records import Policy
+from raftsim.machine.acl_records import Policy, PolicyData
 
 # The prefix for every kind of object, because earlier releases hide policies whose names start with it.
 _PREFIX: Final = "role-"
@@ -77,13 +77,13 @@ def put_object_command(id: str, description: str, content: Mapping[str, Any]) ->
     return put_policy_command(policy_name(id), description, json.dumps(content), read_rules(""))
 
 
-def objects(views: Iterable[Mapping[str, Any]], kind: str) -> list[dict[str, Any]]:
+def objects(views: Iterable[PolicyData], kind: str) -> list[dict[str, Any]]:
     """Return the objects of the given kind among the policy views, each with its content merged into its view."""
     stored = [view for view in views if is_object(view["name"]) and view["text"].startswith(f'{{"{kind}":')]
     return [{**view, **json.loads(view["text"])} for view in stored]
 
 
-def roles(views: Iterable[Mapping[str, Any]]) -> dict[str, Role]:
+def roles(views: Iterable[PolicyData]) -> dict[str, Role]:
     """Return the roles among the policy views, keyed by ID."""
     by_id = {}
     for view in views:

@@ -10,10 +10,11 @@ key was active and compares that period with the variables' modify times. Unlike
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import asdict, dataclass, replace
-from typing import Any, Final
+from typing import Final
 
+from raftsim.machine.acl_records import PolicyData
 from raftsim.machine.acl_roles import policy_name, put_object_command
 
 MAX_ROOT_KEYS: Final = 128
@@ -58,7 +59,7 @@ class Keyring:
         return Keyring((RootKey(id, ACTIVE, create_ns=0, create_index=1, modify_index=1),))
 
     @staticmethod
-    def stored(policy: Mapping[str, Any]) -> Keyring:
+    def stored(policy: PolicyData) -> Keyring:
         """Read the keyring from the view of the policy that stores it."""
         content = json.loads(policy["text"])
         rows = content.get("Keys") or [{"id": content[_KIND], "state": ACTIVE, "create_ns": content["CreateTime"]}]

@@ -11,19 +11,20 @@ from raftsim.http.go_json import ordered_response
 from raftsim.http.go_values import duration
 from raftsim.http.request_response import HttpRequest, HttpResponse
 from raftsim.machine.acl_policy import rules_json
+from raftsim.machine.acl_records import PolicyData, TokenData
 from raftsim.machine.acl_roles import Role, plain_policies, role_ids
 
 ZERO_TIME: Final = "0001-01-01T00:00:00Z"
 
 
 def token_response(
-    request: HttpRequest, token: Mapping[str, Any], roles: Mapping[str, str] | None, headers: Mapping[str, str]
+    request: HttpRequest, token: TokenData, roles: Mapping[str, str] | None, headers: Mapping[str, str]
 ) -> HttpResponse:
     """Return a response containing the full token, including its secret."""
     return ordered_response(request, render_token(token, roles), headers)
 
 
-def render_token(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
+def render_token(token: TokenData, roles: Mapping[str, str] | None) -> dict[str, Any]:
     """Render a token with its secret, using Nomad's key order."""
     ttl = duration(token["ttl_ns"]) if token["ttl_ns"] else ""
     return {
@@ -34,7 +35,7 @@ def render_token(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> d
     }
 
 
-def token_stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dict[str, Any]:
+def token_stub(token: TokenData, roles: Mapping[str, str] | None) -> dict[str, Any]:
     """Render a token without its secret, for use in lists.
 
     `roles` maps the IDs of existing roles to their names, or is None if the names aren't known.
@@ -59,7 +60,7 @@ def token_stub(token: Mapping[str, Any], roles: Mapping[str, str] | None) -> dic
     }
 
 
-def render_policy(policy: Mapping[str, Any]) -> dict[str, Any]:
+def render_policy(policy: PolicyData) -> dict[str, Any]:
     """Render a policy with its rules."""
     return {**policy_stub(policy), "Rules": policy["text"], "RulesJSON": rules_json(policy["text"])}
 
@@ -76,7 +77,7 @@ def render_role(role: Role) -> dict[str, Any]:
     }
 
 
-def policy_stub(policy: Mapping[str, Any]) -> dict[str, Any]:
+def policy_stub(policy: PolicyData) -> dict[str, Any]:
     """Render a policy without its rules."""
     return {
         "CreateIndex": policy["create_index"],
@@ -97,5 +98,5 @@ def format_time(ns: int) -> str | None:
     return text + (f".{fraction:09d}".rstrip("0") if fraction else "") + "Z"
 
 
-def _hash(record: Mapping[str, Any]) -> str | None:
+def _hash(record: TokenData | PolicyData) -> str | None:
     return b64encode(record["hash"]).decode() if record["hash"] else None

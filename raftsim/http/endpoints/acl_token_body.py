@@ -15,7 +15,7 @@ from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import AclInfo, ServerInfo
 from raftsim.machine import acl_commands, acl_roles
 from raftsim.machine.acl_commands import MAX_POLICIES_PER_TOKEN, is_uuid
-from raftsim.machine.acl_records import CLIENT, MANAGEMENT, Token
+from raftsim.machine.acl_records import CLIENT, MANAGEMENT, Token, TokenData
 from raftsim.machine.acl_roles import Role
 
 _TOKEN_TYPE: Final = "structs.ACLToken"
@@ -78,7 +78,7 @@ def new_token(acl: AclInfo, info: ServerInfo, body: Mapping[str, Any]) -> Token:
     return _token(acl, info.wall_ns(), body, accessor, secret)
 
 
-def check_unchanged(body: Mapping[str, Any], old: Mapping[str, Any]) -> None:
+def check_unchanged(body: Mapping[str, Any], old: TokenData) -> None:
     """Raise HttpError if `body` changes the secret or expiration of the token `old`. Omitted fields are unchanged."""
     if (body.get("secretid") or old["secret"]).lower() != old["secret"]:
         raise invalid("token", "cannot update secret ID")

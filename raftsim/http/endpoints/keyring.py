@@ -24,6 +24,7 @@ from raftsim.http.request_response import HttpRequest
 from raftsim.http.server_interface import ServerInfo
 from raftsim.machine import root_keys
 from raftsim.machine.acl_machine import CHANGED
+from raftsim.machine.acl_records import PolicyData
 from raftsim.machine.root_keys import ACTIVE, INACTIVE, MAX_ROOT_KEYS, PREPUBLISHED, Keyring, RootKey, is_in_use
 from raftsim.machine.variable_table import VariableList
 from raftsim.server.requests import OK, Query
@@ -144,7 +145,7 @@ def _write_times() -> Generator[Any, Any, list[int]]:
     return [variable["ModifyTime"] for variable in variables] if isinstance(variables, VariableList) else []
 
 
-def _keyring(policy: Mapping[str, Any] | None, info: ServerInfo) -> Keyring:
+def _keyring(policy: PolicyData | None, info: ServerInfo) -> Keyring:
     return Keyring.initial(_initial_key_id(info)) if policy is None else Keyring.stored(policy)
 
 

@@ -27,6 +27,7 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.machine import acl_commands
 from raftsim.machine.acl_commands import MAX_NAME_CHARS
 from raftsim.machine.acl_policy import MAX_RULES_BYTES
+from raftsim.machine.acl_records import PolicyData
 from raftsim.machine.acl_roles import objects, policy_name, put_object_command
 from raftsim.server.requests import Command, Query
 
@@ -133,7 +134,7 @@ def _delete(name: str, namespaces: Mapping[str, Any], used: Sequence[str]) -> St
     )
 
 
-def _namespaces(policies: Sequence[Mapping[str, Any]], used: Sequence[str]) -> dict[str, dict[str, Any]]:
+def _namespaces(policies: Sequence[PolicyData], used: Sequence[str]) -> dict[str, dict[str, Any]]:
     """Return the namespaces, keyed by name. `used` names the namespaces that contain variables."""
     defaults: dict[str, Any] = dict.fromkeys(_STORED_FIELDS + _ENTERPRISE_FIELDS)
     defaults |= {"CreateIndex": 1, "ModifyIndex": 1, "Description": "", "Quota": ""}
