@@ -14,6 +14,7 @@ from raftsim.report.scenario_steps import scenario_steps
 from raftsim.scenario import titles, verdicts
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.run_options import RunOptions, is_lecture
+from raftsim.scenario.run_statistics import statistics
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import Report
 
@@ -43,7 +44,7 @@ def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Seque
         scenario=scenario.text,
         verdict=report.verdict,
         word=verdicts.LABELS[report.verdict],
-        exit_code=verdicts.exit_code([report]),
+        exit_code=verdicts.EXIT_CODES[report.verdict],
         reason=report.reason,
         failed_check=report.failed_check,
         line=report.line,
@@ -52,6 +53,6 @@ def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Seque
         live=options.live,
         digest=report.digest,
         replay=options.replay(report),
-        summary=verdicts.statistics(report),
+        summary=statistics(report),
         steps=tuple(scenario_steps(scenario.text, [step.line for step in scenario.steps], dict(report.taken), output)),
     )

@@ -52,8 +52,8 @@ def _run_seed(subject: Swarm | ScenarioSubject, seed: int) -> Run:
 
 def _scenario_report(subject: ScenarioSubject, seed: int) -> Run:
     options = RunOptions(seed, mutant=subject.mutant, report="", flags=flag(subject.mutant))
-    run: Run | None = run_scenario(parse(subject.text, subject.file), seed, options, lambda _: None).page
-    assert run is not None
+    run = run_scenario(parse(subject.text, subject.file), seed, options, lambda _: None).page
+    assert isinstance(run, Run)
     return run
 
 
@@ -69,7 +69,8 @@ def _swarm_report(subject: Swarm, seed: int) -> Run:
 
 
 def _swarm_facts(subject: Swarm, seed: int, ending: Ending) -> Facts:
-    verdict = {"pass": "pass", "violated": "violated"}.get(ending.verdict, "unknown")
+    decided: dict[str, verdicts.Verdict] = {"pass": "pass", "violated": "violated"}
+    verdict = decided.get(ending.verdict, "unknown")
     return Facts(
         name=subject.name,
         file=f"generated from seed {seed}",

@@ -123,7 +123,8 @@ def _key_events(file: str) -> Iterator[str]:
         for record in records:
             yield trace_event(event_line(record, names))
         reason = f": {trace.ending.reason}" if trace.ending.reason else ""
-        verdict = styled(printable(trace.ending.verdict), label_style(LABELS.get(trace.ending.verdict, "")))
+        label = next((label for verdict, label in LABELS.items() if verdict == trace.ending.verdict), "")
+        verdict = styled(printable(trace.ending.verdict), label_style(label))
         yield wrapped(f"{trace.ending.events:,} events; {verdict}{printable(reason)}")
 
 

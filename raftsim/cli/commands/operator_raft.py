@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from http import HTTPStatus
-from typing import Any
 
-from raftsim.api_client.client import ApiError, Client, record, records, reported
+from raftsim.api_client.client import ApiError, Client, record, reported
+from raftsim.api_client.raft_members import parse_members, parse_servers
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import F, GoGroup, Lazy, option
@@ -14,6 +14,8 @@ from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import columnize
 from raftsim.http.go_values import quote
+from raftsim.http.raft_configuration import RaftServer
+from raftsim.server.result_types import Member
 
 _PEER = "/v1/operator/raft/peer"
 _CONFIGURATION = "/v1/operator/raft/configuration"
@@ -87,7 +89,7 @@ def list_peers(client: Client, *, stale: bool, form: OutputFormat | None) -> Non
     A dead server stays in the configuration, and counts toward the quorum size, until it's removed.
     """
     reply = record(client.read(_CONFIGURATION, stale="true" if stale else ""))
-    servers = records(reply.get("Servers"))
+    servers = parse_servers(reply)
     show_response(reply, form, peers_table(servers))
 
 
@@ -124,27 +126,27 @@ def _remove_by_address(client: Client, address: str) -> None:
     except ApiError as error:
         if error.status != HTTPStatus.BAD_REQUEST:
             raise
-        servers = records(record(client.read(_CONFIGURATION)).get("Servers"))
-        ids = [str(server.get("ID")) for server in servers if server.get("Address") == address]
+        servers = parse_servers(client.read(_CONFIGURATION))
+        ids = [server["ID"] for server in servers if server["Address"] == address]
         if not ids:
             raise Failure(f"Error removing peer: no server has the address {quote(address)}") from error
         client.write("DELETE", _PEER, id=ids[0])
 
 
-def peers_table(servers: list[dict[str, Any]]) -> str:
+def peers_table(servers: list[RaftServer]) -> str:
     """Format the servers from `/v1/operator/raft/configuration` the way Nomad does."""
     rows = sorted((_row(server) for server in servers), key=lambda row: row[0])
     return columnize([("Node", "ID", "Address", "State", "Voter", "RaftProtocol"), *rows])
 
 
-def _row(server: dict[str, Any]) -> tuple[str, ...]:
+def _row(server: RaftServer) -> tuple[str, ...]:
     return (
-        str(server.get("Node", "")),
-        str(server.get("ID", "")),
-        str(server.get("Address", "")),
-        "leader" if server.get("Leader") else "follower",
-        "true" if server.get("Voter") else "false",
-        str(server.get("RaftProtocol", "")),  # a number in Raft protocol 2, a string in protocol 3
+        server["Node"],
+        server["ID"],
+        server["Address"],
+        "leader" if server["Leader"] else "follower",
+        "true" if server["Voter"] else "false",
+        str(server["RaftProtocol"]),  # a number in Raft protocol 2, a string in protocol 3
     )
 
 
@@ -206,7 +208,7 @@ def replace_peers(client: Client, *, old: tuple[str, ...], new: tuple[str, ...])
     """
     if not old and not new:
         raise Failure("Error replacing peers: specify the peers to replace with -old and -new")
-    servers = records(record(client.read(_MEMBERS)).get("servers"))
+    servers = parse_members(client.read(_MEMBERS))
     removals = [_member_change("remove", _id_of(servers, name)) for name in old]
     promotions = [_member_change("voter", _id_of(servers, name)) for name in new]
     client.write("PUT", _MEMBERS, {"changes": [*promotions, *removals]})
@@ -224,13 +226,13 @@ def _member_change(op: str, id: str = "", address: str = "") -> dict[str, str]:
     return {key: value for key, value in (("op", op), ("id", id), ("address", address)) if value}
 
 
-def _id_of(servers: list[dict[str, Any]], name: str) -> str:
-    exact = [server for server in servers if name in (server.get("id"), server.get("address"), server.get("name"))]
-    short = [server for server in servers if str(server.get("name") or "").partition(".")[0] == name]
+def _id_of(servers: list[Member], name: str) -> str:
+    exact = [server for server in servers if name in (server["id"], server["address"], server["name"])]
+    short = [server for server in servers if (server["name"] or "").partition(".")[0] == name]
     matches = exact or short
     if len(matches) != 1:
         raise Failure(f"Error replacing peers: {quote(name)} doesn't match exactly one member")
-    return str(matches[0].get("id", ""))
+    return matches[0]["id"]
 
 
 @raft.command(

@@ -9,10 +9,11 @@ from raftsim.cli.printing.results import label_style, result_line, suggestion
 from raftsim.cli.printing.terminal import Style, role_style, styled, wrapped
 from raftsim.scenario.language import INLINE_PREFIX
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.run_statistics import evidence, statistics
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import Report
 from raftsim.scenario.titles import title
-from raftsim.scenario.verdicts import LABELS, WORST_FIRST, evidence, statistics
+from raftsim.scenario.verdicts import LABELS, WORST_FIRST
 
 SKIP: Final = "SKIP"
 _TIME_MARGIN: Final = " " * 12

@@ -30,6 +30,7 @@ from raftsim.scenario.steps.put_and_get import Batch, DirectWrites, Expected, Re
 from raftsim.scenario.steps.role_lines import RoleLines
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, STOPPED, VIOLATED, Report, with_state
 from raftsim.scenario.steps.timed_actions import TimedActions
+from raftsim.scenario.verdicts import Verdict
 from raftsim.server.status_types import ServerStatus
 
 _BINDING: Final = " (as %s)"
@@ -312,7 +313,7 @@ class Ended(Exception):
     `reason` is the full message, which combines the `problem` and the cluster `state`. See `Report` for the fields.
     """
 
-    def __init__(self, verdict: str, reason: str, failed_check: str = "", *, state: str = "") -> None:
+    def __init__(self, verdict: Verdict, reason: str, failed_check: str = "", *, state: str = "") -> None:
         self.verdict = verdict
         self.problem = reason
         self.state = state

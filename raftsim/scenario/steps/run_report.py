@@ -4,22 +4,23 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import asdict, dataclass, field
-from typing import Any
+from typing import Any, Final, TypedDict
 
 from raftsim.check import CheckResult, Operation
 from raftsim.check.violation import Violation
+from raftsim.scenario.verdicts import Verdict
 
-PASS = "pass"
-VIOLATED = "violated"  # an invariant or condition failed, a wait timed out, or an acknowledged write was lost
-INVALID = "invalid"  # a step couldn't run, for example because its selector matched no server
-VACUOUS = "vacuous"  # a fault had no effect, so the run proves nothing
-UNDECIDED = "unknown"  # a checker couldn't determine whether a client history is correct
-STOPPED = "stopped"  # the run was stopped before its last step, so some conditions weren't checked
-UNREACHABLE = "unreachable"  # the cluster couldn't be started or reached
+PASS: Final = "pass"
+VIOLATED: Final = "violated"  # an invariant or condition failed, a wait timed out, or a write was lost
+INVALID: Final = "invalid"  # a step couldn't run, for example because its selector matched no server
+VACUOUS: Final = "vacuous"  # a fault had no effect, so the run proves nothing
+UNDECIDED: Final = "unknown"  # a checker couldn't determine whether a client history is correct
+STOPPED: Final = "stopped"  # the run was stopped before its last step, so some conditions weren't checked
+UNREACHABLE: Final = "unreachable"  # the cluster couldn't be started or reached
 
-LIVENESS = "liveness"  # a wait timed out
-DURABILITY = "acknowledged writes"  # an acknowledged write can no longer be read
-EXPECTATION = "expectation"  # any other condition in the file failed
+LIVENESS: Final = "liveness"  # a wait timed out
+DURABILITY: Final = "acknowledged writes"  # an acknowledged write can no longer be read
+EXPECTATION: Final = "expectation"  # any other condition in the file failed
 
 
 @dataclass(slots=True)
@@ -33,6 +34,32 @@ class Checked:
     linearizable_writes: int = 0
     expected_reads: int = 0  # reads in `get` steps that were compared with an expected value
     snapshot_installs: int = 0  # according to a product's logs, if the scenario needs one
+
+
+class FaultJson(TypedDict):
+    fault: str
+    felt: int  # the fault's effect count
+
+
+class ReportJson(TypedDict):
+    """A report in `-json` output. The keys are public (docs/reference/scenario-language.md)."""
+
+    schema: str
+    name: str
+    file: str
+    verdict: Verdict
+    reason: str
+    failed_check: str
+    judge: str  # an alias of `failed_check`
+    line: int
+    seed: int
+    story: str
+    faults: list[FaultJson]
+    checked: dict[str, int]  # the fields of `Checked`
+    digest: str | None
+    events: int | None
+    virtual_s: float | None
+    wall_s: float
 
 
 @dataclass(slots=True)
@@ -54,7 +81,7 @@ class Report:
     name: str
     file: str
     seed: int
-    verdict: str = PASS
+    verdict: Verdict = PASS
     problem: str = ""
     state: str = ""
     failed_check: str = ""
@@ -76,7 +103,7 @@ class Report:
     wall_s: float = 0.0
     # A one-sentence summary of the leaderless periods and write downtime, if the caller observed the run.
     story: str = ""
-    page: Any = None  # set by callers that write an HTML report, and never read by this package
+    page: Any = None  # the `Run` for an HTML report, whose type is in a package that this one can't import
 
     @property
     def judge(self) -> str:
@@ -100,7 +127,7 @@ class Report:
             return self.problem
         return f"at {self.violation.time:.6f} s: {self.violation.sentence}"
 
-    def plain(self) -> dict[str, object]:
+    def plain(self) -> ReportJson:
         """Return the report as JSON data for `-json`."""
         return {
             "schema": "raftsim.run/1",

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from raftsim.scenario.language.load import parse
+from raftsim.scenario.run_statistics import evidence
 from raftsim.scenario.runner import run, run_simulated
 from raftsim.scenario.simulated.sim_target import SimTarget
-from raftsim.scenario.verdicts import evidence
 
 
 def scenario_of(steps, rest=""):
