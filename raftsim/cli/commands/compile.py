@@ -28,9 +28,9 @@ from raftsim.local_cluster.state_dir import unwritable
 def compile_(*, pgo: bool, remove: bool) -> int:
     """Compile the simulator to make it several times faster.
 
-    After you compile, 'run', 'sweep', 'shrink', 'explore', and 'mutants -search' use the compiled build and produce the
-    same results as before. The build is tied to the installed version of raftsim, so recompile after you upgrade. It's
-    never used for live servers, runs with a mutant, or scenarios written in Python.
+    After you compile, 'run', 'sweep', 'shrink', 'explore', 'plan', and 'mutants -search' use the compiled build and
+    produce the same results as before. The build is tied to the installed version of raftsim, so recompile after you
+    upgrade. It's never used for live servers, runs with a mutant, or scenarios written in Python.
 
     Compiling requires mypyc and a C compiler, and takes up to two minutes on two cores. If either is missing, this
     command shows how to install it.
