@@ -151,7 +151,7 @@ class Client:
         client.common = self.common
         return client
 
-    def ask(self, path: str, document: object = None, **query: str) -> Response:
+    def request(self, path: str, document: object = None, **query: str) -> Response:
         """GET `path`, or POST `document` to a read-only endpoint, and return the response regardless of its status."""
         method = "GET" if document is None else "POST"
         body = b"" if document is None else json.dumps(document).encode()

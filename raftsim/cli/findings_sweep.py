@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Final
 
 from raftsim.base.errors import Failure
+from raftsim.base.phrases import counted
 from raftsim.cli.printing import findings_output, grader_output
-from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.signals import interruptible
 from raftsim.grader.findings.directories import findings_directory

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
+from raftsim.base.phrases import counted
 from raftsim.check.client_history.appends import check_appends
 from raftsim.check.client_history.linearizable import linearizable
 from raftsim.check.client_history.models import Map
@@ -21,7 +22,6 @@ from raftsim.check.history_files.history import (
 )
 from raftsim.check.history_files.read_history import read_history
 from raftsim.report.client_results import summarize_result, summarize_violation
-from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 from raftsim.report.requests import MAX_CHECKED_OPERATIONS
 
@@ -87,5 +87,5 @@ def _check(history: History) -> Clients:
         return Clients(*summarize_violation(illegal, history.times), (), ())
     calls = [operation for operation in history.operations if operation.process != SETUP]
     has_succeeded = any(call.returned is not None for call in calls)
-    reason = count(len(calls), "operation") if has_succeeded else "but no operation succeeded"
+    reason = counted(len(calls), "operation") if has_succeeded else "but no operation succeeded"
     return Clients(history_result.verdict if verdict == OK else verdict, reason, (), (), ())

@@ -5,12 +5,14 @@ Latencies are either parsed from command-line options or measured on a running c
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from math import exp, log
 from typing import Any, Final
 
 from raftsim.agent.config_values import parse_duration
 from raftsim.server.faults.delays import Z99, Delay, LongTail, Uniform
+from raftsim.server.status_types import ServerStatus
 
 MAX_LATENCY_S: Final = 1.0  # maximum message or write latency; anything slower is considered a fault
 MAX_PAUSE_S: Final = 60.0
@@ -126,7 +128,7 @@ class Measured:
     longest_s: float
 
 
-def read_measurements(status: dict[str, Any]) -> Measured:
+def read_measurements(status: ServerStatus) -> Measured:
     """Extract the measurements from a leader's status.
 
     The one-way latency is half the round trip to the slowest responsive follower. Raises KeyError or TypeError if
@@ -155,6 +157,6 @@ def read_measurements(status: dict[str, Any]) -> Measured:
     )
 
 
-def _seconds(times: dict[str, Any]) -> dict[str, float]:
+def _seconds(times: Mapping[str, Any]) -> dict[str, float]:
     quantiles = {name: times[f"{name}_ms"] / 1000 for name in ("min", "median", "p99", "max")}
     return {"count": times["count"], **quantiles}

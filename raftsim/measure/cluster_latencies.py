@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from typing import Final
+from typing import Final, cast
 
 from raftsim.api_client.client import ApiError, Client, record, reported
 from raftsim.measure.advice_inputs import (
@@ -12,6 +12,7 @@ from raftsim.measure.advice_inputs import (
     Measured,
     read_measurements,
 )
+from raftsim.server.status_types import ServerStatus
 
 PATIENCE_S: Final = 15.0
 POLL_INTERVAL_S: Final = 0.2
@@ -23,7 +24,8 @@ def measure_cluster(client: Client, show: Callable[[str], None]) -> Measured:
     with reported("Error measuring the cluster"):
         while True:
             try:
-                leader = read_measurements(record(client.read("/v1/raftsim/status", leader="true")))
+                status = cast("ServerStatus", record(client.read("/v1/raftsim/status", leader="true")))
+                leader = read_measurements(status)
             except (KeyError, TypeError) as error:
                 raise ApiError(f"the response isn't a raftsim server status: {error!r}") from error
             if leader.voters == 1:

@@ -10,10 +10,11 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from itertools import pairwise
 from statistics import median
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from raftsim.check import Operation
 from raftsim.raft.messages import Message
+from raftsim.scenario.live.live_target import LiveTarget
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Converged
 from raftsim.scenario.model.scenario_model import Disks, Network, Scenario
@@ -26,9 +27,6 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.workload import Mix
 from raftsim.trace.events import DELIVER, Event
 
-if TYPE_CHECKING:
-    from raftsim.scenario.live.live_target import LiveTarget
-
 GROUP: Final = "fidelity"  # name of the client group
 # The default for scenarios that don't configure a network.
 NETWORK: Final = Network(NetworkModel(Uniform(0.004, 0.006)), given=("delay",))
@@ -38,7 +36,7 @@ CLIENTS: Final = ClientGroup(GROUP, count=8, mix=Mix("fidelity/", gets=0, cas=0,
 
 
 @dataclass(frozen=True, slots=True)
-class Figures:
+class RunMetrics:
     """The measurements from one run.
 
     These are the longest gap between responses, the number of leaders seen, and the number of messages per response.
@@ -54,12 +52,12 @@ class Comparison:
     """The passing simulated and live runs of one scenario."""
 
     name: str
-    simulated: tuple[Figures, ...]
-    live: tuple[Figures, ...]
+    simulated: tuple[RunMetrics, ...]
+    live: tuple[RunMetrics, ...]
     failures: tuple[str, ...]  # the reason for each run that didn't pass
 
     def medians(self, figure: str) -> tuple[float, float]:
-        """Return the simulated and live medians of `figure`, which is the name of a Figures field."""
+        """Return the simulated and live medians of `figure`, which is the name of a RunMetrics field."""
         simulated = [getattr(figures, figure) for figures in self.simulated]
         live = [getattr(figures, figure) for figures in self.live]
         return median(simulated), median(live)
@@ -152,7 +150,7 @@ def _live(scenario: Scenario, seed: int, slack: float) -> tuple[Report, int]:
     return run_live(scenario, seed, slack, lambda _: None, at_end=count), messages
 
 
-def _passed(runs: Iterable[tuple[Report, int]], failures: list[str]) -> list[Figures]:
+def _passed(runs: Iterable[tuple[Report, int]], failures: list[str]) -> list[RunMetrics]:
     figures = []
     for report, messages in runs:
         history = report.histories.get(GROUP, [])
@@ -160,5 +158,5 @@ def _passed(runs: Iterable[tuple[Report, int]], failures: list[str]) -> list[Fig
         if report.verdict != PASS or not responses:
             failures.append(report.reason or "the clients received no responses")
         else:
-            figures.append(Figures(longest_outage(history), report.elections, messages / responses))
+            figures.append(RunMetrics(longest_outage(history), report.elections, messages / responses))
     return figures

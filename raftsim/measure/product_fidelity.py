@@ -90,14 +90,14 @@ def _replace_converged(action: Action) -> Action:
     return replace(action, condition=replace(action.condition, clauses=clauses))
 
 
-def _summarize(play: Callable[[Tell, Look], Report]) -> RunSummary:
+def _summarize(run_scenario: Callable[[Tell, Look], Report]) -> RunSummary:
     leaders: list[str] = []
 
     def observe(_now_s: float, _line: int, view: ObservedState) -> None:
         if (leader := view.leader()) and [leader] != leaders[-1:]:
             leaders.append(leader)
 
-    report = play(lambda _: None, observe)
+    report = run_scenario(lambda _: None, observe)
     lost = None
     if report.failed_check == DURABILITY:
         lost = True

@@ -1,7 +1,4 @@
-"""Open, verify, and redact snapshot files for `raftsim operator snapshot`.
-
-The storage modules are imported locally so that `save` and `restore` start quickly.
-"""
+"""Open, verify, and redact snapshot files for `raftsim operator snapshot`."""
 
 from __future__ import annotations
 
@@ -11,22 +8,20 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from shutil import copymode
-from typing import TYPE_CHECKING, BinaryIO
+from typing import BinaryIO
 
 from raftsim.base import system
 from raftsim.base.errors import Failure, failing
 from raftsim.base.private_files import owner_only
-
-if TYPE_CHECKING:
-    from raftsim.server.storage.archive_meta import Meta
+from raftsim.machine.base import run_to_completion
+from raftsim.server.operator_restore import MAX_BYTES
+from raftsim.server.storage.archive_meta import EMPTY, ArchiveError, Meta
+from raftsim.server.storage.archive_redaction import redacted
+from raftsim.server.storage.snapshot_archive import archived_state, check_archive, read_meta, write_described
 
 
 def redact_file(path: Path) -> None:
     """Replace an archive with a copy that has its secrets removed. On error, raises Failure and leaves it unchanged."""
-    from raftsim.machine.base import run_to_completion
-    from raftsim.server.storage.archive_redaction import redacted
-    from raftsim.server.storage.snapshot_archive import archived_state, write_described
-
     error_prefix = "Failed to redact snapshot"
     temp_path = Path(f"{path}.tmp")
     with opened(str(path), "Error opening snapshot file") as archive:
@@ -55,20 +50,12 @@ def opened(path: str, error_prefix: str) -> Iterator[BinaryIO]:
 
 
 def checked(archive: BinaryIO, error_prefix: str) -> Meta:
-    from raftsim.machine.base import run_to_completion
-    from raftsim.server.operator_restore import MAX_BYTES
-    from raftsim.server.storage.archive_meta import ArchiveError
-    from raftsim.server.storage.snapshot_archive import check_archive
-
     with failing(ArchiveError, error_prefix):
         return run_to_completion(check_archive(archive, MAX_BYTES))[0]
 
 
 def saved_index(path: Path) -> int:
     """Return the index of an archive that was just downloaded. Raises Failure if it's empty or isn't an archive."""
-    from raftsim.server.storage.archive_meta import EMPTY, ArchiveError
-    from raftsim.server.storage.snapshot_archive import read_meta
-
     error_prefix = "Failed to get snapshot file"
     with opened(str(path), error_prefix) as archive, failing(ArchiveError, error_prefix):
         index = read_meta(archive).index

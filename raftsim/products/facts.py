@@ -109,7 +109,7 @@ class Product:
     logs_stale_probe_failures: bool = False  # whether it logs a peer as unreachable for seconds after the peer recovers
     logs_late_heartbeats: bool = False  # whether a leader logs late heartbeats when it resumes after a pause
 
-    older: tuple[Before, ...] = field(default=(), repr=False)
+    older: tuple[OlderReleases, ...] = field(default=(), repr=False)
 
     @property
     def key(self) -> str:
@@ -194,7 +194,7 @@ class Product:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Before:
+class OlderReleases:
     """The facts that were different from release `since` until just before `release`."""
 
     release: tuple[int, ...]

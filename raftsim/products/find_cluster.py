@@ -17,7 +17,7 @@ from raftsim.api_client.client import TOKEN, ApiError, Client, is_header_value
 from raftsim.base.errors import Failure
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.finder import Finder, variable
-from raftsim.products.observer import AUTHORIZATION, ask_through_proxy
+from raftsim.products.observer import AUTHORIZATION, request_through_proxy
 from raftsim.products.parallel_tasks import ParallelTasks
 from raftsim.products.raftsim.endpoints import STATUS
 from raftsim.products.registry import FALLBACK, PRODUCTS, REAL_PRODUCTS, load
@@ -137,10 +137,10 @@ def _with_certificates(clients: Sequence[Client], options: GivenOptions) -> Iter
 def _probe(client: Client, proxy_login: str) -> Iterator[str | None]:
     """Yield None for each response that doesn't identify the server, and finally its product. Raises ApiError."""
     finders = _finders()
-    ask = cache(partial(ask_through_proxy, client, proxy_login))  # a fork has the same probes as its original
+    request = cache(partial(request_through_proxy, client, proxy_login))  # a fork has the same probes as its original
     for product in sorted(finders, key=lambda key: finders[key].probe_order):
         for path in finders[product].probe_paths:
-            response = ask(path)
+            response = request(path)
             if response.raftsim or finders[product].recognizes(response.document()):
                 yield RAFTSIM if response.raftsim else product
                 return
@@ -171,7 +171,7 @@ def _from_variables(product: str) -> Servers:
 
 def _is_raftsim(client: Client) -> bool:
     try:
-        return client.without_nomad({}).within(_PROBE_TIMEOUT_S).ask(STATUS).raftsim
+        return client.without_nomad({}).within(_PROBE_TIMEOUT_S).request(STATUS).raftsim
     except ApiError:
         return False
 

@@ -1,18 +1,19 @@
 """What the servers of a running cluster reported, in the same types for every product.
 
 These are plain facts with no conclusions. A field is "" or None if the server didn't report it. `ops/why` draws the
-conclusions, and `survey_json.py` saves and loads a whole `Survey`.
+conclusions.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any
 from urllib.parse import urlsplit
 
+from raftsim.server.status_types import ServerStatus
 
-class Reach(StrEnum):
+
+class Reachability(StrEnum):
     """The result of contacting a port."""
 
     OK = "ok"
@@ -81,7 +82,7 @@ class LeaderReport:
     age_s: float = 0.0  # how old `followers` can be, because autopilot only updates its report periodically
     term: int | None = None
     commit_index: int | None = None
-    status: dict[str, Any] | None = None  # the leader's /v1/raftsim/status
+    status: ServerStatus | None = None  # the leader's /v1/raftsim/status
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,7 +92,7 @@ class Observation:
     address: str
     source: Source = Source.GIVEN
     at_s: float = 0.0  # when the first request was sent, in seconds since the start of the survey
-    reach: Reach = Reach.OK
+    reach: Reachability = Reachability.OK
     error: str = ""  # why `reach` isn't OK
     hint: str = ""  # how to fix that error
     denied: str = ""  # the error of a request for the members that lacked permission
@@ -121,11 +122,11 @@ class Observation:
     members: tuple[Member, ...] = ()  # its own copy of the configuration, which can be stale
     neighbors: tuple[Neighbor, ...] = ()
     report: LeaderReport | None = None
-    status: dict[str, Any] | None = None  # its /v1/raftsim/status
+    status: ServerStatus | None = None  # its /v1/raftsim/status
 
     @property
     def responded(self) -> bool:
-        return self.reach is Reach.OK
+        return self.reach is Reachability.OK
 
     @property
     def known_members(self) -> tuple[Member, ...]:
@@ -151,7 +152,7 @@ class Round:
     """One observation of every known address, and the state of the Raft ports by address."""
 
     observations: tuple[Observation, ...]
-    ports: dict[str, Reach] = field(default_factory=dict)
+    ports: dict[str, Reachability] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

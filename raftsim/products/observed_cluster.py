@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Any, Final
+from typing import Final
 
 from raftsim.products.facts import Product, release
 from raftsim.products.registry import product_titled
+from raftsim.server.status_types import ServerStatus
 
 UNKNOWN: Final = "(unknown)"  # the name shown by Nomad and Consul for a server that's only in the Raft configuration
 
@@ -61,7 +61,7 @@ class Observed:
     cluster_id: str = ""
     errors: tuple[str, ...] = ()  # error messages that were saved along with the output
     delay_s: tuple[float, float] | None = None  # the median and 99th percentile message latency
-    status: Mapping[str, Any] | None = field(default=None, compare=False)  # the source, if it's a raftsim status
+    status: ServerStatus | None = field(default=None, compare=False)  # the source, if it's a raftsim status
 
     @property
     def facts(self) -> Product:

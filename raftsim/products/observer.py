@@ -9,13 +9,14 @@ from http import HTTPStatus
 from typing import Any, ClassVar, Final
 
 from raftsim.api_client.client import ApiError, Client, Response
+from raftsim.http.go_values import parse_duration
 from raftsim.products.observation import Observation
 from raftsim.products.registry import load
 
 REQUEST_TIMEOUT_S: Final = 2.5  # a working server responds sooner; without a leader, Nomad responds after 5 s
 MAX_MEMBERS: Final = 100  # the most servers to read from one response
 AUTHORIZATION: Final = "Authorization"
-_VISIT_TIMEOUT_S: Final = 4.0  # for all requests to one server
+_SESSION_TIMEOUT_S: Final = 4.0  # for all requests to one server
 _MAX_REASON_CHARS: Final = 200
 
 
@@ -23,7 +24,7 @@ class NotThisProduct(Exception):
     """Raised when a response isn't what the product would send. The message says what's wrong with it."""
 
 
-class Visit:
+class ServerSession:
     """Sends the requests for one observation, within a shared time limit."""
 
     def __init__(self, client: Client, token: str, *, given: bool, known: Collection[str] = ()) -> None:
@@ -31,18 +32,18 @@ class Visit:
         self.token = token
         self.given = given  # the user specified this address
         self._known = known  # the IDs and Raft addresses that the given servers reported
-        self._deadline = time.monotonic() + _VISIT_TIMEOUT_S
+        self._deadline = time.monotonic() + _SESSION_TIMEOUT_S
 
-    def greet(self, path: str, **query: str) -> Response:
+    def first_request(self, path: str, **query: str) -> Response:
         """Send the first request without a token, because any program could be listening. Raises ApiError."""
         proxy_login = self.client.headers.get(AUTHORIZATION, "") if self.given else ""
-        response = ask_through_proxy(self._anonymous().within(REQUEST_TIMEOUT_S), proxy_login, path, **query)
+        response = request_through_proxy(self._anonymous().within(REQUEST_TIMEOUT_S), proxy_login, path, **query)
         if response.status == HTTPStatus.BAD_REQUEST and "HTTPS server" in response.text:
             message = f"{self.client.address} requires TLS"
             raise ApiError(message, status=response.status, hint="Use an address that starts with https.")
         return response
 
-    def ask_anonymously(self, path: str, **query: str) -> Response | None:
+    def request_anonymously(self, path: str, **query: str) -> Response | None:
         """Send a further request without the token. Return None if there's no response in time."""
         return self._send(self._anonymous(), path, None, query)
 
@@ -59,7 +60,7 @@ class Visit:
         client.common = self.client.common
         return client
 
-    def ask(self, path: str, document: object = None, /, **query: str) -> Response | None:
+    def request(self, path: str, document: object = None, /, **query: str) -> Response | None:
         """Send a further request. Return None if there's no response in time."""
         return self._send(self.client, path, document, query)
 
@@ -68,7 +69,7 @@ class Visit:
         if remaining_s <= 0:
             return None
         try:
-            return client.within(min(REQUEST_TIMEOUT_S, remaining_s)).ask(path, document, **query)
+            return client.within(min(REQUEST_TIMEOUT_S, remaining_s)).request(path, document, **query)
         except ApiError:
             return None
 
@@ -96,7 +97,7 @@ class Observer:
     leader_knows_all: ClassVar[bool] = False
     guesses_api_addresses: ClassVar[bool] = False  # its servers don't always list each other's API addresses
 
-    def observe(self, visit: Visit) -> Observation:
+    def observe(self, session: ServerSession) -> Observation:
         """Query one server. Raises ApiError if the first request fails, and NotThisProduct for a wrong response."""
         raise NotImplementedError
 
@@ -114,14 +115,14 @@ def observer_of(product: str) -> Observer:
     return observer
 
 
-def ask_through_proxy(anonymous: Client, login: str, path: str, **query: str) -> Response:
+def request_through_proxy(anonymous: Client, login: str, path: str, **query: str) -> Response:
     """Send a request, and repeat it with `login` as the Authorization header if a proxy asks for one."""
-    response = anonymous.ask(path, **query)
+    response = anonymous.request(path, **query)
     if response.status != HTTPStatus.UNAUTHORIZED or not login:
         return response
     client = anonymous.without_nomad({AUTHORIZATION: login})
     client.common = anonymous.common
-    return client.ask(path, **query)
+    return client.request(path, **query)
 
 
 def document_of(response: Response | None, statuses: Iterable[int] = (HTTPStatus.OK,)) -> dict[str, Any]:
@@ -155,7 +156,5 @@ def number_of(value: Any) -> int | None:
 
 def seconds_of(duration: object) -> float | None:
     """Parse a Go duration. Return None for "never", for a negative duration, and for anything else."""
-    from raftsim.http.go_values import parse_duration
-
     nanoseconds = parse_duration(str(duration))
     return None if nanoseconds is None or nanoseconds < 0 else nanoseconds / 1e9

@@ -6,13 +6,13 @@ import socket
 from typing import Final
 
 from raftsim.network.addresses import endpoint
-from raftsim.products.observation import Reach
+from raftsim.products.observation import Reachability
 
 _TIMEOUT_S: Final = 2.0
 _ACCEPT_TIMEOUT_S: Final = 0.5  # the kernel accepts connections, so a busy process doesn't delay this
 
 
-def probe_port(address: str) -> Reach:
+def probe_port(address: str) -> Reachability:
     """Check whether a process is working behind a Raft port.
 
     A server closes a connection that ends without data, and logs no error. If the server is paused, the kernel accepts
@@ -21,18 +21,18 @@ def probe_port(address: str) -> Reach:
     try:
         connection = socket.create_connection(endpoint(address), _TIMEOUT_S)
     except ConnectionRefusedError:
-        return Reach.REFUSED
+        return Reachability.REFUSED
     except (OSError, ValueError):
-        return Reach.UNREACHABLE
+        return Reachability.UNREACHABLE
     with connection:
         try:
             connection.shutdown(socket.SHUT_WR)
             connection.recv(1)
         except TimeoutError:
-            return Reach.SILENT
+            return Reachability.SILENT
         except OSError:  # a reset is also a response
-            return Reach.OK
-    return Reach.OK
+            return Reachability.OK
+    return Reachability.OK
 
 
 def accepts_connections(host: str, port: int) -> bool:

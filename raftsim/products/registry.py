@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable
 from importlib import import_module
 from types import ModuleType
 from typing import Final, Literal
 
+from raftsim.base.phrases import listed
 from raftsim.products.facts import RAFTSIM, Product, release
 
 # The directories in products/. If several products' address variables are set, the first product in this list wins. If
@@ -44,17 +44,12 @@ def program_names() -> list[str]:
 
 def any_program() -> str:
     """Return a list such as "nomad, consul, or etcd" for use in messages."""
-    return _alternatives(program_names())
+    return listed(program_names(), "or")
 
 
 def any_title() -> str:
     """Return a list such as "Nomad, Consul, or etcd" for use in messages."""
-    return _alternatives(PRODUCTS[key].title for key in REAL_PRODUCTS)
-
-
-def _alternatives(names: Iterable[str]) -> str:
-    *others, last = names
-    return f"{', '.join(others)}, or {last}"
+    return listed([PRODUCTS[key].title for key in REAL_PRODUCTS], "or")
 
 
 def keys_of_twin(text: str) -> dict[str, str]:

@@ -15,8 +15,8 @@ from raftsim.base.errors import Failure
 from raftsim.network.addresses import join_address
 from raftsim.products import ports
 from raftsim.products.find_cluster import shares_credentials
-from raftsim.products.observation import Member, Observation, Reach, Round, Source, host_in
-from raftsim.products.observer import REQUEST_TIMEOUT_S, NotThisProduct, Visit, observer_of
+from raftsim.products.observation import Member, Observation, Reachability, Round, Source, host_in
+from raftsim.products.observer import REQUEST_TIMEOUT_S, NotThisProduct, ServerSession, observer_of
 from raftsim.products.parallel_tasks import ParallelTasks
 from raftsim.products.servers import Servers
 
@@ -68,7 +68,7 @@ class Surveyor:
         """Observe all addresses. Return the round, and whether it finished before `elapsed_s` reached `until_s`."""
         tasks = ParallelTasks()
         observations: dict[str, Observation] = {}
-        port_states: dict[str, Reach] = {}
+        port_states: dict[str, Reachability] = {}
 
         def observe(key: str | None) -> None:
             if key is not None:
@@ -79,7 +79,7 @@ class Surveyor:
 
         def probe_and_locate(raft_address: str) -> None:
             port_states[raft_address] = ports.probe_port(raft_address)
-            if port_states[raft_address] is Reach.OK:
+            if port_states[raft_address] is Reachability.OK:
                 observe(self.add(self.observer.locate_api(raft_address), Source.LISTED))
 
         def observe_and_discover(key: str) -> None:
@@ -116,16 +116,18 @@ class Surveyor:
         failed = partial(Observation, address=client.address)
         try:
             may_get_token = self._confirm_product(client)
-            visit = Visit(client, self._token, given=source is Source.GIVEN, known=self._known)
+            session = ServerSession(client, self._token, given=source is Source.GIVEN, known=self._known)
             if not may_get_token:
-                visit.withhold_token()
-            observation = self.observer.observe(visit)
+                session.withhold_token()
+            observation = self.observer.observe(session)
         except ApiError as error:
-            observation = failed(reach=_reach_after(error, client), error=str(error), hint=error.hint)
+            observation = failed(reach=_reachability_after(error, client), error=str(error), hint=error.hint)
         except NotThisProduct as error:
-            observation = failed(reach=Reach.INVALID, error=f"{client.address} {error}")
+            observation = failed(reach=Reachability.INVALID, error=f"{client.address} {error}")
         except MALFORMED as error:
-            observation = failed(reach=Reach.INVALID, error=f"{client.address} sent a malformed response: {error!r}")
+            observation = failed(
+                reach=Reachability.INVALID, error=f"{client.address} sent a malformed response: {error!r}"
+            )
         if source is Source.GIVEN:
             members = (*observation.known_members, *(peer.member for peer in observation.neighbors))
             self._known.update({observation.cluster_id, observation.leader or "", *(one.address for one in members)})
@@ -142,7 +144,7 @@ class Surveyor:
 
     def _timed_out(self, client: Client, source: Source) -> Observation:
         error = f"no response from {client.address} in time"
-        return Observation(address=client.address, source=source, reach=Reach.UNREACHABLE, error=error)
+        return Observation(address=client.address, source=source, reach=Reachability.UNREACHABLE, error=error)
 
 
 def lists_remote_loopback(observation: Observation, member: Member) -> bool:
@@ -168,7 +170,7 @@ def guess_api_addresses(observation: Observation, members: Iterable[Member]) -> 
     own_address = observation.raft_address or (on_same_host[0] if len(on_same_host) == 1 else "")
     if not own_address or url.scheme not in _DEFAULT_PORTS:
         return []
-    if host_in(own_address) != url.hostname and ports.probe_port(own_address) is not Reach.OK:
+    if host_in(own_address) != url.hostname and ports.probe_port(own_address) is not Reachability.OK:
         return []
     raft_port = own_address.rpartition(":")[2]
     hosts = {host_in(address) for address in addresses - {own_address} if address.endswith(f":{raft_port}")}
@@ -176,16 +178,16 @@ def guess_api_addresses(observation: Observation, members: Iterable[Member]) -> 
     return [f"{url.scheme}://{join_address(host, api_port)}" for host in sorted(hosts) if host]
 
 
-def _reach_after(error: ApiError, client: Client) -> Reach:
+def _reachability_after(error: ApiError, client: Client) -> Reachability:
     """Classify the failure of the first request to a server."""
     cause = error.__cause__
     if isinstance(cause, ConnectionRefusedError):
-        return Reach.REFUSED
+        return Reachability.REFUSED
     if isinstance(cause, TimeoutError):
         url = urlsplit(client.address)
         port = url.port or _DEFAULT_PORTS.get(url.scheme)
         is_listening = url.hostname and port and ports.accepts_connections(url.hostname, port)
-        return Reach.SILENT if is_listening else Reach.UNREACHABLE
+        return Reachability.SILENT if is_listening else Reachability.UNREACHABLE
     if error.status or type(cause).__module__ == "ssl":  # importing ssl would slow down every run
-        return Reach.TLS
-    return Reach.UNREACHABLE
+        return Reachability.TLS
+    return Reachability.UNREACHABLE

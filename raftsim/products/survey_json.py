@@ -1,19 +1,14 @@
-"""Converts a `Survey` to and from JSON, so that tests can replay what real servers reported."""
+"""Loads a `Survey` from JSON, so that tests can replay what real servers reported."""
 
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, is_dataclass
+from dataclasses import is_dataclass
 from enum import Enum
 from types import NoneType, UnionType
-from typing import Any, get_args, get_origin, get_type_hints
+from typing import Any, get_args, get_origin, get_type_hints, is_typeddict
 
 from raftsim.products.observation import Survey
-
-
-def dump_survey(survey: Survey) -> str:
-    """Return the survey as JSON. It contains no tokens."""
-    return json.dumps(asdict(survey), separators=(",", ":"))
 
 
 def load_survey(text: str) -> Survey:
@@ -24,7 +19,7 @@ def load_survey(text: str) -> Survey:
 
 def _convert(value: Any, kind: Any) -> Any:
     """Convert a JSON value to the annotated type `kind`."""
-    if value is None or kind is Any:
+    if value is None or is_typeddict(kind):
         return value
     origin, arguments = get_origin(kind), get_args(kind)
     if origin is UnionType:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
+from raftsim.base.phrases import counted
 from raftsim.check import VIOLATED, CheckResult, Map, Operation, linearizable
 from raftsim.check.client_history.minimal_violation import minimal_violation
 from raftsim.report import report_model
@@ -14,7 +15,6 @@ from raftsim.report.client_waits import (
     longest_waits,
     longest_write_stall,
 )
-from raftsim.report.formatting import count
 from raftsim.report.report_model import Clients
 
 NO_VALUE: Final = "nothing"
@@ -50,7 +50,7 @@ def summarize_result(
     If given, `times` maps the history's timestamps to seconds.
     """
     if history_result.counterexample is None:
-        return history_result.verdict, count(history_result.operations, "operation"), ()
+        return history_result.verdict, counted(history_result.operations, "operation"), ()
     return summarize_violation(minimal_violation(history_result.counterexample, Map()), times)
 
 
@@ -60,7 +60,7 @@ def summarize_violation(
     """Like `summarize_result`, for operations that no order explains."""
     displayed = tuple(_displayed_operation(operation, times) for operation in illegal[-MAX_ILLEGAL:])
     suffix = f" (showing the last {MAX_ILLEGAL})" if len(illegal) > MAX_ILLEGAL else ""
-    return VIOLATED, count(len(illegal), "operation") + suffix, displayed
+    return VIOLATED, counted(len(illegal), "operation") + suffix, displayed
 
 
 def _displayed_operation(operation: Operation, times: Mapping[float, float] | None) -> report_model.Operation:

@@ -1,4 +1,4 @@
-"""Format times, durations, counts, and lists for display."""
+"""Format times, durations, and lists for display."""
 
 from __future__ import annotations
 
@@ -43,10 +43,6 @@ def span_text(span: Span) -> str:
         return span.detail
     separator = " " if span.term is None else " in "
     return separator.join(filter(None, (span_label(span), span.detail)))
-
-
-def count(number: int, noun: str) -> str:
-    return f"{number:,} {noun}{'' if number == 1 else 's'}"
 
 
 def listed(names: Iterable[str]) -> str:

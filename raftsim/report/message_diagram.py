@@ -10,7 +10,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from math import log10
 from typing import Final
 
-from raftsim.report.formatting import clock, count, duration_text, span_label, span_text, span_title
+from raftsim.base.phrases import counted
+from raftsim.report.formatting import clock, duration_text, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import Mark, OutputLine, Scene, Span, Trace
 from raftsim.report.widgets import legend, scroll, timed_line
@@ -40,7 +41,7 @@ def messages(trace: Trace, *, drawn: bool) -> tuple[Html, ...]:
             tag("p", "There are too many runs to draw them all. Run this scenario separately to see its messages."),
         )
     omitted = (
-        f" The report skips {count(trace.scenes_left_out, 'scene')} in the middle of the run."
+        f" The report skips {counted(trace.scenes_left_out, 'scene')} in the middle of the run."
         if trace.scenes_left_out
         else ""
     )
@@ -63,7 +64,7 @@ def _scene(scene: Scene, trace: Trace, number: int) -> Html:
     listing = tag(
         "ol", *map(timed_line, sorted([*message_lines, *mark_lines], key=lambda line: line.time_s)), class_="told"
     )
-    details = tag("details", tag("summary", f"{count(len(message_lines), 'message')} as text"), listing)
+    details = tag("details", tag("summary", f"{counted(len(message_lines), 'message')} as text"), listing)
     return tag("figure", caption, scroll(lanes(scene, trace, label), label), details)
 
 

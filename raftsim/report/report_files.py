@@ -9,12 +9,11 @@ from typing import Any
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.report.report_model import Run, document
+from raftsim.report.report_page import page
 
 
 def write_report(file: str, runs: Sequence[Run]) -> None:
     """Write the HTML report for these runs, with their JSON data next to it. Raises Failure."""
-    from raftsim.report.report_page import page
-
     save_report(file, page(runs), document(runs))
 
 

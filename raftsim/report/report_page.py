@@ -6,10 +6,11 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from raftsim.base.phrases import counted
 from raftsim.report import code_section, linearizability_section, widgets
 from raftsim.report import sections as parts
 from raftsim.report.embedded_player import link, player
-from raftsim.report.formatting import clock, count
+from raftsim.report.formatting import clock
 from raftsim.report.html import Html, tag
 from raftsim.report.html_document import html_document, kind, sign
 from raftsim.report.message_diagram import messages
@@ -55,7 +56,9 @@ def page(runs: Sequence[Run], plan: Sequence[PlanRun] = ()) -> str:
 
 def _summary(runs: Sequence[Run]) -> str:
     verdict_counts = Counter(run.facts.word for run in runs)
-    return f"{count(len(runs), 'scenario')}: {', '.join(f'{number} {word}' for word, number in verdict_counts.items())}"
+    return (
+        f"{counted(len(runs), 'scenario')}: {', '.join(f'{number} {word}' for word, number in verdict_counts.items())}"
+    )
 
 
 def _index(runs: Sequence[Run], plan: Sequence[PlanRun]) -> Html:

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from raftsim.report.formatting import clock, count, duration_text, listed, span_text
+from raftsim.base.phrases import counted
+from raftsim.report.formatting import clock, duration_text, listed, span_text
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import (
     Client,
@@ -32,7 +33,7 @@ def _step(step: Step) -> Html:
     note = tag("p", step.note, class_="aside") if step.note else None
     lines = [timed_line(line) for line in step.told]
     if len(lines) > MAX_OUTPUT_LINES:
-        omission = tag("li", f"\N{HORIZONTAL ELLIPSIS} {count(len(lines) - MAX_OUTPUT_LINES, 'more line')}")
+        omission = tag("li", f"\N{HORIZONTAL ELLIPSIS} {counted(len(lines) - MAX_OUTPUT_LINES, 'more line')}")
         lines[MAX_OUTPUT_LINES // 2 : -MAX_OUTPUT_LINES // 2] = [omission]
     output = tag("ul", *lines, class_="told") if lines else None
     return tag("li", when, tag("div", note, tag("pre", tag("code", step.source))), output)
@@ -152,7 +153,7 @@ def invariants(trace: Trace) -> Html:
     )
     return join(
         *(_evidence(invariant, invariant.violation) for invariant in in_order if invariant.violation is not None),
-        tag("details", tag("summary", f"{verdict} ({count(checks, 'check')})"), all_invariants),
+        tag("details", tag("summary", f"{verdict} ({counted(checks, 'check')})"), all_invariants),
     )
 
 

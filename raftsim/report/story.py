@@ -8,7 +8,8 @@ from itertools import groupby
 from math import inf
 from typing import Final
 
-from raftsim.report.formatting import count, duration_text, span_text
+from raftsim.base.phrases import counted, listed
+from raftsim.report.formatting import duration_text, span_text
 from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED
 from raftsim.report.read_roles import LEADER
 from raftsim.report.report_model import Facts, OutputLine, Span, Trace, WriteStall
@@ -140,7 +141,7 @@ def _server_list(servers: Sequence[str], trace: Trace, time_s: float) -> str:
     if len(servers) == 1:
         return f"{servers[0]}, the leader," if leaders.issuperset(servers) else servers[0]
     names = [f"{name} (the leader)" if name in leaders else name for name in servers]
-    return f"{', '.join(names[:-1])} and {names[-1]}"
+    return listed(names)
 
 
 def _gaps(trace: Trace) -> Iterator[_Gap]:
@@ -186,4 +187,4 @@ def _end(span: Span, trace: Trace) -> float:
 
 
 def omitted_text(omitted: int) -> str:
-    return f"See below for {count(omitted, 'more event')}."
+    return f"See below for {counted(omitted, 'more event')}."

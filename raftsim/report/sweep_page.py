@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Final
 from urllib.parse import quote
 
+from raftsim.base.phrases import counted
 from raftsim.report import widgets
-from raftsim.report.formatting import count
 from raftsim.report.html import Html, tag
 from raftsim.report.html_document import html_document, kind, sign
 from raftsim.report.sweep_result import SweepFailure, SweepResult
@@ -56,7 +56,7 @@ def _verdict(sweep: SweepResult) -> tuple[str, str]:
 def _counts(sweep: SweepResult) -> str:
     unfinished = _unfinished(sweep)
     counts = [
-        f"{sweep['passed']:,} of {count(sweep['done'], 'seed')} passed",
+        f"{sweep['passed']:,} of {counted(sweep['done'], 'seed')} passed",
         f"{sweep['failed']:,} failed",
         f"{sweep['vacuous']:,} vacuous",
     ]
@@ -80,7 +80,7 @@ def _failure(failure: SweepFailure, report: str | None) -> Html:
         "li",
         tag("h3", tag("span", f"{sign(verdict)} {label}", class_=kind(verdict)), f" {failure['failed_check']}"),
         tag("p", failure["text"], class_="reason"),
-        tag("p", f"{count(failure['count'], 'seed')} (lowest: {seed}):", class_="aside"),
+        tag("p", f"{counted(failure['count'], 'seed')} (lowest: {seed}):", class_="aside"),
         tag("code", failure["replay"], class_="replay"),
         None if report is None else tag("p", tag("a", f"View the report for seed {seed}", href=quote(report))),
     )

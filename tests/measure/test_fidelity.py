@@ -10,7 +10,7 @@ import pytest
 from raftsim.check import Operation
 from raftsim.cli.main import main
 from raftsim.measure import fidelity
-from raftsim.measure.fidelity import CLIENTS, NETWORK, Comparison, Figures, NotCompared, longest_outage, measurable
+from raftsim.measure.fidelity import CLIENTS, NETWORK, Comparison, NotCompared, RunMetrics, longest_outage, measurable
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.conditions import OneLeader
 from raftsim.scenario.model.scenario_model import Scenario
@@ -51,7 +51,9 @@ def test_measurable_scenario_sets_clients_network_and_disks() -> None:
 
 
 def test_medians_and_their_ratio() -> None:
-    found = Comparison("x", tuple(Figures(s, 0, 5) for s in (1, 2, 9)), tuple(Figures(s, 0, 10) for s in (3, 3)), ())
+    found = Comparison(
+        "x", tuple(RunMetrics(s, 0, 5) for s in (1, 2, 9)), tuple(RunMetrics(s, 0, 10) for s in (3, 3)), ()
+    )
     assert found.medians("outage_s") == (2, 3)
     assert [found.ratio(figure) for figure in ("outage_s", "elections", "messages")] == [1.5, 1.0, 2.0]
 
@@ -68,7 +70,7 @@ def test_command_prints_medians_and_fails_on_mismatch(
         return deepcopy(played[seed])
 
     def live(scenario: Scenario, seed: int, slack: float) -> tuple[Report, int]:
-        """Figures as in the simulator, but slower by a factor. Every second run fails."""
+        """RunMetrics as in the simulator, but slower by a factor. Every second run fails."""
         report, messages = simulated(scenario, seed)
         report.histories["fidelity"] = completed_at(1.0, 1.0 + slack)
         report.verdict = VIOLATED if seed % 2 else report.verdict

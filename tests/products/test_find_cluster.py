@@ -19,7 +19,7 @@ from raftsim.cli.commands.why import why
 from raftsim.cli.main import main
 from raftsim.ops.why import watch
 from raftsim.products import survey
-from raftsim.products.observation import Member, Observation, Reach
+from raftsim.products.observation import Member, Observation, Reachability
 from raftsim.products.registry import PRODUCTS
 from tests.cli.stub import Stub
 from tests.ops.why.test_status_reasons import status as raftsim_status
@@ -59,7 +59,7 @@ def servers() -> Iterator[Callable[[], Stub]]:
 
 
 @pytest.fixture(autouse=True)
-def ports(monkeypatch: pytest.MonkeyPatch) -> dict[str, Reach]:
+def ports(monkeypatch: pytest.MonkeyPatch) -> dict[str, Reachability]:
     return go_offline(monkeypatch)
 
 
@@ -290,7 +290,7 @@ def test_why_reads_nomad(servers: Callable[[], Stub], monkeypatch: pytest.Monkey
 
 @pytest.mark.parametrize("product", [NOMAD, CONSUL])
 def test_why_reports_the_servers_that_failed_in_gossip(
-    product: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+    product: str, servers: Callable[[], Stub], ports: dict[str, Reachability], capsys: Capture
 ) -> None:
     server = _emulate(servers(), product)
     configuration = json.loads(samples.NOMAD_CONFIGURATION if product == NOMAD else samples.CONSUL_CONFIGURATION)
@@ -303,7 +303,7 @@ def test_why_reports_the_servers_that_failed_in_gossip(
     shown = _why(capsys, server)
     assert shown.startswith("Unknown, as seen from ")  # the others may have a leader behind a partition
     assert re.findall(r"(\d) isn't responding", shown) == ["1", "2"]
-    ports |= {"1": Reach.REFUSED, "2": Reach.REFUSED, "3": Reach.OK}
+    ports |= {"1": Reachability.REFUSED, "2": Reachability.REFUSED, "3": Reachability.OK}
     assert _why(capsys, server).startswith("No leader: quorum lost (1/3 servers up, 2 required)\n")
 
 
@@ -318,7 +318,7 @@ def test_why_does_not_trust_a_report_that_never_changes(servers: Callable[[], St
 
 
 def test_why_quotes_and_escapes_what_servers_report(
-    servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+    servers: Callable[[], Stub], ports: dict[str, Reachability], capsys: Capture
 ) -> None:
     server = _emulate(servers(), VAULT)
     ids = ("a", "b", "c; echo \x1b[2J")
@@ -326,7 +326,7 @@ def test_why_quotes_and_escapes_what_servers_report(
         {"node_id": id, "address": f"10.3.0.{n}:8201", "leader": n == 1, "voter": True} for n, id in enumerate(ids, 1)
     ]
     server.on("GET", VAULT_CONFIGURATION, {"data": {"config": {"servers": peers}}})
-    ports |= {"1": Reach.OK, "2": Reach.OK, "3": Reach.REFUSED}
+    ports |= {"1": Reachability.OK, "2": Reachability.OK, "3": Reachability.REFUSED}
     shown = _why(capsys, server)
     assert "\x1b" not in shown
     assert "    vault operator raft remove-peer 'c; echo \\x1b[2J'\n" in shown
@@ -346,80 +346,88 @@ def test_why_compares_the_leaders_that_servers_report(
 
 @pytest.mark.parametrize(
     ("port", "problem"),
-    [(Reach.REFUSED, "is down"), (Reach.SILENT, "is paused or hung"), (Reach.UNREACHABLE, "isn't responding")],
+    [
+        (Reachability.REFUSED, "is down"),
+        (Reachability.SILENT, "is paused or hung"),
+        (Reachability.UNREACHABLE, "isn't responding"),
+    ],
 )
 def test_port_probe_overrides_stale_health_report(
-    port: Reach, problem: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+    port: Reachability, problem: str, servers: Callable[[], Stub], ports: dict[str, Reachability], capsys: Capture
 ) -> None:
-    ports |= {"1": Reach.OK, "2": Reach.OK, "3": port}
+    ports |= {"1": Reachability.OK, "2": Reachability.OK, "3": port}
     shown = _why(capsys, _nomad(servers()))
     assert shown.startswith("Degraded: leader n1, 2/3 servers ")
     assert f"\nn3 {problem}.\n" in shown
-    assert (f"nomad operator raft remove-peer -peer-id={samples.IDS[2]}\n" in shown) == (port is not Reach.SILENT)
+    assert (f"nomad operator raft remove-peer -peer-id={samples.IDS[2]}\n" in shown) == (
+        port is not Reachability.SILENT
+    )
 
 
 def test_twin_marks_unreachable_server_as_assumed_down(
-    servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+    servers: Callable[[], Stub], ports: dict[str, Reachability], capsys: Capture
 ) -> None:
-    ports |= {"1": Reach.OK, "2": Reach.OK}
+    ports |= {"1": Reachability.OK, "2": Reachability.OK}
     assert main(["twin", f"-address={_nomad(servers()).address}"]) == 0
     assert re.search(r"Assumed:\s+n3 is down", capsys.readouterr().err)
 
 
-@pytest.mark.parametrize("others", [Reach.UNREACHABLE, Reach.REFUSED])
+@pytest.mark.parametrize("others", [Reachability.UNREACHABLE, Reachability.REFUSED])
 def test_firewalled_raft_ports_are_not_failures(
-    others: Reach,
+    others: Reachability,
     servers: Callable[[], Stub],
-    ports: dict[str, Reach],
+    ports: dict[str, Reachability],
     monkeypatch: pytest.MonkeyPatch,
     capsys: Capture,
 ) -> None:
-    ports |= {"1": others, "2": Reach.OK, "3": others}  # the command runs on n2
+    ports |= {"1": others, "2": Reachability.OK, "3": others}  # the command runs on n2
     assert _why(capsys, _changing(servers(), monkeypatch)) == f"Healthy: leader n1, {HEALTHY}"
 
 
 def test_unchanging_last_contact_means_disconnected(
-    servers: Callable[[], Stub], ports: dict[str, Reach], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+    servers: Callable[[], Stub], ports: dict[str, Reachability], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     server = _changing(servers(), monkeypatch, stuck=True)
     degraded = "Degraded: leader n1, 2/3 servers reachable, no fault tolerance\n\n"
     assert _why(capsys, server).startswith(f"{degraded}n3 isn't responding.")
-    ports |= dict.fromkeys("123", Reach.OK)
+    ports |= dict.fromkeys("123", Reachability.OK)
     assert _why(capsys, server).startswith(f"{degraded}n3 is running but isn't in contact with the leader.")
 
 
 def test_stale_report_of_dead_leader_is_ignored(
-    servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+    servers: Callable[[], Stub], ports: dict[str, Reachability], capsys: Capture
 ) -> None:
     server = _nomad(servers())
     server.on("GET", CONFIGURATION, "rpc error: connection refused", status=500)
     server.on("GET", HEALTH, "rpc error: connection refused", status=500)
-    ports |= {"1": Reach.REFUSED, "2": Reach.OK, "3": Reach.OK}
+    ports |= {"1": Reachability.REFUSED, "2": Reachability.OK, "3": Reachability.OK}
     assert _why(capsys, server).startswith(f"Unknown, as seen from {server.address}\n\nn1 is down.")
-    ports["2"] = Reach.REFUSED
+    ports["2"] = Reachability.REFUSED
     assert _why(capsys, server).startswith("No leader: quorum lost (1/3 servers up, 2 required)")
 
 
-def test_open_ports_do_not_prove_health(servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture) -> None:
+def test_open_ports_do_not_prove_health(
+    servers: Callable[[], Stub], ports: dict[str, Reachability], capsys: Capture
+) -> None:
     server = _nomad(servers())
     server.on("GET", HEALTH, {"Healthy": False, "Servers": None}, status=429)  # a new leader has no report
-    ports |= dict.fromkeys("123", Reach.OK)
+    ports |= dict.fromkeys("123", Reachability.OK)
     assert _why(capsys, server).startswith(f"Unknown, as seen from {server.address}: leader n1, writes commit\n")
 
 
 def test_nomad_works_without_a_management_token(
-    servers: Callable[[], Stub], ports: dict[str, Reach], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+    servers: Callable[[], Stub], ports: dict[str, Reachability], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     server = _changing(servers(), monkeypatch)
     respond = server.on
     for target in (CONFIGURATION, f"{CONFIGURATION}?stale=true", "/v1/agent/members"):
         respond("GET", target, "Permission denied", status=403)
     monkeypatch.setattr(server, "on", lambda method, path, body: path == HEALTH and respond(method, path, body))
-    ports |= dict.fromkeys("123", Reach.OK)
+    ports |= dict.fromkeys("123", Reachability.OK)
     assert _why(capsys, server) == f"Healthy: leader n1, {HEALTHY}"
     respond("GET", "/v1/status/leader", json.dumps(""))
     respond("GET", "/v1/status/peers", [f"10.1.0.{n}:4647" for n in (1, 2, 3)])
-    ports |= {"1": Reach.REFUSED, "2": Reach.REFUSED}
+    ports |= {"1": Reachability.REFUSED, "2": Reachability.REFUSED}
     assert "\n10.1.0.1:4647 is down.\n" in _why(capsys, server)
 
 
@@ -490,14 +498,18 @@ def test_password_only_goes_to_an_etcd_of_the_same_cluster(
 
 
 def test_firewall_that_rejects_the_probes_does_not_prove_quorum_loss(
-    servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+    servers: Callable[[], Stub], ports: dict[str, Reachability], capsys: Capture
 ) -> None:
     server = _nomad(servers())
     for target in (CONFIGURATION, HEALTH):
         server.on("GET", target, "Permission denied", status=403)
     server.on("GET", f"{CONFIGURATION}?stale=true", "Permission denied", status=403)
     server.on("GET", "/v1/status/peers", [f"10.1.0.{n}:4647" for n in (1, 2, 3)])
-    ports |= {"1": Reach.REFUSED, "2": Reach.REFUSED, "3": Reach.OK}  # the command runs on n3, which follows n1
+    ports |= {
+        "1": Reachability.REFUSED,
+        "2": Reachability.REFUSED,
+        "3": Reachability.OK,
+    }  # the command runs on n3, which follows n1
     shown = _why(capsys, server, code=1)
     assert shown.startswith("Unknown")
     assert "is down" not in shown
@@ -536,7 +548,7 @@ def test_idle_vault_must_send_heartbeats_to_every_standby(
     joined: str,
     verdict: str,
     servers: Callable[[], Stub],
-    ports: dict[str, Reach],
+    ports: dict[str, Reachability],
     capsys: Capture,
 ) -> None:
     active, *standbys = (_emulate(servers(), VAULT) for _ in range(3))
@@ -554,7 +566,7 @@ def test_idle_vault_must_send_heartbeats_to_every_standby(
     for standby in standbys:
         standby.on("GET", "/v1/sys/leader", leader)
         standby.on("GET", "/v1/sys/health", {"last_request_forwarding_heartbeat_ms": 100}, status=429)
-    ports |= dict.fromkeys("123", Reach.OK)
+    ports |= dict.fromkeys("123", Reachability.OK)
     shown = _why(capsys, active)
     assert shown.startswith(verdict)
     assert ("v3 is running but isn't in contact with the leader" in shown) == (verdict == "Degraded")
@@ -612,9 +624,9 @@ def test_malformed_member_url_is_tolerated(servers: Callable[[], Stub], capsys: 
     assert main(["twin", f"-address={server.address}"]) == 0
 
 
-@pytest.mark.parametrize(("port", "verdict"), [(Reach.OK, "Healthy"), (Reach.REFUSED, "Degraded")])
+@pytest.mark.parametrize(("port", "verdict"), [(Reachability.OK, "Healthy"), (Reachability.REFUSED, "Degraded")])
 def test_standby_needs_its_raft_port(
-    port: Reach, verdict: str, servers: Callable[[], Stub], ports: dict[str, Reach], capsys: Capture
+    port: Reachability, verdict: str, servers: Callable[[], Stub], ports: dict[str, Reachability], capsys: Capture
 ) -> None:
     active, standby = _emulate(servers(), VAULT), _emulate(servers(), VAULT)
     peers = [{"node_id": f"v{n}", "address": f"10.3.0.{n}:8201", "leader": n == 1, "voter": True} for n in (1, 2)]
@@ -625,7 +637,7 @@ def test_standby_needs_its_raft_port(
     active.on("GET", "/v1/sys/ha-status", {"nodes": [node]})
     standby.on("GET", "/v1/sys/leader", leader)
     standby.on("GET", "/v1/sys/health", {"last_request_forwarding_heartbeat_ms": 100}, status=429)
-    ports |= {"1": Reach.OK, "2": port}
+    ports |= {"1": Reachability.OK, "2": port}
     assert _why(capsys, active).startswith(verdict)
 
 
@@ -638,15 +650,15 @@ def test_rejected_token_fails_even_if_the_peers_are_listed(servers: Callable[[],
 
 
 def test_proxy_credentials_are_sent_after_401(servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch) -> None:
-    proxy, ask = servers(), Client.ask
+    proxy, ask = servers(), Client.request
     proxy.raftsim = True
     proxy.on("GET", "/v1/raftsim/status", raftsim_status())
 
-    def ask_proxy(client: Client, path: str, document: object = None, **query: str) -> Response:
+    def request_via_proxy(client: Client, path: str, document: object = None, **query: str) -> Response:
         has_login = "Authorization" in client.headers
         return ask(client, path, document, **query) if has_login else Response(401, "", raftsim=False, location="")
 
-    monkeypatch.setattr(Client, "ask", ask_proxy)
+    monkeypatch.setattr(Client, "request", request_via_proxy)
     monkeypatch.setenv("NOMAD_ADDR", proxy.address)
     monkeypatch.setenv("NOMAD_HTTP_AUTH", "user:password")
     assert main(["why", "commit"]) == 0

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from raftsim.products import ports
-from raftsim.products.observation import Reach
+from raftsim.products.observation import Reachability
 
 
 def test_probing_dead_running_and_paused_servers(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -16,11 +16,11 @@ def test_probing_dead_running_and_paused_servers(monkeypatch: pytest.MonkeyPatch
     with socket.socket() as port, ThreadPoolExecutor() as pool:
         port.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{port.getsockname()[1]}"
-        assert ports.probe_port(address) is Reach.REFUSED
+        assert ports.probe_port(address) is Reachability.REFUSED
         port.listen()
         answer = pool.submit(ports.probe_port, address)
         with port.accept()[0] as connection:
             assert connection.recv(1) == b""
-        assert answer.result() is Reach.OK
+        assert answer.result() is Reachability.OK
         monkeypatch.setattr(ports, "_TIMEOUT_S", 0.1)
-        assert ports.probe_port(address) is Reach.SILENT
+        assert ports.probe_port(address) is Reachability.SILENT

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final, Literal
 
+from raftsim.base.phrases import counted
 from raftsim.check.client_history.models import Value
 from raftsim.check.client_history.operation import Operation, shown
 
@@ -85,14 +86,10 @@ class CheckResult:
             keys = "; ".join(", ".join(part) for part in self.undecided)
             return f"unknown: too much concurrency to check {self.operations} operations (undecided keys: {keys})"
         stages = ", ".join(
-            f"{_counted(count, 'key group')} checked by {STAGE_LABELS[stage]}"
+            f"{counted(count, 'key group')} checked by {STAGE_LABELS[stage]}"
             for stage, count in self.decided_by.items()
         )
-        return f"linearizable: {_counted(self.operations, 'operation')}" + (f" ({stages})" if stages else "")
-
-
-def _counted(count: int, noun: str) -> str:
-    return f"{count} {noun}{'' if count == 1 else 's'}"
+        return f"linearizable: {counted(self.operations, 'operation')}" + (f" ({stages})" if stages else "")
 
 
 def _listed(lines: list[str]) -> list[str]:

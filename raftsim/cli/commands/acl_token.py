@@ -119,7 +119,7 @@ def create(
     if path:
         document |= {"AccessorID": accessor, "SecretID": read_text(path, MAX_SECRET_BYTES).strip()}
     for policy_name in policies:  # Only warn about a missing policy, because it may be created later.
-        response = client.ask(f"/v1/acl/policy/{policy_name}")
+        response = client.request(f"/v1/acl/policy/{policy_name}")
         if response.status == 404:
             reason = f"Unexpected response code: 404 ({response.text})"
             print(f"Error fetching info on {policy_name} policy: {reason}", file=sys.stderr)

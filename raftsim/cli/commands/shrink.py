@@ -10,6 +10,7 @@ from typing import Any, Final, TextIO
 import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.base.phrases import counted
 from raftsim.bughunt.shrink.shrink_subject import shrink_subject
 from raftsim.bughunt.shrink.shrink_swarm import NoScenario
 from raftsim.bughunt.shrink.shrinker import Budget, BudgetExhausted, DoesNotFail
@@ -25,7 +26,6 @@ from raftsim.cli.arguments.go_style_options import command, number_option, optio
 from raftsim.cli.arguments.machine_arguments import machine_option
 from raftsim.cli.arguments.scenario_arguments import mutant_option
 from raftsim.cli.arguments.sweep_arguments import load_subject
-from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import result_line, suggestion
 from raftsim.cli.printing.terminal import wrapped

@@ -53,6 +53,6 @@ def _require_raftsim(client: Client, objects: str) -> None:
     """Raise Failure unless the server is raftsim, because a real Nomad server may have these objects."""
     with reported(f"Error querying {objects}"):
         client.read("/v1/status/leader")
-        is_raftsim = client.ask("/v1/raftsim/status").raftsim
+        is_raftsim = client.request("/v1/raftsim/status").raftsim
     if not is_raftsim:
         raise Failure(f"{client.address} is not a raftsim server. Use the nomad CLI to query it.")

@@ -11,6 +11,7 @@ from typing import Final
 import click
 
 from raftsim.base.errors import BAD_INPUT
+from raftsim.base.phrases import counted
 from raftsim.bughunt.sweep import saved_state, seed_result, sweep_output
 from raftsim.bughunt.sweep.seed_result import FAILED
 from raftsim.bughunt.sweep.sweep_job import SweepJob, open_executor
@@ -26,7 +27,6 @@ from raftsim.cli.arguments.machine_arguments import machine_option
 from raftsim.cli.arguments.scenario_arguments import mutant_option
 from raftsim.cli.arguments.sweep_arguments import load_subject, parse_seeds
 from raftsim.cli.printing.compile_hint import compile_hint
-from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.sweep_summary import summary_lines
 from raftsim.cli.printing.tables import show_json

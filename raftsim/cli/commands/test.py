@@ -14,12 +14,12 @@ import click
 
 from raftsim import grader
 from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.base.phrases import counted
 from raftsim.cli.arguments.file_arguments import check_writable, reject_input_as_output, write_new
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.sweep_arguments import parse_seeds
 from raftsim.cli.findings_sweep import FindingsSweep
 from raftsim.cli.printing import grader_output
-from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.signals import interruptible

@@ -25,7 +25,7 @@ from raftsim.ops.twin.cluster_model import build_model
 from raftsim.ops.twin.measured_delay import with_measured_delay
 from raftsim.ops.twin.model_summary import describe_size, summary
 from raftsim.ops.twin.twin_scenario import format_scenario
-from raftsim.ops.why.ask_cluster import ask_cluster
+from raftsim.ops.why.query_cluster import query_cluster
 from raftsim.products.find_cluster import identified
 from raftsim.products.merge_outputs import merge
 from raftsim.products.observed_cluster import Observed, Unreadable
@@ -91,7 +91,7 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str, product:
         return
     write_new(out, text)
     show("\n".join([f"Wrote {out}: {describe_size(model)}", *summary(model)]))
-    if not model.doubt:
+    if not model.uncertainty:
         print("Check a maintenance plan:")
         print(command_line(f"raftsim plan {shlex.quote(out)} -do='stop {first}; start {first}'"))
 
@@ -136,6 +136,6 @@ def _query(clients: Sequence[Client]) -> tuple[list[Observed], str]:
     servers = servers if servers.product else identified(servers, given_options())
     with reported("Error reading the cluster"):
         try:
-            return [with_measured_delay(part) for part in ask_cluster(servers)], servers.address
+            return [with_measured_delay(part) for part in query_cluster(servers)], servers.address
         except Unreadable as error:
             raise Failure(f"The response from {servers.address} {error}") from None

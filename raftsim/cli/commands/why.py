@@ -99,8 +99,8 @@ def _explain(clients: Sequence[Client], subject: str, form: OutputFormat | None)
     if not servers.product and not options.address_flag:
         servers = identified(servers, options)
     if subject and servers.product in ("", RAFTSIM):
-        document = explain_status(servers, subject)
-        show_response(document, form, format_lines(document["Reasons"]))
+        explanation = explain_status(servers, subject)
+        show_response(explanation, form, format_lines(explanation["Reasons"]))
         return None
 
     diagnosis = watch(servers)
@@ -111,7 +111,7 @@ def _explain(clients: Sequence[Client], subject: str, form: OutputFormat | None)
         document = diagnosis_json(diagnosis, servers.address, subject)
     if subject not in ("", LEADER):
         document["Reasons"] = describe_server(diagnosis, subject)
-        show_response(document, form, format_lines(document["Reasons"]))
+        show_response(explanation, form, format_lines(explanation["Reasons"]))
         return diagnosis
     show_response(document, form, format_diagnosis(diagnosis))
     if diagnosis.findings and not form and is_terminal(sys.stdout):

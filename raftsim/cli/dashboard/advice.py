@@ -6,9 +6,9 @@ from collections.abc import Collection
 from typing import NamedTuple
 
 from raftsim.agent.process import PAUSED
+from raftsim.base.phrases import counted
 from raftsim.cli.dashboard.cluster_view import UNREACHABLE, ClusterView, Membership, ServerView
 from raftsim.cli.dashboard.keyboard import Key
-from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.terminal import Style
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from raftsim.base.phrases import counted
 from raftsim.bughunt.sweep.seed_result import Result
 from raftsim.cli.printing import grader_output
-from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.grader_output import prose, verdict_paragraph
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import Style, styled, wrapped

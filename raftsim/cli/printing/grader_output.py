@@ -6,10 +6,10 @@ import json
 from collections.abc import Sequence
 from typing import Final
 
+from raftsim.base.phrases import counted
 from raftsim.bughunt.sweep.junit_xml import ERROR, FAILURE, Case, document
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS
 from raftsim.check.violation import Violation
-from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.grader.invariants.rules import DESCRIPTIONS, LAB_CHECKS

@@ -7,14 +7,14 @@ from dataclasses import asdict
 from statistics import median
 from typing import Any, Final
 
-from raftsim.cli.printing.counts import counted
+from raftsim.base.phrases import counted
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.results import command_line, verdict_line
 from raftsim.cli.printing.terminal import Style, wrapped
 from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.downtime import Downtime
 from raftsim.ops.plan.outcomes import IMPOSSIBLE, OUTAGE, SAFE
-from raftsim.ops.plan.plan import words
+from raftsim.ops.plan.plan import format_step
 from raftsim.ops.plan.safe_order import Suggestion
 from raftsim.ops.plan.step_safety import Row
 from raftsim.ops.plan.verdict_text import details, prediction, rounded, verdict
@@ -62,7 +62,7 @@ def _suggested(suggestion: Suggestion, *, detailed: bool) -> str:
 
 
 def _typed_steps(assessment: Assessment) -> list[str]:
-    return [words(step) for step in assessment.plan.steps]
+    return [format_step(step) for step in assessment.plan.steps]
 
 
 def table(assessment: Assessment) -> str:

@@ -3,16 +3,15 @@
 from __future__ import annotations
 
 import sys
-from typing import TextIO
 
 from rich.console import Console
 
 from raftsim.cli.printing.terminal import DEFAULT_WIDTH, is_terminal, uses_color
 
 
-def rich_console(stream: TextIO | None = None) -> Console:
+def rich_console() -> Console:
     """Return a rich console that follows `uses_color`, and never interprets markup or emoji codes in the text."""
-    stream = stream or sys.stdout
+    stream = sys.stdout
     colored = uses_color(stream)
     return Console(
         file=stream,

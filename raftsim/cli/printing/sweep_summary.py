@@ -5,13 +5,13 @@ from __future__ import annotations
 import json
 from typing import Final
 
+from raftsim.base.phrases import counted
 from raftsim.bughunt.shrink.shrink_swarm import OF_CLIENTS
 from raftsim.bughunt.swarm.coverage import LABELS
 from raftsim.bughunt.sweep import seed_result, sweep_output
 from raftsim.bughunt.sweep.seed_result import BLOCKED
 from raftsim.bughunt.sweep.subjects import EXCEPTION
 from raftsim.bughunt.sweep.sweep_job import SweepJob
-from raftsim.cli.printing.counts import counted
 from raftsim.cli.printing.fitted_table import described_list
 from raftsim.cli.printing.results import INDENT, result_line, suggestion
 from raftsim.cli.printing.terminal import wrapped

@@ -54,14 +54,14 @@ class Election:
 
 
 @dataclass(frozen=True, slots=True)
-class Elected:
+class ElectionResult:
     """The result of a trial. `after_s` is when the election finished, and `terms` is the number of elections held."""
 
     after_s: float
     terms: int
 
 
-def elect(election: Election, seed: int) -> Elected:
+def elect(election: Election, seed: int) -> ElectionResult:
     """Run one trial. The same seed always gives the same result."""
     names = [f"n{number + 1}" for number in range(election.servers)]
     up = names[: election.servers - election.failed]
@@ -106,7 +106,7 @@ def elect(election: Election, seed: int) -> Elected:
     winner = leader()
     if winner is None:
         raise ValueError(f"no leader was elected within {MAX_WAIT_S:.0f} s")
-    return Elected(world.now, winner.term - 1)
+    return ElectionResult(world.now, winner.term - 1)
 
 
 def _rafts(world: World, names: list[str]) -> list[Raft]:

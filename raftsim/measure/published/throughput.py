@@ -22,6 +22,7 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 
+from raftsim.base.phrases import counted
 from raftsim.machine.variable_commands import put_command
 from raftsim.measure.published.experiment_result import Axis, Chart, Expected, Measured, Part, Point
 from raftsim.measure.published.published_data import published_data
@@ -122,19 +123,15 @@ def _line(rates: list[float]) -> tuple[Point, ...]:
 
 
 def _client_series(clients: int) -> Part:
-    published = PUBLISHED[_counted(clients, "client")]
+    published = PUBLISHED[counted(clients, "client")]
     bounds = [None if clients == 10 else WITHIN * rate for rate in published]
     rates = [
-        Expected(_counted(servers, "server"), rate, bound, "/s")
+        Expected(counted(servers, "server"), rate, bound, "/s")
         for servers, rate, bound in zip(SERVERS, published, bounds, strict=True)
     ]
     slowdown = published[0] / published[-1]
     ratio = Expected("1 server / 5 servers", slowdown, WITHIN * slowdown, "")
     return Part(partial(_rates, clients), (*rates, ratio), _line(published))
-
-
-def _counted(count: int, noun: str) -> str:
-    return f"1 {noun}" if count == 1 else f"{count} {noun}s"
 
 
 # Latency of a single write, excluding client latency and jitter
@@ -177,7 +174,7 @@ SERIES: Final = {
     "one write": _one_write(unchanged, 2 * ONE_WAY_S + WRITE_S),
     "leader writes first": _one_write(write_first, 2 * ONE_WAY_S + 2 * WRITE_S),
     "leader 4 times as slow": _one_write(slow_leader, max(4 * WRITE_S, 2 * ONE_WAY_S + WRITE_S)),
-    **{_counted(clients, "client"): _client_series(clients) for clients in CLIENTS},
+    **{counted(clients, "client"): _client_series(clients) for clients in CLIENTS},
 }
 # Display labels. The series and metric names themselves are JSON values in the output of `raftsim experiment`.
 LABELS: Final = {
@@ -186,6 +183,6 @@ LABELS: Final = {
     "leader 4 times as slow": "leader's disk 4x slower",
     "latency": "latency",
     "1 server / 5 servers": "ratio of 1 to 5 servers",
-    **{name: name for name in (_counted(clients, "client") for clients in CLIENTS)},
-    **{name: name for name in (_counted(servers, "server") for servers in SERVERS)},
+    **{name: name for name in (counted(clients, "client") for clients in CLIENTS)},
+    **{name: name for name in (counted(servers, "server") for servers in SERVERS)},
 }

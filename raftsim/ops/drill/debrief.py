@@ -6,18 +6,15 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 from urllib.parse import unquote
 
 from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster import action_log, history
 from raftsim.local_cluster.history import HistoryEvent
+from raftsim.ops.drill.session import DrillRecord
 from raftsim.raft.roles import LEADER
-
-if TYPE_CHECKING:
-    from raftsim.ops.drill.session import DrillRecord
-
 
 DETECTION_LIMIT_S: Final = 60.0  # maximum time to detect the outage without lowering the grade
 REPAIR_LIMIT_S: Final = 300.0  # maximum time to repair the outage without lowering the grade
@@ -86,13 +83,13 @@ class Debrief:
         }
 
 
-def debrief(course: DrillRecord, events: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
+def debrief(record: DrillRecord, events: Sequence[HistoryEvent], ended: float, mark: str, unseen: str = "") -> Debrief:
     """Build the debrief for a drill that finished at the time `ended`.
 
     `events` holds all of the cluster's events. Requests that contain `mark` came from the drill itself and are ignored.
     """
-    outage_start = course.broken
-    lines = [(0.0, text) for text in course.fault_lines]
+    outage_start = record.broken
+    lines = [(0.0, text) for text in record.fault_lines]
     wrong_count = 0
     detected: float | None = None
     # A server reads its peers.json on startup, so the trainee had to stop it first.
@@ -107,16 +104,16 @@ def debrief(course: DrillRecord, events: Sequence[HistoryEvent], ended: float, m
         if text := _text(event):
             precedes_recovery = event.time < recovered.get(event.node, 0.0)
             # Stopping an unreachable server does no harm, and is a sensible step before removing it.
-            is_needed = event.what in _STOPS and (precedes_recovery or event.node in course.unreachable)
+            is_needed = event.what in _STOPS and (precedes_recovery or event.node in record.unreachable)
             request = history.logged_request(event)
             has_failed = request is not None and request.status >= 400
             is_wrong = (event.what in _HARMFUL and not is_needed) or has_failed
             wrong_count += is_wrong
             lines.append((elapsed_s, f"{text}  (didn't help)" if is_wrong else text))
-    repaired = None if course.repaired_at is None else round(course.repaired_at - outage_start, 1)
+    repaired = None if record.repaired_at is None else round(record.repaired_at - outage_start, 1)
     if repaired is not None:
         lines.append((repaired, "cluster recovered"))
-    downtime_s = round(sum(_outages(course.write_times, outage_start, ended)), 1)
+    downtime_s = round(sum(_outages(record.write_times, outage_start, ended)), 1)
     return Debrief(detected, repaired, wrong_count, downtime_s, tuple(sorted(lines, key=lambda line: line[0])), unseen)
 
 

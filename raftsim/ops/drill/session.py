@@ -145,7 +145,7 @@ class Drill:
         return DrillRecord(time.time(), faults, None, self._write_times, unreachable)
 
     def wait(
-        self, course: DrillRecord, limit_s: float, on_progress: Callable[[Progress], None] = lambda _: None
+        self, record: DrillRecord, limit_s: float, on_progress: Callable[[Progress], None] = lambda _: None
     ) -> None:
         """Wait up to `limit_s` seconds for the cluster to be repaired. Call `on_progress` after each lasting change."""
         deadline = time.monotonic() + limit_s
@@ -153,21 +153,21 @@ class Drill:
         reported = None
         while True:
             self.cluster.serve_requests()
-            progress = self._measure(course)
+            progress = self._measure(record)
             if steady.confirm(progress, time.time()) and progress != reported:
                 reported = progress
                 if progress.is_complete:
-                    course.repaired_at = steady.since
+                    record.repaired_at = steady.since
                 on_progress(progress)
             is_late = time.monotonic() > deadline and not progress.is_complete  # a last-second repair still counts
-            if is_late or course.repaired_at is not None:
+            if is_late or record.repaired_at is not None:
                 return
             time.sleep(_POLL_INTERVAL_S)
 
-    def _measure(self, course: DrillRecord) -> Progress:
+    def _measure(self, record: DrillRecord) -> Progress:
         running = [node for node in self.cluster.nodes.values() if node.state() == RUNNING]
         statuses = {node.plan.id: _status(node) for node in running}
-        return measure_progress(statuses, self._write_times, since=max(course.broken, time.time() - 2 * _TIMEOUT_S))
+        return measure_progress(statuses, self._write_times, since=max(record.broken, time.time() - 2 * _TIMEOUT_S))
 
     def close(self) -> None:
         self._closed.set()

@@ -56,15 +56,15 @@ class Supervisor:
         self._report(messages.Started(child.pid))
         job = Job(child.pid, child.poll)
         while child.poll() is None or job.is_running():
-            if reason := self._follow_orders(job):
+            if reason := self._handle_requests(job):
                 self._report(messages.Stopping(reason))
                 has_ended = job.stop(self._deadline)
                 self._report(messages.Ended(child.wait() or 1) if has_ended else messages.StillRunning(child.pid))
                 return
         self._report(messages.Ended(child.wait()))
 
-    def _follow_orders(self, job: Job) -> str:
-        """Wait briefly for orders and carry them out. Return the reason to stop the job, or "" if it may continue."""
+    def _handle_requests(self, job: Job) -> str:
+        """Wait briefly for requests and handle them. Return the reason to stop the job, or "" if it may continue."""
         timeout_s = POLL_S
         while self._orders.poll(timeout_s):
             timeout_s = 0

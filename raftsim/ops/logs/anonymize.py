@@ -39,7 +39,7 @@ def anonymize(logs: Logs) -> None:
 
 class _Aliases:
     def __init__(self, logs: Logs, lines: list[LogLine]) -> None:
-        self._redactor = redactor = Redactor(_catalog_words())
+        redactor = Redactor(_catalog_words())
         self.text = cache(redactor.redact)
         self._files: dict[str, str] = {}
         everything: list[Event | LogLine] = [*logs.events, *lines]

@@ -6,12 +6,12 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, Final
 
+from raftsim.base.phrases import counted
 from raftsim.ops.logs.digest import MAX_GROUPS, Digest, Group, template
 from raftsim.ops.logs.digest_ranking import Location, Selection, ranked, select
 from raftsim.ops.logs.events import UNNAMED, clock
 from raftsim.ops.logs.excerpts import excerpt, line_excerpt
 from raftsim.ops.logs.log_line import Level
-from raftsim.report.formatting import count
 from raftsim.trace.sentences import printable
 
 _NAMED_SERVERS: Final = 4
@@ -58,7 +58,7 @@ def sections(selection: Selection, follows_evidence: bool) -> list[tuple[str, li
 
 def caption(group: Group) -> str:
     """Summarize a group, such as "3 errors on n1, 2024-02-06 08:20:11 to 08:20:31 (disk full)"."""
-    text = count(group.count, _LEVEL_NOUNS.get(group.example.level, "line"))
+    text = counted(group.count, _LEVEL_NOUNS.get(group.example.level, "line"))
     if group.servers not in ([], [UNNAMED]):
         text += f" on {_server_list(group)}"
     if group.first_time:
@@ -71,13 +71,13 @@ def caption(group: Group) -> str:
 def size(groups: Sequence[Group]) -> str:
     lines = sum(group.count for group in groups)
     is_harmless = all(group.is_noise for group in groups)
-    return f"{count(len(groups), 'more group')} with {count(lines, 'harmless line' if is_harmless else 'line')}"
+    return f"{counted(len(groups), 'more group')} with {counted(lines, 'harmless line' if is_harmless else 'line')}"
 
 
 def overflow_note(digest: Digest) -> str:
     return (
         f"The logs have more than {MAX_GROUPS:,} kinds of warnings and errors, so raftsim only counted the least "
-        f"important ones ({count(digest.overflow, 'line')}). Analyze a shorter period to see them."
+        f"important ones ({counted(digest.overflow, 'line')}). Analyze a shorter period to see them."
     )
 
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Final
 
+from raftsim.base.phrases import counted
 from raftsim.ops.logs.context_lines import ContextLines
 from raftsim.ops.logs.digest import Digest
 from raftsim.ops.logs.matches import Matches
@@ -16,7 +17,6 @@ from raftsim.ops.logs.reading.sources import Problem
 from raftsim.ops.logs.reading.timestamps import NO_YEAR
 from raftsim.products.facts import Product
 from raftsim.products.registry import FALLBACK, PRODUCTS
-from raftsim.report.formatting import count
 
 REPEAT_S: Final = 30  # The timeline has one line for a message that repeats within this time.
 ELECTION_S: Final = 15  # an upper bound for one election, with any product's default timeouts
@@ -97,15 +97,17 @@ class Logs:
             start = clock(self.kept_from, date=True)
             notes.append(f"The timeline starts at {start}, because the logs have too many events.")
         if self.omitted_lines:
-            notes.append(f"Skipped {count(self.omitted_lines, 'line')}, because there are too many distinct messages.")
+            notes.append(
+                f"Skipped {counted(self.omitted_lines, 'line')}, because there are too many distinct messages."
+            )
         if self.truncated_lines:
-            notes.append(f"Truncated {count(self.truncated_lines, 'line')} to {MAX_LINE_BYTES // 1024} KiB.")
+            notes.append(f"Truncated {counted(self.truncated_lines, 'line')} to {MAX_LINE_BYTES // 1024} KiB.")
         if self.skipped_files:
-            files = count(self.skipped_files, "text file")
+            files = counted(self.skipped_files, "text file")
             notes.append(f"Skipped {files} with no log lines near the start. To read such a file, pass its name.")
         notes += [f"Couldn't read all of {name}: {reason}." for name, reason in self.problems[:_LISTED_PROBLEMS]]
         if unlisted := self.problems[_LISTED_PROBLEMS:]:
-            notes.append(f"Couldn't read all of {count(len(unlisted), 'more file')}.")
+            notes.append(f"Couldn't read all of {counted(len(unlisted), 'more file')}.")
         return notes
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from raftsim.base.phrases import counted
 from raftsim.ops.logs.diagnosis.advice import steps_for
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote, Verdict
 from raftsim.ops.logs.diagnosis.text_output import MAX_SHOWN, context_sections, label, no_cause_lines, notes, period
@@ -14,7 +15,6 @@ from raftsim.ops.logs.digest_output import has_problems
 from raftsim.ops.logs.events import Event, Logs, clock
 from raftsim.ops.logs.timeline_chart import describe, overview, timeline
 from raftsim.ops.why.findings import Step
-from raftsim.report.formatting import count
 from raftsim.report.html import Html, tag
 from raftsim.report.html_document import html_document
 
@@ -25,7 +25,7 @@ _MARKS: Final = 120
 def page(logs: Logs, conclusions: Sequence[Conclusion]) -> str:
     shown = conclusions[:MAX_SHOWN]
     total = sum(1 + len(conclusion.repeats) for conclusion in conclusions)
-    title = f"{count(total, 'incident')} in {count(logs.lines, 'line')}"
+    title = f"{counted(total, 'incident')} in {counted(logs.lines, 'line')}"
     remarks = [*no_cause_lines(logs, conclusions), *notes(logs, conclusions)]
     header = tag("header", tag("h1", title), *(tag("p", remark) for remark in remarks), overview(_occurrences(shown)))
     sections = [_section(number, conclusion) for number, conclusion in enumerate(shown, 1)]

@@ -47,7 +47,7 @@ class Assessment:
     @property
     def works(self) -> bool:
         """Whether every step was checked, and completes if nothing else fails."""
-        return len(self.rows) == len(self.plan.acts) + 1 and not any(row.ends_plan for row in self.rows)
+        return len(self.rows) == len(self.plan.change_positions) + 1 and not any(row.ends_plan for row in self.rows)
 
     @property
     def first_problem(self) -> int | None:
@@ -109,7 +109,7 @@ def assess(plan: Plan, seeds: Sequence[int], workers: int, progress: Callable[[i
     if last_problem and last_problem.refused and not is_simulated and len(rows) <= len(forecast.predictions):
         rows.pop()
         unknowns.append(unverified_step(plan, len(rows), f"the simulation disagrees: {last_problem.refused}"))
-    elif len(rows) <= len(plan.acts) and not rows[-1].ends_plan:
+    elif len(rows) <= len(plan.change_positions) and not rows[-1].ends_plan:
         unknowns.append(unverified_step(plan, len(rows), forecast.unverified))
     assumptions = assumptions_of(plan, forecast, len(rows))
     return Assessment(plan, tuple(rows), tuple(unknowns), tuple(assumptions))

@@ -27,7 +27,7 @@ def whole_plan(assessment: Assessment, name: str, about: str) -> Example:
     plan = replace(assessment.plan, head={**assessment.plan.head, "name": name, "about": about})
     is_unverified = not assessment.works and not assessment.rows[-1].ends_plan
     steps = [PAUSE]
-    for step in plan.taken(len(assessment.rows) - 1) if is_unverified else plan.steps:
+    for step in plan.steps_through(len(assessment.rows) - 1) if is_unverified else plan.steps:
         steps += [step, PAUSE]
     return Example(name, plan.scenario(steps), seed=0)
 

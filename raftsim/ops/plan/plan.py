@@ -64,17 +64,17 @@ class Plan:
         return stages
 
     @property
-    def acts(self) -> list[int]:
+    def change_positions(self) -> list[int]:
         """The positions of the steps that change the cluster."""
         return [number for number, step in enumerate(self.steps) if verb_of(step) not in WAITING]
 
-    def taken(self, number: int) -> tuple[Step, ...]:
+    def steps_through(self, number: int) -> tuple[Step, ...]:
         """Return the first `number` steps that change the cluster, with the waits around them."""
-        return self.steps[: self.acts[number]] if number < len(self.acts) else self.steps
+        return self.steps[: self.change_positions[number]] if number < len(self.change_positions) else self.steps
 
     def truncated(self, number: int) -> Plan:
         """Return the plan without anything after its step `number`, counted from 1."""
-        return replace(self, steps=self.taken(number))
+        return replace(self, steps=self.steps_through(number))
 
     def scenario(self, steps: Iterable[Step], end: Sequence[Step] = (LEADER,)) -> str:
         """Return a scenario that waits for a leader before each of `steps`, and finishes with `end`."""
@@ -118,7 +118,7 @@ def operator_verb(step: Step) -> str:
     return "add" if adds_named_servers else verb
 
 
-def words(step: Step) -> str:
+def format_step(step: Step) -> str:
     """Format the step as an operator types it, such as `stop n2` or `add n6`."""
     verb = verb_of(step)
     value = step[verb]

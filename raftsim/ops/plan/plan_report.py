@@ -11,7 +11,7 @@ from raftsim.bughunt.single_run import scenario_run
 from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.example_scenarios import Example, whole_plan
 from raftsim.ops.plan.outcomes import SAFE
-from raftsim.ops.plan.plan import WAITING, words
+from raftsim.ops.plan.plan import WAITING, format_step
 from raftsim.ops.plan.step_safety import Row
 from raftsim.ops.plan.verdict_text import consequence, event, prediction, verdict
 from raftsim.report import report_files
@@ -29,7 +29,7 @@ def write_report(file: str, assessment: Assessment, order: Assessment | None, fa
     example = whole_plan(assessment, f"{name[:55]}-plan", "The plan, without further failures.")
     shown = [_whole("The plan", assessment, example)]
     if failure is not None:
-        run = _play(failure)
+        run = _run_example(failure)
         steps = _failing_steps(assessment, run)
         shown.append((PlanRun("The failure", verdict(assessment), safe=False, steps=steps), run))
     if order is not None:
@@ -41,12 +41,12 @@ def write_report(file: str, assessment: Assessment, order: Assessment | None, fa
 
 
 def _whole(title: str, assessment: Assessment, example: Example) -> tuple[PlanRun, Run]:
-    run = _play(example)
+    run = _run_example(example)
     safe = assessment.outcome == SAFE
     return PlanRun(title, verdict(assessment), safe, tuple(_steps(assessment, run))), run
 
 
-def _play(example: Example) -> Run:
+def _run_example(example: Example) -> Run:
     scenario = parse(example.text, f"{example.name}.yaml")
     run: Run | None = scenario_run.run_scenario(
         scenario, example.seed, RunOptions(example.seed, report="plan.html"), lambda _: None
@@ -57,10 +57,10 @@ def _play(example: Example) -> Run:
 
 def _steps(assessment: Assessment, run: Run) -> Iterator[PlanStep]:
     """Yield the initial state and every step of the plan."""
-    acts = _acts(run)
+    positions = _change_positions(run)
     yield _step("Start", assessment.rows[0], _time_after(run, 0))
-    for number, place in enumerate(acts, 1):
-        step = words(assessment.plan.steps[assessment.plan.acts[number - 1]])
+    for number, place in enumerate(positions, 1):
+        step = format_step(assessment.plan.steps[assessment.plan.change_positions[number - 1]])
         row = assessment.rows[number] if number < len(assessment.rows) else None
         yield _step(f"{number}. {step}", row, _time_after(run, place))
 
@@ -88,7 +88,7 @@ def _failing_steps(assessment: Assessment, run: Run) -> tuple[PlanStep, ...]:
     assert problem is not None
     steps = read(run.facts.scenario)["steps"]
     failure = problem.failure
-    timed_steps = [(_time_after(run, place), words(steps[place])) for place in _acts(run)]
+    timed_steps = [(_time_after(run, place), format_step(steps[place])) for place in _change_positions(run)]
     if failure is not None:
         timed_steps[-len(failure.steps) :] = [(timed_steps[-1][0], event(failure))]
     # Simultaneous steps share a row.
@@ -104,7 +104,7 @@ def _failing_steps(assessment: Assessment, run: Run) -> tuple[PlanStep, ...]:
     return *(PlanStep(text, "", safe=True, detail="", time_s=time_s) for time_s, text in before), end
 
 
-def _acts(run: Run) -> Sequence[int]:
+def _change_positions(run: Run) -> Sequence[int]:
     """Return the positions of the steps that change the cluster."""
     steps = read(run.facts.scenario)["steps"]
     return [number for number, step in enumerate(steps) if verb_of(step) not in WAITING]

@@ -29,7 +29,7 @@ def read_plan(file: str, do: str) -> Plan:
         parse(plan.scenario(plan.steps), name)
     except BadScenario as bad:
         raise bad_input(bad.lines(), "nothing ran") from None
-    if not plan.acts:
+    if not plan.change_positions:
         help = f"Specify the steps with -do:\n    raftsim plan {shlex.quote(file)} -do='stop n2; start n2'"
         raise Failure(f"{file} has no step that changes the cluster", help, code=BAD_INPUT)
     return plan

@@ -53,7 +53,7 @@ class WriteAttempt:
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class StepResult:
     """The state right after a step.
 
     `refused` says why the step failed, in which case there are no attempts. `unmet` says why a check or a wait after
@@ -66,7 +66,7 @@ class Moment:
     unmet: str = ""
     new_leader: bool = False
 
-    def then(self, later: Moment) -> Moment:
+    def merge(self, later: StepResult) -> StepResult:
         """Merge this state with the one after the step's waits, during which autopilot may have acted."""
         members = min(self.members, later.members, key=lambda candidate: candidate.tolerance)
         return replace(self, members=members, attempts=self.attempts + later.attempts, unmet=later.unmet)
@@ -77,38 +77,38 @@ class Moment:
         return any(attempt.failure is None and attempt.pause_s is None for attempt in self.attempts)
 
 
-def rehearse(text: str, seed: int, part: int, parts: int) -> list[Moment]:
+def rehearse(text: str, seed: int, part: int, parts: int) -> list[StepResult]:
     """Return the state at the start and after each step that changes the cluster, up to the first that fails.
 
     `text` comes from `Plan.scenario`. The further failures are divided into `parts`, and only `part` is tried.
     """
     scenario = resolve_vary(parse(text, ""), seed)
     simulation = _Simulation(scenario, seed, part, parts)
-    moments: list[Moment] = []
+    results: list[StepResult] = []
     try:
         simulation.start()
     except Ended as end:
         return [simulation.unmet(end)]
     with suppress(Ended):  # without quorum there's no leader, which the first state shows
         simulation.execute(scenario.steps[0])
-    last, waited = simulation.moment(), False
+    last, waited = simulation.evaluate(), False
     for step, leader in zip(scenario.steps[1:-1:2], scenario.steps[2::2], strict=True):
         waits = step.verb in WAITING
         if not waits:
-            moments.append(last.then(simulation.moment()) if waited else last)
-            if moments[-1].stops:
-                return moments
+            results.append(last.merge(simulation.evaluate()) if waited else last)
+            if results[-1].stops:
+                return results
         try:
             simulation.execute(leader)
             term = simulation.term()
             simulation.execute(step)
         except Ended as end:
-            return [*moments, last.then(simulation.unmet(end)) if waits else Moment(refused=end.problem)]
+            return [*results, last.merge(simulation.unmet(end)) if waits else StepResult(refused=end.problem)]
         if not waits:
-            last = simulation.moment()
+            last = simulation.evaluate()
             last = replace(last, new_leader=last.members.term != term)
         waited = waits
-    return [*moments, last.then(simulation.moment()) if waited else last]
+    return [*results, last.merge(simulation.evaluate()) if waited else last]
 
 
 class _Simulation:
@@ -149,11 +149,11 @@ class _Simulation:
         status = view.statuses.get(view.leader() or "")
         return int(status["term"]) if status else 0
 
-    def moment(self) -> Moment:
+    def evaluate(self) -> StepResult:
         """Describe the current state. No further failure is tried if writes stop without one."""
         planned, members = self._replay()._as_planned()
         if planned.pause_s is None:
-            return Moment(members, (planned,))
+            return StepResult(members, (planned,))
         view = self._context.view()
         up = [name for name in _members(view) if self._target.is_up(name)]
         # Only raftsim's own servers are known to restart with an empty disk. For others, that's the same as a crash.
@@ -162,7 +162,7 @@ class _Simulation:
             further_failures(up, view.leader(), with_disks=with_disks),
             lost_zones(up, view.server_groups.zone_of),
         )
-        return Moment(members, (planned, *(attempt for group in failures for attempt in self._attempts(group))))
+        return StepResult(members, (planned, *(attempt for group in failures for attempt in self._attempts(group))))
 
     def _attempts(self, failures: Iterable[Failure]) -> Iterator[WriteAttempt]:
         """Try the failures in this part, up to the first that stops writes."""
@@ -173,10 +173,10 @@ class _Simulation:
                 if attempt.pause_s is None:
                     return
 
-    def unmet(self, end: Ended) -> Moment:
+    def unmet(self, end: Ended) -> StepResult:
         """Describe the current state after one of the plan's checks or waits has failed."""
         planned, members = self._replay()._as_planned()
-        return Moment(members, (planned,), unmet="" if planned.pause_s is None else end.problem)
+        return StepResult(members, (planned,), unmet="" if planned.pause_s is None else end.problem)
 
     def _as_planned(self) -> tuple[WriteAttempt, Members]:
         pause_s = self._pause_s([])

@@ -8,7 +8,7 @@ from typing import Final, TypedDict
 
 from raftsim.ops.plan.cluster_state import ClusterState
 from raftsim.ops.plan.forecast import Prediction, States, forecast_plan
-from raftsim.ops.plan.plan import Plan, Stage, words
+from raftsim.ops.plan.plan import Plan, Stage, format_step
 from raftsim.ops.plan.server_ids import ServerId, if_leader, new_id, original_id
 from raftsim.ops.plan.step_effects import Move
 from raftsim.products.procedures import Action, Instruction, Procedure
@@ -63,7 +63,7 @@ def runbook(plan: Plan) -> list[Section]:
     if reason := forecast.rejected or forecast.unverified:
         failing_step = stages[len(forecast.predictions)].step
         assert failing_step is not None
-        raise NoRunbook(f"'{words(failing_step)}' can't be carried out: {reason}")
+        raise NoRunbook(f"'{format_step(failing_step)}' can't be carried out: {reason}")
     writer = _Writer(plan.cluster)
     return [writer.section(*pair) for pair in zip(stages, forecast.predictions, strict=True)]
 
@@ -87,7 +87,7 @@ class _Writer:
         self._number += 1
         if stage.step is None:
             return Section(0, "", (*self._initial_checks(prediction.lowest), *self._waits(stage, prediction)))
-        title = words(stage.step)
+        title = format_step(stage.step)
         if prediction.moves is None:
             raise NoRunbook(f"'{title}' doesn't specify its servers by name")
         steps: list[RunbookStep] = []

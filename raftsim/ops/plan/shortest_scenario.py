@@ -26,8 +26,8 @@ def shortest_scenario(plan: Plan, number: int, problem: Problem) -> str:
     """
     seed = problem.seed
     assert seed is not None
-    start = plan.acts[number - 1] if number else 0
-    before, last = plan.steps[:start], plan.taken(number)[start:]
+    start = plan.change_positions[number - 1] if number else 0
+    before, last = plan.steps[:start], plan.steps_through(number)[start:]
 
     def fails(steps: Sequence[Step]) -> bool:
         """Return whether the scenario fails after the last steps, or at one of them for the same reason."""

@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.ops.plan.downtime import Cause, Downtime, Failover, predict_downtime
 from raftsim.ops.plan.further_failures import ZONE, Failure
-from raftsim.ops.plan.plan import Plan, words
-from raftsim.ops.plan.rehearsal import Members, Moment, rehearse
+from raftsim.ops.plan.plan import Plan, format_step
+from raftsim.ops.plan.rehearsal import Members, StepResult, rehearse
 from raftsim.products.facts import Product
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step, verb_of
@@ -111,29 +111,31 @@ def simulate(
     """
     parts = min(workers, MAX_PARTS)
     text = plan.scenario(plan.steps)
-    runs: list[tuple[int, list[Moment]]] = []
+    runs: list[tuple[int, list[StepResult]]] = []
     with processes(workers) as pool:
         for batch in (seeds[:1], seeds[1:]):
             seed_of = {pool.submit(rehearse, text, seed, part, parts): seed for seed in batch for part in range(parts)}
             for future in as_completed(seed_of):
                 runs.append((seed_of[future], future.result()))
-                progress(sum(len(moment.attempts) for _, moments in runs for moment in moments))
+                progress(sum(len(result.attempts) for _, results in runs for result in results))
             rows = _rows(plan, sorted(runs, key=lambda run: run[0]), may_replace_leader)
             if any(row.problem for row in rows):
                 break
     return rows
 
 
-def _rows(plan: Plan, runs: Sequence[tuple[int, list[Moment]]], may_replace_leader: Collection[int]) -> tuple[Row, ...]:
-    steps = [None, *(plan.steps[number] for number in plan.acts)]
-    assert all(len(moments) <= len(steps) for _, moments in runs)
-    count = min(len(moments) for _, moments in runs)
+def _rows(
+    plan: Plan, runs: Sequence[tuple[int, list[StepResult]]], may_replace_leader: Collection[int]
+) -> tuple[Row, ...]:
+    steps = [None, *(plan.steps[number] for number in plan.change_positions)]
+    assert all(len(results) <= len(steps) for _, results in runs)
+    count = min(len(results) for _, results in runs)
     scenario = parse(plan.scenario(()), "")
     return tuple(
         _row(
             step,
             scenario,
-            [(seed, moments[number]) for seed, moments in runs],
+            [(seed, results[number]) for seed, results in runs],
             may_replace_leader=number in may_replace_leader,
         )
         for number, step in enumerate(steps[:count])
@@ -141,28 +143,28 @@ def _rows(plan: Plan, runs: Sequence[tuple[int, list[Moment]]], may_replace_lead
 
 
 def _row(
-    step: Step | None, scenario: Scenario, moments: Sequence[tuple[int, Moment]], *, may_replace_leader: bool
+    step: Step | None, scenario: Scenario, results: Sequence[tuple[int, StepResult]], *, may_replace_leader: bool
 ) -> Row:
-    attempts = [attempt for _, moment in moments for attempt in moment.attempts]
+    attempts = [attempt for _, result in results for attempt in result.attempts]
     recoveries = [(attempt.failure, attempt.pause_s) for attempt in attempts if attempt.pause_s is not None]
     zone_pauses = tuple(pause_s for failure, pause_s in recoveries if _is_zone(failure))
     pauses = tuple(pause_s for failure, pause_s in recoveries if not _is_zone(failure))
     planned = tuple(pause_s for failure, pause_s in recoveries if failure is None)
-    problems = sorted(_problems(moments), key=_order)
+    problems = sorted(_problems(results), key=_order)
     problem = next((problem for problem in problems if not _is_zone(problem.failure)), None)
-    new_leader = may_replace_leader or any(moment.new_leader for _, moment in moments)
-    stops = not planned or any(moment.stops for _, moment in moments)
+    new_leader = may_replace_leader or any(result.new_leader for _, result in results)
+    stops = not planned or any(result.stops for _, result in results)
     verb = "" if step is None else verb_of(step)
     cluster = scenario.cluster
     cause = _cause(verb, cluster.product) if new_leader else None
-    members = min((moment.members for _, moment in moments), key=lambda members: members.tolerance)
+    members = min((result.members for _, result in results), key=lambda members: members.tolerance)
     failover = _failover_before(members, cause, scenario) if cause else None
     next_failover = Failover(scenario.text, Cause.SILENCE, len(members.voters), tuple(sorted(members.zones)))
     pause = None if stops else _including_p95(_pause(cause, cluster, max(planned)), failover)
     if pause and may_replace_leader:
         pause = Pause(0.0, pause.most_s)
     return Row(
-        step="" if step is None else words(step),
+        step="" if step is None else format_step(step),
         verb=verb,
         members=members,
         pauses_s=pauses,
@@ -224,13 +226,13 @@ def _is_zone(failure: Failure | None) -> bool:
     return failure is not None and failure.kind == ZONE
 
 
-def _problems(moments: Iterable[tuple[int, Moment]]) -> Iterable[Problem]:
-    for seed, moment in moments:
-        if moment.refused:
-            yield Problem(seed, refused=moment.refused)
-        if moment.unmet:
-            yield Problem(seed, unmet=moment.unmet)
-        for attempt in moment.attempts:
+def _problems(results: Iterable[tuple[int, StepResult]]) -> Iterable[Problem]:
+    for seed, result in results:
+        if result.refused:
+            yield Problem(seed, refused=result.refused)
+        if result.unmet:
+            yield Problem(seed, unmet=result.unmet)
+        for attempt in result.attempts:
             if attempt.pause_s is None:
                 yield Problem(seed, attempt.failure, attempt.recovers)
 

@@ -10,7 +10,7 @@ from typing import Final
 from raftsim.ops.plan.cluster_state import ClusterState, initial_state
 from raftsim.ops.plan.forecast import Forecast, forecast
 from raftsim.ops.plan.outcomes import IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN, Outcome
-from raftsim.ops.plan.plan import Plan, words
+from raftsim.ops.plan.plan import Plan, format_step
 from raftsim.products.facts import Product
 from raftsim.scenario.language.vary import USE
 from raftsim.scenario.language.yaml_output import scalars
@@ -62,7 +62,7 @@ def missing_facts(plan: Plan, baseline: Forecast) -> Iterator[Unknown]:
 
 def unverified_step(plan: Plan, number: int, reason: str) -> Unknown:
     """Describe a step whose effect can't be predicted."""
-    step = words(plan.steps[plan.acts[number - 1]])
+    step = format_step(plan.steps[plan.change_positions[number - 1]])
     verbs = ", ".join(verb for verb in _VERBS if verb in plan.cluster.product.procedures)
     advice = f"Rewrite the step with server names and verified verbs ({verbs}), or try it on a test cluster."
     return Unknown(f"step {number} ({step}) can't be checked, because {reason}", advice)

@@ -11,7 +11,7 @@ from raftsim.products.observed_cluster import Observed, Server, Unreadable
 from raftsim.scenario.language.read_cluster import MAX_NODES, MAX_PRODUCT_TEXT
 
 
-class Doubt(Enum):
+class Uncertainty(Enum):
     """A reason why the membership is unknown."""
 
     NOT_LISTED = auto()  # no output lists the members
@@ -25,7 +25,7 @@ class ClusterModel:
     servers: tuple[Server, ...]  # all voters, and as many non-voters as a scenario has room for
     names: Mapping[str, str]  # by ID
     zones: Mapping[str, str]  # by real zone
-    doubt: Doubt | None
+    uncertainty: Uncertainty | None
 
     @property
     def leader(self) -> str:
@@ -49,7 +49,7 @@ def build_model(observed: Observed) -> ClusterModel:
     non_voters = [server for server in servers if server.voter is False][: MAX_NODES - len(voters)]
     modeled_ids = {server.id for server in (*voters, *non_voters)}
     modeled = tuple(_as_modeled(server, observed) for server in servers if server.id in modeled_ids)
-    return ClusterModel(observed, modeled, server_names(modeled), zone_names(modeled), _doubt(observed, voters))
+    return ClusterModel(observed, modeled, server_names(modeled), zone_names(modeled), _uncertainty(observed, voters))
 
 
 def _validate(servers: Sequence[Server], observed: Observed) -> None:
@@ -81,15 +81,15 @@ def _as_modeled(server: Server, observed: Observed) -> Server:
     return replace(server, voter=None) if observed.has_conflict and server.voter else server
 
 
-def _doubt(observed: Observed, voters: Sequence[Server]) -> Doubt | None:
+def _uncertainty(observed: Observed, voters: Sequence[Server]) -> Uncertainty | None:
     if observed.has_conflict:
-        return Doubt.CONFLICT
+        return Uncertainty.CONFLICT
     if not observed.lists_members:
-        return Doubt.NOT_LISTED
+        return Uncertainty.NOT_LISTED
     leader_flags = {server.leader for server in observed.servers}
     is_leaderless = False in leader_flags and True not in leader_flags
     has_quorum = sum(map(_can_vote, voters)) > len(voters) // 2
-    return Doubt.NO_LEADER if is_leaderless and has_quorum else None
+    return Uncertainty.NO_LEADER if is_leaderless and has_quorum else None
 
 
 def _can_vote(server: Server) -> bool:

@@ -15,7 +15,7 @@ def with_measured_delay(output: Observed) -> Observed:
     if output.status is None:
         return output
     try:
-        latency = read_measurements(dict(output.status)).latency
+        latency = read_measurements(output.status).latency
     except NoAdvice:
         return output
     except (ArithmeticError, AttributeError, KeyError, TypeError, ValueError) as error:

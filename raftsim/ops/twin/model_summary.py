@@ -5,26 +5,27 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final
 
-from raftsim.ops.twin.cluster_model import ClusterModel, Doubt
+from raftsim.base.phrases import counted
+from raftsim.ops.twin.cluster_model import ClusterModel, Uncertainty
 from raftsim.products.observed_cluster import Server
 from raftsim.trace.sentences import printable
 
 _MAX_ERRORS: Final = 3
 _MAX_ERROR_CHARS: Final = 200
-_DOUBTS: Final = {
-    Doubt.NOT_LISTED: "the input doesn't list the Raft members",
-    Doubt.CONFLICT: "the outputs disagree about the members or their votes",
-    Doubt.NO_LEADER: "the cluster has no leader, so its list of members may be out of date",
+_UNCERTAINTIES: Final = {
+    Uncertainty.NOT_LISTED: "the input doesn't list the Raft members",
+    Uncertainty.CONFLICT: "the outputs disagree about the members or their votes",
+    Uncertainty.NO_LEADER: "the cluster has no leader, so its list of members may be out of date",
 }
 
 
 def describe_size(model: ClusterModel) -> str:
     """Return a phrase such as "3 servers, 2 voters"."""
     servers = model.observed.servers
-    if model.doubt:
-        return f"{_count(len(servers), 'server')} seen, membership unknown"
+    if model.uncertainty:
+        return f"{counted(len(servers), 'server')} seen, membership unknown"
     voter_count = sum(server.voter is True for server in servers)
-    return f"{_count(len(servers), 'server')}, {_count(voter_count, 'voter')}"
+    return f"{counted(len(servers), 'server')}, {counted(voter_count, 'voter')}"
 
 
 def summary(model: ClusterModel) -> Iterator[str]:
@@ -41,8 +42,8 @@ def summary(model: ClusterModel) -> Iterator[str]:
         yield f"Warning: the input contains an error message: {printable(error[:_MAX_ERROR_CHARS])}"
     for alarm in observed.alarms:
         yield f"Warning: the {alarm} alarm is active, so the cluster rejects writes."
-    if model.doubt:
-        yield f"Warning: {_DOUBTS[model.doubt]}."
+    if model.uncertainty:
+        yield f"Warning: {_UNCERTAINTIES[model.uncertainty]}."
         yield "'raftsim plan' can't tell whether a plan is safe. Run 'raftsim twin' again with the current output of:"
         yield f"    {observed.facts.members}"
 
@@ -77,7 +78,7 @@ def _assumptions(model: ClusterModel) -> Iterator[str]:
     if names := _names(model, lambda server: server.voter is None):
         yield f"These servers are voters: {', '.join(names)}."
     if model.omitted:
-        yield f"The model doesn't need {_count(model.omitted, 'non-voter')} that it has no room for."
+        yield f"The model doesn't need {counted(model.omitted, 'non-voter')} that it has no room for."
     if product.older and not product.version:
         yield "The servers run the newest release."
     yield f"The timeouts are the defaults for {product.timeouts_source}."
@@ -87,7 +88,3 @@ def _assumptions(model: ClusterModel) -> Iterator[str]:
 
 def _names(model: ClusterModel, matches: Callable[[Server], bool]) -> list[str]:
     return [model.names[server.id] for server in model.servers if matches(server)]
-
-
-def _count(number: int, noun: str) -> str:
-    return f"{number} {noun}{'' if number == 1 else 's'}"

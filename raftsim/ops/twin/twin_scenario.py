@@ -37,7 +37,7 @@ def _cluster_lines(model: ClusterModel) -> Iterator[str]:
     yield f"product: {product.key}"
     if VERSION.fullmatch(product.version):
         yield f"version: {flow(product.version)}"
-    if model.doubt:
+    if model.uncertainty:
         yield f"membership: {UNKNOWN}  # to list the members, run: {product.members}"
     if model.observed.alarms:
         yield f"alarms: {flow(list(model.observed.alarms))}"

@@ -8,12 +8,12 @@ from raftsim.ops.why.cluster_state import ClusterState
 from raftsim.ops.why.leadership import LEASE_S
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import State
-from raftsim.products.observation import Reach
+from raftsim.products.observation import Reachability
 
 
 def has_blocked_port(server: Server, cluster: ClusterState) -> bool:
     """Return whether connections to this server's Raft port time out, although another server's port responds."""
-    return server.port is Reach.UNREACHABLE and any(other.port is Reach.OK for other in cluster.servers)
+    return server.port is Reachability.UNREACHABLE and any(other.port is Reachability.OK for other in cluster.servers)
 
 
 def cut_off_servers(cluster: ClusterState) -> list[Server]:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from raftsim.base.phrases import listed
 from raftsim.ops.why.cluster_state import ClusterState
-from raftsim.ops.why.names import listed
 from raftsim.ops.why.roster import Server
 from raftsim.products.facts import Product
 from raftsim.products.observer import Repairs

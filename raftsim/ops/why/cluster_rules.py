@@ -10,7 +10,7 @@ from raftsim.ops.why.case import Case, keys_of
 from raftsim.ops.why.evidence import own_view
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
 from raftsim.ops.why.server_state import CANNOT_VOTE, State
-from raftsim.products.observation import Reach, Source
+from raftsim.products.observation import Reachability, Source
 
 
 def cluster_findings(case: Case) -> Iterator[Finding]:
@@ -178,14 +178,14 @@ def _missing_permission(case: Case) -> Iterator[Finding]:
 
 def _unusable_addresses(case: Case) -> Iterator[Finding]:
     for observation in case.cluster.observations:
-        if observation.reach is Reach.INVALID and observation.source is Source.GIVEN:
+        if observation.reach is Reachability.INVALID and observation.source is Source.GIVEN:
             yield Finding(
                 cause=Cause.UNREACHABLE,
                 summary=f"{observation.error}.",
                 confidence=Confidence.SYMPTOM,
                 steps=(Step("Check that this is the API address of a server in the cluster"),),
             )
-        if observation.reach is Reach.TLS and observation.source is Source.GIVEN:
+        if observation.reach is Reachability.TLS and observation.source is Source.GIVEN:
             yield Finding(
                 cause=Cause.TLS,
                 summary=f"The TLS connection to {observation.address} failed.",

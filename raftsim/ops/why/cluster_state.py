@@ -9,7 +9,7 @@ from typing import Final
 from raftsim.ops.why.leadership import Claim, best_configuration, find_claim, time_without_claim
 from raftsim.ops.why.roster import Server, build_roster
 from raftsim.ops.why.server_state import CANNOT_VOTE, WORKING, Context, State, follower_report, state_of
-from raftsim.products.observation import Alarm, Observation, Reach, Survey, host_in
+from raftsim.products.observation import Alarm, Observation, Reachability, Survey, host_in
 
 _ELECTION_S: Final = 2.5  # a shorter time without a leader is a normal election rather than an outage
 _REPLICATING: Final = (*WORKING, State.LAGGING)
@@ -113,7 +113,7 @@ def prove(
     else:  # without a proven leader, a lack of contact with it isn't a server's fault
         for server in servers:
             if states[server.key] in _NEEDS_LEADER:
-                is_running = server.response or server.port is Reach.OK or states[server.key] is State.LEADER
+                is_running = server.response or server.port is Reachability.OK or states[server.key] is State.LEADER
                 states[server.key] = State.LEADERLESS if is_running else State.UNKNOWN
     return ClusterState(
         observations=observations,
@@ -138,7 +138,9 @@ def _rejects_valid_credentials(claim: Claim, observations: Sequence[Observation]
 
 def _cannot_forward(servers: Sequence[Server], states: dict[str, State]) -> bool:
     """Return whether the leader's Raft port times out both for this machine and for a follower that forwards to it."""
-    is_blocked = any(states[server.key] is State.LEADER and server.port is Reach.UNREACHABLE for server in servers)
+    is_blocked = any(
+        states[server.key] is State.LEADER and server.port is Reachability.UNREACHABLE for server in servers
+    )
     return is_blocked and any(server.response and server.response.forwarding_timed_out for server in servers)
 
 
@@ -157,14 +159,14 @@ def _too_few_can_vote(voters: Sequence[Server], states: dict[str, State]) -> boo
 def _context(servers: Sequence[Server], claim: Claim | None, silence_s: float) -> Context:
     leader_port = next((server.port for server in servers if claim and claim.is_by(server.member)), None)
     has_hidden_leader = any(_is_hidden_leader(server, servers, silence_s) for server in servers)
-    is_rejected = leader_port is Reach.REFUSED or has_hidden_leader
+    is_rejected = leader_port is Reachability.REFUSED or has_hidden_leader
     trusts_ports = not is_rejected and any(map(_is_on_this_network, servers))
     return Context(
         claim=claim,
         silence_s=silence_s,
         knows_members=any(server.listed and server.member.id for server in servers),
         trusts_ports=trusts_ports,
-        trusts_timeouts=leader_port is Reach.OK,
+        trusts_timeouts=leader_port is Reachability.OK,
         has_hidden_leader=has_hidden_leader,
     )
 
@@ -172,12 +174,12 @@ def _context(servers: Sequence[Server], claim: Claim | None, silence_s: float) -
 def _is_on_this_network(server: Server) -> bool:
     """Return whether this machine reaches the server's Raft host, and no firewall rejects connections to its port."""
     responds_at_host = server.response and host_in(server.response.address) == host_in(server.member.address)
-    return server.port is Reach.OK or bool(responds_at_host and server.port is Reach.UNREACHABLE)
+    return server.port is Reachability.OK or bool(responds_at_host and server.port is Reachability.UNREACHABLE)
 
 
 def _is_hidden_leader(server: Server, servers: Sequence[Server], silence_s: float) -> bool:
     """Return whether a server refuses this machine's connections, although another server still follows it."""
-    if server.port is not Reach.REFUSED or server.response or server.process or server.failed_in_gossip:
+    if server.port is not Reachability.REFUSED or server.response or server.process or server.failed_in_gossip:
         return False
     followers = [other.response for other in servers if other.response and server.is_called(other.response.leader)]
     return any(

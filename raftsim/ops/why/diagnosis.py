@@ -7,12 +7,13 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from raftsim.base.phrases import listed
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.cluster_rules import cluster_findings, membership_advice
 from raftsim.ops.why.cluster_state import prove
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step, gravest_first
 from raftsim.ops.why.grouping import Group, group_by_cluster
-from raftsim.ops.why.names import display_names, listed
+from raftsim.ops.why.names import display_names
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_rules import server_findings
 from raftsim.ops.why.server_state import WORKING, State

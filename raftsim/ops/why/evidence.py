@@ -8,14 +8,14 @@ from typing import Final
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import follower_report, misses_heartbeats
-from raftsim.products.observation import Observation, Reach, Source
+from raftsim.products.observation import Observation, Reachability, Source
 
 _FAILURES: Final = {
-    Reach.REFUSED: "connection refused",
-    Reach.SILENT: "connected, but timed out",
-    Reach.UNREACHABLE: "no connection from this machine",
-    Reach.TLS: "TLS handshake failed",
-    Reach.INVALID: "invalid response",
+    Reachability.REFUSED: "connection refused",
+    Reachability.SILENT: "connected, but timed out",
+    Reachability.UNREACHABLE: "no connection from this machine",
+    Reachability.TLS: "TLS handshake failed",
+    Reachability.INVALID: "invalid response",
 }
 
 
@@ -39,13 +39,13 @@ def _sentences(server: Server, case: Case) -> Iterator[str]:
     if server.foreign:
         yield f"The server at {server.foreign.address} reports a different cluster."
     elif api and api.responded:
-        yield from _own_account(api, case)
+        yield from _self_reported(api, case)
     elif api and (api.source is not Source.GUESSED or api.reach is server.port):
-        is_invalid = api.reach is Reach.INVALID
+        is_invalid = api.reach is Reachability.INVALID
         yield f"{api.error}." if is_invalid else _failure(case.name(server), "API address", api.address, api.reach)
     if server.port in _FAILURES and not (api and api.sealed):
         yield _failure(case.name(server), "Raft address", server.member.address, server.port)
-    elif server.port is Reach.OK and not server.response:
+    elif server.port is Reachability.OK and not server.response:
         yield f"Its Raft port at {server.member.address} responds to this machine."
     if server.failed_in_gossip:
         yield "The other servers report that they've lost contact with it."
@@ -58,12 +58,12 @@ def _sentences(server: Server, case: Case) -> Iterator[str]:
         yield f"The leader reports its last contact as {report.contact_s:.1f} s ago."
 
 
-def _failure(name: str, kind: str, address: str, reach: Reach) -> str:
+def _failure(name: str, kind: str, address: str, reach: Reachability) -> str:
     where = "" if name == address else f" at its {kind}, {address}"
     return f"{name} does not answer{where} ({_FAILURES[reach]})."
 
 
-def _own_account(own: Observation, case: Case) -> Iterator[str]:
+def _self_reported(own: Observation, case: Case) -> Iterator[str]:
     if own.removed:
         yield f"{own.address} reports that it was removed from the cluster."
     elif not own.initialized:

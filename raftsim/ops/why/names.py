@@ -31,10 +31,3 @@ def _without_shared_suffix(names: list[str]) -> list[str]:
             break
         names = [stem for stem, _, _ in parts]
     return names
-
-
-def listed(names: Sequence[str], conjunction: str = "and") -> str:
-    """Join names as in `a, b, and c`."""
-    if len(names) <= 2:
-        return f" {conjunction} ".join(names)
-    return f"{', '.join(names[:-1])}, {conjunction} {names[-1]}"

@@ -8,7 +8,7 @@ from raftsim.ops.why.case import Case
 from raftsim.ops.why.findings import Step
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import WORKING, State
-from raftsim.products.observation import LocalProcess, Reach
+from raftsim.products.observation import LocalProcess, Reachability
 
 
 def start(server: Server, case: Case) -> Step:
@@ -57,7 +57,7 @@ def remove_if_lost(server: Server, case: Case) -> tuple[Step, ...]:
         return ()
     remaining = [voter for voter in cluster.voters if voter is not server]
     available = cluster.in_state([*WORKING, State.LAGGING], remaining)
-    available += [voter for voter in cluster.in_state([State.UNKNOWN], remaining) if voter.port is Reach.OK]
+    available += [voter for voter in cluster.in_state([State.UNKNOWN], remaining) if voter.port is Reachability.OK]
     if remaining and 2 * len(available) <= len(remaining):  # a server with a new ID can be part of the quorum
         return ()
     name = case.name(server)

@@ -6,15 +6,15 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from raftsim.api_client.client import ApiError, Unreachable
+from raftsim.base.phrases import listed
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.findings import Step, finding_json
-from raftsim.ops.why.names import listed
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import WORKING, State
 from raftsim.ops.why.status_rules import commit_is_stuck, statuses
-from raftsim.products.observation import Observation, Reach, Source
+from raftsim.products.observation import Observation, Reachability, Source
 from raftsim.server.status_types import ServerStatus
 
 _WRITABLE: Final = {True: "yes", False: "no", None: "unknown"}
@@ -52,7 +52,7 @@ def reasons(diagnosis: Diagnosis) -> list[str]:
         return []
     if not commit_is_stuck(diagnosis.case):  # a busy leader always has entries in flight
         status = {**status, "why": {**status["why"], "uncommitted": None}}
-    return status_reasons.troubles(status)
+    return status_reasons.problems(status)
 
 
 def remarks(diagnosis: Diagnosis) -> list[Step]:
@@ -93,8 +93,8 @@ def unreachable_error(observations: Sequence[Observation]) -> ApiError:
     """Return the error to report when no server responded."""
     given = [observation for observation in observations if observation.source is Source.GIVEN]
     message, first = "; ".join(observation.error for observation in given), given[0]
-    if first.reach in (Reach.REFUSED, Reach.SILENT, Reach.UNREACHABLE):
-        return Unreachable(message, first.address, hint=first.hint, timed_out=first.reach is Reach.SILENT)
+    if first.reach in (Reachability.REFUSED, Reachability.SILENT, Reachability.UNREACHABLE):
+        return Unreachable(message, first.address, hint=first.hint, timed_out=first.reach is Reachability.SILENT)
     return ApiError(message, hint=first.hint)
 
 
@@ -116,7 +116,9 @@ def _count(case: Case) -> str:
     if not cluster.voters:
         return ""
     unverified = cluster.in_state([State.UNKNOWN], cluster.voters)
-    running = len(cluster.in_state(_RUNNING, cluster.voters)) + sum(server.port is Reach.OK for server in unverified)
+    running = len(cluster.in_state(_RUNNING, cluster.voters)) + sum(
+        server.port is Reachability.OK for server in unverified
+    )
     down = len(cluster.in_state([State.DOWN], cluster.voters))
     noun = "servers" if len(cluster.voters) == len(cluster.members) else "voters"
     return f"{running}/{len(cluster.voters)} {noun} {'up' if running + down == len(cluster.voters) else 'reachable'}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 
-from raftsim.products.observation import LocalProcess, Member, Observation, Reach, Source, Survey, host_in
+from raftsim.products.observation import LocalProcess, Member, Observation, Reachability, Source, Survey, host_in
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -16,7 +16,7 @@ class Server:
     listed: bool  # it's in the configuration
     observation: Observation | None = None  # from its API address, whether or not it responded
     foreign: Observation | None = None  # from a server of another cluster that has this server's address
-    port: Reach | None = None  # the state of its Raft port
+    port: Reachability | None = None  # the state of its Raft port
     process: LocalProcess | None = None
     just_timed_out: bool = False  # a request timed out that worked in the previous round, so it may only be slow
     failed_in_gossip: bool = False  # every server that reports on it has lost contact with it
@@ -94,7 +94,7 @@ def _just_timed_out(current: Observation | None, survey: Survey) -> bool:
     if current is None or len(survey.rounds) < 2:
         return False
     previous = [seen for seen in survey.rounds[-2].observations if seen.address == current.address]
-    if current.reach in (Reach.SILENT, Reach.UNREACHABLE):
+    if current.reach in (Reachability.SILENT, Reachability.UNREACHABLE):
         return any(seen.responded for seen in previous)
     return current.read_confirmed is False and any(seen.read_confirmed for seen in previous)
 

@@ -13,7 +13,7 @@ from raftsim.ops.why.evidence import evidence_about
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import MISCONFIGURED, State
-from raftsim.products.observation import Reach, Source
+from raftsim.products.observation import Reachability, Source
 
 
 class _Problem(NamedTuple):
@@ -159,7 +159,7 @@ def _other_problem(server: Server, case: Case) -> _Problem | None:
     if api and api.source is Source.GIVEN and not api.responded and api.reach not in MISCONFIGURED:
         step = Step(f"Check the address and {case.name(server)}'s API listener")
         return _Problem(Cause.UNREACHABLE, Confidence.SYMPTOM, f"isn't responding at {api.address}", (step,))
-    if api and api.raft_address not in ("", server.member.address) and server.port is Reach.REFUSED:
+    if api and api.raft_address not in ("", server.member.address) and server.port is Reachability.REFUSED:
         return _moved(server, case)  # a leader keeps working at a new address, because it opens the connections
     return _network_problem(server, case) if server.response else None
 

@@ -12,7 +12,7 @@ from typing import Final
 
 from raftsim.ops.why.leadership import Claim
 from raftsim.ops.why.roster import Server
-from raftsim.products.observation import FollowerReport, Observation, Reach, Source
+from raftsim.products.observation import FollowerReport, Observation, Reachability, Source
 
 
 class State(StrEnum):
@@ -38,9 +38,12 @@ class State(StrEnum):
 
 WORKING: Final = (State.LEADER, State.FOLLOWER)
 CANNOT_VOTE: Final = (State.DOWN, State.PAUSED, State.SEALED, State.UNINITIALIZED, State.FOREIGN, State.NOT_A_MEMBER)
-MISCONFIGURED: Final = (Reach.TLS, Reach.INVALID)  # something responded, so this says nothing against the server
+MISCONFIGURED: Final = (
+    Reachability.TLS,
+    Reachability.INVALID,
+)  # something responded, so this says nothing against the server
 _MANY_HEARTBEATS: Final = 5  # with fewer, the leader may have been elected at the very end of the interval
-_STATE_BY_REACH: Final = {Reach.REFUSED: State.DOWN, Reach.SILENT: State.PAUSED}
+_STATE_BY_REACH: Final = {Reachability.REFUSED: State.DOWN, Reachability.SILENT: State.PAUSED}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,7 +65,7 @@ def state_of(server: Server, context: Context) -> State:
         return _state_of_responding(server, server.response, context)
     if server.listed:
         return _state_of_silent_member(server, context)
-    reach = server.observation.reach if server.observation else Reach.UNREACHABLE
+    reach = server.observation.reach if server.observation else Reachability.UNREACHABLE
     return State.UNKNOWN if reach in MISCONFIGURED else _STATE_BY_REACH.get(reach, State.UNREACHABLE)
 
 
@@ -93,8 +96,8 @@ def _state_of_responding(server: Server, own: Observation, context: Context) -> 
     if not server.listed and context.knows_members and (own.id or own.raft_address):
         return _state_of_outsider(own, claim)
     state = _replication_state(server, own, claim, context) if claim else State.LEADERLESS
-    advertises_other_address = own.raft_address not in ("", member.address) and server.port is not Reach.OK
-    left_its_address = context.trusts_ports and server.port is Reach.REFUSED
+    advertises_other_address = own.raft_address not in ("", member.address) and server.port is not Reachability.OK
+    left_its_address = context.trusts_ports and server.port is Reachability.REFUSED
     if state is not State.FOLLOWER and server.listed and (advertises_other_address or left_its_address):
         return State.MOVED
     if state is State.FOLLOWER and claim and claim.report and _hides_its_members(own):
@@ -140,7 +143,11 @@ def _replication_state(server: Server, own: Observation, claim: Claim, context: 
         return State.STALLED if report and report.connected else State.DISCONNECTED
     if misses_heartbeats(server, claim):
         return State.DISCONNECTED
-    if not has_raft_evidence and context.trusts_timeouts and server.port in (Reach.UNREACHABLE, Reach.REFUSED):
+    if (
+        not has_raft_evidence
+        and context.trusts_timeouts
+        and server.port in (Reachability.UNREACHABLE, Reachability.REFUSED)
+    ):
         return State.DISCONNECTED
     if in_contact is None and _lost_the_leader(own, claim):
         return State.DISCONNECTED
@@ -172,7 +179,7 @@ def _state_of_silent_member(server: Server, context: Context) -> State:
         return State.FOREIGN
     if context.trusts_ports and server.port in _STATE_BY_REACH and not (in_contact and is_firsthand):
         # If it keeps contacting the leader while nothing listens at its address, it's running somewhere else.
-        return State.MOVED if in_contact and server.port is Reach.REFUSED else _STATE_BY_REACH[server.port]
+        return State.MOVED if in_contact and server.port is Reachability.REFUSED else _STATE_BY_REACH[server.port]
     if claim and in_contact:
         if misses_heartbeats(server, claim):
             return State.DISCONNECTED
@@ -181,15 +188,15 @@ def _state_of_silent_member(server: Server, context: Context) -> State:
         return State.FOLLOWER
 
     api = server.observation if server.observation and server.observation.source is not Source.GUESSED else None
-    if api and api.reach in _STATE_BY_REACH and server.port is not Reach.OK:
+    if api and api.reach in _STATE_BY_REACH and server.port is not Reachability.OK:
         return _STATE_BY_REACH[api.reach]
     if in_contact is False:
         if report and report.connected:
             return State.STALLED
-        return State.DISCONNECTED if server.port is Reach.OK or process else State.UNREACHABLE
-    if server.port is Reach.OK:
+        return State.DISCONNECTED if server.port is Reachability.OK or process else State.UNREACHABLE
+    if server.port is Reachability.OK:
         return State.UNKNOWN
-    is_cut_off = context.trusts_timeouts and server.port is Reach.UNREACHABLE
+    is_cut_off = context.trusts_timeouts and server.port is Reachability.UNREACHABLE
     api_failed = api is not None and api.reach not in MISCONFIGURED
     return State.UNREACHABLE if is_cut_off or api_failed or server.failed_in_gossip else State.UNKNOWN
 

@@ -21,7 +21,7 @@ _REJECTIONS: Final = {
 _NEEDS_RECOVERY: Final = "no leader can be elected until you recover the cluster with peers.json"
 
 
-def troubles(status: ServerStatus) -> list[str]:
+def problems(status: ServerStatus) -> list[str]:
     """Describe all problems that this server knows of."""
     if status["leader"] is None:
         return leader(status)

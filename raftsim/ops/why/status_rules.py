@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from shlex import quote
-from typing import Any, Final, cast
+from typing import Final
 
 from raftsim.ops.why import repair_steps
 from raftsim.ops.why.case import Case, keys_of
@@ -33,12 +33,12 @@ def status_findings(case: Case) -> Iterator[Finding]:
 
 def leader_status(case: Case) -> ServerStatus | None:
     claim = case.cluster.claim
-    return cast("ServerStatus | None", claim.report.status if claim and claim.report else None)
+    return claim.report.status if claim and claim.report else None
 
 
 def statuses(case: Case) -> list[ServerStatus]:
     """Return one status for each server, starting with the leader's, and then those from the given addresses."""
-    observed = (cast("ServerStatus | None", observation.status) for observation in case.cluster.observations)
+    observed = (observation.status for observation in case.cluster.observations)
     by_id: dict[str, ServerStatus] = {}
     for status in (leader_status(case), *observed):
         if status:
@@ -55,7 +55,7 @@ def commit_is_stuck(case: Case) -> bool:
     return any(status["commit_index"] <= old["commit_index"] < old["last_log_index"] for old in earlier)
 
 
-def reason_for_waiting(status: dict[str, Any]) -> tuple[str, Step]:
+def reason_for_waiting(status: ServerStatus) -> tuple[str, Step]:
     """Return why a server has no cluster, or "" if it only needs to be joined, and the next step."""
     reason = status["why"].get("waits_for")
     if reason and not status["why"].get("waits_for_join", reason.startswith(_OLD_WAITS_FOR_JOIN)):
@@ -63,7 +63,7 @@ def reason_for_waiting(status: dict[str, Any]) -> tuple[str, Step]:
     return "", Step("Join it by running this against a member", f"raftsim server join {quote(status['address'])}")
 
 
-def add_peer_step(server: Server, status: dict[str, Any], case: Case) -> Step:
+def add_peer_step(server: Server, status: ServerStatus, case: Case) -> Step:
     id_flag = f"-peer-id={quote(status['id'])} " if status["raft_protocol"] == 3 else ""
     command = f"raftsim operator raft add-peer {id_flag}-peer-address={quote(status['address'])}"
     return Step(f"Add {case.name(server)} by running this against a member", command)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final, cast
+from typing import Final, TypedDict
 
 from raftsim.base.errors import Failure
 from raftsim.http.go_values import quote
@@ -27,11 +27,20 @@ _TOPICS: Final[dict[str, Callable[[ServerStatus], list[str]]]] = {
 }
 
 
-def explain_status(servers: Servers, subject: str) -> dict[str, Any]:
+class Explanation(TypedDict):
+    """The output of `raftsim why SUBJECT -json`."""
+
+    Server: str
+    Subject: str
+    Reasons: list[str]
+
+
+def explain_status(servers: Servers, subject: str) -> Explanation:
     """Explain a subject from a raftsim server's status. Raises ApiError, and Failure for an unknown subject."""
     observation = _observe(servers)
     leader_status = observation.report.status if observation.report and subject != LEADER else None
-    status = cast("ServerStatus", leader_status or observation.status)
+    status = leader_status or observation.status
+    assert status is not None
     with reading_statuses(RAFTSIM):
         sentences = _TOPICS[subject](status) if subject in _TOPICS else status_reasons.node(status, subject)
         reporter = status_reasons.label(status, status["id"])

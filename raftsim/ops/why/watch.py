@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import os
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Final
 
@@ -14,6 +15,7 @@ from raftsim.api_client.client import ApiError
 from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.leadership import LAG_S, LEASE_S
+from raftsim.ops.why.local_processes import local_processes
 from raftsim.ops.why.server_state import State
 from raftsim.ops.why.status_rules import leader_status
 from raftsim.products.facts import RAFTSIM
@@ -59,8 +61,6 @@ def watch(servers: Servers) -> Diagnosis:
 
 def add_local_servers(surveyor: Surveyor, servers: Servers) -> tuple[LocalProcess, ...]:
     """If the servers belong to a local cluster, observe all of its servers from now on, and return their processes."""
-    from raftsim.ops.why.local_processes import local_processes
-
     processes = local_processes([client.address for client in servers.clients])
     for process in processes:
         surveyor.add(process.api_address, Source.LISTED)
@@ -97,9 +97,12 @@ def _outline(diagnosis: Diagnosis) -> list[tuple[Cause, tuple[str, ...]]]:
     return [(finding.cause, finding.servers) for finding in diagnosis.findings]
 
 
+def dump_survey(survey: Survey) -> str:
+    """Return the survey as JSON. It contains no tokens."""
+    return json.dumps(asdict(survey), separators=(",", ":"))
+
+
 def _record(survey: Survey) -> None:
     path = os.environ.get(RECORD_VARIABLE)
     if path:
-        from raftsim.products.survey_json import dump_survey
-
         Path(path).write_text(dump_survey(survey) + "\n", encoding="utf-8")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.products.facts import Before
+from raftsim.products.facts import OlderReleases
 from raftsim.products.hashicorp.facts import agent_procedures, gossip_product, peers_json_recovery
 from raftsim.products.procedures import Procedure, on_server
 
@@ -31,9 +31,9 @@ FACTS: Final = gossip_product(
     ),
     restore=peers_json_recovery(directory="raft", id_source="in DATA/node-id", restart="start"),
     older=(
-        Before(release=(1, 20), facts={"pre_vote": False}),
-        Before(since=(1, 15), release=(1, 17), facts={"chooses_successor": True}),  # the CLI ignores -id
-        Before(release=(1, 15), lacks=("transfer",)),
-        Before(release=(1, 9), facts={"health": "consul members"}),
+        OlderReleases(release=(1, 20), facts={"pre_vote": False}),
+        OlderReleases(since=(1, 15), release=(1, 17), facts={"chooses_successor": True}),  # the CLI ignores -id
+        OlderReleases(release=(1, 15), lacks=("transfer",)),
+        OlderReleases(release=(1, 9), facts={"health": "consul members"}),
     ),
 )

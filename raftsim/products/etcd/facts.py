@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from raftsim.products.facts import Before, Change, MemberColumns, Membership, Product
+from raftsim.products.facts import Change, MemberColumns, Membership, OlderReleases, Product
 from raftsim.products.needs import Need
 from raftsim.products.procedures import Instruction, Procedure, on_server, process_procedures
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
@@ -145,8 +145,8 @@ FACTS: Final = Product(
     logs_stale_probe_failures=True,
     logs_late_heartbeats=True,
     older=(
-        Before(since=(3, 6), release=(3, 6, 11), facts=_STRICT_ADD),
-        Before(release=(3, 5, 30), facts=_STRICT_ADD),
-        Before(release=(3, 5), facts={"pre_vote": False}),
+        OlderReleases(since=(3, 6), release=(3, 6, 11), facts=_STRICT_ADD),
+        OlderReleases(release=(3, 5, 30), facts=_STRICT_ADD),
+        OlderReleases(release=(3, 5), facts={"pre_vote": False}),
     ),
 )

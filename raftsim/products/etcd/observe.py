@@ -16,7 +16,7 @@ from raftsim.products.observer import (
     NotThisProduct,
     Observer,
     Repairs,
-    Visit,
+    ServerSession,
     describe_response,
     document_of,
     number_of,
@@ -48,24 +48,24 @@ class EtcdObserver(Observer):
         ),
     )
 
-    def observe(self, visit: Visit) -> Observation:
-        response = visit.greet(VERSION)
+    def observe(self, session: ServerSession) -> Observation:
+        response = session.first_request(VERSION)
         if "etcdserver" not in document_of(response):
             raise NotThisProduct(f"didn't report an etcd version: {describe_response(response)}")
-        if visit.token and not visit.given:
-            visit.withhold_token_unless_known(_identifiers(visit))
-        status_response = _ask_as_user(visit, STATUS)
+        if session.token and not session.given:
+            session.withhold_token_unless_known(_identifiers(session))
+        status_response = _request_as_user(session, STATUS)
         status = document_of(status_response)
         is_learner = bool(status.get("isLearner"))  # a learner doesn't serve linearizable reads
-        members_response = _ask_as_user(visit, MEMBER_LIST)
+        members_response = _request_as_user(session, MEMBER_LIST)
         listing = document_of(members_response)
         header = status.get("header") or listing.get("header") or {}
         members = tuple(_member(member) for member in listing.get("members", [])[:MAX_MEMBERS])
         own_id = _id(header.get("member_id"))
-        if is_learner and not members and visit.given:
-            members = _members_from_peer_port(visit, own_id)
+        if is_learner and not members and session.given:
+            members = _members_from_peer_port(session, own_id)
         observation = Observation(
-            address=visit.client.address,
+            address=session.client.address,
             denied="" if is_learner else _denial(members_response) or _denial(status_response),
             id=own_id,
             name=next((member.name for member in members if member.id == own_id), ""),
@@ -76,7 +76,7 @@ class EtcdObserver(Observer):
         if not status:
             return observation
         leader = _id(status.get("leader"))
-        confirmed = _confirm_read(visit) if leader and not is_learner else None
+        confirmed = _confirm_read(session) if leader and not is_learner else None
         # A learner never starts an election, so it keeps reporting a leader that it has lost.
         peers = tuple(member for member in members if not leader or (is_learner and member.id == leader))
         if is_learner and leader and not members:
@@ -86,7 +86,7 @@ class EtcdObserver(Observer):
             alarms=_alarms(status),
             is_leader=leader == own_id != "",
             leader=leader,
-            neighbors=_read_neighbors(visit, peers) if peers else (),
+            neighbors=_read_neighbors(session, peers) if peers else (),
             term=number_of(status.get("raftTerm")),
             commit_index=number_of(status.get("raftIndex")),
             read_confirmed=confirmed,
@@ -97,27 +97,29 @@ class EtcdObserver(Observer):
 OBSERVER: Final = EtcdObserver()
 
 
-def _identifiers(visit: Visit) -> list[str]:
+def _identifiers(session: ServerSession) -> list[str]:
     """Return the member's cluster ID without logging in, or else its own ID, which the metrics show to anyone."""
-    header = document_of(visit.ask(STATUS, {})).get("header")
+    header = document_of(session.request(STATUS, {})).get("header")
     if header:
         return [_id(header.get("cluster_id"))]
-    response = visit.ask(METRICS)
+    response = session.request(METRICS)
     return _SERVER_ID.findall(response.text) if response else []
 
 
-def _ask_as_user(visit: Visit, path: str) -> Response | None:
+def _request_as_user(session: ServerSession, path: str) -> Response | None:
     """Send a request. The token is `name:password`, which is only sent if the server requires a login."""
-    response = visit.ask(path, {})
-    if not _denial(response) or not visit.token:
+    response = session.request(path, {})
+    if not _denial(response) or not session.token:
         return response
-    name, _, password = visit.token.partition(":")
-    login = visit.ask(AUTHENTICATE, {"name": name, "password": password or os.environ.get("ETCDCTL_PASSWORD", "")})
-    session = document_of(login).get("token")
-    if not session:
+    name, _, password = session.token.partition(":")
+    login = session.request(
+        AUTHENTICATE, {"name": name, "password": password or os.environ.get("ETCDCTL_PASSWORD", "")}
+    )
+    auth_token = document_of(login).get("token")
+    if not auth_token:
         return login
-    visit.client = visit.client.without_nomad({"Authorization": str(session)})
-    return visit.ask(path, {})
+    session.client = session.client.without_nomad({"Authorization": str(auth_token)})
+    return session.request(path, {})
 
 
 def _denial(response: Response | None) -> str:
@@ -128,9 +130,9 @@ def _denial(response: Response | None) -> str:
     return describe_response(response)
 
 
-def _confirm_read(visit: Visit) -> bool | None:
+def _confirm_read(session: ServerSession) -> bool | None:
     """Return whether a linearizable read succeeded, or None if it failed for a reason unrelated to the quorum."""
-    response = visit.ask(RANGE, _HEALTH_READ)
+    response = session.request(RANGE, _HEALTH_READ)
     if response is None or response.status in (HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT):
         return False
     if response.status == HTTPStatus.OK or any(reason in response.text for reason in _CONFIRMED_BUT_DENIED):
@@ -138,13 +140,13 @@ def _confirm_read(visit: Visit) -> bool | None:
     return None
 
 
-def _members_from_peer_port(visit: Visit, own_id: str) -> tuple[Member, ...]:
+def _members_from_peer_port(session: ServerSession, own_id: str) -> tuple[Member, ...]:
     """Read the members from a learner that uses the default ports. Its client port doesn't list them."""
-    origin, _, port = visit.client.address.rstrip("/").rpartition(":")
+    origin, _, port = session.client.address.rstrip("/").rpartition(":")
     if port != _CLIENT_PORT:
         return ()
-    peer_client = visit.client.at(f"{origin}:{_PEER_PORT}").without_nomad({})
-    response = Visit(peer_client, "", given=False).ask(PEER_MEMBERS)
+    peer_client = session.client.at(f"{origin}:{_PEER_PORT}").without_nomad({})
+    response = ServerSession(peer_client, "", given=False).request(PEER_MEMBERS)
     listing = response.document() if response else None
     if not isinstance(listing, list):
         return ()
@@ -152,9 +154,9 @@ def _members_from_peer_port(visit: Visit, own_id: str) -> tuple[Member, ...]:
     return members if any(member.id == own_id for member in members) else ()
 
 
-def _read_neighbors(visit: Visit, members: tuple[Member, ...]) -> tuple[Neighbor, ...]:
+def _read_neighbors(session: ServerSession, members: tuple[Member, ...]) -> tuple[Neighbor, ...]:
     """Read which peers the member is connected to. It only reports the peers that it has ever been connected to."""
-    response = visit.ask(METRICS)
+    response = session.request(METRICS)
     connections = dict(_ACTIVE_PEER.findall(response.text)) if response else {}
     return tuple(
         Neighbor(member=member, alive=connections[member.id] == "1") for member in members if member.id in connections

@@ -23,7 +23,7 @@ from raftsim.products.observer import (
     MAX_MEMBERS,
     NotThisProduct,
     Observer,
-    Visit,
+    ServerSession,
     denial,
     describe_response,
     document_of,
@@ -45,53 +45,53 @@ class AgentObserver(Observer):
     guesses_api_addresses = True
     stats_key: ClassVar[str]  # the section of the agent's statistics that has the leader's address
 
-    def observe(self, visit: Visit) -> Observation:
-        response = visit.greet(STATUS_LEADER, stale="true")
+    def observe(self, session: ServerSession) -> Observation:
+        response = session.first_request(STATUS_LEADER, stale="true")
         leader = response.document()
         if not isinstance(leader, str):
             leader = "" if "No cluster leader" in response.text else None
         mismatch = NotThisProduct(f"didn't report its leader: {describe_response(response)}")
-        if leader is None and not visit.given:
+        if leader is None and not session.given:
             raise mismatch
-        if not visit.given:
-            peers = [leader] if leader else _peers_in(visit.ask_anonymously(STATUS_PEERS, stale="true"))
-            visit.withhold_token_unless_known(peers or ())
-        observation = Observation(address=visit.client.address, leader=leader)
-        observation = _with_own_state(observation, visit, self.stats_key)
+        if not session.given:
+            peers = [leader] if leader else _peers_in(session.request_anonymously(STATUS_PEERS, stale="true"))
+            session.withhold_token_unless_known(peers or ())
+        observation = Observation(address=session.client.address, leader=leader)
+        observation = _with_own_state(observation, session, self.stats_key)
         if not observation.members and observation.initialized:
-            observation = _with_stale_members(observation, visit)
-        if visit.given or not observation.leader:
-            observation = replace(observation, neighbors=_read_neighbors(visit))
-        if observation.leader != "" and (visit.given or observation.is_leader):
-            observation = self._with_report(observation, visit)
+            observation = _with_stale_members(observation, session)
+        if session.given or not observation.leader:
+            observation = replace(observation, neighbors=_read_neighbors(session))
+        if observation.leader != "" and (session.given or observation.is_leader):
+            observation = self._with_report(observation, session)
         if leader is None and not (observation.known_members or observation.denied):
             raise mismatch
         return observation
 
-    def _with_report(self, observation: Observation, visit: Visit) -> Observation:
-        response = visit.ask(RAFT_CONFIGURATION)
+    def _with_report(self, observation: Observation, session: ServerSession) -> Observation:
+        response = session.request(RAFT_CONFIGURATION)
         if response is None:
             return replace(observation, forwarding_timed_out=not observation.is_leader)
-        report = _read_report(observation, document_of(response), visit)
-        confirmed = self.confirm_read(visit)
-        return replace(observation, report=report and self.with_zones(report, visit), read_confirmed=confirmed)
+        report = _read_report(observation, document_of(response), session)
+        confirmed = self.confirm_read(session)
+        return replace(observation, report=report and self.with_zones(report, session), read_confirmed=confirmed)
 
-    def with_zones(self, report: LeaderReport, _visit: Visit) -> LeaderReport:
+    def with_zones(self, report: LeaderReport, _visit: ServerSession) -> LeaderReport:
         """Add the members' redundancy zones, if the health report doesn't include them."""
         return report
 
-    def confirm_read(self, _visit: Visit) -> bool | None:
+    def confirm_read(self, _visit: ServerSession) -> bool | None:
         """Return True if a quorum confirmed a read, or None if that's unknown."""
         return None
 
 
-def _with_own_state(observation: Observation, visit: Visit, stats_key: str) -> Observation:
+def _with_own_state(observation: Observation, session: ServerSession, stats_key: str) -> Observation:
     """Add the server's identity and Raft state, if the token can read them."""
-    agent = {key.lower(): value for key, value in document_of(visit.ask(AGENT_SELF)).items()}
+    agent = {key.lower(): value for key, value in document_of(session.request(AGENT_SELF)).items()}
     if "stats" not in agent:
         return observation
     raft = agent["stats"].get("raft")
-    if not raft or not _is_in_region(agent["member"], visit.client.common.get("region", "")):
+    if not raft or not _is_in_region(agent["member"], session.client.common.get("region", "")):
         return replace(observation, is_server=False)
     own = _gossip_member(agent["member"])
     members = tuple(
@@ -115,12 +115,12 @@ def _with_own_state(observation: Observation, visit: Visit, stats_key: str) -> O
     )
 
 
-def _with_stale_members(observation: Observation, visit: Visit) -> Observation:
+def _with_stale_members(observation: Observation, session: ServerSession) -> Observation:
     """Add the server's own configuration, or just the peers' addresses if the token can't read it."""
-    response = visit.ask(RAFT_CONFIGURATION, stale="true")
+    response = session.request(RAFT_CONFIGURATION, stale="true")
     members = _members_in(document_of(response))
     if not members:
-        peers = _peers_in(visit.ask(STATUS_PEERS, stale="true"))
+        peers = _peers_in(session.request(STATUS_PEERS, stale="true"))
         members = tuple(Member(address=peer) for peer in peers or ())
         if peers == [] and observation.leader == "":
             observation = replace(observation, initialized=False)
@@ -134,9 +134,11 @@ def _peers_in(response: Response | None) -> list[str] | None:
     return [str(peer) for peer in peers[:MAX_MEMBERS]] if isinstance(peers, list) else None
 
 
-def _read_report(observation: Observation, configuration: dict[str, Any], visit: Visit) -> LeaderReport | None:
+def _read_report(
+    observation: Observation, configuration: dict[str, Any], session: ServerSession
+) -> LeaderReport | None:
     """Combine the leader's configuration with autopilot's report, which also comes from the leader."""
-    health = document_of(visit.ask(AUTOPILOT_HEALTH), (HTTPStatus.OK, HTTPStatus.TOO_MANY_REQUESTS))
+    health = document_of(session.request(AUTOPILOT_HEALTH), (HTTPStatus.OK, HTTPStatus.TOO_MANY_REQUESTS))
     listing = configuration or health  # Nomad shows its configuration only to a management token
     leaders = [text_of(server["ID"]) for server in _servers_in(listing) if server.get("Leader") is True]
     if not leaders:
@@ -197,11 +199,11 @@ def _members_in(document: dict[str, Any]) -> tuple[Member, ...]:
     return tuple(members)
 
 
-def _read_neighbors(visit: Visit) -> tuple[Neighbor, ...]:
+def _read_neighbors(session: ServerSession) -> tuple[Neighbor, ...]:
     """Read the region's servers from gossip, except those that left."""
-    response = visit.ask(AGENT_MEMBERS)
+    response = session.request(AGENT_MEMBERS)
     document = response.document() if response and response.status == HTTPStatus.OK else None
-    region = visit.client.common.get("region", "")
+    region = session.client.common.get("region", "")
     if isinstance(document, dict):  # Nomad wraps the list, which covers all regions
         region = region or text_of(document.get("ServerRegion"))
         document = document.get("Members")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.products.facts import Before
+from raftsim.products.facts import OlderReleases
 from raftsim.products.hashicorp.facts import (
     GOSSIP_DIFFERENCES,
     LARGE_ENTRIES,
@@ -41,8 +41,8 @@ FACTS: Final = gossip_product(
     ),
     restore=peers_json_recovery(directory="server/raft", id_source="in DATA/server/node-id", restart="start"),
     older=(
-        Before(release=(1, 9), facts={"pre_vote": False}),
-        Before(release=(1, 8), facts={"health": "nomad server members"}),
-        Before(release=(1, 7), lacks=("transfer",)),
+        OlderReleases(release=(1, 9), facts={"pre_vote": False}),
+        OlderReleases(release=(1, 8), facts={"health": "nomad server members"}),
+        OlderReleases(release=(1, 7), lacks=("transfer",)),
     ),
 )

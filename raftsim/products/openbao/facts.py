@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from raftsim.products.facts import Before
+from raftsim.products.facts import OlderReleases
 from raftsim.products.vault import facts as vault
 
 FACTS: Final = replace(
@@ -13,5 +13,5 @@ FACTS: Final = replace(
     article="an",
     download_url="https://openbao.org/downloads/",
     fork_of=vault.FACTS.key,
-    older=(Before(release=(2, 1), facts={"pre_vote": False}),),  # 2.0 uses a Raft library without pre-vote
+    older=(OlderReleases(release=(2, 1), facts={"pre_vote": False}),),  # 2.0 uses a Raft library without pre-vote
 )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from http import HTTPStatus
-from typing import Any, Final
+from typing import Final, cast
 
 from raftsim.api_client.client import ApiError, Client
 from raftsim.base.errors import Failure
@@ -16,12 +16,13 @@ from raftsim.products.observer import (
     NotThisProduct,
     Observer,
     Repairs,
-    Visit,
+    ServerSession,
     describe_response,
     document_of,
     text_of,
 )
 from raftsim.products.raftsim.endpoints import STATUS
+from raftsim.server.status_types import ServerStatus
 
 _API_ADDRESS: Final = re.compile(rf"{API_ADDRESS_MARKER} (https?://\S+)")
 
@@ -34,24 +35,24 @@ class RaftsimObserver(Observer):
     silence_s = 1.0
     leader_knows_all = True
 
-    def observe(self, visit: Visit) -> Observation:
-        response = visit.greet(STATUS)
+    def observe(self, session: ServerSession) -> Observation:
+        response = session.first_request(STATUS)
         if response.status != HTTPStatus.OK:
             raise NotThisProduct(f"didn't report its status: {describe_response(response)}")
-        status = document_of(response)
-        region = visit.client.common.get("region")
+        status = cast("ServerStatus", document_of(response))
+        region = session.client.common.get("region")
         if region and not status["name"].endswith(f".{region}"):  # earlier releases ignore the parameter
             raise NotThisProduct(f"isn't in region {region}. Use the address of a server in that region")
         leader_status = None
-        if status["role"] != "leader" and status["leader"] and visit.given:
-            leader_status = document_of(visit.ask(STATUS, leader="true"))
-        return observation_of(visit.client.address, status, leader_status)
+        if status["role"] != "leader" and status["leader"] and session.given:
+            leader_status = cast("ServerStatus", document_of(session.request(STATUS, leader="true")))
+        return observation_of(session.client.address, status, leader_status)
 
     def locate_api(self, raft_address: str) -> str:
         """Send an HTTP request to the RPC port, which responds with the URL of its API unless it uses TLS."""
         try:
             client = Client(f"http://{raft_address}").without_nomad({})
-            match = _API_ADDRESS.search(client.within(REQUEST_TIMEOUT_S).ask("/").text)
+            match = _API_ADDRESS.search(client.within(REQUEST_TIMEOUT_S).request("/").text)
         except (ApiError, Failure):
             return ""
         return match[1] if match else ""
@@ -63,7 +64,7 @@ class RaftsimObserver(Observer):
 OBSERVER: Final = RaftsimObserver()
 
 
-def observation_of(address: str, status: Any, leader_status: Any = None) -> Observation:
+def observation_of(address: str, status: ServerStatus, leader_status: ServerStatus | None = None) -> Observation:
     """Convert a server's status, and the leader's status if the server forwarded a request for it.
 
     `leader_contact_s` stays unset. Links can fail in one direction, so only the leader can confirm a follower.
@@ -89,7 +90,7 @@ def observation_of(address: str, status: Any, leader_status: Any = None) -> Obse
     )
 
 
-def _members(status: Any) -> tuple[Member, ...]:
+def _members(status: ServerStatus) -> tuple[Member, ...]:
     return tuple(
         Member(
             id=text_of(server["id"]),
@@ -101,7 +102,7 @@ def _members(status: Any) -> tuple[Member, ...]:
     )
 
 
-def _report(status: Any) -> LeaderReport:
+def _report(status: ServerStatus) -> LeaderReport:
     alive = {server["id"]: server.get("alive") for server in status["configuration"]["servers"]}
     followers = tuple(
         FollowerReport(

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any, Final, cast
 
 from raftsim.products.observed_cluster import Observed, Server, Unreadable
 from raftsim.products.output_reader import OutputReader
 from raftsim.products.raftsim.facts import FACTS
+from raftsim.server.status_types import ServerStatus
 
 
 class RaftsimReader(OutputReader):
@@ -16,8 +17,9 @@ class RaftsimReader(OutputReader):
     def read_document(self, document: Any) -> Observed | None:
         if not isinstance(document, Mapping) or "configuration" not in document or "followers" not in document:
             return None
+        status = cast("ServerStatus", document)
         try:
-            return Observed(FACTS.title, _servers(document), status=document)
+            return Observed(FACTS.title, _servers(status), status=status)
         except (KeyError, OverflowError, TypeError, ValueError) as error:
             raise not_a_status(error) from None
 
@@ -33,7 +35,7 @@ def _flag(value: object) -> bool | None:
     return value if isinstance(value, bool) else None
 
 
-def _servers(status: Mapping[str, Any]) -> tuple[Server, ...]:
+def _servers(status: ServerStatus) -> tuple[Server, ...]:
     contacts = {follower["id"]: f"{follower['last_contact_s']:.3f}s" for follower in status["followers"]}
     return tuple(
         Server(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
-from raftsim.products.facts import Before, MemberColumns, Product
+from raftsim.products.facts import MemberColumns, OlderReleases, Product
 from raftsim.products.hashicorp.facts import (
     BY_AUTOPILOT,
     LARGE_ENTRIES,
@@ -103,7 +103,7 @@ FACTS: Final = replace(
     verified_on="2.0",
     differences={**_DIFFERENCES, Need.REMOVED_SERVER_KEEPS_RUNNING: "seals a removed server"},
     older=(
-        Before(release=(1, 19), facts={"differences": _DIFFERENCES}),
-        Before(release=(1, 18), facts={"pre_vote": False}),
+        OlderReleases(release=(1, 19), facts={"differences": _DIFFERENCES}),
+        OlderReleases(release=(1, 18), facts={"pre_vote": False}),
     ),
 )

@@ -15,7 +15,7 @@ from raftsim.products.observer import (
     NotThisProduct,
     Observer,
     Repairs,
-    Visit,
+    ServerSession,
     denial,
     describe_response,
     document_of,
@@ -52,15 +52,15 @@ class VaultObserver(Observer):
     silence_s = 7.0  # a standby sends a heartbeat every 5 s
     guesses_api_addresses = True
 
-    def observe(self, visit: Visit) -> Observation:
-        response = visit.greet(SEAL_STATUS)
+    def observe(self, session: ServerSession) -> Observation:
+        response = session.first_request(SEAL_STATUS)
         seal = document_of(response)
         if "sealed" not in seal:
             raise NotThisProduct(f"didn't report its seal status: {describe_response(response)}")
         if seal.get("storage_type", "raft") != "raft":
             raise NotThisProduct(f"uses {seal['storage_type']} storage instead of Raft")
         observation = Observation(
-            address=visit.client.address,
+            address=session.client.address,
             cluster_id=text_of(seal.get("cluster_id")),
             version=text_of(seal.get("version")),
             initialized=seal.get("initialized") is not False,
@@ -70,19 +70,19 @@ class VaultObserver(Observer):
         if observation.sealed:
             return observation
         if observation.cluster_id:
-            visit.withhold_token_unless_known([observation.cluster_id])
-        observation = _with_leader(observation, visit)
-        if observation.is_leader or visit.given or observation.leader is None:
-            observation = _with_report(observation, visit)
+            session.withhold_token_unless_known([observation.cluster_id])
+        observation = _with_leader(observation, session)
+        if observation.is_leader or session.given or observation.leader is None:
+            observation = _with_report(observation, session)
         return observation
 
 
 OBSERVER: Final = VaultObserver()
 
 
-def _with_leader(observation: Observation, visit: Visit) -> Observation:
+def _with_leader(observation: Observation, session: ServerSession) -> Observation:
     """Add the server's view of the leader. A standby keeps reporting the last leader, even after losing contact."""
-    status = document_of(visit.ask(LEADER))
+    status = document_of(session.request(LEADER))
     if not status:
         return observation
     leader = Member(address=_raft_address(status.get("leader_cluster_address")))
@@ -91,7 +91,7 @@ def _with_leader(observation: Observation, visit: Visit) -> Observation:
     )
     if status.get("is_self"):
         return replace(observation, is_leader=True, raft_address=leader.address)
-    heartbeat_ms = document_of(visit.ask(HEALTH), _ANY_STATUS).get("last_request_forwarding_heartbeat_ms")
+    heartbeat_ms = document_of(session.request(HEALTH), _ANY_STATUS).get("last_request_forwarding_heartbeat_ms")
     leader = replace(leader, api_address=text_of(status.get("leader_address")))
     return replace(
         observation,
@@ -100,15 +100,15 @@ def _with_leader(observation: Observation, visit: Visit) -> Observation:
     )
 
 
-def _with_report(observation: Observation, visit: Visit) -> Observation:
+def _with_report(observation: Observation, session: ServerSession) -> Observation:
     """Add the active server's report. Redirects aren't followed, because the active server is observed anyway."""
-    response = visit.ask(RAFT_CONFIGURATION)
+    response = session.request(RAFT_CONFIGURATION)
     servers = _data_in(document_of(response)).get("config", {}).get("servers", [])[:MAX_MEMBERS]
     leaders = [text_of(server["node_id"]) for server in servers if server.get("leader")]
     if not leaders:
         return replace(observation, denied=denial(response))
-    states = _data_in(document_of(visit.ask(AUTOPILOT_STATE))).get("servers") or {}
-    nodes = (_data_in(document_of(visit.ask(HA_STATUS))).get("nodes") or [])[:MAX_MEMBERS]
+    states = _data_in(document_of(session.request(AUTOPILOT_STATE))).get("servers") or {}
+    nodes = (_data_in(document_of(session.request(HA_STATUS))).get("nodes") or [])[:MAX_MEMBERS]
     api_addresses = {_raft_address(node["cluster_address"]): text_of(node["api_address"]) for node in nodes}
     members = tuple(
         Member(
@@ -135,18 +135,18 @@ def _with_report(observation: Observation, visit: Visit) -> Observation:
         observation,
         id=leaders[0] if observation.is_leader else "",
         neighbors=observation.neighbors + neighbors,
-        heartbeat_counts=_count_heartbeats(visit, states) if observation.is_leader else {},
+        heartbeat_counts=_count_heartbeats(session, states) if observation.is_leader else {},
         report=LeaderReport(leader=leaders[0], members=members, followers=followers, age_s=REPORT_INTERVAL_S),
     )
 
 
-def _count_heartbeats(visit: Visit, states: dict[str, Any]) -> dict[str, int]:
+def _count_heartbeats(session: ServerSession, states: dict[str, Any]) -> dict[str, int]:
     """Count the Raft heartbeats that each standby acknowledged in the last complete 10-second metrics interval.
 
     Autopilot's `states` only show the standbys' own heartbeats, which use connections in the opposite direction. A
     standby is omitted if it may have joined or come back since the interval started.
     """
-    metrics = document_of(visit.ask(METRICS))
+    metrics = document_of(session.request(METRICS))
     heartbeats = [sample for sample in metrics.get("Samples") or () if sample["Name"].endswith(_HEARTBEAT_METRIC)]
     counts = {text_of((sample.get("Labels") or {}).get("peer_id")): int(sample["Count"]) for sample in heartbeats}
     if not counts or "" in counts:  # the telemetry settings can remove labels

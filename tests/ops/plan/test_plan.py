@@ -2,7 +2,7 @@
 
 import pytest
 
-from raftsim.ops.plan.plan import words
+from raftsim.ops.plan.plan import format_step
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_output import Document
 from tests.ops.plan.plans import model, plan, typed_plan
@@ -12,7 +12,7 @@ ZONED = [{"id": "n1", "zone": "eu"}, {"id": "n2", "zone": "us"}, {"id": "n3", "u
 
 def steps(do: str, nodes: object = 3, **cluster: str) -> str:
     head: Document = {"name": "typed", "cluster": {"nodes": nodes, **cluster}}
-    return "; ".join(map(words, typed_plan(head, do).steps))
+    return "; ".join(map(format_step, typed_plan(head, do).steps))
 
 
 @pytest.mark.parametrize(
@@ -85,4 +85,4 @@ def test_invalid_shorthand(typed: str, message: str) -> None:
     ],
 )
 def test_compound_steps_are_expanded(product: str, typed: str, expanded: str) -> None:
-    assert "; ".join(map(words, plan(model(product, 5), typed).steps)) == expanded
+    assert "; ".join(map(format_step, plan(model(product, 5), typed).steps)) == expanded

@@ -48,8 +48,8 @@ def plans(draw: st.DrawFn) -> tuple[Plan, list[ClusterState]]:
 @given(plans())
 def test_forecast_agrees_with_the_simulation(case: tuple[Plan, list[ClusterState]]) -> None:
     plan, forecasts = case
-    moments = rehearse(plan.scenario(plan.steps), 0, *NO_FAILURES)
-    assert [moment.refused for moment in moments] == [""] * len(forecasts)
-    assert [(set(one.members.voters), one.members.tolerance) for one in moments] == [
+    results = rehearse(plan.scenario(plan.steps), 0, *NO_FAILURES)
+    assert [result.refused for result in results] == [""] * len(forecasts)
+    assert [(set(one.members.voters), one.members.tolerance) for one in results] == [
         (set(one.voters), one.tolerance) for one in forecasts
     ]

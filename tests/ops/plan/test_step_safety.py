@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.ops.plan.assessment import Assessment, assess
 from raftsim.ops.plan.forecast import forecast_plan
-from raftsim.ops.plan.plan import LEADER, words
+from raftsim.ops.plan.plan import LEADER, format_step
 from raftsim.ops.plan.safe_order import NoOrder, safe_order
 from raftsim.ops.plan.shortest_scenario import shortest_scenario
 from raftsim.scenario.language.load import parse
@@ -90,7 +90,7 @@ def test_counterexample_reproduces_on_live_servers(name: str) -> None:
 
 
 def ordered(nodes: object, do: str, added: int = 0) -> str:
-    return "; ".join(map(words, safe_order(plan({"name": "x", "cluster": {"nodes": nodes}}, do), added).steps))
+    return "; ".join(map(format_step, safe_order(plan({"name": "x", "cluster": {"nodes": nodes}}, do), added).steps))
 
 
 @pytest.mark.parametrize(
@@ -122,13 +122,13 @@ def test_safe_order(nodes: object, do: str, order: str) -> None:
 def test_step_text_round_trip(typed: str) -> None:
     head = {"name": "x", "cluster": {"nodes": [{"id": f"n{i}", "zone": "eu"} for i in (1, 2, 3)]}}
     steps = typed_plan(head, typed).steps
-    assert "; ".join(map(words, steps)) == typed
-    assert typed_plan(head, "; ".join(map(words, steps))).steps == steps
+    assert "; ".join(map(format_step, steps)) == typed
+    assert typed_plan(head, "; ".join(map(format_step, steps))).steps == steps
 
 
 def test_wait_stays_with_the_step_before_it() -> None:
     unsafe = plan(model("consul", 5), "stop n2; wait 60s; start n2; stop n3; start n3")
-    assert "; ".join(map(words, safe_order(unsafe).steps)) == "stop n3; start n3; stop n2; wait 60s; start n2"
+    assert "; ".join(map(format_step, safe_order(unsafe).steps)) == "stop n3; start n3; stop n2; wait 60s; start n2"
 
 
 def test_new_servers_make_some_plans_safe() -> None:

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Literal
 
 from raftsim.ops.why.diagnosis import Diagnosis, diagnose
-from raftsim.products.observation import LocalProcess, Observation, Reach, Round, Source, Survey
+from raftsim.products.observation import LocalProcess, Observation, Reachability, Round, Source, Survey
 from raftsim.products.raftsim.observe import observation_of
 from raftsim.sim.world import World
 
@@ -38,17 +38,17 @@ def diagnosed(world: World, given: str, access: Access = "network", rounds: int 
     return diagnose(survey_of(world, given, access, rounds))
 
 
-def _reach(world: World, name: str) -> Reach:
+def _reach(world: World, name: str) -> Reachability:
     if name not in world.alive:
-        return Reach.REFUSED
-    return Reach.SILENT if world.hosts[name].paused else Reach.OK
+        return Reachability.REFUSED
+    return Reachability.SILENT if world.hosts[name].paused else Reachability.OK
 
 
 def _observe_one(world: World, name: str, given: str) -> Observation:
     address, source = f"http://{name}", Source.GIVEN if name == given else Source.LISTED
     status = world.status(name)
-    if status is None or _reach(world, name) is not Reach.OK:
+    if status is None or _reach(world, name) is not Reachability.OK:
         return Observation(address=address, source=source, reach=_reach(world, name))
     leader = world.name_of(status["leader"]) if status["leader"] else name
-    forwarded = world.status(leader) if name == given and _reach(world, leader) is Reach.OK else None
+    forwarded = world.status(leader) if name == given and _reach(world, leader) is Reachability.OK else None
     return replace(observation_of(address, status, forwarded), source=source)

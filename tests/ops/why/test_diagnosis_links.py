@@ -15,7 +15,7 @@ from raftsim.products.observation import (
     Member,
     Neighbor,
     Observation,
-    Reach,
+    Reachability,
     Round,
     Survey,
 )
@@ -43,9 +43,9 @@ def view(own: Member, members: Sequence[Member], leader: str = "", lost: Collect
     )
 
 
-def diagnosis_of(*rounds: Sequence[Observation], **ports: Reach) -> Diagnosis:
+def diagnosis_of(*rounds: Sequence[Observation], **ports: Reachability) -> Diagnosis:
     """Diagnose rounds that are 3 seconds apart. `ports` has the Raft ports that don't respond, by server."""
-    states = {one.address: ports.get(one.id, Reach.OK) for one in TRIO}
+    states = {one.address: ports.get(one.id, Reachability.OK) for one in TRIO}
     timed = (tuple(replace(seen, at_s=3.0 * number) for seen in views) for number, views in enumerate(rounds))
     return diagnose(Survey(product="nomad", rounds=tuple(Round(observations=views, ports=states) for views in timed)))
 
@@ -72,9 +72,9 @@ def test_broken_links(members: Sequence[Member], lost: dict[str, list[str]], exp
 
 def test_server_is_not_blamed_for_faulty_peer() -> None:
     views = [view(PAIR[0], PAIR, lost=["n2"]), view(PAIR[1], PAIR, lost=["n1"])]
-    assert named(diagnosis_of(views, views, views, n2=Reach.UNREACHABLE), Cause.NETWORK) == {"n2"}
+    assert named(diagnosis_of(views, views, views, n2=Reachability.UNREACHABLE), Cause.NETWORK) == {"n2"}
     views[1] = replace(views[1], raft_address="192.0.2.9:2")
-    moved = diagnosis_of(views, views, views, n2=Reach.REFUSED)
+    moved = diagnosis_of(views, views, views, n2=Reachability.REFUSED)
     assert (named(moved, Cause.NETWORK), named(moved, Cause.ADDRESS)) == (set(), {"n2"})
 
 
@@ -88,17 +88,17 @@ def test_election_is_not_an_outage() -> None:
 
 def test_followers_must_be_able_to_forward_to_the_leader() -> None:
     views = [view(own, TRIO, "n1") for own in TRIO]
-    assert diagnosis_of(views, views, n1=Reach.UNREACHABLE).health is Health.HEALTHY
+    assert diagnosis_of(views, views, n1=Reachability.UNREACHABLE).health is Health.HEALTHY
     views[1] = replace(views[1], forwarding_timed_out=True)
-    assert named(diagnosis_of(views, views, n1=Reach.UNREACHABLE), Cause.NETWORK) == {"n1"}
+    assert named(diagnosis_of(views, views, n1=Reachability.UNREACHABLE), Cause.NETWORK) == {"n1"}
 
 
 def test_server_that_looks_foreign_can_complete_a_quorum() -> None:
     """Nomad and Consul accept the acknowledgments of a server with a new ID."""
     stranger = replace(TRIO[1], id="new")
     views = [view(TRIO[0], TRIO, "n1"), view(stranger, [stranger])]
-    assert diagnosis_of(views, views, n3=Reach.REFUSED).health is Health.UNKNOWN
-    lasting = diagnosis_of(views, views, views, n3=Reach.REFUSED)
+    assert diagnosis_of(views, views, n3=Reachability.REFUSED).health is Health.UNKNOWN
+    lasting = diagnosis_of(views, views, views, n3=Reachability.REFUSED)
     assert lasting.health is Health.DEGRADED
     assert Cause.NO_LEADER not in {finding.cause for finding in lasting.findings}
     commands = [step.command for finding in lasting.findings for step in finding.steps]
@@ -113,7 +113,7 @@ def test_foreign_server_does_not_make_the_members_foreign() -> None:
 
 def test_one_blocked_port_does_not_hide_a_stopped_server() -> None:
     views = [view(PAIR[0], PAIR)]
-    assert named(diagnosis_of(views, views, n1=Reach.UNREACHABLE, n2=Reach.REFUSED), Cause.DOWN) == {"n2"}
+    assert named(diagnosis_of(views, views, n1=Reachability.UNREACHABLE, n2=Reachability.REFUSED), Cause.DOWN) == {"n2"}
 
 
 def rebootstrapped(own: Member, leader: str) -> Observation:
@@ -138,7 +138,7 @@ def test_rebootstrapped_leader_does_not_inherit_its_followers() -> None:
     """A follower reports the old leader's address until its heartbeat timeout expires."""
     address = TRIO[0].address
     views = [rebootstrapped(TRIO[0], address), view(TRIO[1], TRIO, address)]
-    diagnosis = diagnosis_of(views, views, views, n3=Reach.SILENT)
+    diagnosis = diagnosis_of(views, views, views, n3=Reachability.SILENT)
     assert not diagnosis.writable
     assert named(diagnosis, Cause.FOREIGN) == {"n1"}
     assert not named(diagnosis, Cause.NETWORK)

@@ -11,11 +11,12 @@ from hypothesis import strategies as st
 from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause, Confidence
 from raftsim.ops.why.report import diagnosis_json
-from raftsim.products.observation import Alarm, Member, Observation, Reach, Round, Survey
-from raftsim.products.survey_json import dump_survey, load_survey
+from raftsim.ops.why.watch import dump_survey
+from raftsim.products.observation import Alarm, Member, Observation, Reachability, Round, Survey
+from raftsim.products.survey_json import load_survey
 from tests.hypothesis_profiles import scaled_examples
 
-REACH = {"down": Reach.REFUSED, "paused": Reach.SILENT, "dark": Reach.UNREACHABLE}
+REACH = {"down": Reachability.REFUSED, "paused": Reachability.SILENT, "dark": Reachability.UNREACHABLE}
 FAULTS = ("isolated", "foreign", *REACH)
 EXAMPLES = settings(max_examples=scaled_examples(200))
 
@@ -79,7 +80,9 @@ class Model:
 
     def survey(self, queried: list[int]) -> Survey:
         """Observe only the queried servers. Raft ports respond unless the process doesn't."""
-        ports = {self.member(n).address: REACH.get(condition, Reach.OK) for n, condition in enumerate(self.conditions)}
+        ports = {
+            self.member(n).address: REACH.get(condition, Reachability.OK) for n, condition in enumerate(self.conditions)
+        }
         rounds = (
             Round(observations=tuple(self.observe(number, at_s) for number in queried), ports=ports)
             for at_s in (0.1, 3.0, 6.0)

@@ -16,9 +16,10 @@ from raftsim.cli.printing.why_output import format_diagnosis
 from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.report import headline
+from raftsim.ops.why.watch import dump_survey
 from raftsim.products.observation import Round, Survey
 from raftsim.products.raftsim.observe import observation_of
-from raftsim.products.survey_json import dump_survey, load_survey
+from raftsim.products.survey_json import load_survey
 from raftsim.raft.log import Restored
 from raftsim.raft.roles import LEARNER
 from raftsim.server.node_settings import NodeSettings

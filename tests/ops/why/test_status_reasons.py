@@ -55,12 +55,12 @@ def autopilot(*servers: dict[str, Any], wishes: tuple[tuple[str, str, str], ...]
 
 
 def test_non_voter_is_not_a_problem() -> None:
-    assert status_reasons.troubles(status()) == []
-    assert status_reasons.troubles(status("follower", N2)) == []
+    assert status_reasons.problems(status()) == []
+    assert status_reasons.problems(status("follower", N2)) == []
 
 
 def test_all_problems_are_reported_together() -> None:
-    found = status_reasons.troubles(
+    found = status_reasons.problems(
         status(
             uncommitted={"first": 8, "last": 9, "missing": [N2, N3]},
             change_waits="the configuration at index 8 is not committed yet",
@@ -90,7 +90,7 @@ def test_failed_election() -> None:
         "Rejected by n2.global, which has a newer log.",
         "No response from n3.global.",
     ]
-    assert status_reasons.leader(lost) == status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == expected
+    assert status_reasons.leader(lost) == status_reasons.problems(lost) == status_reasons.node(lost, "n1") == expected
 
 
 def test_unwinnable_election_advises_recovery() -> None:
@@ -115,7 +115,7 @@ def test_wiped_server() -> None:
         "It can vote again once a leader brings it up to date.",
         f"If a majority of the voters lost their data, {recovery}.",
     ]
-    assert status_reasons.troubles(lost) == status_reasons.node(lost, "n1") == expected
+    assert status_reasons.problems(lost) == status_reasons.node(lost, "n1") == expected
     leaderless = status("follower", None, memory={"not_met": [], "lost_since_met_by": [N2]})
     assert status_reasons.leader(leaderless) == ["n1.global has no leader in term 3.", *expected]
 
@@ -123,10 +123,10 @@ def test_wiped_server() -> None:
 def test_leader_reports_wiped_servers() -> None:
     back = "it came back without its data, and has no vote until it has caught up"
     of_leader = status(cannot_lead={N2: back})
-    assert status_reasons.troubles(of_leader) == [f"n2.global can't be elected: {back}."]
+    assert status_reasons.problems(of_leader) == [f"n2.global can't be elected: {back}."]
     servers = of_leader["configuration"]["servers"]
     servers[1] |= {"voter": False, "returning": True}
-    assert status_reasons.troubles(of_leader) == [f"n2.global can't be elected: {back}."]
+    assert status_reasons.problems(of_leader) == [f"n2.global can't be elected: {back}."]
 
 
 def test_initial_server_waiting_for_peers() -> None:
@@ -138,7 +138,7 @@ def test_initial_server_waiting_for_peers() -> None:
 def test_server_waiting_to_join() -> None:
     alone = status("follower", None)
     alone["configuration"]["servers"] = []
-    assert status_reasons.troubles(alone) == [
+    assert status_reasons.problems(alone) == [
         "n1.global doesn't belong to a cluster yet: it's waiting for 'raftsim server join'."
     ]
 
@@ -194,16 +194,16 @@ def test_isolated_leader_before_and_after_stepping_down() -> None:
     world = World(3, seed=1)
     name = elected(world)
     world.run(1)
-    assert status_reasons.troubles(of(world, name)) == []
+    assert status_reasons.problems(of(world, name)) == []
     world.isolate(name)
     world.submit(name, put("a", "b"))
     world.run(0.1)
     others = [other for other in world.names if other != name]
-    (entry,) = status_reasons.troubles(of(world, name))
+    (entry,) = status_reasons.problems(of(world, name))
     assert entry.startswith("Entry ")
     assert all(f"{other}.global" in entry for other in others)
     assert world.run_until(lambda: bool((of(world, name)["why"]["last_election"] or {}).get("pre_vote")), 10)
-    found = status_reasons.troubles(of(world, name))
+    found = status_reasons.problems(of(world, name))
     assert found[0].startswith(f"{name}.global has no leader in term ")
     assert found[-1] == f"No response from {others[0]}.global, {others[1]}.global."
 

@@ -6,9 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
+from raftsim.base.phrases import listed
 from raftsim.ops.logs.classify_lines import seconds
 from raftsim.ops.logs.events import Event
-from raftsim.ops.why.names import listed
 
 _LARGEST_CLUSTER: Final = 9
 # Why a peer is unreachable, most informative first. The keys are the values of an event's `reason`.

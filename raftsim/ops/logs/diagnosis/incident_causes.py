@@ -100,7 +100,7 @@ def _conclusion(
     values = {"server": first.server, **first.fields, "old": incident.old, **time_values(first, start)}
     values |= evidence.values
     confidence = _PROVEN if evidence.is_proof else rule.confidence
-    is_harmless = rule.is_harmless and not (is_unresolved or _drags_on(incident))
+    is_harmless = rule.is_harmless and not (is_unresolved or _is_prolonged(incident))
     causes = catalog_for(product).causes
     cause = causes[rule.cause]
     if rule.is_harmless and not is_harmless:
@@ -137,7 +137,7 @@ def time_values(event: Event, start: float) -> dict[str, str]:
     }
 
 
-def _drags_on(incident: Incident) -> bool:
+def _is_prolonged(incident: Incident) -> bool:
     symptoms = incident.find(*CAMPAIGN_EVENTS, "no-leader", "no-commit", "behind")
     return bool(symptoms) and symptoms[-1].time - symptoms[0].time > 2 * ELECTION_S
 

@@ -159,9 +159,9 @@ def _grade(match: Match, product: str, history: History) -> tuple[KnownCause, Co
     if inferred_cause == "refused-certificate" and history.is_event(match.first):
         inferred_cause = "certificate"  # The line is about a Raft peer rather than a client.
     if inferred_cause and not _has_specific_cause(match):
-        return _unless_passing(causes[inferred_cause], Confidence.LIKELY, match)
+        return _unless_transient(causes[inferred_cause], Confidence.LIKELY, match)
     if message and message.cause not in ("", FATAL_CAUSE):
-        return _unless_passing(causes[message.cause], message.confidence, match)
+        return _unless_transient(causes[message.cause], message.confidence, match)
     if match.is_fatal and (match.first.own or not (message and message.activity)):
         return causes[FATAL_CAUSE], Confidence.SYMPTOM
     if message:
@@ -174,7 +174,7 @@ def _has_specific_cause(match: Match) -> bool:
     return message is not None and message.confidence is not Confidence.SYMPTOM and message.cause not in _GENERAL_CAUSES
 
 
-def _unless_passing(cause: KnownCause, confidence: Confidence, match: Match) -> tuple[KnownCause, Confidence]:
+def _unless_transient(cause: KnownCause, confidence: Confidence, match: Match) -> tuple[KnownCause, Confidence]:
     """Treat briefly denied requests as a symptom, because tokens also fail while a server restarts or has no leader."""
     is_brief = match.last.time - match.first.time < QUIET_S
     is_passing = cause.category is Cause.ACL and confidence is Confidence.LIKELY and is_brief and not match.is_fatal

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from math import inf
 from typing import Final
 
+from raftsim.base.phrases import listed
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion
 from raftsim.ops.logs.diagnosis.evidence import describe_failures
 from raftsim.ops.logs.diagnosis.history import QUIET_S, History
@@ -20,7 +21,6 @@ from raftsim.ops.logs.events import Event
 from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS
 from raftsim.ops.logs.load_catalog import catalog_for
 from raftsim.ops.why.findings import Confidence
-from raftsim.ops.why.names import listed
 
 _TRACKED_LINKS: Final = 100
 _CLOCK_ERROR_S: Final = 1.0

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from math import inf
 
+from raftsim.base.phrases import counted
 from raftsim.ops.logs.events import UNNAMED, Event, clock
 from raftsim.ops.logs.incidents import STEP_DOWN_EVENTS, Incident, leader_of
-from raftsim.report.formatting import count, plain_duration
+from raftsim.report.formatting import plain_duration
 
 
 def outcome(incident: Incident) -> str:
@@ -22,7 +23,7 @@ def outcome(incident: Incident) -> str:
     winner = UNNAMED.capitalize() if leader_of(first) == UNNAMED else leader_of(first)
     text = f"{winner} {verb}{again}{when}{_time_without_leader(incident, first)}."
     if later:
-        text += f" {count(len(later), 'more election')} followed, and {leader_of(later[-1])} won the last one."
+        text += f" {counted(len(later), 'more election')} followed, and {leader_of(later[-1])} won the last one."
     return text
 
 

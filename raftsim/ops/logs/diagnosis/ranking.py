@@ -7,10 +7,10 @@ from collections.abc import Iterable, Sequence
 from enum import IntEnum
 from typing import Final
 
+from raftsim.base.phrases import listed
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion
 from raftsim.ops.logs.events import REPEAT_S
 from raftsim.ops.why.findings import Cause, Confidence
-from raftsim.ops.why.names import listed
 
 _QUOTED_LINES: Final = 4
 _COMPARED_CAUSES: Final = 50  # Symptoms are only compared with the most important conclusions.

@@ -6,10 +6,10 @@ from collections.abc import Iterator, Sequence
 from math import inf
 from typing import Final
 
+from raftsim.base.phrases import listed
 from raftsim.ops.logs.diagnosis.evidence import Evidence, describe_failures, duration_s, first_per, longest, peers_of
 from raftsim.ops.logs.events import Event
 from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, HAS_LEADER_EVENTS, STEP_DOWN_EVENTS, Incident
-from raftsim.ops.why.names import listed
 
 _BRIEF_S: Final = 3
 _EMPTY_LOG: Final = ("0", "1")  # the last index of a log that has at most a configuration

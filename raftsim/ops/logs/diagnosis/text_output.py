@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from raftsim.base.phrases import counted
 from raftsim.ops.logs.diagnosis.advice import steps_for
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion
 from raftsim.ops.logs.diagnosis.wording import history_remarks, quoted, related_remarks, summary
@@ -13,7 +14,6 @@ from raftsim.ops.logs.digest_ranking import select
 from raftsim.ops.logs.events import Logs, clock
 from raftsim.ops.logs.log_line import LogLine
 from raftsim.ops.why.findings import Confidence
-from raftsim.report.formatting import count
 from raftsim.trace.sentences import printable
 
 MAX_SHOWN: Final = 30  # conclusions in text and HTML output
@@ -112,7 +112,7 @@ def no_cause_lines(logs: Logs, conclusions: Sequence[Conclusion]) -> list[str]:
     """Return the headline for logs without a finding, so that errors are never summarized as harmless."""
     if not all(conclusion.is_harmless for conclusion in conclusions):
         return []
-    lines = count(logs.lines, "line")
+    lines = counted(logs.lines, "line")
     if has_problems(logs.digest):
         return [f"No cause identified in {lines}. Check the warnings and errors below."]
     has_pasted_events = logs.context.is_short and bool(logs.events)

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from typing import Final
 
+from raftsim.base.phrases import counted, listed
 from raftsim.ops.logs.catalog import FATAL_CAUSE
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote
 from raftsim.ops.logs.diagnosis.outcome import outcome
@@ -15,8 +16,6 @@ from raftsim.ops.logs.events import UNNAMED, clock
 from raftsim.ops.logs.excerpts import excerpt, line_excerpt
 from raftsim.ops.logs.log_line import LogLine
 from raftsim.ops.why.findings import Cause
-from raftsim.ops.why.names import listed
-from raftsim.report.formatting import count
 
 _PLACEHOLDER: Final = re.compile(r"\{\{|\}\}|\{(\w+)\}")
 _LEADER_NAMED_LEADER: Final = re.compile(r"(?<=\b[Ll]eader) leader(?![\w-]|[.:]\w)")
@@ -75,7 +74,7 @@ def history_remarks(conclusion: Conclusion) -> list[str]:
     remarks = [incident_outcome(conclusion)]
     if conclusion.repeats:
         latest = clock(max(repeat.start for repeat in conclusion.repeats), date=True)
-        remarks.append(f"This happened {count(len(conclusion.repeats), 'more time')}, most recently at {latest}.")
+        remarks.append(f"This happened {counted(len(conclusion.repeats), 'more time')}, most recently at {latest}.")
     return [remark for remark in remarks if remark]
 
 

@@ -91,7 +91,7 @@ def _measurements(
             for number, prediction in enumerate(expected):
                 position = f"step {number}/{len(expected) - 1}"
                 operator = Operator(servers, within_s, partial(_show_at, show, position), rejoins=model.retry_join)
-                operator.carry_out(_steps_of(number, steps), _steps_of(number, local_steps))
+                operator.execute(_steps_of(number, steps), _steps_of(number, local_steps))
                 show(f"{position}: measuring")
                 is_writable = _await_write(writer, settle_s if operator.has_failed else within_s)
                 observation = servers.await_observation(partial(_has_settled, prediction), settle_s)

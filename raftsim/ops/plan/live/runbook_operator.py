@@ -36,7 +36,7 @@ class Operator:
     def has_failed(self) -> bool:
         return any(failure.is_worse for failure in self.failures)
 
-    def carry_out(self, printed: Sequence[RunbookStep], local: Sequence[RunbookStep]) -> None:
+    def execute(self, printed: Sequence[RunbookStep], local: Sequence[RunbookStep]) -> None:
         """Carry out the `local` version of the `printed` steps, up to the first one that doesn't have its effect."""
         for step in local:
             if step.action == "readdress":  # An earlier command may need the new address.

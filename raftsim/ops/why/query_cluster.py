@@ -19,7 +19,7 @@ from raftsim.products.servers import Servers
 _UP: Final = (*WORKING, State.LAGGING, State.LEADERLESS)
 
 
-def ask_cluster(servers: Servers) -> list[Observed]:
+def query_cluster(servers: Servers) -> list[Observed]:
     """Query a cluster and return its description. Raises ApiError if no server lists the members."""
     return [describe_cluster(watch(servers))]
 

@@ -1,0 +1,17 @@
+"""Formats counts and lists for messages."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+
+def counted(number: int, noun: str) -> str:
+    """Return a count and its noun, such as `1 seed` or `2,000 seeds`."""
+    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"
+
+
+def listed(names: Sequence[str], conjunction: str = "and") -> str:
+    """Join names as in `a, b, and c`."""
+    if len(names) <= 2:
+        return f" {conjunction} ".join(names)
+    return f"{', '.join(names[:-1])}, {conjunction} {names[-1]}"
