@@ -385,7 +385,9 @@ class ProductNode(ClusterNode, ABC):
         data = body if body is None or isinstance(body, bytes) else json.dumps(body)
         return self.send(method, path, data, NO_CREDENTIALS, timeout_s)[:2]
 
-    def ask(self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S, none: int = 0) -> Any:
+    def request_json(
+        self, method: str, path: str, body: object = None, timeout_s: float = REQUEST_S, none: int = 0
+    ) -> Any:
         """Send a request and return the decoded response, or None if its status code equals `none`."""
         status, content = self.request(method, path, body, timeout_s)
         return None if status == none else decoded(status, content)

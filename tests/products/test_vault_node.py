@@ -95,7 +95,7 @@ def test_initialization_is_not_retried(server):
 
 
 def test_leader_that_removes_itself_loses_its_role(server, monkeypatch):
-    monkeypatch.setattr(server, "ask", lambda *_: {"is_self": False, "leader_cluster_address": ""})
+    monkeypatch.setattr(server, "request_json", lambda *_: {"is_self": False, "leader_cluster_address": ""})
     server.directory.mkdir()
     roles = []
     for message in ("entering candidate state", "election won: term=3 tally=2", "removed ourself, shutting down"):

@@ -51,25 +51,25 @@ class Consul(GossipNode):
         return {self.facts.address_variable: self.plan.http_address}
 
     def raft_state(self, timeout_s: float) -> RaftState:
-        stats = self.ask("GET", AGENT_SELF, None, timeout_s)["Stats"]
+        stats = self.request_json("GET", AGENT_SELF, None, timeout_s)["Stats"]
         return self.state_of(stats["raft"], stats["consul"]["leader_addr"])
 
     def get(self, key: str, timeout_s: float = REQUEST_S) -> tuple[str | None, int]:
-        entries = self.ask("GET", f"{KV}/{key}?consistent", None, timeout_s, none=404)
+        entries = self.request_json("GET", f"{KV}/{key}?consistent", None, timeout_s, none=404)
         return (b64decode(entries[0]["Value"] or "").decode(), entries[0]["ModifyIndex"]) if entries else (None, 0)
 
     def put(self, key: str, value: str, version: int | None, timeout_s: float = REQUEST_S) -> int:
         """Write a key using a transaction, because only a transaction's response includes the new version."""
         verb = {"Verb": "set"} if version is None else {"Verb": "cas", "Index": version}
         write = {"Key": key, "Value": b64encode(value.encode()).decode(), **verb}
-        result = self.ask("PUT", TRANSACTION, [{"KV": write}], timeout_s, none=0 if version is None else 409)
+        result = self.request_json("PUT", TRANSACTION, [{"KV": write}], timeout_s, none=0 if version is None else 409)
         return int(result["Results"][0]["KV"]["ModifyIndex"]) if result else 0
 
     def write_request(self, key: str, value: str) -> ApiRequest:
         return ApiRequest("PUT", f"{KV}/{key}", {"value": value})
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
-        self.ask("DELETE", f"{KV}/{key}", None, timeout_s)
+        self.request_json("DELETE", f"{KV}/{key}", None, timeout_s)
 
     def transfer(self, id: str) -> Response:
         return self.request("POST", f"{TRANSFER_LEADER}?id={id}")

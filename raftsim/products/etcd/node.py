@@ -113,7 +113,7 @@ class Etcd(RegisteredNode):
 
     def raft_state(self, timeout_s: float) -> RaftState:
         """Return the server's state. etcd reports candidates as followers, and doesn't report uncommitted entries."""
-        status = self.ask("POST", endpoints.STATUS, {}, timeout_s)
+        status = self.request_json("POST", endpoints.STATUS, {}, timeout_s)
         is_learner = status.get("isLearner")  # Learners reject member list requests.
         members = self._members_from_peers(timeout_s) if is_learner else self._members(timeout_s)
         leader = members[status["leader"]].id if status.get("leader") in members else None
@@ -133,7 +133,7 @@ class Etcd(RegisteredNode):
         )
 
     def get(self, key: str, timeout_s: float = REQUEST_S) -> tuple[str | None, int]:
-        entries = self.ask("POST", endpoints.RANGE, {"key": _encoded(key)}, timeout_s).get("kvs")
+        entries = self.request_json("POST", endpoints.RANGE, {"key": _encoded(key)}, timeout_s).get("kvs")
         return (
             (b64decode(entries[0].get("value", "")).decode(), int(entries[0]["mod_revision"])) if entries else (None, 0)
         )
@@ -141,14 +141,14 @@ class Etcd(RegisteredNode):
     def put(self, key: str, value: str, version: int | None, timeout_s: float = REQUEST_S) -> int:
         compare = [] if version is None else [{"key": _encoded(key), "target": "MOD", "mod_revision": version}]
         write = {"request_put": {"key": _encoded(key), "value": _encoded(value)}}
-        result = self.ask("POST", endpoints.TRANSACTION, {"compare": compare, "success": [write]}, timeout_s)
+        result = self.request_json("POST", endpoints.TRANSACTION, {"compare": compare, "success": [write]}, timeout_s)
         return int(result["header"]["revision"]) if result.get("succeeded") else 0
 
     def write_request(self, key: str, value: str) -> ApiRequest:
         return ApiRequest("POST", endpoints.PUT, {"key": _encoded(key), "value": _encoded(value)})
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
-        self.ask("POST", endpoints.DELETE_RANGE, {"key": _encoded(key)}, timeout_s)
+        self.request_json("POST", endpoints.DELETE_RANGE, {"key": _encoded(key)}, timeout_s)
 
     def removal_request(self, id: str) -> ApiRequest:
         return ApiRequest("POST", endpoints.MEMBER_REMOVE, {"ID": self._etcd_id(id)})
@@ -164,7 +164,7 @@ class Etcd(RegisteredNode):
 
     def _members(self, timeout_s: float) -> dict[str, Member]:
         """Return the members, keyed by their etcd IDs."""
-        listed = self.ask("POST", endpoints.MEMBER_LIST, {}, timeout_s)["members"]
+        listed = self.request_json("POST", endpoints.MEMBER_LIST, {}, timeout_s)["members"]
         members = {}
         for member in listed:
             address = member["peerURLs"][0].removeprefix("http://")

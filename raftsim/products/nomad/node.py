@@ -50,23 +50,23 @@ class Nomad(GossipNode):
         }
 
     def raft_state(self, timeout_s: float) -> RaftState:
-        stats = self.ask("GET", AGENT_SELF, None, timeout_s)["stats"]
+        stats = self.request_json("GET", AGENT_SELF, None, timeout_s)["stats"]
         return self.state_of(stats["raft"], stats["nomad"]["leader_addr"])
 
     def get(self, key: str, timeout_s: float = REQUEST_S) -> tuple[str | None, int]:
-        variable = self.ask("GET", f"{VARIABLE}/{key}", None, timeout_s, none=404)
+        variable = self.request_json("GET", f"{VARIABLE}/{key}", None, timeout_s, none=404)
         return (variable["Items"]["value"], variable["ModifyIndex"]) if variable else (None, 0)
 
     def put(self, key: str, value: str, version: int | None, timeout_s: float = REQUEST_S) -> int:
         path = f"{VARIABLE}/{key}" + ("" if version is None else f"?cas={version}")
-        variable = self.ask("PUT", path, {"Items": {"value": value}}, timeout_s, none=409)
+        variable = self.request_json("PUT", path, {"Items": {"value": value}}, timeout_s, none=409)
         return int(variable["ModifyIndex"]) if variable else 0
 
     def write_request(self, key: str, value: str) -> ApiRequest:
         return ApiRequest("PUT", f"{VARIABLE}/{key}", {"Items": {"value": value}})
 
     def delete(self, key: str, timeout_s: float = REQUEST_S) -> None:
-        self.ask("DELETE", f"{VARIABLE}/{key}", None, timeout_s)
+        self.request_json("DELETE", f"{VARIABLE}/{key}", None, timeout_s)
 
     def transfer(self, id: str) -> Response:
         return self.request("PUT", f"{TRANSFER_LEADERSHIP}?id={id}")

@@ -101,13 +101,13 @@ class Vault(RegisteredNode):
         if self.auto_unseal:
             self.unseal()
         else:
-            self.ask("GET", endpoints.SEAL_STATUS)
+            self.request_json("GET", endpoints.SEAL_STATUS)
 
     def _initialize(self) -> None:
         """Initialize the cluster. Only the first response has the keys, so the request is never repeated."""
-        self.ask("GET", endpoints.SEAL_STATUS)  # raises until the server is listening
+        self.request_json("GET", endpoints.SEAL_STATUS)  # raises until the server is listening
         try:
-            keys = self.ask("PUT", endpoints.INIT, {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
+            keys = self.request_json("PUT", endpoints.INIT, {"secret_shares": 1, "secret_threshold": 1}, 4 * REQUEST_S)
         except FAILURES as error:
             raise ClusterError(f"can't initialize {self.plan.name}: {error}") from None
         write_secret(self._keys_path, json.dumps(keys))
@@ -118,7 +118,7 @@ class Vault(RegisteredNode):
         A joining server reports that it's sealed while it unseals in the background. A second key would start a second
         standby loop, which can keep the server active after it loses Raft leadership.
         """
-        status = self.ask("GET", endpoints.SEAL_STATUS)
+        status = self.request_json("GET", endpoints.SEAL_STATUS)
         if not status["sealed"]:
             return
         if status["initialized"] and self._key_sent_to != self.process():
@@ -132,7 +132,8 @@ class Vault(RegisteredNode):
     def await_formed(self) -> None:
         engine = {"type": "kv", "options": {"version": "2"}}
         self.retry(
-            lambda: self.ask("POST", endpoints.SECRET_MOUNT, engine, none=400), "couldn't mount the KV secrets engine"
+            lambda: self.request_json("POST", endpoints.SECRET_MOUNT, engine, none=400),
+            "couldn't mount the KV secrets engine",
         )
         super().await_formed()
 
@@ -149,7 +150,7 @@ class Vault(RegisteredNode):
         `raft_committed_index`.
         """
         try:
-            leader_status = self._last_leader_status = self.ask(
+            leader_status = self._last_leader_status = self.request_json(
                 "GET", endpoints.LEADER, None, min(timeout_s, STATUS_TIMEOUT_S)
             )
         except TimeoutError:  # Vault doesn't respond for up to 20 s while it's taking over as leader.
@@ -164,7 +165,9 @@ class Vault(RegisteredNode):
         serves = False
         if role == LEADER and leader_status["is_self"]:
             serves = time.time() - datetime.fromisoformat(leader_status["active_time"]).timestamp() > _REDIRECT_SETTLE_S
-            listed = self.ask("GET", endpoints.RAFT_CONFIGURATION, None, timeout_s)["data"]["config"]["servers"]
+            listed = self.request_json("GET", endpoints.RAFT_CONFIGURATION, None, timeout_s)["data"]["config"][
+                "servers"
+            ]
             members = tuple(Member(peer["node_id"], peer["address"], peer["voter"]) for peer in listed)
         applied_index = leader_status.get("raft_applied_index", 0)
         return RaftState(
@@ -202,7 +205,7 @@ class Vault(RegisteredNode):
 
         Vault's own `delete` doesn't change the version, so a check-and-set with the old version would still succeed.
         """
-        self.ask("POST", f"{endpoints.SECRET_DATA}/{key}", {"data": {"value": None}}, timeout_s)
+        self.request_json("POST", f"{endpoints.SECRET_DATA}/{key}", {"data": {"value": None}}, timeout_s)
 
     def removal_request(self, id: str) -> ApiRequest:
         return ApiRequest("POST", endpoints.REMOVE_PEER, {"server_id": id})
