@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
-from typing import Any, cast
+from typing import Any
 
 from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import DEAD, RUNNING
@@ -68,5 +68,5 @@ def _query(node: ClusterNode, credentials: Credentials) -> NodeStatus:
         process=state,
         http_address=node.plan.http_address,
         rpc_address=node.plan.rpc_address,
-        raft=cast("ServerStatus | None", node.status(credentials)) if state == RUNNING else None,
+        raft=node.status(credentials) if state == RUNNING else None,
     )

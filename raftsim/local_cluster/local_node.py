@@ -26,6 +26,7 @@ from raftsim.base.log_markers import ERROR_PREFIX, OLD_STOPPING_PREFIX, STARTING
 from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.server.status_types import ServerStatus
 
 KILL_WAIT_S = 10.0
 _MAX_LOG_BYTES = 10 << 20  # size above which the log is rotated to agent.log.1 on the next start
@@ -235,7 +236,7 @@ class ClusterNode:
         markers = [marker for marker in (ERROR_PREFIX, STOPPING_PREFIX, OLD_STOPPING_PREFIX) if marker in last_run]
         return last_run.rpartition(markers[0])[2].partition("\n")[0] if markers else ""
 
-    def status(self, credentials: Credentials) -> dict[str, Any] | None:
+    def status(self, credentials: Credentials) -> ServerStatus | None:
         """Return the body of /v1/raftsim/status, or None if there's no valid response."""
         try:
             status = self.exchange("/v1/raftsim/status", None, credentials, STATUS_TIMEOUT_S)

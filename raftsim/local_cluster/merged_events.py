@@ -11,7 +11,7 @@ from collections.abc import Generator, Iterator
 from contextlib import closing, suppress
 from http.client import HTTPException
 from queue import SimpleQueue
-from typing import Any, Final, NamedTuple, Self, cast
+from typing import Any, Final, NamedTuple, Self
 
 from raftsim import __version__
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
@@ -174,7 +174,7 @@ class MergedEvents:
         process = None
         while not self._stopped.wait(POLL_S if self._buffer.followed else IDLE_POLL_S):
             if node.state() == RUNNING and (status := node.status(self._cluster.credentials)):
-                events = _status_events(cast("ServerStatus", status))
+                events = _status_events(status)
                 previous_process = process
                 process = node.process()
                 if process != previous_process:

@@ -17,7 +17,7 @@ from functools import cache
 from http.client import HTTPException
 from math import ceil
 from pathlib import Path
-from typing import Any, ClassVar, Final, NamedTuple, TypeVar
+from typing import Any, ClassVar, Final, NamedTuple, TypeVar, cast
 
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
@@ -29,6 +29,7 @@ from raftsim.local_cluster.relay import Relay
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import LOOPBACK
 from raftsim.raft.roles import CANDIDATE, LEADER, PRE_CANDIDATE
+from raftsim.server.status_types import ServerStatus
 
 T = TypeVar("T")
 Response = tuple[int, bytes]  # a response's status and body
@@ -324,7 +325,8 @@ class ProductNode(ClusterNode, ABC):
 
     # The same interface that raftsim's own servers provide
 
-    def status(self, credentials: Credentials, timeout_s: float = STATUS_TIMEOUT_S) -> dict[str, Any] | None:  # noqa: ARG002
+    def status(self, credentials: Credentials, timeout_s: float = STATUS_TIMEOUT_S) -> ServerStatus | None:  # noqa: ARG002
+        """Return a status with only the keys that every product can provide, or None if there's no response."""
         try:
             state = self.raft_state(timeout_s)
         except FAILURES:
@@ -335,7 +337,7 @@ class ProductNode(ClusterNode, ABC):
         if state.role != CANDIDATE:
             self._follower_term = state.term
         is_pre_candidate = state.role == CANDIDATE and state.term == self._follower_term and self.uses_pre_vote
-        return state._asdict() | {
+        status = state._asdict() | {
             "role": PRE_CANDIDATE if is_pre_candidate else state.role,
             "id": self.plan.id,
             "cluster_id": self.product,
@@ -347,6 +349,7 @@ class ProductNode(ClusterNode, ABC):
                 "servers": [{**member._asdict(), "name": member.id} for member in state.members],
             },
         }
+        return cast("ServerStatus", status)
 
     def _appended_by(self, fact: str, value: object, state: RaftState) -> int:
         """Return the last log index at the time `fact` first had this value.

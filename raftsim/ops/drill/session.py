@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
 from threading import Event, Thread
-from typing import Any, Final
+from typing import Final
 
 from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.cluster import LocalCluster, remove_abandoned
@@ -32,6 +32,7 @@ from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.steps.basic_actions import Run
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import PASS, VACUOUS
+from raftsim.server.status_types import ServerStatus
 
 DRILLS: Final = ("lost-quorum", "remove-dead-peer", "leader-isolated")
 MARK: Final = "by=drill"  # marks the requests that come from the drill rather than the trainee
@@ -229,11 +230,12 @@ def first_address(cluster: LocalCluster) -> str:
     return next((node for node in nodes if node.state() == RUNNING), nodes[0]).plan.http_address
 
 
-def _status(node: ClusterNode) -> dict[str, Any] | None:
+def _status(node: ClusterNode) -> ServerStatus | None:
     if isinstance(node, ProductNode):
         return node.status(NO_CREDENTIALS, _TIMEOUT_S)
     with suppress(ClusterError):
-        return dict(node.exchange(_STATUS, None, NO_CREDENTIALS, _TIMEOUT_S))
+        status: ServerStatus = node.exchange(_STATUS, None, NO_CREDENTIALS, _TIMEOUT_S)
+        return status
     return None
 
 

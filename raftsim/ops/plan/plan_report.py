@@ -48,10 +48,10 @@ def _whole(title: str, assessment: Assessment, example: Example) -> tuple[PlanRu
 
 def _run_example(example: Example) -> Run:
     scenario = parse(example.text, f"{example.name}.yaml")
-    run: Run | None = scenario_run.run_scenario(
+    run = scenario_run.run_scenario(
         scenario, example.seed, RunOptions(example.seed, report="plan.html"), lambda _: None
     ).page
-    assert run is not None
+    assert isinstance(run, Run)
     return run
 
 

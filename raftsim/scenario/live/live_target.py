@@ -211,7 +211,7 @@ class LiveTarget:
             return None  # a paused server wouldn't respond
         if isinstance(node := self._cluster.nodes[name], ProductNode):
             # A product's status has only the keys that scenarios read.
-            return cast("ServerStatus | None", node.status(self._cluster.credentials, STATUS_TIMEOUT_S))
+            return node.status(self._cluster.credentials, STATUS_TIMEOUT_S)
         if name not in self._readers:
             self._readers[name] = StatusReader(node.plan.http_port, self._cluster.credentials)
         return self._readers[name].read()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from dataclasses import asdict, dataclass, field
-from typing import Any, Final, TypedDict
+from typing import Final, TypedDict
 
 from raftsim.check import CheckResult, Operation
 from raftsim.check.violation import Violation
@@ -103,7 +103,7 @@ class Report:
     wall_s: float = 0.0
     # A one-sentence summary of the leaderless periods and write downtime, if the caller observed the run.
     story: str = ""
-    page: Any = None  # the `Run` for an HTML report, whose type is in a package that this one can't import
+    page: object = None  # the `Run` for an HTML report, whose type is in a package that this one can't import
 
     @property
     def judge(self) -> str:
