@@ -46,7 +46,7 @@ def main(args: Sequence[str]) -> None:
 def failover_s(servers: int, delay_s: float, seed: int, *, fast: bool) -> float:
     """Return the virtual time from the leader's crash to the next leader's first commit."""
     network = NetworkModel(Uniform(delay_s * (1 - JITTER), delay_s * (1 + JITTER)), fifo=True)
-    world = World(servers, seed=seed, settings=Settings(fast_failover=fast), network=network, judges=False)
+    world = World(servers, seed=seed, settings=Settings(fast_failover=fast), network=network, checkers=False)
     _wait_for_leader(world)
     world.run(1 + Random(seed).random())  # Crash at a random point between heartbeats.
     world.crash(_wait_for_leader(world))

@@ -42,7 +42,7 @@ def crowded(path: Path) -> int:
 
 def _simulate(settings: Settings, network: NetworkModel, load: Load) -> list[Event]:
     events: list[Event] = []
-    world = World(SERVERS, seed=1, settings=settings, network=network, judges=False, observers=[events.append])
+    world = World(SERVERS, seed=1, settings=settings, network=network, checkers=False, observers=[events.append])
     Clients(world, load, 1)
     while len(events) < SIMULATED_EVENTS:
         world.run(STEP_S)

@@ -29,11 +29,11 @@ class Workload:
 
     def run(self) -> None:
         for seed in range(self.seeds):
-            _module("bughunt.swarm.swarm_run").play(seed, self.storm_s)
+            _module("bughunt.swarm.swarm_run").run(seed, self.storm_s)
         clients = _module("sim.clients")
         digest = _module("trace.digest").Digest()  # Scenarios hash every event.
-        for judges, observers in ((False, []), (True, [digest])):
-            world = _module("sim.world").World(5, judges=judges, observers=observers)
+        for checkers, observers in ((False, []), (True, [digest])):
+            world = _module("sim.world").World(5, checkers=checkers, observers=observers)
             clients.Clients(world, clients.Load(), 1)
             world.run(self.quiet_s)
         bounds = _module("bughunt.explore.bounds").Bounds(max_states=self.explored_states)

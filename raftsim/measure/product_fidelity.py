@@ -15,11 +15,11 @@ from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLe
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, Scenario, Step
 from raftsim.scenario.model.target import Action
-from raftsim.scenario.runner import Tell, run, run_live
+from raftsim.scenario.runner import run, run_live
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps.basic_actions import Until
 from raftsim.scenario.steps.final_checks import Durable
-from raftsim.scenario.steps.run_context import Look
+from raftsim.scenario.steps.run_context import OnOutput, OnState
 from raftsim.scenario.steps.run_report import DURABILITY, PASS, Report
 from raftsim.server.faults.message_match import Comparison as NumberComparison
 
@@ -90,7 +90,7 @@ def _replace_converged(action: Action) -> Action:
     return replace(action, condition=replace(action.condition, clauses=clauses))
 
 
-def _summarize(run_scenario: Callable[[Tell, Look], Report]) -> RunSummary:
+def _summarize(run_scenario: Callable[[OnOutput, OnState], Report]) -> RunSummary:
     leaders: list[str] = []
 
     def observe(_now_s: float, _line: int, view: ObservedState) -> None:

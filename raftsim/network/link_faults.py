@@ -59,7 +59,7 @@ class LinkFaults:
     - `clogs` maps each link to the time when it resumes delivery.
     - `models` maps each peer to the model for the link to that peer.
     - `holds` maps names to holds.
-    - `felt` counts the faults that took effect on each link.
+    - `effect_count` counts the faults that took effect on each link.
     - `dropped` counts the messages lost to cuts.
     """
 

@@ -33,7 +33,7 @@ def cluster_for_test(
     spec, pool_options = _cluster_options(request.node.get_closest_marker("raftsim"), request.path.parent)
     if on := request.config.getoption("raftsim_on"):
         spec = _on_product(spec, on, in_process=pool_options["in_process"])
-    cluster = pool.take(spec, **pool_options)
+    cluster = pool.acquire(spec, **pool_options)
     name = re.sub(r"\W+", "-", request.node.name).strip("-")[:80]
     with pytest.MonkeyPatch.context() as environment:
         for variable, value in reach_loopback(os.environ).items():

@@ -9,8 +9,8 @@ from raftsim import __version__
 from raftsim.agent.import_state_machine import NamedMachine, absolute
 from raftsim.scenario.language.load import PROGRAM, parse, resolve_vary
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.runner import ScenarioRunner, Tell, run_simulated
-from raftsim.scenario.steps.run_context import Look
+from raftsim.scenario.runner import ScenarioRunner, run_simulated
+from raftsim.scenario.steps.run_context import OnOutput, OnState
 from raftsim.scenario.steps.run_report import Report
 from raftsim.sim.server_identities import Members
 from raftsim.trace.comparison import Comparison, Difference
@@ -25,11 +25,11 @@ LIBRARY: Final = "-library="  # prefix for a library's name and version, or the 
 def run_traced(
     scenario: Scenario,
     seed: int,
-    tell: Tell,
+    on_output: OnOutput,
     path: str,
     runner: ScenarioRunner = run_simulated,
     mutant: str = "",
-    look: Look | None = None,
+    on_state: OnState | None = None,
     until_s: float = inf,
 ) -> Report:
     """Run the scenario and write every event to the file at `path`. Raises OSError if writing fails.
@@ -38,9 +38,9 @@ def run_traced(
     `until_s`, so `replay` always runs to the end.
     """
     with TraceWriter(path, header_of(scenario, seed, mutant)) as trace:
-        report = runner(scenario, seed, tell, [trace], look, until_s, digested=False)
+        report = runner(scenario, seed, on_output, [trace], on_state, until_s, digested=False)
         report.digest = trace.digest.hexdigest()
-        trace.end(report.verdict, report.reason, report.judged)
+        trace.end(report.verdict, report.reason, report.first_checked)
     return report
 
 

@@ -17,7 +17,7 @@ from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken, Target, TargetError
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
-from raftsim.scenario.steps.run_context import Ended, Line, Look, RunContext
+from raftsim.scenario.steps.run_context import Ended, OnOutput, OnState, RunContext
 from raftsim.scenario.steps.run_report import (
     EXPECTATION,
     INVALID,
@@ -36,22 +36,22 @@ if TYPE_CHECKING:
 
 _SIGNAL_EXIT_BASE: Final = 128  # Exit codes above 128 indicate a signal, which must terminate the whole process.
 _HARMFUL_STALL_S: Final = 0.3  # A leader's lease can be 0.5 s, and up to 0.2 s pass between its heartbeats.
-Tell = Callable[[Line], None]
 
 
 def run(
     scenario: Scenario,
     target: Target,
     seed: int,
-    tell: Callable[[Line], None],
-    look: Look | None = None,
+    on_output: OnOutput,
+    on_state: OnState | None = None,
     until_s: float = inf,
 ) -> Report:
     """Run the scenario until it finishes, fails, or reaches `until_s` seconds.
 
-    `tell` is called with each line of progress output, and `look` is called with each observation of the cluster.
+    `on_output` is called with each line of progress output, and `on_state` is called with each observation of the
+    cluster.
     """
-    context = RunContext(target, Report(scenario.name, scenario.file, seed), tell, look, until_s)
+    context = RunContext(target, Report(scenario.name, scenario.file, seed), on_output, on_state, until_s)
     return run_until_complete(run_in_context(scenario, context))
 
 
@@ -67,7 +67,7 @@ async def run_in_context(
         for step in scenario.steps:
             before_step()
             try:
-                await run_phases.take(context, step)
+                await run_phases.execute(context, step)
             except Ended as end:
                 # A correct implementation diverges from the path to the violation, so a later selector may not match
                 # any server.
@@ -150,9 +150,9 @@ class ScenarioRunner(Protocol):
         self,
         scenario: Scenario,
         seed: int,
-        tell: Tell,
+        on_output: OnOutput,
         observers: Iterable[Observer] = (),
-        look: Look | None = None,
+        on_state: OnState | None = None,
         until_s: float = inf,
         *,
         digested: bool = True,
@@ -162,9 +162,9 @@ class ScenarioRunner(Protocol):
 def run_simulated(
     scenario: Scenario,
     seed: int,
-    tell: Tell,
+    on_output: OnOutput,
     observers: Iterable[Observer] = (),
-    look: Look | None = None,
+    on_state: OnState | None = None,
     until_s: float = inf,
     *,
     digested: bool = True,
@@ -178,10 +178,10 @@ def run_simulated(
 
     scenario = resolve_vary(scenario, seed)
     target = SimTarget(scenario, seed, observers, digested=digested)
-    report = run(scenario, target, seed, tell, look, until_s)
+    report = run(scenario, target, seed, on_output, on_state, until_s)
     report.virtual_s = target.now()
-    report.judged = target.judged
-    report.checked.invariants = len(report.judged)
+    report.first_checked = target.first_checked
+    report.checked.invariants = len(report.first_checked)
     return report
 
 
@@ -189,8 +189,8 @@ def run_live(
     scenario: Scenario,
     seed: int,
     slack: float,
-    tell: Tell,
-    look: Look | None = None,
+    on_output: OnOutput,
+    on_state: OnState | None = None,
     until_s: float = inf,
     at_end: Callable[[LiveTarget], None] | None = None,
 ) -> Report:
@@ -215,7 +215,7 @@ def run_live(
     try:
         with DeferredSignals() as interrupts, live_target(scenario, seed, slack) as target:
             initial_installs = target.snapshot_installs()  # A server may install one when the cluster forms.
-            report = interrupts.during(lambda: run(scenario, target, seed, tell, look, until_s))
+            report = interrupts.during(lambda: run(scenario, target, seed, on_output, on_state, until_s))
             if Need.SNAPSHOT_INSTALL in needs:
                 _require_snapshot(report, target.snapshot_installs() - initial_installs)
             _mention_stall(report, target.longest_relay_stall_s())

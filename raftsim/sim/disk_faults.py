@@ -99,8 +99,8 @@ class DiskFaults:
         """Flip a bit at `offset` in the oldest log segment."""
         self.rot(f"{self._log.path}/{next(iter(self._log.names()), '')}", offset)
         host = self._host
-        incarnation = host.life, host.halted
-        return lambda: (host.life, host.halted) != incarnation  # the next start reads the corrupt log
+        incarnation = host.incarnation, host.halted
+        return lambda: (host.incarnation, host.halted) != incarnation  # the next start reads the corrupt log
 
     def corruptible_bytes(self) -> int:
         """Return the size of the oldest log segment, or 0 if it's the only segment or the disk stores records.

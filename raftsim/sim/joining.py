@@ -30,7 +30,7 @@ class Contacts:
         host, request = self._hosts[pending.name], pending.request
         assert isinstance(request, ContactServers)
         if host.node is None:
-            host.ask(pending)
+            host.request(pending)
             return
         self._next(pending, host, list(request.addresses), [])
 

@@ -53,7 +53,7 @@ class World(Simulation[Host]):
     """A simulated cluster that starts at time 0.
 
     - `nodes` is the number of servers, or their names.
-    - `judges` enables the invariant checkers.
+    - `checkers` enables the invariant checkers. `judges` is an alias.
     - `strict` raises InvariantViolated on the first violation. Otherwise, violations accumulate in `violations`.
     - `observers` are called with every Event, in order.
     - `machine` creates the state machine each time a server starts.
@@ -67,7 +67,7 @@ class World(Simulation[Host]):
     - `identities` maps server names to predefined IDs and addresses.
 
     Useful attributes include `names`, `ids` and `hosts` (both keyed by name), `network` and its counters, `cluster_id`,
-    `judges`, and `reference`. The last two may be None. `faults` injects and clears the faults in raftsim/faults.
+    `checkers`, and `reference`. The last two may be None. `faults` injects and clears the faults in raftsim/faults.
     """
 
     def __init__(
@@ -84,7 +84,8 @@ class World(Simulation[Host]):
         disk: DiskModel | None = None,
         machine: Callable[[], Machine] = standard_machine,
         compared: bool = False,
-        judges: bool = True,
+        checkers: bool = True,
+        judges: bool | None = None,
         strict: bool = True,
         founded: bool = True,
         observers: Iterable[Observer] = (),
@@ -100,8 +101,9 @@ class World(Simulation[Host]):
         limits = Limits(
             settings.max_uncommitted_bytes, node_settings.max_command_bytes, node_settings.max_pending_requests
         )
-        checkers = Checkers(self._members.names, limits=limits) if judges else None
-        super().__init__(names, seed=seed, network=network, judges=checkers, strict=strict, observers=observers)
+        is_checked = checkers if judges is None else judges
+        invariants = Checkers(self._members.names, limits=limits) if is_checked else None
+        super().__init__(names, seed=seed, network=network, checkers=invariants, strict=strict, observers=observers)
         self.faults: FaultTable[World] = FaultTable(self)
         self._machine = machine
         self._pings = False
@@ -280,18 +282,21 @@ class World(Simulation[Host]):
         self.hosts[name].info = self._members.set_peer_protocol(name, peer_protocol)
         self._record_fault("peer protocol", name, str(peer_protocol))
 
-    def readdress(self, name: str, address: str = "", *, told: bool = True) -> str:
+    def readdress(self, name: str, address: str = "", *, knows_peers: bool = True, told: bool | None = None) -> str:
         """Restart a stopped server at a different address with its existing disk, and return the address.
 
-        By default, a new address is generated. If `told` is true, the server knows the current addresses of all its
-        peers. Otherwise, it can only reach the peers that haven't moved since it last connected to them.
+        By default, a new address is generated. If `knows_peers` is true, the server knows the current addresses of all
+        its peers. Otherwise, it can only reach the peers that haven't moved since it last connected to them. `told` is
+        an alias of `knows_peers`.
 
         Raises ValueError in Raft protocol 2, where the ID is the address.
         """
         info = self.hosts[name].info = self._members.move(name, address)
         self._record_fault("readdress", name, info.address)
         self.network.moved(self.hosts[name])
-        if told:
+        if told is not None:
+            knows_peers = told
+        if knows_peers:
             others = {self.ids[other]: host.info.address for other, host in self.hosts.items() if other != name}
             self.network.learn_addresses(self.hosts[name], others)
         self.start(name)
@@ -321,12 +326,12 @@ class World(Simulation[Host]):
         self._record_fault("recover", name, *members)
         if self.reference is not None:
             self.reference.end()
-        if self.judges is not None:
-            old_checkers = self.judges
-            self.judges = old_checkers.after_recovery(name, disk.restored(), config)
+        if self.checkers is not None:
+            old_checkers = self.checkers
+            self.checkers = old_checkers.after_recovery(name, disk.restored(), config)
             for listeners in self.listeners.values():
                 if old_checkers.observe in listeners:
-                    listeners[listeners.index(old_checkers.observe)] = self.judges.observe
+                    listeners[listeners.index(old_checkers.observe)] = self.checkers.observe
 
     def slow_apply(self, name: str, apply_s: float) -> EffectCount:
         """Make a server take `apply_s` seconds to apply each entry, even after restarts. Pass 0 to remove the delay."""
@@ -355,14 +360,14 @@ class World(Simulation[Host]):
             raft_protocol=self.hosts[self._initial_names[0]].info.raft_protocol,
             node_settings=NodeSettings(snapshot_threshold_entries=NEVER_SNAPSHOT),  # only the log is copied
             machine=self._machine,
-            judges=False,
+            checkers=False,
             identities=identities,
         )
         if member not in self._initial_names:
             earlier.add(member, info.raft_protocol)
-            earlier.ask(self._initial_names[0], Join(info.id, info.address))
+            earlier.request(self._initial_names[0], Join(info.id, info.address))
         for request in requests:
-            earlier.ask(self._initial_names[0], request)
+            earlier.request(self._initial_names[0], request)
         earlier.run(EARLIER_CLUSTER_S)
         earlier.stop(member)
         return earlier

@@ -47,7 +47,7 @@ class TestedCluster(Cluster):
         """Run a step, or do nothing if the step is currently impossible, such as killing a server that's down."""
         ((verb, value),) = step.items()
         try:
-            self._take(verb, value, {})
+            self._execute(verb, value, {})
         except Ended as end:
             if end.verdict not in (INVALID, VACUOUS):
                 raise

@@ -18,8 +18,10 @@ RECORDED_NAMES: Final[Mapping[str, str]] = {
     "AnnounceLeave": "Depart",
     "ContactServers": "Meet",
     "DiskLost": "MemoryLost",
+    "FaultMix": "Weather",
     "IncarnationCheck": "Hail",
     "MemberInfo": "News",
+    "MinDurations": "Steadiness",
     "PlannedChange": "Wish",
     "StateSnapshot": "TakenState",
 }

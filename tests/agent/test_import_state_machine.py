@@ -78,7 +78,7 @@ def test_foreign_command_in_the_log_stops_the_server() -> None:
     """The server must report a clear error rather than an internal error with a traceback."""
     machines = iter([lock_service(), standard_machine()])
     world = World(1, seed=1, machine=lambda: next(machines))
-    assert world.ask("n1", Command(acquire_command("door", "ann"))).kind == OK
+    assert world.request("n1", Command(acquire_command("door", "ann"))).kind == OK
     world.crash("n1")
     world.restart("n1")
     with pytest.raises(InvariantViolated, match=r"UnreadableState: .*index \d+ .*invalid command"):

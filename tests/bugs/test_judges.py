@@ -368,7 +368,7 @@ def crash_all(world, *_):
 # For each of the swarm's final checks: a function that it calls, and a replacement that makes it fail.
 FINAL_CHECKS = {
     "convergence": ("raftsim.bughunt.swarm.final_repair.clear_faults", crash_all),
-    "service": ("raftsim.sim.world.World.ask", lambda *_: Outcome(REFUSED)),
+    "service": ("raftsim.sim.world.World.request", lambda *_: Outcome(REFUSED)),
     "durability": ("raftsim.check.commitment.Durability.lost", lambda *_: [b"a write"]),
 }
 

@@ -13,12 +13,12 @@ def cluster_with_lagging_and_wiped_followers() -> tuple[World, str]:
 
     Returns the world and the leader. The wiped server is up again, and the lagging server is still isolated.
     """
-    world = World(3, seed=44, judges=False)
+    world = World(3, seed=44, checkers=False)
     leader = elected(world)
     wiped, behind = (name for name in world.names if name != leader)
     world.run(1)
     world.isolate(behind)
-    assert world.ask(leader, put("key", "acknowledged")).kind == OK
+    assert world.request(leader, put("key", "acknowledged")).kind == OK
     world.wipe(wiped)
     world.restart(wiped)
     return world, leader

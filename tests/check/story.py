@@ -47,7 +47,7 @@ class Story:
     """`logs` has the log of each server in memory. Ids are names."""
 
     def __init__(self) -> None:
-        self.judges = Checkers(limits=Limits(uncommitted_bytes=10, pending_requests=2))
+        self.checkers = Checkers(limits=Limits(uncommitted_bytes=10, pending_requests=2))
         self.time = 0.0
         self.events: list[Event] = []
         self.logs: dict[str, list[Entry]] = {}
@@ -58,12 +58,12 @@ class Story:
     @property
     def broken(self) -> list[str]:
         """The invariants that were violated, each once."""
-        return list(dict.fromkeys(violation.invariant for violation in self.judges.violations))
+        return list(dict.fromkeys(violation.invariant for violation in self.checkers.violations))
 
     def tell(self, node: str, kind: str, subject: object) -> None:
         self.time += 0.001
         self.events.append(Event(self.time, node, kind, subject))
-        self.judges.observe(self.events[-1])
+        self.checkers.observe(self.events[-1])
 
     # single events
 
@@ -212,4 +212,4 @@ def judge(tale: Tale) -> None:
     story = Story()
     tale(story)
     expected = [BREAKING[tale]] if tale in BREAKING else []
-    assert story.broken == expected, (expected, [str(violation) for violation in story.judges.violations])
+    assert story.broken == expected, (expected, [str(violation) for violation in story.checkers.violations])

@@ -42,7 +42,7 @@ def test_self_contradiction_reports_the_server_once() -> None:
     story.apply("n1", 2)
     story.write("n1", None, 2, command(1, b"b"))
     story.apply("n1", 2)
-    messages = {violation.invariant: violation.sentence for violation in story.judges.violations}
+    messages = {violation.invariant: violation.sentence for violation in story.checkers.violations}
     assert messages["log matching"].count("n1") == 1
     assert messages["state machine safety"].count("n1") == 1
 
@@ -84,8 +84,8 @@ def test_an_invariant_counts_as_checked_from_its_first_relevant_event() -> None:
     before: set[str] = set()
     for happens, judged in chapters:
         happens()
-        assert ", ".join(sorted(story.judges.first_checked.keys() - before)) == judged
-        before |= story.judges.first_checked.keys()
+        assert ", ".join(sorted(story.checkers.first_checked.keys() - before)) == judged
+        before |= story.checkers.first_checked.keys()
     assert story.broken == []
     assert before == {invariant.name for invariant in INVARIANTS}
 

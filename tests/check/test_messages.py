@@ -55,6 +55,6 @@ def late_append_of_a_deposed_leader(story: Story) -> None:
 def test_accepting_a_request_without_adopting_its_term_is_reported() -> None:
     story = Story()
     story.send(AppendReply(3, "n2", "n1", ok=True, index=1))
-    (violation,) = story.judges.violations
+    (violation,) = story.checkers.violations
     assert violation.invariant == "message sanity"
     assert "stayed in term" in str(violation)

@@ -105,7 +105,7 @@ def test_unreferenced_simulation_is_garbage_collected(home: Path) -> None:
 @pytest.mark.usefixtures("home")
 def test_benchmark_measures_compiled_build() -> None:
     with CompiledForm() as compiled:
-        row = compiled.measure(servers=3, judges=True, for_s=1.0)
+        row = compiled.measure(servers=3, checkers=True, for_s=1.0)
     assert (row["servers"], row["judges"]) == (3, True)
     assert row["events"] > 100
 

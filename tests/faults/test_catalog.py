@@ -7,7 +7,7 @@ from typing import get_type_hints
 
 import pytest
 
-from raftsim.bughunt.shrink.recorded_action import Act, fault_or_repair
+from raftsim.bughunt.shrink.recorded_action import RecordedAction, fault_or_repair
 from raftsim.bughunt.swarm import final_repair
 from raftsim.bughunt.swarm.fault_menu import draw_server_fault
 from raftsim.faults.catalog import DISK_FAULTS, FAULTS, SERVER_FAULTS, STEP_FAULTS
@@ -69,7 +69,7 @@ def test_written_steps_inject_and_clear_the_same_fault(kind):
 def test_fault_survives_a_recording(kind):
     fault = example(kind)
     for change in (fault, Repair(kind.family, fault.location)):
-        assert fault_or_repair(Act.of(1.0, change)) == change
+        assert fault_or_repair(RecordedAction.of(1.0, change)) == change
 
 
 @pytest.mark.parametrize("kind", [kind for kind in SERVER_FAULTS.values() if kind.draws])
@@ -82,7 +82,7 @@ def test_cluster_recovers_from_each_drawn_fault(kind):
             world.submit(fault.server, final_repair.put(f"key-{number}", "x" * 100))
             world.run(0.05)
         assert row.effect is None or row.effect.count(), fault
-        final_repair.settle(world)
+        final_repair.heal_and_verify(world)
         assert world.faults.rows == []
 
 

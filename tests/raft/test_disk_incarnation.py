@@ -13,7 +13,7 @@ import pytest
 from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.ops.why import status_reasons
 from raftsim.raft.config import Change, of, simple
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
@@ -55,7 +55,7 @@ def test_fresh_cluster_bootstraps_automatically(nodes: int) -> None:
     world = World(nodes, seed=nodes, founded=False)
     elected(world)
     assert all(raft(world, name).bootstrap.founder for name in world.names)
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_fresh_cluster_waits_for_all_initial_servers() -> None:
@@ -74,7 +74,7 @@ def test_fresh_cluster_bootstraps_on_an_unreliable_network() -> None:
         world.crash("n1")
         world.restart("n1")
         elected(world)
-        settle(world)
+        heal_and_verify(world)
         assert voters(world) == ["n1", "n2", "n3"]
 
 
@@ -120,30 +120,30 @@ def test_wiped_server_regains_its_vote(victim: str, threshold: int) -> None:
     world = World(3, seed=7, node_settings=settings)
     leader = elected(world)
     for number in range(10):
-        assert world.ask(leader, put("key", str(number))).kind == OK
+        assert world.request(leader, put("key", str(number))).kind == OK
     name = leader if victim == "leader" else follower(world)
     world.wipe(name)
     world.restart(name)
     assert world.run_until(lambda: has_regained_vote(world, name), 10)
     assert voters(world) == ["n1", "n2", "n3"]
-    settle(world)
+    heal_and_verify(world)
     assert raft(world, name).bootstrap.incarnation > 0
     other = next(other for other in world.names if other != name)
     world.crash(other)  # now its vote is needed
     assert world.run_until(lambda: world.leader() not in {None, other}, 10)
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_servers_can_be_wiped_one_at_a_time() -> None:
     world = World(3, seed=8)
     elected(world)
     for name in (*world.names, *world.names):
-        world.ask(world.leader() or "", put("key", name))
+        world.request(world.leader() or "", put("key", name))
         world.wipe(name)
         world.run(1)
         world.restart(name)
         assert world.run_until(partial(has_regained_vote, world, name), 10), name
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_a_non_voter_that_lost_its_disk_catches_up_without_new_writes() -> None:
@@ -162,20 +162,20 @@ def test_a_wiped_server_does_not_vote_while_the_others_have_no_quorum() -> None:
     world = World(3, seed=9)
     leader = elected(world)
     wiped, other = (name for name in world.names if name != leader)
-    assert world.ask(leader, put("key", "1")).kind == OK
+    assert world.request(leader, put("key", "1")).kind == OK
     world.crash(leader)
     world.wipe(wiped)
     world.restart(wiped)
     world.run(10)
     assert world.leader() is None
     assert world.ids[wiped] in raft(world, other).refusals
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_no_leader_after_majority_is_wiped() -> None:
     world = World(3, seed=10)
     leader = elected(world)
-    assert world.ask(leader, put("key", "1")).kind == OK
+    assert world.request(leader, put("key", "1")).kind == OK
     for name in ("n1", "n2"):
         world.wipe(name)
         world.restart(name)
@@ -194,7 +194,7 @@ def test_leader_without_check_quorum_survives_the_loss_of_a_majority() -> None:
     """No membership change can be committed, so the leader doesn't attempt one and waits for an operator."""
     world = World(3, seed=10, settings=Settings(check_quorum=False))
     leader = elected(world)
-    assert world.ask(leader, put("key", "1")).kind == OK
+    assert world.request(leader, put("key", "1")).kind == OK
     for name in world.names:
         if name != leader:
             world.wipe(name)
@@ -223,7 +223,7 @@ def test_change_is_rolled_back_only_once_if_the_old_voters_also_need_a_lost_disk
 
 
 def test_wiping_every_server_creates_a_new_cluster() -> None:
-    world = World(3, seed=11, judges=False)  # the checkers would take the two clusters for one
+    world = World(3, seed=11, checkers=False)  # the checkers would take the two clusters for one
     elected(world)
     for name in world.names:
         world.wipe(name)
@@ -247,7 +247,7 @@ def test_a_wiped_server_that_was_removed_can_be_added_again() -> None:
     world.run(1)
     assert change(world, **{name: VOTER}).kind == OK
     assert has_regained_vote(world, name) or world.run_until(lambda: has_regained_vote(world, name), 5)
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_change_that_needs_the_lost_vote_is_rejected() -> None:
@@ -285,8 +285,8 @@ def test_disk_loss_during_demotion_does_not_block_the_cluster(lost: bool) -> Non
     assert demotion.outcome is not None
     assert (demotion.outcome.kind, demotion.outcome.reason) == (UNKNOWN, TIMED_OUT)
     assert world.leader() == leader
-    assert world.ask(leader, put("key", "1")).kind == OK
-    settle(world)
+    assert world.request(leader, put("key", "1")).kind == OK
+    heal_and_verify(world)
     assert voters(world) == ["n1", "n2", "n3"]
 
 
@@ -300,7 +300,7 @@ def test_new_leader_defers_change_until_required_voter_replies(lost: bool) -> No
     world.crash(unlucky)
     if lost:
         world.wipe(unlucky)
-    assert world.ask(first, TransferLeadership(id=world.ids[leader])).kind == OK
+    assert world.request(first, TransferLeadership(id=world.ids[leader])).kind == OK
     assert world.run_until(lambda: raft(world, leader).ready, 1)
     demotion = world.submit(leader, changes(world, **{first: LEARNER}))
     world.run(0.2)
@@ -319,7 +319,7 @@ def test_change_waits_as_long_for_an_unresponsive_server_as_for_a_leader(away_s:
     world.crash(away)
     world.run(2)
     demotion = world.submit(leader, changes(world, **{healthy: LEARNER}))
-    assert world.ask(leader, put("key", "1")).kind == OK
+    assert world.request(leader, put("key", "1")).kind == OK
     world.run(away_s)
     world.restart(away)
     assert world.run_until(lambda: demotion.outcome is not None, 5)
@@ -339,7 +339,7 @@ def test_change_that_needs_a_lost_disk_is_rolled_back_while_the_third_server_is_
     world.restart(unlucky)
     world.run(3)
     assert world.leader() is None
-    settle(world)
+    heal_and_verify(world)
     assert voters(world) == ["n1", "n2", "n3"]
 
 
@@ -376,7 +376,7 @@ def test_leadership_is_not_transferred_to_a_wiped_server() -> None:
     world.wipe(name)
     world.restart(name)
     world.run(0.3)
-    refused = world.ask(leader, TransferLeadership(id=world.ids[name]))
+    refused = world.request(leader, TransferLeadership(id=world.ids[name]))
     assert (refused.kind, refused.reason) == (REFUSED, NOT_A_VOTER)
     assert world.leader() == leader
 

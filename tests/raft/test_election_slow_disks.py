@@ -33,4 +33,4 @@ def test_a_cluster_works_with_syncs_of_up_to_half_an_election_timeout(
     world = World(nodes, seed=1, disk=disk, settings=Settings().scaled(multiplier))
     assert world.run_until(lambda: world.leader() is not None, 120)
     world.run(10)
-    assert [world.ask("n1", put("key", str(number))).kind for number in range(5)] == [OK] * 5
+    assert [world.request("n1", put("key", str(number))).kind for number in range(5)] == [OK] * 5

@@ -127,7 +127,7 @@ def test_scenario_passes_with_many_seeds(file: Path) -> None:
 def test_scenario_passes_on_live_servers(file: Path) -> None:
     scenario = load(str(file))
     lines: list[Line] = []
-    report = run_live(scenario, seed=1, slack=10.0, tell=lines.append)
+    report = run_live(scenario, seed=1, slack=10.0, on_output=lines.append)
     assert report.verdict == PASS, "\n".join([report.reason, *(f"{line.time_s:.3f} {line.text}" for line in lines)])
 
 

@@ -162,7 +162,7 @@ def test_invariant_violation_fails_the_run() -> None:
     assert (report.detail, report.state) == ("at 2.000000 s: two leaders in term 1", "")
     assert report.violation is not None
     assert report.violation.shown == 7
-    assert [line for line, _ in report.taken] == [3, 5]
+    assert [line for line, _ in report.step_starts] == [3, 5]
 
 
 def test_report_separates_the_problem_from_the_cluster_state() -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.ops.why import status_reasons
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
@@ -43,7 +43,7 @@ def why_autopilot(world: World) -> list[str]:
 
 def configure(world: World, **fields: Any) -> int:
     """Change the autopilot configuration and return the index of the change."""
-    changed = world.ask(elected(world), Command(set_command(AutopilotConfig(**fields), None))).value
+    changed = world.request(elected(world), Command(set_command(AutopilotConfig(**fields), None))).value
     assert changed["applied"]
     index: int = changed["index"]
     return index
@@ -103,8 +103,8 @@ def test_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
     world = World(3, seed=seed)
     old, new = elected(world), followers(world)[0]
     world.run(2 * CHECK_INTERVAL_S)
-    assert world.ask(old, TransferLeadership(world.ids[new])).kind == OK
-    assert world.ask(new, Query(("autopilot",))).kind == OK  # a linearizable read, as the operator API sends it
+    assert world.request(old, TransferLeadership(world.ids[new])).kind == OK
+    assert world.request(new, Query(("autopilot",))).kind == OK  # a linearizable read, as the operator API sends it
     assert world.leader() == new
     assert autopilot_status(world)["healthy"]
 
@@ -124,7 +124,7 @@ def test_non_voter_is_promoted_after_stabilization_time() -> None:
     )
     world.run(3 * CHECK_INTERVAL_S)
     assert voters(world) == {"n1", "n2", "n3", "n4"}
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_silence_restarts_the_stabilization_time() -> None:
@@ -177,7 +177,7 @@ def test_one_dead_server_of_five_is_removed() -> None:
     assert gone in members(world)
     world.run(2 * CHECK_INTERVAL_S + 1)
     assert members(world) == [name for name in world.names if name != gone]
-    settle(world, retire=True)
+    heal_and_verify(world, retire=True)
 
 
 def test_two_dead_servers_of_five_are_removed_one_at_a_time() -> None:
@@ -194,7 +194,7 @@ def test_two_dead_servers_of_five_are_removed_one_at_a_time() -> None:
     world.run(SOON_S + CHECK_INTERVAL_S)
     assert voters(world) == set(world.names) - {one, other}
     assert [len(request.changes) for request in asked] == [1, 1]
-    settle(world, retire=True)
+    heal_and_verify(world, retire=True)
 
 
 def test_two_dead_servers_of_three_are_not_removed() -> None:
@@ -311,7 +311,7 @@ def test_configuration_survives_snapshots_restarts_and_a_new_leader() -> None:
     world.crash(late)
     changed = configure(world, min_quorum=3)
     for number in range(20):
-        assert world.ask(elected(world), put("key", str(number))).kind == OK
+        assert world.request(elected(world), put("key", str(number))).kind == OK
     world.restart(late)  # is sent a snapshot
     assert world.run_until(lambda: converged(world), 10)
     for name in world.names:
@@ -320,7 +320,7 @@ def test_configuration_survives_snapshots_restarts_and_a_new_leader() -> None:
         world.restart(name)
     elected(world)
     for name in world.names:
-        config = world.ask(name, Query(("autopilot",))).value
+        config = world.request(name, Query(("autopilot",))).value
         assert (config["min_quorum"], config["create_index"], config["modify_index"]) == (3, 1, changed)
 
 
@@ -338,7 +338,7 @@ def test_autopilot_keeps_every_invariant_during_crashes(seed: int) -> None:
         world.restart(victim)
         world.run(2)
         assert len(voters(world)) >= 3
-    settle(world, retire=True)
+    heal_and_verify(world, retire=True)
 
 
 def test_promotion_and_a_removal_do_not_overlap() -> None:
@@ -356,7 +356,7 @@ def test_initial_configuration_is_used_until_an_operator_changes_it() -> None:
     world = World(3, seed=1, node_settings=NodeSettings(first_autopilot=first))
 
     def config() -> dict[str, Any]:
-        found: dict[str, Any] = world.ask(elected(world), Query(("autopilot",))).value
+        found: dict[str, Any] = world.request(elected(world), Query(("autopilot",))).value
         return found
 
     assert world.run_until(lambda: config()["min_quorum"] == 5, 10)

@@ -262,7 +262,8 @@ class ClusterWithEvents:
         assert leader is not None
         for number in range(count):
             assert (
-                self.world.ask(leader, Command(put_command("default", f"a/{number}", {"k": "v"}, None, 7))).kind == OK
+                self.world.request(leader, Command(put_command("default", f"a/{number}", {"k": "v"}, None, 7))).kind
+                == OK
             )
 
     def changes(self, name: str, index: int = 0) -> list[Change]:

@@ -76,7 +76,7 @@ def test_both_sides_of_partition_report_each_other_as_failed(world: World) -> No
 
 
 def test_removed_server_is_alive_while_it_runs_and_has_left_afterwards(world: World) -> None:
-    assert world.ask(world.leader() or "", RemovePeer(id=world.ids["n1"])).kind == OK
+    assert world.request(world.leader() or "", RemovePeer(id=world.ids["n1"])).kind == OK
     world.run(SOON_S)
     assert seen(world, "n1") == {"alive"}
     world.crash("n1")
@@ -126,7 +126,7 @@ def all_report(world: World, name: str, status: str | None, but: str = "") -> bo
 def test_force_leave_of_a_dead_server_reaches_all_and_removes_it(world: World) -> None:
     world.crash("n1")
     world.run(BOUND_S)
-    assert world.ask("n2", ForceLeave("n1.global")).kind == OK
+    assert world.request("n2", ForceLeave("n1.global")).kind == OK
     assert member_status(world, "n1", seen_by="n2") == "left"
     assert world.run_until(lambda: all_report(world, "n1", "left"), BOUND_S)
     assert world.run_until(lambda: "n1" not in members(world), BOUND_S)
@@ -134,7 +134,7 @@ def test_force_leave_of_a_dead_server_reaches_all_and_removes_it(world: World) -
 
 
 def test_force_leave_of_a_live_server_has_no_effect(world: World) -> None:
-    assert world.ask("n2", ForceLeave("n1.global", prune=True)).kind == OK
+    assert world.request("n2", ForceLeave("n1.global", prune=True)).kind == OK
     assert member_status(world, "n1", seen_by="n2") == "leaving"
     assert world.run_until(lambda: all_report(world, "n1", "alive"), BOUND_S)
     world.run(2 * BOUND_S)
@@ -145,7 +145,7 @@ def test_force_leave_of_a_live_server_has_no_effect(world: World) -> None:
 def test_restarted_server_learns_which_servers_have_left(world: World) -> None:
     world.crash("n1")
     world.run(BOUND_S)
-    world.ask("n2", ForceLeave("n1.global"))
+    world.request("n2", ForceLeave("n1.global"))
     world.run(2 * BOUND_S)
     world.crash("n3")
     world.restart("n3")
@@ -155,7 +155,7 @@ def test_restarted_server_learns_which_servers_have_left(world: World) -> None:
 def test_pruned_server_is_hidden_until_it_returns(world: World) -> None:
     world.crash("n1")
     world.run(BOUND_S)
-    world.ask("n2", ForceLeave("n1.global", prune=True))
+    world.request("n2", ForceLeave("n1.global", prune=True))
     assert world.run_until(lambda: all_report(world, "n1", None), 2 * BOUND_S)
     world.restart("n1")
     assert world.run_until(lambda: all_report(world, "n1", "alive"), BOUND_S)
@@ -202,10 +202,10 @@ def test_only_other_server_does_not_refute_a_mark_until_it_returns() -> None:
     elected(world)
     world.start_pings()
     world.run(SOON_S)
-    world.ask("n1", ForceLeave("n2.global"))
+    world.request("n1", ForceLeave("n2.global"))
     world.run(2 * BOUND_S)
     assert member_status(world, "n2", seen_by="n1") == "leaving"
-    world.ask("n1", ForceLeave("n2.global", prune=True))
+    world.request("n1", ForceLeave("n2.global", prune=True))
     assert member_status(world, "n2", seen_by="n1") is None
     world.crash("n2")
     world.run(BOUND_S)
@@ -262,18 +262,18 @@ def test_server_at_another_address_keeps_its_identity_and_its_vote(leads: bool) 
     new = move(world, name)
     assert world.run_until(lambda: agree(world, name, new), SPREAD_S)
     assert leading(world).config.voters == voters
-    assert world.ask(name, put("a", "b")).kind == OK
+    assert world.request(name, put("a", "b")).kind == OK
 
 
 def test_all_servers_move_one_at_a_time_without_data_loss() -> None:
     world = started_world()
-    assert world.ask("n1", put("a", "b")).kind == OK
+    assert world.request("n1", put("a", "b")).kind == OK
     new_addresses = {}
     for name in world.names:
         new_addresses[name] = move(world, name)
         assert world.run_until(lambda name=name: agree(world, name, new_addresses[name]), SPREAD_S)  # type: ignore[misc]
     assert {name: address(world, name) for name in members(world)} == new_addresses
-    assert world.ask("n1", put("a", "c")).kind == OK
+    assert world.request("n1", put("a", "c")).kind == OK
 
 
 def test_server_at_the_address_of_a_member_does_not_replace_it() -> None:
@@ -287,7 +287,7 @@ def test_server_at_the_address_of_a_member_does_not_replace_it() -> None:
         world.readdress(name, old[former])
     elected(world)
     for name in world.names:
-        assert world.ask(world.leader() or "", Join(world.ids[name], world.hosts[name].info.address)).kind == OK
+        assert world.request(world.leader() or "", Join(world.ids[name], world.hosts[name].info.address)).kind == OK
     follower = next(name for name in world.names if name != world.leader())
     world.crash(follower)
     moving = next(name for name in world.names if name not in (follower, world.leader()))
@@ -308,7 +308,7 @@ def test_new_server_at_the_old_address_of_a_member_does_not_replace_it() -> None
     world.crash("n2")
     world.readdress("n2")
     world.run(0.1)
-    assert world.ask(world.leader() or "", Join("new", old)).kind == OK
+    assert world.request(world.leader() or "", Join("new", old)).kind == OK
     assert set(leading(world).config.members()) == {*world.ids.values(), "new"}
 
 

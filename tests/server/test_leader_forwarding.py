@@ -334,7 +334,7 @@ def cluster_with_paused_leader(seed: int) -> tuple[World, str, list[str]]:
     """A cluster whose leader was just paused, its name, and its followers."""
     world = World(3, seed=seed)
     leader = elected(world)
-    assert world.ask(leader, put("before", "1")).kind == OK
+    assert world.request(leader, put("before", "1")).kind == OK
     world.run(0.5)
     world.pause(leader)
     return world, leader, [name for name in world.names if name != leader]
@@ -364,7 +364,7 @@ def test_requests_forwarded_to_paused_leader_complete_after_election(kind: str, 
 def test_restore_continues_under_next_leader() -> None:
     """Restore steps are idempotent, so they are retried without waiting for the paused leader."""
     world, leader, followers = cluster_with_paused_leader(1)
-    saved = world.ask(followers[0], ReadState(stale=True)).value
+    saved = world.request(followers[0], ReadState(stale=True)).value
     restore = world.restore(followers[0], saved.parts)
     next_leader(world, leader)
     assert restore.outcome is not None

@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.machine.base import Leasing, leasing
 from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import acquire_command, put_locked_command, release_command
@@ -29,18 +29,18 @@ DELETED_WITHIN_S = 1.0  # a leader checks for expired locks at least once per he
 def acquire(world: World, id: str, server: str = "") -> str:
     """Try to acquire the lock and return the result."""
     command = acquire_command("default", "job", None, 0, id, int(TTL_S * 1e9), int(DELAY_S * 1e9))
-    outcome = world.ask(server or elected(world), Command(command))
+    outcome = world.request(server or elected(world), Command(command))
     assert outcome.kind == OK
     return str(outcome.value["result"])
 
 
 def renew(world: World, id: str, server: str = "") -> str:
-    outcome = world.ask(server or elected(world), RenewLock("default", "job", id))
+    outcome = world.request(server or elected(world), RenewLock("default", "job", id))
     return str(outcome.value["result"]) if outcome.kind == OK else outcome.reason
 
 
 def holder(world: World, server: str = "") -> str | None:
-    variable = world.ask(server or elected(world), Query(("get", "default", "job"))).value["variable"]
+    variable = world.request(server or elected(world), Query(("get", "default", "job"))).value["variable"]
     return variable["Lock"]["ID"] if variable and "Lock" in variable else None
 
 
@@ -57,18 +57,18 @@ def test_lock_that_is_not_renewed_expires_after_the_delay() -> None:
     world.run(2 * DELETED_WITHIN_S)
     assert holder(world) is None
     assert acquire(world, "other") == "ok"
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_renewal_keeps_the_lock_without_a_log_entry() -> None:
     world = World(3, seed=1)
     assert acquire(world, "one") == "ok"
     asked = followers(world)[0]  # the leader renews it, whichever server is asked
-    before = world.ask(asked, Query(("get", "default", "job"))).value
+    before = world.request(asked, Query(("get", "default", "job"))).value
     for _ in range(6):
         world.run(TTL_S)
         assert renew(world, "one", asked) == "ok"
-    assert world.ask(asked, Query(("get", "default", "job"))).value == before
+    assert world.request(asked, Query(("get", "default", "job"))).value == before
     assert renew(world, "other", asked) == "locked"
     assert renew(world, "", asked) == "nameless"
 
@@ -77,7 +77,7 @@ def test_renewal_without_a_lock_fails() -> None:
     world = World(3, seed=1)
     assert renew(world, "one") == "absent"
     acquire(world, "one")
-    assert world.ask(elected(world), Command(release_command("default", "job", 0, "one"))).value["result"] == "ok"
+    assert world.request(elected(world), Command(release_command("default", "job", 0, "one"))).value["result"] == "ok"
     assert renew(world, "one") == "unlocked"
 
 
@@ -107,7 +107,7 @@ def test_deposed_leader_cannot_renew_locks() -> None:
     assert renewed.outcome.kind == REFUSED
     assert acquire(world, "other", next(name for name in world.names if name != old)) == "ok"
     world.heal()
-    settle(world)
+    heal_and_verify(world)
     assert holder(world, old) == "other"
     assert renew(world, "one", old) == "locked"
 
@@ -137,7 +137,7 @@ def test_restarts_and_snapshots_keep_the_lock() -> None:
     world.isolate(late := followers(world)[0])
     for n in range(8):
         command = put_locked_command("default", "job", {"n": str(n)}, None, 0, "one")
-        assert world.ask(elected(world), Command(command)).value["result"] == "ok"
+        assert world.request(elected(world), Command(command)).value["result"] == "ok"
     world.heal()
     world.run(2)
     for name in world.names:
@@ -146,14 +146,14 @@ def test_restarts_and_snapshots_keep_the_lock() -> None:
     assert (holder(world, late), acquire(world, "other"), renew(world, "one")) == ("one", "locked", "ok")
     world.run(LEASE_TTLS * TTL_S + DELAY_S + 2 * DELETED_WITHIN_S)
     assert acquire(world, "other", late) == "ok"
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_released_locks_do_not_leak_timers() -> None:
     world = World(1, seed=1)
     for n in range(250):
         acquire(world, str(n))
-        world.ask("n1", Command(release_command("default", "job", 0, str(n))))
+        world.request("n1", Command(release_command("default", "job", 0, str(n))))
     node = world.hosts["n1"].node
     assert node is not None
     assert len(node.lock_expiry._due) <= 102

@@ -47,7 +47,7 @@ def test_change_that_needs_a_server_that_just_failed_is_never_appended(kind, unn
     config_index = leading(world).config_index
     world.crash(others[0])
     world.run(unnoticed_s)
-    outcome = world.ask(others[1] if forwarded else leader, request(world, leader, others))
+    outcome = world.request(others[1] if forwarded else leader, request(world, leader, others))
     assert (outcome.kind, outcome.reason) == (REFUSED, LAGGING)
     assert outcome.detail.startswith(f"no response from {world.ids[others[0]]},")
     assert leading(world).config_index == config_index
@@ -101,7 +101,7 @@ def test_changes_are_confirmed_when_a_round_trip_takes_several_heartbeats():
     world.restart(wiped)
     assert world.run_until(lambda: id in raft.config.returning, 10)
     assert world.run_until(lambda: raft.config.is_voter(id) and converged(world), 10)
-    assert world.ask(elected(world), put("key", "value")).kind == OK
+    assert world.request(elected(world), put("key", "value")).kind == OK
 
 
 def test_round_starts_without_waiting_for_the_next_heartbeat():

@@ -32,7 +32,7 @@ def join(world: World, name: str) -> Join:
 def test_new_server_joins_as_non_voter_through_follower() -> None:
     world = started_world()
     world.add("n4")
-    assert world.ask(follower(world), join(world, "n4")).kind == OK
+    assert world.request(follower(world), join(world, "n4")).kind == OK
     assert members(world) == ["n1", "n2", "n3", "n4"]
     assert leading(world).config.learners == (world.ids["n4"],)
     assert world.run_until(lambda: converged(world), SOON_S)
@@ -41,7 +41,7 @@ def test_new_server_joins_as_non_voter_through_follower() -> None:
 def test_autopilot_promotes_a_joined_server() -> None:
     world = started_world(autopilot=True)
     world.add("n4")
-    assert world.ask("n1", join(world, "n4")).kind == OK
+    assert world.request("n1", join(world, "n4")).kind == OK
     assert world.run_until(lambda: world.ids["n4"] in leading(world).config.voters, 30)
 
 
@@ -49,7 +49,7 @@ def test_join_is_idempotent() -> None:
     world = started_world()
     index = leading(world).config_index
     for name in world.names:
-        assert world.ask(follower(world), join(world, name)).kind == OK
+        assert world.request(follower(world), join(world, name)).kind == OK
     assert leading(world).config_index == index
 
 
@@ -61,7 +61,7 @@ def test_removed_server_can_join_again() -> None:
     world.stop(name)
     world.run(SOON_S)
     world.restart(name)
-    assert world.ask(world.leader() or "", join(world, name)).kind == OK
+    assert world.request(world.leader() or "", join(world, name)).kind == OK
     assert world.run_until(lambda: name in members(world) and converged(world), SOON_S)
     assert world.run_until(lambda: set(world.members(name).values()) == {"alive"}, SOON_S)
 
@@ -71,7 +71,7 @@ def test_wiped_server_replaces_member_at_same_address() -> None:
     name = follower(world)
     world.crash(name)
     address = world.hosts[name].info.address
-    assert world.ask(world.leader() or "", Join(UUID, address)).kind == OK
+    assert world.request(world.leader() or "", Join(UUID, address)).kind == OK
     config = leading(world).config
     assert config.address(UUID) == address
     assert config.learners == (UUID,)
@@ -81,7 +81,7 @@ def test_wiped_server_replaces_member_at_same_address() -> None:
 def test_join_cannot_replace_last_voter() -> None:
     world = World(1, seed=0, raft_protocol=3)
     elected(world)
-    outcome = world.ask("n1", Join(UUID, world.hosts["n1"].info.address))
+    outcome = world.request("n1", Join(UUID, world.hosts["n1"].info.address))
     assert (outcome.kind, outcome.reason) == (REFUSED, INVALID)
 
 
@@ -90,11 +90,11 @@ def test_join_without_a_leader_fails() -> None:
     world.add("n4")
     world.partition([["n1"], ["n2"], ["n3"]])
     world.run(SOON_S)
-    outcome = world.ask("n1", join(world, "n4"))
+    outcome = world.request("n1", join(world, "n4"))
     assert (outcome.kind, outcome.reason) == (REFUSED, NO_LEADER)
     world.heal()
     elected(world)
-    assert world.ask("n1", join(world, "n4")).kind == OK
+    assert world.request("n1", join(world, "n4")).kind == OK
 
 
 @pytest.mark.parametrize("seed", range(20))
@@ -119,19 +119,19 @@ def test_servers_join_leave_and_move_under_faults(seed: int) -> None:
     assert world.run_until(lambda: "n4" in members(world) and converged(world), 30)
     moved = world.hosts["n3"].info.address
     assert world.run_until(lambda: leading(world).config.address(world.ids["n3"]) == moved, SOON_S)
-    assert world.ask("n2", put("a", "b")).kind == OK
+    assert world.request("n2", put("a", "b")).kind == OK
 
 
 def test_removed_and_wiped_server_joins_as_new_member() -> None:
     """It starts with the initial configuration, in which it's a voter, but it has none of the cluster's history."""
     world = started_world(autopilot=True)
     name = follower(world)
-    assert world.ask(world.leader() or "", RemovePeer(id=world.ids[name])).kind == OK
+    assert world.request(world.leader() or "", RemovePeer(id=world.ids[name])).kind == OK
     world.wipe(name)
     world.restart(name)
     world.run(SOON_S)
     assert name not in members(world)
-    assert world.ask(world.leader() or "", join(world, name)).kind == OK
+    assert world.request(world.leader() or "", join(world, name)).kind == OK
     assert world.run_until(lambda: world.ids[name] in leading(world).config.voters and converged(world), 40)
 
 
@@ -139,11 +139,11 @@ def test_only_server_removed_while_isolated_tries_to_rejoin() -> None:
     """A running server that an operator removed stays outside."""
     world = started_world()
     world.add("n4")
-    assert world.ask("n1", join(world, "n4")).kind == OK
+    assert world.request("n1", join(world, "n4")).kind == OK
     away, gone = (name for name in world.names if name != world.leader() and name != "n4")
     world.partition([[away]])
     for name in (away, gone):
-        assert world.ask(world.leader() or "", RemovePeer(id=world.ids[name])).kind == OK
+        assert world.request(world.leader() or "", RemovePeer(id=world.ids[name])).kind == OK
     world.heal()
     world.run(SOON_S)
     assert {name: world.hosts[name].node.view.lacks_leader for name in (away, gone, "n4")} == {
@@ -151,5 +151,5 @@ def test_only_server_removed_while_isolated_tries_to_rejoin() -> None:
         gone: False,
         "n4": False,
     }
-    assert world.ask(world.leader() or "", join(world, away)).kind == OK
+    assert world.request(world.leader() or "", join(world, away)).kind == OK
     assert world.run_until(lambda: not world.hosts[away].node.view.lacks_leader, SOON_S)

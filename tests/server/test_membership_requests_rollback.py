@@ -35,7 +35,7 @@ def test_waiting_removal_stays_blocked_while_the_healthy_follower_pauses(seed):
     world.resume(healthy)
     world.run(10)
     assert removal.outcome.kind == REFUSED
-    assert world.ask(elected(world), put("key", "later")).kind == OK
+    assert world.request(elected(world), put("key", "later")).kind == OK
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -52,7 +52,7 @@ def test_isolated_leader_does_not_resign_with_a_configuration_that_needs_a_lost_
     assert "rollback isn't committed" in message
     world.heal()
     world.restart(wiped)
-    assert world.ask(elected(world), put("key", "later")).kind == OK
+    assert world.request(elected(world), put("key", "later")).kind == OK
 
 
 @pytest.mark.parametrize("situation", [stall_during_a_removal, transfer_during_a_removal])
@@ -83,7 +83,7 @@ def test_repeated_removal_ignores_configuration_that_is_rolled_back():
     start_change(world, leader, RemovePeer(id=world.ids[healthy]))
     world.crash(dead)
     world.run(0.25)
-    repeated = world.ask(leader, RemovePeer(id=world.ids[healthy]))
+    repeated = world.request(leader, RemovePeer(id=world.ids[healthy]))
     assert repeated.kind == REFUSED
     assert repeated.reason != NOT_FOUND
     assert healthy in members(world)

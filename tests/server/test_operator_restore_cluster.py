@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.machine.sessions import UNKNOWN_SESSION, register_command, session_command
 from raftsim.machine.variable_commands import put_command
 from raftsim.raft.roles import LEARNER
@@ -35,11 +35,11 @@ def archive() -> list[bytes]:
     world = World(1)
     leader = elected(world)
     for number in range(KEYS):
-        assert world.ask(leader, put(f"k{number}", "restored")).kind == OK
+        assert world.request(leader, put(f"k{number}", "restored")).kind == OK
     for number in range(200):
-        assert world.ask(leader, put("k0", f"{number}")).kind == OK
-    assert world.ask(leader, Command(register_command(0))).kind == OK
-    return list(world.ask(leader, ReadState()).value.parts)
+        assert world.request(leader, put("k0", f"{number}")).kind == OK
+    assert world.request(leader, Command(register_command(0))).kind == OK
+    return list(world.request(leader, ReadState()).value.parts)
 
 
 def state_of(world: World, name: str) -> list[bytes]:
@@ -56,10 +56,10 @@ def states(world: World) -> set[bytes]:
 
 def values(world: World) -> dict[str, str]:
     """Return the values by path, as the leader's clients read them."""
-    found = world.ask(elected(world), Query(("list", "default", "")))
+    found = world.request(elected(world), Query(("list", "default", "")))
     assert found.kind == OK
     paths = [each["Path"] for each in found.value["variables"]]
-    return {path: world.ask(elected(world), get(path)).value["variable"]["Items"]["value"] for path in paths}
+    return {path: world.request(elected(world), get(path)).value["variable"]["Items"]["value"] for path in paths}
 
 
 def finish(world: World, restoring: PendingOutcome) -> str:
@@ -83,7 +83,7 @@ def test_restore_reaches_all_servers(asked: str) -> None:
     world = World(3, seed=3)
     leader = elected(world)
     for path in ("k1", "gone"):
-        assert world.ask(leader, put(path, "before")).kind == OK
+        assert world.request(leader, put(path, "before")).kind == OK
     name = leader if asked == "the leader" else next(other for other in world.names if other != leader)
     restoring = world.restore(name, archive())
     world.run(0.05)
@@ -94,20 +94,20 @@ def test_restore_reaches_all_servers(asked: str) -> None:
     assert len(states(world)) == 1
     found = values(world)
     assert found == {"k0": "199"} | {f"k{number}": "restored" for number in range(1, KEYS)}
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_snapshot_of_any_server_can_be_restored_in_another_cluster() -> None:
     world = World(3, seed=8)
     leader = elected(world)
-    assert world.ask(leader, put("k1", "mine")).kind == OK
+    assert world.request(leader, put("k1", "mine")).kind == OK
     follower = next(name for name in world.names if name != leader)
-    taken = world.ask(follower, ReadState()).value
+    taken = world.request(follower, ReadState()).value
     assert len(taken.meta.config.servers) == 3
     other = World(1, seed=9)
     assert finish(other, other.restore(elected(other), taken.parts)) == OK
     assert values(other) == {"k1": "mine"}
-    settle(other)
+    heal_and_verify(other)
 
 
 def test_every_variable_gets_the_index_of_the_restore() -> None:
@@ -116,15 +116,15 @@ def test_every_variable_gets_the_index_of_the_restore() -> None:
     assert finish(world, restoring) == OK
     assert restoring.outcome is not None
     index = restoring.outcome.value["index"]
-    found = world.ask(elected(world), Query(("list", "default", "")))
+    found = world.request(elected(world), Query(("list", "default", "")))
     assert {each["ModifyIndex"] for each in found.value["variables"]} == {found.value["index"]} == {index}
-    assert world.ask(elected(world), put("k1", "later")).value["index"] > index
+    assert world.request(elected(world), put("k1", "later")).value["index"] > index
 
 
 def test_restore_wakes_blocking_queries() -> None:
     world = World(3, seed=5)
     leader = elected(world)
-    before = world.ask(leader, put("k1", "before")).value["index"]
+    before = world.request(leader, put("k1", "before")).value["index"]
     waiting = [world.submit(leader, Query(("get", "default", path), after=before, wait_s=60)) for path in ("k1", "no")]
     world.run(1)
     assert [each.outcome for each in waiting] == [None, None]
@@ -138,18 +138,18 @@ def test_restore_invalidates_sessions() -> None:
     """No server could know whether the restored state has already applied a command that is sent again."""
     world = World(3, seed=6)
     leader = elected(world)
-    session = world.ask(leader, Command(register_command(0))).value["value"]
+    session = world.request(leader, Command(register_command(0))).value["value"]
     write = Command(session_command(session, 1, put_command("default", "mine", {"value": "x"}, None, 0)))
-    assert world.ask(leader, write).value["outcome"] == "ok"
+    assert world.request(leader, write).value["outcome"] == "ok"
     assert finish(world, world.restore(leader, archive())) == OK
-    assert world.ask(leader, write).value == {"outcome": "refused", "reason": UNKNOWN_SESSION}
+    assert world.request(leader, write).value == {"outcome": "refused", "reason": UNKNOWN_SESSION}
     assert "mine" not in values(world)
 
 
 def test_invalid_state_changes_nothing_and_stops_no_server() -> None:
     world = World(3, seed=7)
     leader = elected(world)
-    assert world.ask(leader, put("k1", "before")).kind == OK
+    assert world.request(leader, put("k1", "before")).kind == OK
     for bad in ([b"junk" * 50], [], archive()[:-1], [*archive(), b"more"]):
         restoring = world.restore(leader, bad)
         assert finish(world, restoring) == REFUSED
@@ -189,7 +189,7 @@ def test_new_leader_continues_a_restore(crash: int) -> None:
 def test_crash_of_coordinating_server_cancels_restore() -> None:
     world = World(3, seed=10)
     leader = elected(world)
-    assert world.ask(leader, put("k1", "before")).kind == OK
+    assert world.request(leader, put("k1", "before")).kind == OK
     name = next(other for other in world.names if other != leader)
     restoring = world.restore(name, archive())
     assert world.run_until(lambda: part_number(restoring) >= 10, 20)
@@ -199,14 +199,14 @@ def test_crash_of_coordinating_server_cancels_restore() -> None:
     assert values(world) == {"k1": "before"}
     assert finish(world, world.restore(name, archive())) == OK  # parts of the old restore do not disturb a new one
     assert len(values(world)) == KEYS
-    settle(world)
+    heal_and_verify(world)
 
 
 @pytest.mark.parametrize("lost", ["request", "response"])
 def test_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
     world = World(3, seed=11)
     leader = elected(world)
-    assert world.ask(leader, put("k1", "before")).kind == OK
+    assert world.request(leader, put("k1", "before")).kind == OK
     name = next(other for other in world.names if other != leader)
     restoring = world.restore(name, archive())
     assert world.run_until(lambda: step_kind(restoring) == END, 20)
@@ -214,7 +214,7 @@ def test_crash_at_the_last_step_leaves_the_outcome_unknown(lost: str) -> None:
     world.run(0.1)
     world.crash(name)
     assert finish(world, restoring) == UNKNOWN
-    settle(world)
+    heal_and_verify(world)
     assert len(states(world)) == 1
     assert (values(world)["k1"] == "before") is (lost == "request")
 
@@ -229,7 +229,7 @@ def restore_under_faults(seed: int, state: list[bytes]) -> str:
     rng = Random(f"{seed}/storm")
     settings = NodeSettings(snapshot_threshold_entries=7, trailing_entries=2, leader_wait_s=1.5)
     world = World(3, seed=seed, node_settings=settings)
-    assert world.ask(elected(world), put("mark", "before")).kind == OK
+    assert world.request(elected(world), put("mark", "before")).kind == OK
     restoring = world.restore(rng.choice(world.names), state)
     aim = rng.choice([rng.randrange(len(state[-1]) // operator_restore.PART_BYTES), math.inf])  # or the last step
     world.run_until(lambda: part_number(restoring) >= aim or step_kind(restoring) == END, 30)
@@ -244,7 +244,7 @@ def restore_under_faults(seed: int, state: list[bytes]) -> str:
             world.isolate(name)
         else:
             world.heal()
-    settle(world)
+    heal_and_verify(world)
     assert len(states(world)) == 1
     happened = len(values(world)) >= KEYS
     assert happened is not (values(world).get("mark") == "before"), "the restore was only partly applied"

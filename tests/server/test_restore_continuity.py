@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.machine.acl_commands import delete_policies_command
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.machine.continuity import MAX_INDEX, prepare_restore_command
@@ -26,7 +26,7 @@ TTL_S = 10
 
 
 def ask(world: World, request: Any) -> Any:
-    outcome = world.ask(elected(world), request)
+    outcome = world.request(elected(world), request)
     assert outcome.kind == OK
     return outcome.value
 
@@ -144,8 +144,8 @@ def test_offset_survives_restarts_and_reaches_a_lagging_server() -> None:
         world.crash(name)
     for name in world.names:
         world.restart(name)
-    assert [world.ask(name, get("app")).value["index"] for name in world.names] == [highest] * 3
-    settle(world)
+    assert [world.request(name, get("app")).value["index"] for name in world.names] == [highest] * 3
+    heal_and_verify(world)
 
 
 def test_bulk_replay_adds_the_offset() -> None:

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.machine.acl_commands import delete_policies_command, if_unchanged_command
 from raftsim.machine.base import CONTINUITY_SINCE, leasing, run_to_completion
 from raftsim.machine.continuity import WithContinuity, prepare_restore_command
@@ -45,24 +45,24 @@ def test_lock_is_refused_by_every_server_until_all_are_upgraded() -> None:
     elected(world)
     for name in world.names:
         for asked in world.names:
-            assert behind(world.ask(asked, ACQUIRE))
-            assert behind(world.ask(asked, RenewLock("default", "job", "one")))
-        assert world.ask(name, put("app", name)).kind == OK  # commands that all versions know still work
+            assert behind(world.request(asked, ACQUIRE))
+            assert behind(world.request(asked, RenewLock("default", "job", "one")))
+        assert world.request(name, put("app", name)).kind == OK  # commands that all versions know still work
         restart(world, name, PEER_PROTOCOL)
-    assert world.ask("n1", ACQUIRE).value["result"] == "ok"
-    settle(world)
+    assert world.request("n1", ACQUIRE).value["result"] == "ok"
+    heal_and_verify(world)
 
 
 def test_unknown_server_is_treated_as_old() -> None:
     world = World(3, seed=2, down=["n3"], peer_protocol=PEER_PROTOCOL)
-    assert behind(world.ask(elected(world), ACQUIRE)) == [world.ids["n3"]]
+    assert behind(world.request(elected(world), ACQUIRE)) == [world.ids["n3"]]
     world.restart("n3")
     world.run(1.0)
-    assert world.ask(elected(world), ACQUIRE).value["result"] == "ok"
+    assert world.request(elected(world), ACQUIRE).value["result"] == "ok"
     # A client with a lock can release it, even if a server is away.
     world.crash("n3")
     restart(world, elected(world), PEER_PROTOCOL)
-    assert world.ask(elected(world), RELEASE).value["result"] == "ok"
+    assert world.request(elected(world), RELEASE).value["result"] == "ok"
 
 
 def test_lock_does_not_let_newer_commands_through() -> None:
@@ -71,30 +71,30 @@ def test_lock_does_not_let_newer_commands_through() -> None:
     change = Command(if_unchanged_command(1, delete_policies_command(["p"])))
     for _ in range(2):
         for name in world.names:
-            assert "n2.global" not in behind(world.ask(name, change), 8)
-        assert world.ask("n1", ACQUIRE).value["result"] == "ok"
+            assert "n2.global" not in behind(world.request(name, change), 8)
+        assert world.request("n1", ACQUIRE).value["result"] == "ok"
     restart(world, "n1", PEER_PROTOCOL)
     restart(world, "n3", PEER_PROTOCOL)
-    assert world.ask("n1", change).kind == OK
+    assert world.request("n1", change).kind == OK
 
 
 def test_old_server_stops_at_unsupported_entry() -> None:
     world = World(3, seed=3)
     leader = elected(world)
-    assert world.ask(leader, ACQUIRE).kind == OK
+    assert world.request(leader, ACQUIRE).kind == OK
     follower = next(name for name in world.names if name != leader)
     restart(world, follower, OLDEST_PROTOCOL)
     assert "index 3 requires peer protocol 7" in world.hosts[follower].halted
     restart(world, follower, PEER_PROTOCOL)
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_old_server_stops_at_unsupported_snapshot() -> None:
     world = World(3, seed=4, node_settings=NodeSettings(snapshot_threshold_entries=5, trailing_entries=0))
     leader = elected(world)
-    assert world.ask(leader, ACQUIRE).kind == OK
+    assert world.request(leader, ACQUIRE).kind == OK
     for number in range(10):
-        assert world.ask(leader, put("app", str(number))).kind == OK
+        assert world.request(leader, put("app", str(number))).kind == OK
     world.run(1.0)
     follower = next(name for name in world.names if name != leader)
     restart(world, follower, OLDEST_PROTOCOL)

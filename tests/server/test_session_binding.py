@@ -6,7 +6,7 @@ import msgpack
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.machine.base import run_to_completion
 from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.session_table import FIRST_BOUND_ID
@@ -30,7 +30,7 @@ REGISTER = Command(register_command(5))  # what the clients of every release sen
 
 
 def register(world: World, name: str = "") -> int:
-    outcome = world.ask(name or elected(world), REGISTER)
+    outcome = world.request(name or elected(world), REGISTER)
     assert outcome.kind == OK
     return int(outcome.value["value"])
 
@@ -51,22 +51,22 @@ def test_rebuilt_cluster_does_not_know_the_old_clusters_sessions() -> None:
     new_ids = {register(rebuilt, name) for name in rebuilt.names}
     assert len(old_ids | new_ids) == 6
     for id in old_ids:
-        outcome = rebuilt.ask("n1", Command(session_command(id, 1, put("app", "x").data)))
+        outcome = rebuilt.request("n1", Command(session_command(id, 1, put("app", "x").data)))
         assert outcome.value == {"outcome": "refused", "reason": UNKNOWN_SESSION}
-    settle(rebuilt)
+    heal_and_verify(rebuilt)
 
 
 def test_sessions_are_bound_once_the_last_server_is_upgraded() -> None:
     world = World(3, seed=3, peer_protocol=8)
     first = register(world)
     write = Command(session_command(first, 1, put("app", "x").data))
-    result = world.ask(elected(world), write).value
+    result = world.request(elected(world), write).value
     for name in world.names:
         assert all(register(world, asked) < FIRST_BOUND_ID for asked in world.names)
         restart(world, name, PEER_PROTOCOL)
     assert register(world) >= FIRST_BOUND_ID
-    assert world.ask(elected(world), write).value == result
-    settle(world)
+    assert world.request(elected(world), write).value == result
+    heal_and_verify(world)
 
 
 def test_member_that_was_never_seen_may_be_old() -> None:
@@ -102,7 +102,7 @@ def test_archive_with_bound_sessions_is_valid_for_earlier_releases() -> None:
     """They restore only tables that have format 1, in which no ID exceeds the index of the session's last use."""
     world = World(1)
     id = register(world)
-    state = b"".join(world.ask(elected(world), ReadState()).value.parts)
+    state = b"".join(world.request(elected(world), ReadState()).value.parts)
     unpacker = msgpack.Unpacker()
     unpacker.feed(state)
     header, row = next(unpacker), next(unpacker)

@@ -7,7 +7,7 @@ from collections import Counter
 from raftsim.bughunt.swarm.blocks import find_block
 from raftsim.bughunt.swarm.client_requests import get, index_of, put
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
-from raftsim.bughunt.swarm.fault_schedule import BURST, Storm
+from raftsim.bughunt.swarm.fault_scheduler import BURST, FaultScheduler
 from raftsim.bughunt.swarm.final_repair import recover, repair
 from raftsim.server.requests import Outcome, Request
 from raftsim.sim.server_config import Observer
@@ -37,7 +37,7 @@ KEYS = 4
 CHECK_EVERY = 3_000  # events
 
 
-class Chaos(Storm):
+class Chaos(FaultScheduler):
     """Run it with `run`. `outcomes` counts how requests ended."""
 
     def __init__(self, seed: int, *observers: Observer) -> None:
@@ -50,22 +50,22 @@ class Chaos(Storm):
 
     def run(self, for_s: float) -> None:
         """Inject faults for `for_s` seconds, then clear them and require the cluster to recover."""
-        self.storm(for_s)
+        self.inject_faults(for_s)
         dead = self.losses.dead
         repair(self.world, dead, self.losses.corrupt)
         if (block := find_block(self.world, self.losses)) is not None:
             assert block.unavoidable, block
         else:
-            recover(self.world, retire=not self.weather.protected, dead=dead)
+            recover(self.world, retire=not self.fault_mix.protected, dead=dead)
             assert self.world.run_until(lambda: all_voters_have_their_disks(self.world, dead), 10), (
                 "a vote is not given back"
             )
         assert self.slow_invariants.check() == []
 
-    def ask(self) -> None:
+    def send_requests(self) -> None:
         for _ in range(self.rng.choice([0, 1, 1, 4])):
             self._ask_one(self.rng.choice(self.world.names))
-        if self.rng.random() < self.weather.burst:
+        if self.rng.random() < self.fault_mix.burst:
             name = self.rng.choice(self.world.names)
             for _ in range(BURST):
                 self._ask_one(name)

@@ -24,7 +24,7 @@ def cut_off(apart: float, settings: Settings = LEASES) -> tuple[World, int]:
     old = elected(world)
     for name in world.names:
         world.set_clock(name, rate=1.0 if name == old else apart)
-    assert world.ask(old, put("key", "before")).kind == OK
+    assert world.request(old, put("key", "before")).kind == OK
     world.run(1)
     assert world.leader() == old
     world.isolate(old)

@@ -19,7 +19,7 @@ def changes(world: World, **ops: str) -> ChangeMembership:
 
 def change(world: World, **ops: str) -> Outcome:
     """Ask the leader for these changes."""
-    return world.ask(world.leader() or "", changes(world, **ops))
+    return world.request(world.leader() or "", changes(world, **ops))
 
 
 def voters(world: World) -> set[str]:
@@ -74,12 +74,12 @@ def disk_of_the_leader_stalls(form: Form = RECORDS) -> World:
     """
     world = World(3, seed=6, disk=DiskModel(form=form))
     old = elected(world)
-    assert world.ask(old, put("key", "before")).kind == OK
+    assert world.request(old, put("key", "before")).kind == OK
     world.disk(old).stall()
     world.submit(old, put("key", "on its way"))
     assert world.run_until(lambda: world.leader() not in {None, old}, 5), f"{old} still leads"
     status = world.status(old)
     assert status is not None
     assert status["role"] == FOLLOWER
-    assert world.ask(elected(world), put("key", "of another leader")).kind == OK
+    assert world.request(elected(world), put("key", "of another leader")).kind == OK
     return world

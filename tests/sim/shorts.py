@@ -9,5 +9,5 @@ from tests.sim.chaos import Chaos
 def short(seed: int) -> str:
     """The fingerprint of a storm of less than a second: an election or two, some writes, a few faults."""
     found = Digest()
-    Chaos(seed, found).storm(0.7)
+    Chaos(seed, found).inject_faults(0.7)
     return found.hexdigest()

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.check import OK, VIOLATED, Map, Operation, linearizable
 from raftsim.check.client_history.client_guarantees import exactly_once, freshness, lost_writes
 from raftsim.machine.sessions import Sessions
@@ -34,7 +34,7 @@ def check_history(world: World, clients: Clients, mix: Mix) -> list[Operation]:
     """Read every key at the end. Returns the history, which must pass all checks."""
     final = {}
     for key in mix.names():
-        variable = world.ask(elected(world), get(key)).value["variable"]
+        variable = world.request(elected(world), get(key)).value["variable"]
         final[key] = variable and variable["Items"]["value"]
     history = clients.history()
     history_result = linearizable(history, Map())
@@ -53,9 +53,9 @@ def run_with_faults(seed: int, name: str) -> tuple[World, Clients]:
     """A cluster after a storm, and its clients."""
     chaos, load = Chaos(seed), LOADS[name]
     clients = Clients(chaos.world, load, seed)
-    chaos.storm(6)
+    chaos.inject_faults(6)
     clients.stop()
-    settle(chaos.world, retire=not chaos.weather.protected, corrupt=chaos.losses.corrupt)
+    heal_and_verify(chaos.world, retire=not chaos.fault_mix.protected, corrupt=chaos.losses.corrupt)
     assert chaos.world.run_until(lambda: clients.idle, load.patience_s + 5)
     return chaos.world, clients
 
@@ -130,7 +130,7 @@ def any_run_shows(has_bug: Callable[[list[Operation]], bool]) -> bool:
     for seed in range(10):
         chaos = Chaos(seed)
         clients = Clients(chaos.world, LOADS["impatient"], seed)
-        chaos.storm(6)
+        chaos.inject_faults(6)
         if has_bug(clients.history()):
             return True
     return False

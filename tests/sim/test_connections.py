@@ -51,7 +51,7 @@ class Net:
 
     def __init__(self, **options: object) -> None:
         self.events: list[Event] = []
-        self.world = World(3, judges=False, observers=[self.events.append], **options)  # type: ignore[arg-type]
+        self.world = World(3, checkers=False, observers=[self.events.append], **options)  # type: ignore[arg-type]
         self.connections = Connections(self.world, "client")
         self.servers: list[Program] = []
         self.connections.listen("n1", PORT, lambda end: self.servers.append(Program(end, reply=True)))

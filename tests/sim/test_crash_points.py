@@ -133,13 +133,13 @@ class Run:
         world.restart(self.victim)
         assert host.halted == "", host.halted
         assert world.run_until(lambda: converged(world), 20), "the cluster does not converge"
-        written = world.ask(self.victim, put("fresh", "value"))
-        found = world.ask(self.victim, get("fresh"))
+        written = world.request(self.victim, put("fresh", "value"))
+        found = world.request(self.victim, get("fresh"))
         assert (written.kind, found.kind, index_of(found)) == (OK, OK, index_of(written))
         assert world.run_until(lambda: converged(world), 5), "the fresh write does not reach every member"
-        assert world.judges is not None
+        assert world.checkers is not None
         for name in members(world):
-            assert world.judges.durability.lost(name) == [], f"{name} lost acknowledged writes"
+            assert world.checkers.durability.lost(name) == [], f"{name} lost acknowledged writes"
 
     def _see(self, kind: str, path: str, count: int) -> None:
         if self._cut is not None and len(self.operations) == self._cut.number:

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, RemovePeer
 from raftsim.sim.byte_store import ByteStore
@@ -54,7 +54,7 @@ class Bench:
     def put(self, count: int) -> None:
         """Write values through the leader."""
         for number in range(count):
-            assert self.world.ask(elected(self.world), put(f"k{number}", "x" * 20)).kind == OK
+            assert self.world.request(elected(self.world), put(f"k{number}", "x" * 20)).kind == OK
 
     def store(self, name: str) -> ByteStore:
         store = self.world.hosts[name].disk.store
@@ -107,7 +107,7 @@ def test_disk_failure_halts_server_with_reason(
     world.restart(name)
     if world.hosts[name].node is None:  # Recovery also needs to write, so startup failed.
         assert reason in world.hosts[name].halted
-    settle(world)
+    heal_and_verify(world)
     assert world.hosts[name].halted == ""
 
 
@@ -124,7 +124,7 @@ def test_restart_persists_writes_from_failed_sync() -> None:
     world.restart(name)
     bench.crash(name)
     assert world.hosts[name].disk.restored() == held
-    settle(world)
+    heal_and_verify(world)
 
 
 @pytest.mark.parametrize("operation", ["create", "rename"])
@@ -135,7 +135,7 @@ def test_failing_to_save_a_snapshot_stops_the_server(operation: str) -> None:
     bench.put(10)
     assert world.run_until(bench.down(name), 1)
     assert world.hosts[name].halted.startswith(f"{name}/raft/snapshots")
-    settle(world)
+    heal_and_verify(world)
 
 
 # Stalls and slowdowns
@@ -144,7 +144,7 @@ def test_failing_to_save_a_snapshot_stops_the_server(operation: str) -> None:
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
 def test_leader_with_stalled_disk_steps_down(form: Form) -> None:
     """The process keeps running while another leader commits entries (B17)."""
-    settle(disk_of_the_leader_stalls(form))
+    heal_and_verify(disk_of_the_leader_stalls(form))
 
 
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
@@ -170,7 +170,7 @@ def test_a_slow_follower_disk_does_not_delay_writes(form: Form) -> None:
     bench.put(5)
     assert world.now - began < 0.1
     assert world.leader() == bench.leader
-    settle(world)
+    heal_and_verify(world)
 
 
 @pytest.mark.parametrize("form", [RECORDS, BYTES])
@@ -182,7 +182,7 @@ def test_a_crash_cancels_stalled_operations(form: Form) -> None:
     world.crash(name)
     world.disk(name).repair()
     world.restart(name)
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_a_snapshot_is_abandoned_when_the_disk_is_full() -> None:
@@ -199,7 +199,7 @@ def test_a_snapshot_is_abandoned_when_the_disk_is_full() -> None:
         world.disk(name).repair()
     bench.put(20)
     assert all(status and status["snapshot_index"] for status in map(world.status, world.names))
-    settle(world)
+    heal_and_verify(world)
 
 
 # Corruption
@@ -213,7 +213,7 @@ def assert_startup_fails(bench: Bench, name: str, reason: str) -> None:
     assert reason in world.hosts[name].halted
     assert bench.events[-1].kind == HALT
     assert bench.events[-1].subject == world.hosts[name].halted
-    assert world.ask(elected(world), RemovePeer(id=world.ids[name])).kind == OK
+    assert world.request(elected(world), RemovePeer(id=world.ids[name])).kind == OK
     bench.put(2)
     assert bench.violated == set()
 
@@ -290,7 +290,7 @@ def test_a_server_on_an_older_copy_of_its_disk_is_stopped_by_the_leader(form: Fo
     world.restart(bench.leader)
     world.wipe(name)
     world.restart(name)
-    settle(world)
+    heal_and_verify(world)
     assert bench.violated == {"restored as written"}
 
 
@@ -319,7 +319,7 @@ def test_lying_syncs_are_harmless_without_power_loss() -> None:
     bench.put(1)
     world.run(0.5)
     bench.crash(name)
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_a_leader_halts_on_reading_a_corrupt_snapshot() -> None:
@@ -347,7 +347,7 @@ def test_an_older_snapshot_replaces_a_corrupt_one() -> None:
     restored = world.hosts[name].disk.restored()
     assert restored.snapshot is not None
     assert older.endswith(f"{restored.snapshot.index:016d}.snap")
-    settle(world)
+    heal_and_verify(world)
     assert bench.violated == {"restored as written"}
 
 
@@ -377,4 +377,4 @@ def test_reads_do_not_use_the_disk() -> None:
     """A leader with a full disk serves reads until it needs to write."""
     bench = Bench()
     bench.world.disk(bench.leader).fill()
-    assert bench.world.ask(bench.leader, get("k1")).kind == OK
+    assert bench.world.request(bench.leader, get("k1")).kind == OK

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import leading
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.server.faults.delays import Exponential, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
@@ -58,7 +58,7 @@ def test_isolated_follower_does_not_disrupt_cluster(
         world.run(away)
         world.heal()
         world.run(back)
-    settle(world)
+    heal_and_verify(world)
     assert [told for told in roles.told if told[0] != lonely] == []
     assert {told[1:] for told in roles.told} <= {("follower", term), ("pre-candidate", term)}
     assert (world.leader(), leading(world).term) == (leader, term)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.machine.base import Slices, run_to_completion
 from raftsim.machine.sessions import Sessions
 from raftsim.machine.variables import Variables
@@ -33,7 +33,7 @@ def test_a_follower_that_is_slow_to_apply_does_not_slow_the_others() -> None:
     world.slow_apply(name, APPLY_S)
     began = world.now
     for number in range(50):
-        assert world.ask(leader, put("key", str(number))).kind == OK
+        assert world.request(leader, put("key", str(number))).kind == OK
     assert world.now - began < 0.5
     assert behind(world, name) > 20
     slow = world.hosts[name].slow
@@ -43,7 +43,7 @@ def test_a_follower_that_is_slow_to_apply_does_not_slow_the_others() -> None:
     assert slow.applied == 50
     world.slow_apply(name, 0)
     assert world.hosts[name].slow is None
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_slow_apply_survives_a_restart_and_a_crash_ends_the_pause() -> None:
@@ -52,7 +52,7 @@ def test_slow_apply_survives_a_restart_and_a_crash_ends_the_pause() -> None:
     name = next(name for name in world.names if name != leader)
     world.slow_apply(name, APPLY_S)
     for number in range(20):
-        assert world.ask(leader, put("key", str(number))).kind == OK
+        assert world.request(leader, put("key", str(number))).kind == OK
     world.crash(name)
     slow = world.hosts[name].slow
     assert slow is not None
@@ -61,7 +61,7 @@ def test_slow_apply_survives_a_restart_and_a_crash_ends_the_pause() -> None:
     assert not world.hosts[name].paused
     assert world.run_until(lambda: behind(world, name) == 0, 10)
     assert slow.applied > before
-    settle(world)
+    heal_and_verify(world)
 
 
 # A CPU-bound state machine blocks its server. Other simulated state machines run instantly.
@@ -124,7 +124,7 @@ def leader_steps_down(machine: type[Slow]) -> bool:
     work.name, gone = (name for name in world.names if name != leader)
     world.crash(work.name)
     for number in range(200):
-        assert world.ask(leader, put(f"key{number}", "value" * 20)).kind == OK
+        assert world.request(leader, put(f"key{number}", "value" * 20)).kind == OK
     world.restart(work.name)
     assert world.run_until(lambda: world.hosts[work.name].paused, 10), "it restores nothing"
     world.crash(gone)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from raftsim.bughunt.swarm.cluster_queries import leading
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
@@ -73,7 +73,7 @@ def test_only_isolated_server_sees_refused_connections(refused: list[tuple[str, 
     world.isolate("n2", refused=True)
     world.run(3)
     assert refused == [(world.ids["n2"], world.ids["n1"]), (world.ids["n2"], world.ids["n3"])]
-    settle(world)
+    heal_and_verify(world)
 
 
 @pytest.mark.parametrize("fast_failover", [True, False])

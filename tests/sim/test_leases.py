@@ -111,7 +111,7 @@ def test_lease_reads_are_never_stale_during_elections(way: Callable[[World, str]
     for seed in range(5):
         world = World(3, seed=seed, settings=LEASES)
         old = elected(world)
-        assert world.ask(old, put("key", "before")).kind == OK
+        assert world.request(old, put("key", "before")).kind == OK
         world.run(1)
         old = elected(world)
         way(world, old)
@@ -139,8 +139,8 @@ def test_stale_reads_are_detected_beyond_drift_bound(apart: float) -> None:
     assert {found.invariant for found in world.violations} == {"read index"}
 
 
-@pytest.mark.parametrize(("leader_jumps", "judges"), [(True, set()), (False, {"read index"})])
-def test_clock_jump_is_safe_on_leader_but_not_on_followers(leader_jumps: bool, judges: set[str]) -> None:
+@pytest.mark.parametrize(("leader_jumps", "failed_checks"), [(True, set()), (False, {"read index"})])
+def test_clock_jump_is_safe_on_leader_but_not_on_followers(leader_jumps: bool, failed_checks: set[str]) -> None:
     """A lease that ends early does no harm. A promise that ends early exceeds any clock bound."""
     world = World(3, settings=LEASES, strict=False)
     old = elected(world)
@@ -152,7 +152,7 @@ def test_clock_jump_is_safe_on_leader_but_not_on_followers(leader_jumps: bool, j
     answered = reads_until(world, old, lambda: world.leader() not in {None, old})
     world.submit(world.leader() or "", put("key", "after"))
     answered += reads_until(world, old, lambda: False)
-    assert {found.invariant for found in world.violations} == judges
+    assert {found.invariant for found in world.violations} == failed_checks
     assert bool(answered) is not leader_jumps
 
 

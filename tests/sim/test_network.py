@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.raft.messages import (
     Append,
     Vote,
@@ -35,7 +35,7 @@ def test_cluster_tolerates_long_tail_latency() -> None:
         world = World(5, seed=seed, network=NetworkModel(LongTail(0.005, 0.4)))
         elected(world)
         world.run(5)
-        settle(world)
+        heal_and_verify(world)
 
 
 # bandwidth
@@ -48,7 +48,7 @@ def test_a_message_waits_for_earlier_ones_on_a_slow_link() -> None:
     world.link(leader, thin, NetworkModel(bytes_per_s=100_000))
     began = world.now
     for number in range(10):
-        assert world.ask(leader, put("key", f"{number}" * 10_000)).kind == OK  # the other one is a majority with it
+        assert world.request(leader, put("key", f"{number}" * 10_000)).kind == OK  # the other one is a majority with it
     assert world.now - began < 0.2
     last = world.status(leader)
     assert last is not None
@@ -56,7 +56,7 @@ def test_a_message_waits_for_earlier_ones_on_a_slow_link() -> None:
     assert done
     assert 0.9 < world.now - began < 1.2  # 100,000 bytes
     assert world.network.effect_counts[link(world, leader, thin), THIN] > 10
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_full_link_queue_drops_messages() -> None:
@@ -65,10 +65,10 @@ def test_full_link_queue_drops_messages() -> None:
     thin = follower(world)
     world.link(leader, thin, NetworkModel(bytes_per_s=100_000, queue_bytes=5000))
     for number in range(10):
-        assert world.ask(leader, put("key", f"{number}" * 10_000)).kind == OK
+        assert world.request(leader, put("key", f"{number}" * 10_000)).kind == OK
     assert world.network.dropped[QUEUE] > 0
     assert world.network.effect_counts[link(world, leader, thin), QUEUE] == world.network.dropped[QUEUE]
-    settle(world)
+    heal_and_verify(world)
 
 
 # clogs
@@ -89,7 +89,7 @@ def test_clogged_link_buffers_messages_until_cleared() -> None:
     began = world.now
     world.clog(leader, clogged, 0.3)
     for number in range(5):
-        assert world.ask(leader, put("key", str(number))).kind == OK
+        assert world.request(leader, put("key", str(number))).kind == OK
     world.run(0.4)
     waited = world.network.effect_counts[link(world, leader, clogged), CLOG]
     times = [time for *way, time in arrived if tuple(way) == link(world, leader, clogged)]
@@ -97,7 +97,7 @@ def test_clogged_link_buffers_messages_until_cleared() -> None:
     assert waited >= 5
     assert times[waited] > began + 0.3
     assert not world.network.clogs
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_delayed_disconnect_does_not_close_new_connection() -> None:
@@ -127,7 +127,7 @@ def test_clog_delays_new_connections() -> None:
     assert world.ids[name] not in world.hosts[leader].connected
     world.run(0.2)
     assert world.ids[name] in world.hosts[leader].connected
-    settle(world)
+    heal_and_verify(world)
 
 
 # zones
@@ -162,7 +162,7 @@ def test_zone_latency_matrix() -> None:
     world.link("n1", "n3", None)
     assert world.network.models[link(world, "n1", "n3")] is far
     assert world.network.effect_counts[link(world, "n1", "n3"), SENT] > 0
-    settle(world)
+    heal_and_verify(world)
 
 
 # holds
@@ -176,7 +176,7 @@ def test_hold_captures_only_matching_messages() -> None:
     hold = world.hold(Match(kinds={"append"}, dst={world.ids[name]}))
     before = world.status(name)
     for number in range(3):
-        assert world.ask(leader, put("key", str(number))).kind == OK
+        assert world.request(leader, put("key", str(number))).kind == OK
     world.run(2)
     status = world.status(name)
     assert before is not None
@@ -186,7 +186,7 @@ def test_hold_captures_only_matching_messages() -> None:
     assert hold.caught == len(hold.held) > 0
     assert hold.deliver() == hold.caught
     assert world.network.holds == []
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_held_messages_can_be_delivered_dropped_or_duplicated() -> None:
@@ -213,7 +213,7 @@ def test_held_messages_can_be_delivered_dropped_or_duplicated() -> None:
     world.run(1)
     assert hold.caught == 3  # no more than its limit
     assert world.network.dropped[DROPPED] == 1
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_released_messages_ignore_cuts_but_not_a_crash() -> None:
@@ -233,7 +233,7 @@ def test_released_messages_ignore_cuts_but_not_a_crash() -> None:
     world.run(0.0)
     assert world.network.delivered == delivered + 1
     assert world.leader() == leader
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_network_faults_are_deterministic() -> None:

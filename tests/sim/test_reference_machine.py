@@ -69,10 +69,10 @@ def test_different_initial_state_is_detected() -> None:
 def test_reference_follows_operator_restore() -> None:
     world = World(3, seed=1, machine=Tickets, compared=True, node_settings=EARLY)
     for _ in range(3):
-        world.ask("n1", Command(b"sell"))
+        world.request("n1", Command(b"sell"))
     restored = world.restore("n1", iter([b"[70, 50]"]))
     assert world.run_until(lambda: restored.outcome is not None, 10)
-    assert [world.ask("n2", Command(b"sell")).value, world.ask("n3", Query(("sold",))).value] == [71, 51]
+    assert [world.request("n2", Command(b"sell")).value, world.request("n3", Query(("sold",))).value] == [71, 51]
 
 
 def test_wrong_client_result_is_detected() -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.swarm.final_repair import settle
+from raftsim.bughunt.swarm.final_repair import heal_and_verify
 from raftsim.sim.server_clock import EPOCH_NS, SimClock
 from raftsim.sim.virtual_time import Timeline
 from raftsim.sim.world import World
@@ -124,4 +124,4 @@ def test_cluster_tolerates_large_clock_skew() -> None:
     for number, name in enumerate(world.names):
         world.set_clock(name, rate=0.5 + number, jump_s=100.0 * number)
     world.run(5)
-    settle(world)
+    heal_and_verify(world)

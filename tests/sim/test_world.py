@@ -8,7 +8,7 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put
 from raftsim.bughunt.swarm.cluster_queries import converged, members
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.check.violation import InvariantViolated
 from raftsim.raft.output import RoleChanged
 from raftsim.server.faults.delays import Exponential
@@ -24,9 +24,9 @@ def test_elects_and_replicates(nodes: int, raft_protocol: int) -> None:
     world = World(nodes, seed=nodes, raft_protocol=raft_protocol)
     elected(world)
     for number, name in enumerate(world.names):
-        written = world.ask(name, put("key", str(number)))
+        written = world.request(name, put("key", str(number)))
         assert written.kind == "ok"
-        assert index_of(world.ask(world.names[0], get("key"))) == index_of(written)
+        assert index_of(world.request(world.names[0], get("key"))) == index_of(written)
     assert world.run_until(lambda: converged(world), 5)
 
 
@@ -42,14 +42,14 @@ def test_names_ids_and_addresses() -> None:
 def test_crashed_leader_is_replaced_and_rejoins() -> None:
     world = World(5, seed=2)
     old = elected(world)
-    assert world.ask(old, put("key", "1")).kind == "ok"
+    assert world.request(old, put("key", "1")).kind == "ok"
     world.crash(old)
     assert old not in world.alive
     assert world.status(old) is None
     assert world.run_until(lambda: world.leader() not in {None, old}, 10)
-    assert world.ask(world.alive[0], put("key", "2")).kind == "ok"
+    assert world.request(world.alive[0], put("key", "2")).kind == "ok"
     world.restart(old)
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_crash_closes_client_connections() -> None:
@@ -60,7 +60,7 @@ def test_crash_closes_client_connections() -> None:
     world.crash(leader)
     assert pending.outcome is not None
     assert (pending.outcome.kind, pending.outcome.reason) == (UNKNOWN, LINK_LOST)
-    refused = world.ask(leader, get("key"))
+    refused = world.request(leader, get("key"))
     assert (refused.kind, refused.reason, refused.detail) == (REFUSED, UNREACHABLE, world.hosts[leader].info.address)
 
 
@@ -86,7 +86,7 @@ def test_an_isolated_leader_commits_nothing_and_steps_down() -> None:
     assert pending.outcome is not None
     assert pending.outcome.kind == UNKNOWN
     assert any(world.ids[old] in link for link in effective_cuts(world))
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_writes_fail_without_quorum() -> None:
@@ -94,8 +94,8 @@ def test_writes_fail_without_quorum() -> None:
     elected(world)
     world.partition([["n1", "n2"], ["n3", "n4"]])  # n5 is the third group
     world.run(3)
-    assert all(world.ask(name, put("key", name)).kind != "ok" for name in world.names)
-    settle(world)
+    assert all(world.request(name, put("key", name)).kind != "ok" for name in world.names)
+    heal_and_verify(world)
 
 
 def test_a_cut_is_one_way() -> None:
@@ -126,7 +126,7 @@ def test_resumed_leader_does_not_serve_stale_read() -> None:
     read: list[Outcome] = []
     world.submit(old, get("key"), read.append)
     assert world.run_until(lambda: world.leader() not in {None, old}, 10)
-    written = world.ask(world.leader() or "", put("key", "new"))
+    written = world.request(world.leader() or "", put("key", "new"))
     assert read == []
     world.resume(old)
     assert world.run_until(lambda: bool(read), 10)
@@ -137,11 +137,11 @@ def test_a_removed_server_leaves_the_configuration() -> None:
     world = World(4, seed=8)
     leader = elected(world)
     gone = next(name for name in world.names if name != leader)
-    assert world.ask(leader, RemovePeer(id=world.ids[gone])).kind == "ok"
+    assert world.request(leader, RemovePeer(id=world.ids[gone])).kind == "ok"
     assert world.run_until(lambda: converged(world), 5)
     assert gone not in members(world)
-    assert world.ask(leader, RemovePeer(id=world.ids[leader])).kind == "ok"
-    settle(world)
+    assert world.request(leader, RemovePeer(id=world.ids[leader])).kind == "ok"
+    heal_and_verify(world)
     assert leader not in members(world)
 
 
@@ -154,7 +154,7 @@ def test_graceful_stop_flushes_writes() -> None:
     assert pending.outcome is not None
     world.restart("n1")
     elected(world)
-    assert index_of(world.ask("n1", get("key"))) > 0
+    assert index_of(world.request("n1", get("key"))) > 0
 
 
 def test_cluster_tolerates_unreliable_network() -> None:
@@ -164,13 +164,13 @@ def test_cluster_tolerates_unreliable_network() -> None:
         world.run(0.5)
     assert world.network.dropped["loss"] > 0
     assert world.network.duplicated > 0
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_a_strict_world_stops_at_the_first_violation() -> None:
     def lie(event: Event) -> None:
         if event.kind == ROLE and event.subject.role == "leader":
-            world.judges.observe(Event(event.time, "n9", ROLE, RoleChanged("follower", -1, None)))  # type: ignore[union-attr]
+            world.checkers.observe(Event(event.time, "n9", ROLE, RoleChanged("follower", -1, None)))  # type: ignore[union-attr]
 
     world = World(3, observers=[lie])
     with pytest.raises(InvariantViolated, match=r"^ordering, at 0\.\d+ s: n9 went back from term 0 to -1$"):
@@ -200,7 +200,7 @@ def test_an_exception_in_a_server_is_a_violation_and_stops_it(monkeypatch: pytes
 
 
 def test_checkers_can_be_disabled() -> None:
-    world = World(3, judges=False)
+    world = World(3, checkers=False)
     elected(world)
-    assert world.judges is None
+    assert world.checkers is None
     assert world.violations == []

@@ -32,13 +32,13 @@ def leader_of(world):
 
 
 def write(world, value):
-    assert world.ask(leader_of(world), put("owner", value)).kind == OK
+    assert world.request(leader_of(world), put("owner", value)).kind == OK
     world.run(1)
 
 
 def read(world, name):
     """Return the result of a linearizable read, or None if it fails."""
-    outcome = world.ask(name, get("owner"))
+    outcome = world.request(name, get("owner"))
     return str(outcome.value["variable"]) if outcome.kind == OK else None
 
 
@@ -76,7 +76,7 @@ def test_server_that_missed_the_recovery_is_rejected_until_it_is_wiped(seed) -> 
     write(world, "recovered")
     world.restart("n2")
     info = world.hosts["n2"].info
-    assert world.ask("n1", Join(info.id, info.address)).kind == OK
+    assert world.request("n1", Join(info.id, info.address)).kind == OK
     world.run(5)
     assert read(world, "n2") is None
     world.stop("n2")
@@ -116,7 +116,7 @@ def test_replacement_has_the_same_first_entry_as_the_survivor(started_before) ->
 def recover_with_a_late_survivor(seed, node_settings):
     """Recover three of five servers. The one with the best log starts after the other two have taken writes."""
     # The checkers follow a single survivor's log, so the reads below are the evidence.
-    world = World(5, seed=seed, node_settings=node_settings, judges=False)
+    world = World(5, seed=seed, node_settings=node_settings, checkers=False)
     abandon(world, lagging=["n1", "n2"])
     for name in ("n3", "n2", "n1"):
         world.write_peers_json(name, {"n1": True, "n2": True, "n3": True})

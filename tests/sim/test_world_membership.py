@@ -6,7 +6,7 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put
 from raftsim.bughunt.swarm.cluster_queries import converged, members
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import LAGGING, OK, REFUSED, TransferLeadership
@@ -44,7 +44,7 @@ def test_a_new_server_becomes_a_non_voter_and_then_a_voter() -> None:
     world.run(2)
     assert change(world, n4=VOTER).kind == OK
     assert voters(world) == {"n1", "n2", "n3", "n4"}
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_two_voters_are_replaced_in_one_change() -> None:
@@ -59,14 +59,14 @@ def test_two_voters_are_replaced_in_one_change() -> None:
     assert world.run_until(lambda: converged(world), 5)
     assert voters(world) == {leader, "n4", "n5"}
     assert members(world) == [name for name in ("n1", "n2", "n3", "n4", "n5") if name != removed]
-    settle(world)
+    heal_and_verify(world)
 
 
 @pytest.mark.parametrize("seed", range(4))
 def test_the_new_half_of_a_joint_configuration_does_not_elect_alone(seed: int) -> None:
     world = joint_halves_apart(seed)
     assert world.leader() not in {"n4", "n5"}
-    settle(world)
+    heal_and_verify(world)
 
 
 @pytest.mark.parametrize("seed", range(4))
@@ -74,7 +74,7 @@ def test_an_uncommitted_change_is_rolled_back(seed: int) -> None:
     world = change_by_a_deposed_leader(seed)
     assert world.run_until(lambda: converged(world), 5)
     assert members(world) == ["n1", "n2", "n3"]
-    settle(world)
+    heal_and_verify(world)
 
 
 @pytest.mark.parametrize("named", [True, False])
@@ -83,12 +83,12 @@ def test_leadership_is_transferred(named: bool) -> None:
     old = elected(world)
     target = next(name for name in world.names if name != old)
     world.run(1)
-    outcome = world.ask(old, TransferLeadership(id=world.ids[target] if named else None))
+    outcome = world.request(old, TransferLeadership(id=world.ids[target] if named else None))
     assert outcome.kind == OK
     assert outcome.value["noop"] is False
     assert world.run_until(lambda: world.leader() not in {None, old}, 0.4)
     assert world.ids[world.leader() or ""] == outcome.value["to"]["id"]
-    settle(world)
+    heal_and_verify(world)
 
 
 def test_a_server_that_falls_too_far_behind_gets_a_snapshot() -> None:
@@ -107,7 +107,7 @@ def test_a_server_that_falls_too_far_behind_gets_a_snapshot() -> None:
     lagging = next(name for name in world.names if name != leader)
     world.crash(lagging)
     for number in range(40):
-        assert world.ask(leader, put(f"key{number % 7}", str(number))).kind == OK
+        assert world.request(leader, put(f"key{number % 7}", str(number))).kind == OK
     assert restored == []
     world.restart(lagging)
     assert world.run_until(lambda: converged(world), 5)
@@ -116,14 +116,14 @@ def test_a_server_that_falls_too_far_behind_gets_a_snapshot() -> None:
     status = world.status(lagging)
     assert status is not None
     assert status["snapshot_index"] >= 5
-    assert index_of(world.ask(lagging, get("key4"))) > 30
+    assert index_of(world.request(lagging, get("key4"))) > 30
 
 
 def test_a_whole_cluster_starts_from_its_snapshots() -> None:
     world = World(3, seed=6, node_settings=SMALL)
     leader = elected(world)
     for number in range(23):
-        assert world.ask(leader, put(f"key{number % 7}", str(number))).kind == OK
+        assert world.request(leader, put(f"key{number % 7}", str(number))).kind == OK
     world.run(1)
     for name in world.names:
         world.stop(name)
@@ -133,9 +133,9 @@ def test_a_whole_cluster_starts_from_its_snapshots() -> None:
     for name in world.names:
         world.restart(name)
     elected(world)
-    found = world.ask("n1", get("key1"))
+    found = world.request("n1", get("key1"))
     assert found.value["variable"]["Items"] == {"value": "22"}
-    settle(world)
+    heal_and_verify(world)
 
 
 # Recovery from quorum loss, in which peers.json gives a survivor a new member list
@@ -146,7 +146,7 @@ def survived(world: World) -> str:
     assert world.run_until(lambda: world.leader() is not None, 5)
     leader = world.leader() or ""
     for number in range(10):
-        assert world.ask(leader, put(f"k{number}", "v")).kind == OK
+        assert world.request(leader, put(f"k{number}", "v")).kind == OK
     world.run(1)
     survivor, *lost = (name for name in world.names if name != leader)
     for name in (leader, *lost):
@@ -162,7 +162,7 @@ def test_a_survivor_keeps_its_data(threshold: int) -> None:
     world.write_peers_json(survivor, {survivor: True})
     world.restart(survivor)
     assert world.run_until(lambda: world.leader() == survivor, 5)
-    found = [world.ask(survivor, get(f"k{number}")).value["variable"] for number in range(10)]
+    found = [world.request(survivor, get(f"k{number}")).value["variable"] for number in range(10)]
     assert all(found)
     world.add("new")
     world.run(1)

@@ -20,13 +20,14 @@ from hypothesis.stateful import (
 
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, wipeable
-from raftsim.bughunt.swarm.final_repair import clear_faults, elected, settle
+from raftsim.bughunt.swarm.final_repair import clear_faults, elected
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Exponential
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLeadership
+from raftsim.server.storage.log_recovery import settle
 from raftsim.sim.disk import BYTES, FORMS, DiskModel, Form
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
@@ -105,7 +106,7 @@ class AnyWorld(RuleBasedStateMachine):
         for name, rate in zip(NAMES, rates, strict=True):
             self.world.set_clock(name, rate=1 + rate * (drift or 0))
         # The network may drop messages, so the first attempt can fail.
-        assert any(self.world.ask(elected(self.world), put("key", "first")).kind == OK for _ in range(10))
+        assert any(self.world.request(elected(self.world), put("key", "first")).kind == OK for _ in range(10))
         self.milestones.clear()
         self.started = True
 
@@ -270,7 +271,7 @@ class AnyWorld(RuleBasedStateMachine):
     def count_milestones(self) -> None:
         if sum(write.outcome is not None and write.outcome.kind == OK for write in self.writes) >= 5:
             self.milestones.add("five writes")
-        committed = self.world.judges.expected.committed
+        committed = self.world.checkers.expected.committed
         _, config = committed.config_at(committed.last)
         if any(self.world.ids[name] not in config.members() for name in NAMES):
             self.milestones.add("removal")

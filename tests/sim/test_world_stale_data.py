@@ -20,7 +20,7 @@ def value_of(outcome: Outcome) -> str:
 
 
 def give_stale_data(world: World, name: str) -> None:
-    assert world.ask("n1", put("x", "new")).kind == OK
+    assert world.request("n1", put("x", "new")).kind == OK
     world.restart_with_stale_data(name, [put("x", "old")])
     world.run(5)
 
@@ -36,8 +36,8 @@ def rejections(world: World, name: str) -> dict[str, str]:
 def test_a_stale_server_is_rejected_until_it_is_wiped(raft_protocol: int, form: Form) -> None:
     world = World(3, raft_protocol=raft_protocol, disk=DiskModel(form=form))
     give_stale_data(world, "n3")
-    assert world.ask("n3", get("x")).kind == REFUSED
-    assert value_of(world.ask("n1", get("x"))) == "new"
+    assert world.request("n3", get("x")).kind == REFUSED
+    assert value_of(world.request("n1", get("x"))) == "new"
     assert list(rejections(world, "n1")) == ["n3"]
     assert sorted(rejections(world, "n3")) == ["n1", "n2"]
     assert "data from an earlier cluster" in rejections(world, "n3")["n1"]
@@ -46,7 +46,7 @@ def test_a_stale_server_is_rejected_until_it_is_wiped(raft_protocol: int, form: 
     world.restart("n3")
     converge(world)
     assert world.run_until(lambda: all_voters_have_their_disks(world), 30)
-    assert value_of(world.ask("n3", get("x"))) == "new"
+    assert value_of(world.request("n3", get("x"))) == "new"
 
 
 def test_a_stale_server_does_not_count_toward_a_quorum() -> None:
@@ -60,12 +60,12 @@ def test_a_stale_server_does_not_count_toward_a_quorum() -> None:
 def test_a_stale_added_server_is_rejected() -> None:
     world = World(3)
     world.add("n4")
-    assert world.ask("n1", Join(world.ids["n4"], world.hosts["n4"].info.address)).kind == OK
+    assert world.request("n1", Join(world.ids["n4"], world.hosts["n4"].info.address)).kind == OK
     give_stale_data(world, "n4")
     node = world.hosts["n4"].node
     assert node is not None
     assert node.raft.log.last_index > 1, "the earlier cluster replicated its log to this server"
-    assert world.ask("n4", get("x")).kind == REFUSED
+    assert world.request("n4", get("x")).kind == REFUSED
     assert list(rejections(world, "n1")) == ["n4"]
 
 
@@ -74,7 +74,7 @@ def test_legacy_cluster_id_lets_stale_server_return_old_values(monkeypatch: pyte
     monkeypatch.setattr(world_module, "new_cluster_id", lambda servers, _: legacy_cluster_id(servers))
     values = set()
     for seed in range(5):
-        world = World(3, seed=seed, judges=False)
+        world = World(3, seed=seed, checkers=False)
         give_stale_data(world, "n3")
-        values.add(value_of(world.ask("n3", get("x"))))
+        values.add(value_of(world.request("n3", get("x"))))
     assert "old" in values

@@ -25,7 +25,8 @@ from raftsim.bughunt.mutants.mutant import Mutant
 from raftsim.check.violation import InvariantViolated
 from raftsim.scenario.language.load import load
 from raftsim.scenario.model.scenario_model import Scenario
-from raftsim.scenario.runner import ScenarioRunner, Tell, run_simulated
+from raftsim.scenario.runner import ScenarioRunner, run_simulated
+from raftsim.scenario.steps.run_context import OnOutput
 from raftsim.scenario.steps.run_report import PASS, Report
 
 NO_FAILURE: Final = ("", "")
@@ -135,11 +136,11 @@ def runner_in(copy: MutatedPackage) -> ScenarioRunner:
     """
     parse = lru_cache(maxsize=4)(copy.module("scenario.language.load").parse)
 
-    def run(scenario: Scenario, seed: int, tell: Tell, *args: Any, **kwargs: Any) -> Report:
+    def run(scenario: Scenario, seed: int, on_output: OnOutput, *args: Any, **kwargs: Any) -> Report:
         copied = parse(scenario.text, scenario.file)
         run_in_copy = copy.module("scenario.runner").run_simulated
         report: Report = _to_real_classes(
-            run_in_copy(copied, seed, lambda line: tell(_to_real_classes(line)), *args, **kwargs)
+            run_in_copy(copied, seed, lambda line: on_output(_to_real_classes(line)), *args, **kwargs)
         )
         return report
 

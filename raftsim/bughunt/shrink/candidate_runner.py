@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from raftsim.bughunt.mutants.run_with_mutant import package
-from raftsim.bughunt.shrink.play_candidate import Play, Played
+from raftsim.bughunt.shrink.run_candidate import RunCandidate, RunResult
 from raftsim.bughunt.shrink.swarm_recording import Record
-from raftsim.bughunt.shrink.swarm_replay import Replay, Replayed
+from raftsim.bughunt.shrink.swarm_replay import Replay, ReplayResult
 
 
 class CandidateRunner:
@@ -17,10 +17,10 @@ class CandidateRunner:
         target_package = package(mutant)
         self.mutant = mutant
         self.record: Record = target_package.module("bughunt.shrink.swarm_recording").record
-        self.play: Play = target_package.module("bughunt.shrink.play_candidate").play
+        self.run: RunCandidate = target_package.module("bughunt.shrink.run_candidate").run
         self.replay: Replay = target_package.module("bughunt.shrink.swarm_replay").replay
 
-    def is_to_blame(self, failed_check: str, run: Callable[[CandidateRunner], Played | Replayed | None]) -> bool:
+    def is_to_blame(self, failed_check: str, run: Callable[[CandidateRunner], RunResult | ReplayResult | None]) -> bool:
         """Return whether the mutant causes this failure, meaning that `run` doesn't fail the same check without it.
 
         If there's no mutant, this returns True without running anything.

@@ -6,57 +6,57 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.bughunt.shrink.other_future import Branch, PlayBranch, RunOutcome
+from raftsim.bughunt.shrink.branched_run import Branch, RunBranch, RunOutcome
 from raftsim.bughunt.shrink.shrinker import DoesNotFail, OnProgress
 
 ATTEMPTS: Final = 8  # number of random continuations per point, each tried with and without the remaining steps
-NOTHING_MORE: Final = "nothing more"  # the remaining steps are skipped
-OTHER_CHANCES: Final = "other chances"  # the remaining steps run with different random numbers
+SKIP_STEPS: Final = "nothing more"  # the remaining steps are skipped
+RESEED: Final = "other chances"  # the remaining steps run with different random numbers
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class BranchPoint:
     """A point in a run, identified by the number of trace events before it.
 
-    `way` is the kind of continuation that passes from this point, or empty if none was found.
+    `continuation` is the kind of continuation that passes from this point, or empty if none was found.
     """
 
     events: int
-    way: str
+    continuation: str
 
 
 class Search:
     """Searches the run of the scenario in `text` with `seed`. Raises DoesNotFail if that run has no violation.
 
-    `play` is the function from other_future.py, possibly from a package with a mutant. `failed` is the result of the
-    original run, and `runs` counts the runs so far.
+    `run_branch` is the function from branched_run.py, possibly from a package with a mutant. `failed` is the result of
+    the original run, and `runs` counts the runs so far.
     """
 
-    def __init__(self, text: str, seed: int, play: PlayBranch, progress: OnProgress) -> None:
+    def __init__(self, text: str, seed: int, run_branch: RunBranch, progress: OnProgress) -> None:
         self._text = text
         self._seed = seed
-        self._play = play
+        self._run_branch = run_branch
         self._progress = progress
         self.runs = 1
-        self.failed: RunOutcome = play(text, seed, None)
+        self.failed: RunOutcome = run_branch(text, seed, None)
         if not self.failed.failed_check:
             raise DoesNotFail(f"seed {seed} doesn't cause a violation")
 
-    def run(self) -> tuple[Moment, Moment] | None:
+    def run(self) -> tuple[BranchPoint, BranchPoint] | None:
         """Return the last point with a passing continuation, and the next point, which has none.
 
         Returns None if the run can't pass even from the start. A continuation that passes from one point is also
         available from every earlier point, so this uses binary search.
         """
-        last_passing = next((moment for moment in map(self._probe, self._starting_points()) if moment.way), None)
+        last_passing = next((point for point in map(self._probe, self._starting_points()) if point.continuation), None)
         if last_passing is None:
             return None
         upper_bound = self.failed.events
-        first_failing = Moment(upper_bound, "")
+        first_failing = BranchPoint(upper_bound, "")
         while last_passing.events + 1 < upper_bound:
             middle = (last_passing.events + upper_bound) // 2
             probed = self._probe(middle)
-            if probed.way:
+            if probed.continuation:
                 last_passing = probed
             else:
                 upper_bound = middle
@@ -74,14 +74,14 @@ class Search:
         if self.failed.line is not None:
             yield from (events - (events >> shift) for shift in range(1, events.bit_length()))
 
-    def _probe(self, events: int) -> Moment:
+    def _probe(self, events: int) -> BranchPoint:
         """Look for a passing continuation that branches off at the first turn boundary after `events` events."""
         for attempt in range(1, ATTEMPTS + 1):
-            for way in (NOTHING_MORE, OTHER_CHANCES):
-                branch = Branch(self.failed, events, attempt, skip_steps=way == NOTHING_MORE)
-                outcome = self._play(self._text, self._seed, branch)
+            for continuation in (SKIP_STEPS, RESEED):
+                branch = Branch(self.failed, events, attempt, skip_steps=continuation == SKIP_STEPS)
+                outcome = self._run_branch(self._text, self._seed, branch)
                 self.runs += 1
                 self._progress(f"run {self.runs}, at event {events:,} of {self.failed.events:,}")
                 if outcome.passed:
-                    return Moment(outcome.branched_at, way)
-        return Moment(outcome.branched_at or self.failed.events, "")
+                    return BranchPoint(outcome.branched_at, continuation)
+        return BranchPoint(outcome.branched_at or self.failed.events, "")

@@ -15,7 +15,7 @@ ADD: Final = "add"  # the verb for starting a new server
 
 
 @dataclass(frozen=True, slots=True)
-class Act:
+class RecordedAction:
     """A fault, a repair, or a request. `time_s` is rounded to microseconds, as it would be in a scenario file.
 
     For a fault, `verb` and `args` are its name and fields. For a repair, they're the family's name and the location.
@@ -33,8 +33,8 @@ class Act:
         return cls(time_s, change.name, astuple(change))
 
 
-def fault_or_repair(act: Act) -> AnyFault | Repair | None:
+def fault_or_repair(action: RecordedAction) -> AnyFault | Repair | None:
     """Rebuild an action with the classes of this copy of the package. Return None for any other kind of action."""
-    if act.is_repair:
-        return Repair(FAMILIES[act.verb], *act.args)
-    return FAULTS[act.verb](*act.args) if act.verb in FAULTS else None
+    if action.is_repair:
+        return Repair(FAMILIES[action.verb], *action.args)
+    return FAULTS[action.verb](*action.args) if action.verb in FAULTS else None

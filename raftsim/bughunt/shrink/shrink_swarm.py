@@ -7,13 +7,13 @@ from contextlib import suppress
 from functools import partial
 from typing import Final, TypeVar
 
-from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
+from raftsim.bughunt.shrink.actions_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-from raftsim.bughunt.shrink.play_candidate import Played
-from raftsim.bughunt.shrink.recorded_action import APPEND_CHANGE, LEAD, Act
+from raftsim.bughunt.shrink.recorded_action import APPEND_CHANGE, LEAD, RecordedAction
+from raftsim.bughunt.shrink.run_candidate import RunResult
 from raftsim.bughunt.shrink.shrinker import TRIES, Budget, BudgetExhausted, DoesNotFail, OnProgress
 from raftsim.bughunt.shrink.swarm_recording import Recording
-from raftsim.bughunt.shrink.swarm_replay import FINAL_CHECKS, Replayed
+from raftsim.bughunt.shrink.swarm_replay import FINAL_CHECKS, ReplayResult
 from raftsim.bughunt.swarm.final_repair import SERVICE
 from raftsim.bughunt.sweep.seed_result import signature
 from raftsim.check.client_history.client_guarantees import DURABILITY as LOST
@@ -25,7 +25,7 @@ from raftsim.scenario.language.yaml_output import Step, write
 
 SEEDS: Final = 50  # number of other seeds to try if the original seed doesn't reproduce the failure
 OF_CLIENTS: Final = {SERVICE, *HISTORY_RULES} - {LOST}
-_Result = TypeVar("_Result", Played, Replayed)
+_Result = TypeVar("_Result", RunResult, ReplayResult)
 
 
 class NoScenario(Exception):
@@ -63,8 +63,8 @@ class SwarmShrinker:
         self._progress = progress
         seeds = [seed, *(other for other in range(SEEDS) if other != seed)]
         # Most failures don't depend on which server is the leader, or on exactly when a change starts.
-        at_fixed_times = [act for act in recording.acts if act.verb not in (LEAD, APPEND_CHANGE)]
-        replays = (self._replay(acts, other) for acts in (at_fixed_times, recording.acts) for other in seeds)
+        at_fixed_times = [action for action in recording.actions if action.verb not in (LEAD, APPEND_CHANGE)]
+        replays = (self._replay(actions, other) for actions in (at_fixed_times, recording.actions) for other in seeds)
         replayed = next(filter(None, replays), None)
         if replayed is None:
             raise NoScenario(_explain_no_replay(recording))
@@ -72,7 +72,7 @@ class SwarmShrinker:
 
     def scenario(self) -> tuple[str, int]:
         """Return a scenario with the remaining actions, as text, and a seed with which it fails. Raises NoScenario."""
-        document = scenario_of(self._head, self.best.acts, self.failed_check)
+        document = scenario_of(self._head, self.best.actions, self.failed_check)
         if len(document["steps"]) > MAX_STEPS:
             raise NoScenario(
                 f"the failure takes {len(document['steps'])} steps to reproduce, but scenarios are limited to "
@@ -91,29 +91,29 @@ class SwarmShrinker:
         """Remove actions until no more can be removed or the budget runs out."""
         with suppress(BudgetExhausted):
             for tries in (0, TRIES):
-                for verb in sorted({act.verb for act in self.best.acts}):
-                    self._accept([act for act in self.best.acts if act.verb != verb], tries)
-                ddmin(self.best.acts, partial(self._accept, tries=tries))
+                for verb in sorted({action.verb for action in self.best.actions}):
+                    self._accept([action for action in self.best.actions if action.verb != verb], tries)
+                ddmin(self.best.actions, partial(self._accept, tries=tries))
 
-    def _accept(self, acts: Sequence[Act], tries: int) -> bool:
+    def _accept(self, actions: Sequence[RecordedAction], tries: int) -> bool:
         for seed in dict.fromkeys([self.best.seed, *range(tries)]):
-            if (replayed := self._replay(acts, seed)) is not None:
+            if (replayed := self._replay(actions, seed)) is not None:
                 self.best = replayed
                 return True
         return False
 
-    def _replay(self, acts: Sequence[Act], seed: int) -> Replayed | None:
+    def _replay(self, actions: Sequence[RecordedAction], seed: int) -> ReplayResult | None:
         """Replay the actions, and return the result if it's the same failure."""
         if self._budget.exhausted:
             raise BudgetExhausted
         self._budget.done += 1
-        self._progress(f"run {self._budget.done:,} of {self._budget.runs:,}, swarm actions: {len(acts)}")
-        return self._if_same_failure(lambda runner: runner.replay(self._head, acts, seed, self.failed_check))
+        self._progress(f"run {self._budget.done:,} of {self._budget.runs:,}, swarm actions: {len(actions)}")
+        return self._if_same_failure(lambda runner: runner.replay(self._head, actions, seed, self.failed_check))
 
     def _reproduces(self, text: str, seed: int) -> bool:
         """Return whether the scenario in `text` reproduces the same failure."""
         self._budget.done += 1
-        return self._if_same_failure(lambda runner: runner.play(text, seed)) is not None
+        return self._if_same_failure(lambda runner: runner.run(text, seed)) is not None
 
     def _if_same_failure(self, run: Callable[[CandidateRunner], _Result | None]) -> _Result | None:
         result = run(self._runner)

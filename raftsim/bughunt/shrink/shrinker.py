@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-from raftsim.bughunt.shrink.play_candidate import Played, is_same_failure
+from raftsim.bughunt.shrink.run_candidate import RunResult, is_same_failure
 from raftsim.bughunt.shrink.simplifications import fewer_servers, places
 from raftsim.check.ddmin import ddmin
 from raftsim.scenario.language.yaml_output import Document, read, with_steps, write
@@ -44,7 +44,7 @@ class Failure:
     """A failing scenario, along with a run that demonstrates the failure."""
 
     document: Document
-    played: Played
+    result: RunResult
 
     @property
     def text(self) -> str:
@@ -68,16 +68,16 @@ class Shrinker:
         self._progress = progress
         self._tried: set[tuple[str, int]] = set()
         text = write(document)
-        played = runner.play(text, seed)
-        if played is None or not played.failed_check:
+        result = runner.run(text, seed)
+        if result is None or not result.failed_check:
             raise DoesNotFail(f"seed {seed} doesn't cause a violation")
-        if not self._is_to_blame(text, played):
+        if not self._is_to_blame(text, result):
             raise DoesNotFail(
-                f"seed {seed} fails the {played.failed_check!r} check even without the mutant {runner.mutant}"
+                f"seed {seed} fails the {result.failed_check!r} check even without the mutant {runner.mutant}"
             )
         self.start = document
-        self.first = played
-        self.best = Failure(document, played)
+        self.first = result
+        self.best = Failure(document, result)
 
     def run(self) -> bool:
         """Shrink until nothing more can be removed or simplified. Return False if the budget runs out first."""
@@ -92,16 +92,16 @@ class Shrinker:
 
     def count_failing_seeds(self, count: int) -> int:
         """Return how many of the first `count` seeds fail the same way. These runs don't count against the budget."""
-        text, best = self.best.text, self.best.played
-        results = [played for seed in range(count) if (played := self._runner.play(text, seed)) is not None]
+        text, best = self.best.text, self.best.result
+        results = [result for seed in range(count) if (result := self._runner.run(text, seed)) is not None]
         failed = [
-            played for played in results if (played.signature, played.assertion) == (best.signature, best.assertion)
+            result for result in results if (result.signature, result.assertion) == (best.signature, best.assertion)
         ]
-        return sum(self._is_to_blame(text, played) for played in failed)
+        return sum(self._is_to_blame(text, result) for result in failed)
 
     def _drop_unreached_steps(self) -> None:
         """Drop the steps that the run never reached."""
-        document, step = self.best.document, self.best.played.step
+        document, step = self.best.document, self.best.result.step
         if step is not None:
             rest = {key: value for key, value in document.items() if key != "expect"}
             self._accept(with_steps(rest, document["steps"][: step + 1]), 0)
@@ -137,28 +137,28 @@ class Shrinker:
         text = write(document)
         if text == self.best.text:
             return False
-        for seed in dict.fromkeys([self.best.played.seed, *range(tries)]):
+        for seed in dict.fromkeys([self.best.result.seed, *range(tries)]):
             if (text, seed) in self._tried:
                 continue
-            played = self._run(text, seed)
-            if played is None:
+            result = self._run(text, seed)
+            if result is None:
                 return False
-            if is_same_failure(self.first, played) and self._is_to_blame(text, played):
-                self.best = Failure(document, played)
+            if is_same_failure(self.first, result) and self._is_to_blame(text, result):
+                self.best = Failure(document, result)
                 return True
         return False
 
-    def _is_to_blame(self, text: str, played: Played) -> bool:
-        return self._runner.is_to_blame(played.failed_check, lambda runner: runner.play(text, played.seed))
+    def _is_to_blame(self, text: str, result: RunResult) -> bool:
+        return self._runner.is_to_blame(result.failed_check, lambda runner: runner.run(text, result.seed))
 
-    def _run(self, text: str, seed: int) -> Played | None:
+    def _run(self, text: str, seed: int) -> RunResult | None:
         if self._budget.exhausted:
             raise BudgetExhausted
         self._tried.add((text, seed))
-        played = self._runner.play(text, seed)
-        if played is not None:
+        result = self._runner.run(text, seed)
+        if result is not None:
             self._budget.done += 1
         steps = len(self.best.document["steps"])
         noun = "step" if steps == 1 else "steps"
         self._progress(f"run {self._budget.done:,} of {self._budget.runs:,}, {steps} {noun} left")
-        return played
+        return result

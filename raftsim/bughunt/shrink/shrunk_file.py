@@ -59,31 +59,31 @@ class Result:
 def result_of(shrinker: Shrinker, file: str, failing: int | None) -> Result:
     """Return the smallest failure that was found, formatted to be saved as `file`."""
     best, mutant = shrinker.best, shrinker.mutant
-    played, document = best.played, best.document
-    output = played.output
+    result, document = best.result, best.document
+    output = result.output
     with_mutant = f" with the mutant {mutant}" if mutant else ""
     if len(output) > OUTPUT_LINES:
         output = (*output[: OUTPUT_LINES // 2], f"{'…':>9}", *output[-OUTPUT_LINES // 2 + 1 :])
-    detail = played.reason.removeprefix(violation_message(played.failed_check, ""))  # avoid repeating the check's name
+    detail = result.reason.removeprefix(violation_message(result.failed_check, ""))  # avoid repeating the check's name
     separator = " " if detail.startswith("at ") else ": "
     comment = [
-        *wrap(f"Fails the {played.failed_check!r} check{with_mutant}{separator}{detail}", _WIDTH),
+        *wrap(f"Fails the {result.failed_check!r} check{with_mutant}{separator}{detail}", _WIDTH),
         "",
         *output,
         "",
     ]
     if failing is not None:
         comment.append(f"{failing} of {SEEDS} seeds fail the same way (tested seeds 0 to {SEEDS - 1}).")
-    comment.append(f"Replay: {_replay(file, played.seed, mutant)}")
+    comment.append(f"Replay: {_replay(file, result.seed, mutant)}")
     if "machine" in document:  # make the path relative to the output file instead of the working directory
         document = {**document, "machine": relative_to(scenario_directory(file), document["machine"])}
     text = write(document, comment)
     return Result(
         file=file,
         text=text,
-        failed_check=played.failed_check,
-        reason=played.reason,
-        seed=played.seed,
+        failed_check=result.failed_check,
+        reason=result.reason,
+        seed=result.seed,
         steps=len(document["steps"]),
         failing=failing,
         mutant=mutant,

@@ -8,8 +8,8 @@ from functools import partial
 from typing import Any
 
 from raftsim.agent.import_state_machine import NamedMachine
-from raftsim.bughunt.shrink.recorded_action import ADD, APPEND_CHANGE, LEAD, Act
-from raftsim.bughunt.swarm.fault_schedule import Storm
+from raftsim.bughunt.shrink.recorded_action import ADD, APPEND_CHANGE, LEAD, RecordedAction
+from raftsim.bughunt.swarm.fault_scheduler import FaultScheduler
 from raftsim.bughunt.swarm.swarm_run import Run
 from raftsim.faults.fault import AnyFault
 from raftsim.faults.table import Repair
@@ -35,7 +35,7 @@ class Recording:
     """
 
     head: Document
-    acts: tuple[Act, ...]
+    actions: tuple[RecordedAction, ...]
     end_s: float
     failed_check: str
     text: str
@@ -50,17 +50,17 @@ def record(seed: int, storm_s: float, machine: str = "") -> Recording:
     run = Run(seed, [recorder.observe], machine=NamedMachine(machine) if machine else None)
     recorder.name_of = run.world.name_of
     run.world.faults.observer = partial(recorder.observe_fault, run.world)
-    head = scenario_head(run.storm, f"swarm-{seed}")
+    head = scenario_head(run.scheduler, f"swarm-{seed}")
     if machine:
         head["machine"] = machine
-    ending = run.play(storm_s)
-    failed_check, text = (ending.failed_check, ending.text) if ending.verdict == "violated" else ("", "")
-    return Recording(head, tuple(recorder.acts), ending.virtual_s, failed_check, text)
+    result = run.execute(storm_s)
+    failed_check, text = (result.failed_check, result.text) if result.verdict == "violated" else ("", "")
+    return Recording(head, tuple(recorder.actions), result.virtual_s, failed_check, text)
 
 
 class _Recorder:
     def __init__(self) -> None:
-        self.acts: list[Act] = []
+        self.actions: list[RecordedAction] = []
         self.name_of: Callable[[str], str] = str  # maps a server ID to its name, once the simulation exists
         self._relayed: dict[str, Any] = {}  # server -> the request that another server just forwarded to it
         self._new_config: Event | None = None  # the latest configuration change, unless an action has followed it
@@ -81,7 +81,7 @@ class _Recorder:
     def observe_fault(self, world: World, change: AnyFault | Repair) -> None:
         """Record a fault or a repair, unless a scenario couldn't express it."""
         if isinstance(change, Repair) or fault_steps(change, world.names):
-            self._append(Act.of(world.now, change))
+            self._append(RecordedAction.of(world.now, change))
 
     def _request(self, event: Event, node: str, request: Any) -> None:
         if isinstance(request, Command | Query):
@@ -93,30 +93,30 @@ class _Recorder:
             self._record(event, "change", node, changes)
 
     def _record(self, event: Event, verb: str, *args: Any) -> None:
-        self._append(Act(event.time, verb, args))
+        self._append(RecordedAction(event.time, verb, args))
 
-    def _append(self, act: Act) -> None:
-        time_s = round(act.time_s, 6)
-        if self._new_config is not None and self._new_config.time == act.time_s:
-            self.acts.append(Act(time_s, APPEND_CHANGE, (self._new_config.node,)))
+    def _append(self, action: RecordedAction) -> None:
+        time_s = round(action.time_s, 6)
+        if self._new_config is not None and self._new_config.time == action.time_s:
+            self.actions.append(RecordedAction(time_s, APPEND_CHANGE, (self._new_config.node,)))
         self._new_config = None
-        self.acts.append(replace(act, time_s=time_s))
+        self.actions.append(replace(action, time_s=time_s))
 
 
-def scenario_head(storm: Storm, name: str) -> Document:
+def scenario_head(scheduler: FaultScheduler, name: str) -> Document:
     """Return the sections of a scenario that reproduce a storm's cluster, settings, network, and disks."""
-    weather = storm.weather
-    settings = weather.settings
+    fault_mix = scheduler.fault_mix
+    settings = fault_mix.settings
     times = (settings.election_timeout_min_s, settings.election_timeout_max_s)
     cluster = {
-        "nodes": len(storm.world.names),
+        "nodes": len(scheduler.world.names),
         "election": [duration(time) for time in times],
         "heartbeat": duration(settings.heartbeat_interval_s),
         "prevote": settings.pre_vote,
         "check_quorum": settings.check_quorum,
-        "raft_protocol": storm.raft_protocol,
+        "raft_protocol": scheduler.raft_protocol,
     }
-    settings_by_class = {type(part): part for part in (settings, weather.node_settings)}
+    settings_by_class = {type(part): part for part in (settings, fault_mix.node_settings)}
     overrides = {}
     for key, (settings_class, field, _) in SETTINGS.items():
         value = getattr(settings_by_class[settings_class], field)
@@ -126,8 +126,8 @@ def scenario_head(storm: Storm, name: str) -> Document:
         "name": name,
         "cluster": cluster,
         **({"settings": overrides} if overrides else {}),
-        "network": _network(weather.network),
-        "disks": _disks(weather.disk, storm.form),
+        "network": _network(fault_mix.network),
+        "disks": _disks(fault_mix.disk, scheduler.form),
     }
 
 

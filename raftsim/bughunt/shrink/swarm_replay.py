@@ -8,7 +8,7 @@ from functools import partial
 from itertools import permutations
 from typing import Any, Final
 
-from raftsim.bughunt.shrink.recorded_action import ADD, APPEND_CHANGE, LEAD, Act, fault_or_repair
+from raftsim.bughunt.shrink.recorded_action import ADD, APPEND_CHANGE, LEAD, RecordedAction, fault_or_repair
 from raftsim.bughunt.swarm import cluster_queries, final_repair
 from raftsim.bughunt.swarm.cluster_queries import raft_of, wipeable
 from raftsim.bughunt.swarm.fault_menu import DRAWN_FAMILIES
@@ -35,17 +35,17 @@ _PATH: Final = "scenario/put-1/key-0"
 
 
 @dataclass(frozen=True, slots=True)
-class Replayed:
+class ReplayResult:
     """The result of a replay.
 
     `failed_check` is the failed check, under the name that scenarios use, or empty if none failed. `reason` describes
-    an invariant violation in the same format as a scenario report. `acts` holds the actions that had an effect.
+    an invariant violation in the same format as a scenario report. `actions` holds the actions that had an effect.
     """
 
     seed: int
     failed_check: str
     reason: str
-    acts: tuple[Act, ...]
+    actions: tuple[RecordedAction, ...]
 
     @property
     def signature(self) -> str:
@@ -53,33 +53,33 @@ class Replayed:
         return signature(self.failed_check, self.reason)
 
 
-Replay = Callable[[Document, Sequence[Act], int, str], Replayed]
+Replay = Callable[[Document, Sequence[RecordedAction], int, str], ReplayResult]
 
 
-def replay(head: Document, acts: Sequence[Act], seed: int, failed_check: str) -> Replayed:
-    """Perform `acts` in the simulation that `head` describes.
+def replay(head: Document, actions: Sequence[RecordedAction], seed: int, failed_check: str) -> ReplayResult:
+    """Perform `actions` in the simulation that `head` describes.
 
     If `failed_check` is an end-of-run check, all faults are cleared after the last action, and the cluster must
     recover.
     """
     world = world_of(parse(write({**head, "steps": [{"run": "1s"}]}), ""), seed, strict=True)
-    performed: list[Act] = []
+    performed: list[RecordedAction] = []
     failed = reason = ""  # `failed` is the name of the failed check
     try:
-        for act in _retimed(world, acts):
-            if perform(world, act):
-                performed.append(act)  # noqa: PERF401  (keep the partial list if a violation ends the loop)
+        for action in _retimed(world, actions):
+            if perform(world, action):
+                performed.append(action)  # noqa: PERF401  (keep the partial list if a violation ends the loop)
         world.run(TAIL_S)
         if failed_check in FINAL_CHECKS.values():
-            performed += [act for act in repair_acts(world) if perform(world, act)]
+            performed += [action for action in repair_actions(world) if perform(world, action)]
             failed = _final_check(world)
     except InvariantViolated as error:
         failed = error.violation.invariant
         reason = violation_message(failed, error.violation.detail)
-    return Replayed(seed, failed, reason, tuple(performed))
+    return ReplayResult(seed, failed, reason, tuple(performed))
 
 
-def _retimed(world: World, acts: Sequence[Act]) -> Iterator[Act]:
+def _retimed(world: World, actions: Sequence[RecordedAction]) -> Iterator[RecordedAction]:
     """Advance the simulation to each action's time, and yield the action adapted to this simulation.
 
     Elections finish at different times in a replay, so later actions are shifted accordingly. If a different server
@@ -88,21 +88,21 @@ def _retimed(world: World, acts: Sequence[Act]) -> Iterator[Act]:
     """
     offset_s = 0.0
     names = {name: name for name in world.names}  # name in the recording -> name in this simulation
-    for act in acts:
-        if act.verb == APPEND_CHANGE:
-            if world.run_until(partial(_has_pending_change, world, _renamed(act.args[0], names)), TAIL_S):
+    for action in actions:
+        if action.verb == APPEND_CHANGE:
+            if world.run_until(partial(_has_pending_change, world, _renamed(action.args[0], names)), TAIL_S):
                 world.run(1e-6)  # so that the rounded time isn't before the change
-                offset_s = world.now - act.time_s
-        elif act.verb != LEAD:
-            world.run(max(0.0, act.time_s + offset_s - world.now))
+                offset_s = world.now - action.time_s
+        elif action.verb != LEAD:
+            world.run(max(0.0, action.time_s + offset_s - world.now))
         elif world.run_until(lambda: world.leader() is not None, TAIL_S):
-            offset_s = world.now - act.time_s
-            expected = names.setdefault(act.args[0], act.args[0])
+            offset_s = world.now - action.time_s
+            expected = names.setdefault(action.args[0], action.args[0])
             winner = world.leader() or ""
             names.setdefault(winner, winner)
             swap = {expected: winner, winner: expected}
             names = {old: swap.get(new, new) for old, new in names.items()}
-        yield _with_target(world, replace(act, time_s=round(world.now, 6), args=_renamed(act.args, names)))
+        yield _with_target(world, replace(action, time_s=round(world.now, 6), args=_renamed(action.args, names)))
 
 
 def _has_pending_change(world: World, name: str) -> bool:
@@ -116,52 +116,52 @@ def _renamed(value: Any, names: Mapping[str, str]) -> Any:
     return names.get(value, value)
 
 
-def _with_target(world: World, act: Act) -> Act:
+def _with_target(world: World, action: RecordedAction) -> RecordedAction:
     """Fill in the target of a transfer, which a scenario step must specify.
 
     By default, a leader picks its most up-to-date voter.
     """
-    raft = raft_of(world, act.args[0]) if act.verb == "transfer" and act.args[0] in world.hosts else None
-    if raft is None or act.args[1]:
-        return act
+    raft = raft_of(world, action.args[0]) if action.verb == "transfer" and action.args[0] in world.hosts else None
+    if raft is None or action.args[1]:
+        return action
     voters = {id: progress.match for id, progress in raft.progress.items() if id in raft.config.voters}
     if not voters:
-        return act
+        return action
     most_advanced = max(voters, key=voters.__getitem__)
-    return replace(act, args=(act.args[0], world.name_of(most_advanced)))
+    return replace(action, args=(action.args[0], world.name_of(most_advanced)))
 
 
-def repair_acts(world: World) -> list[Act]:
+def repair_actions(world: World) -> list[RecordedAction]:
     """Return the actions that clear every fault in the simulation."""
     families: list[type[AnyFault]] = [*DRAWN_FAMILIES, Pause, Outage]
     on_servers = [Repair(family, name) for name in world.names for family in families]
-    return [Act.of(round(world.now, 6), repair) for repair in (Repair(Cut, ""), *on_servers)]
+    return [RecordedAction.of(round(world.now, 6), repair) for repair in (Repair(Cut, ""), *on_servers)]
 
 
 def _final_check(world: World) -> str:
     """Run the end-of-run checks on a repaired cluster. Return the scenario name of the check that fails, if any."""
-    assert world.judges is not None
+    assert world.checkers is not None
     if not world.run_until(lambda: cluster_queries.converged(world), CONVERGE_S):
         return LIVENESS
-    lost = any(world.judges.durability.lost(name) for name in cluster_queries.members(world))
+    lost = any(world.checkers.durability.lost(name) for name in cluster_queries.members(world))
     return DURABILITY if lost else ""
 
 
-def perform(world: World, act: Act) -> bool:
+def perform(world: World, action: RecordedAction) -> bool:
     """Perform the action unless it would have no effect, and return whether it was performed."""
-    change = fault_or_repair(act)
+    change = fault_or_repair(action)
     if change is not None:
         return _repair(world, change) if isinstance(change, Repair) else _inject(world, change)
-    if act.verb == ADD:
-        world.add(*act.args)
+    if action.verb == ADD:
+        world.add(*action.args)
         return True
-    if act.args[0] not in world.names:
+    if action.args[0] not in world.names:
         return False
-    if act.verb == LEAD:
-        return bool(world.leader() == act.args[0])
-    if act.verb == APPEND_CHANGE:
-        return _has_pending_change(world, act.args[0])
-    return _submit(world, act.verb, *act.args)
+    if action.verb == LEAD:
+        return bool(world.leader() == action.args[0])
+    if action.verb == APPEND_CHANGE:
+        return _has_pending_change(world, action.args[0])
+    return _submit(world, action.verb, *action.args)
 
 
 def _inject(world: World, fault: AnyFault) -> bool:

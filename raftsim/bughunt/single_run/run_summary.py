@@ -61,7 +61,7 @@ class RunSummarizer:
             self._roles.note(record)
             self._faults.note(record)
 
-    def look(self, now_s: float, _line: int, view: ObservedState) -> None:
+    def on_state(self, now_s: float, _line: int, view: ObservedState) -> None:
         """Record which live servers are leaders."""
         self._now = now_s
         leaders = [name for name in view.leaders() if _has_majority(view.statuses[name])]

@@ -54,5 +54,7 @@ def _facts(scenario: Scenario, report: Report, options: RunOptions, lines: Seque
         digest=report.digest,
         replay=options.replay(report),
         summary=statistics(report),
-        steps=tuple(scenario_steps(scenario.text, [step.line for step in scenario.steps], dict(report.taken), output)),
+        steps=tuple(
+            scenario_steps(scenario.text, [step.line for step in scenario.steps], dict(report.step_starts), output)
+        ),
     )

@@ -2,7 +2,7 @@
 
 - `swarm_run.py`: a single run, from its random choices to its verdict
 - `fault_mix.py`: a run's random settings and fault probabilities
-- `fault_schedule.py`: chooses the random faults, some of them from `fault_menu.py`
+- `fault_scheduler.py`: chooses the random faults, some of them from `fault_menu.py`
 - `leader_faults.py`: faults that target the leader
 - `losses.py`: permanent crashes and lost disks, and how many of them the cluster must tolerate
 - `change_faults.py`: faults in the middle of a membership change

@@ -42,7 +42,7 @@ class ChangeFaults:
         self._losses = losses
         self._rng = Random(f"{seed}/change faults")
 
-    def strike(self) -> None:
+    def inject_all(self) -> None:
         """Inject every fault that the settings and the current membership allow."""
         for fault in (self.hand_over_twice, self.lose_disks, self.remove_healthy_voters, self.leave_one_voter):
             self.inject(fault)

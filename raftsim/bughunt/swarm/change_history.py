@@ -16,8 +16,8 @@ from raftsim.trace.events import CONFIG, ROLE, SEND, START, Event
 
 def expected_state(world: World) -> ExpectedState:
     """Return the checkers' record of every server's log, even if the server is down."""
-    assert world.judges is not None
-    return world.judges.expected
+    assert world.checkers is not None
+    return world.checkers.expected
 
 
 @dataclass(frozen=True, slots=True)

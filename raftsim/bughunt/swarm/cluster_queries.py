@@ -15,8 +15,8 @@ def raft_of(world: World, name: str) -> Raft | None:
 
 def wipeable(world: World) -> bool:
     """Return whether at least three voters agree on the configuration, with all members up and no disk lost."""
-    assert world.judges is not None
-    committed = world.judges.expected.committed
+    assert world.checkers is not None
+    committed = world.checkers.expected.committed
     _, config = committed.config_at(committed.last)
     if config is None or config.joint or config.returning or len(config.voters) < 3:
         return False

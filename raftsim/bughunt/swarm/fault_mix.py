@@ -16,7 +16,7 @@ LOW_UNCOMMITTED_BYTES: Final = 600  # about a dozen writes
 
 
 @dataclass(frozen=True)
-class Weather:
+class FaultMix:
     """The per-step probability of each fault, and the simulation's settings."""
 
     crash: float
@@ -36,16 +36,16 @@ class Weather:
         """Whether the settings prevent a removed server from disrupting the cluster (dissertation 4.2.3)."""
         return self.settings.stickiness and (self.settings.pre_vote or self.settings.check_quorum)
 
-    def with_leases(self, drift: float) -> Weather:
+    def with_leases(self, drift: float) -> FaultMix:
         """Return a copy with lease reads enabled, along with the settings that they require."""
         settings = replace(self.settings, lease_reads=True, max_clock_drift=drift, stickiness=True, fast_failover=False)
         return replace(self, settings=settings)
 
-    def with_low_uncommitted_limit(self) -> Weather:
+    def with_low_uncommitted_limit(self) -> FaultMix:
         """Return a copy in which a leader that can't commit soon starts rejecting writes."""
         return replace(self, settings=replace(self.settings, max_uncommitted_bytes=LOW_UNCOMMITTED_BYTES))
 
-    def with_sizes(self, apply_batch_entries: int, max_command_bytes: int) -> Weather:
+    def with_sizes(self, apply_batch_entries: int, max_command_bytes: int) -> FaultMix:
         """Return a copy with these limits on the entries applied per turn and on the size of a command."""
         settings = replace(
             self.node_settings, apply_batch_entries=apply_batch_entries, max_command_bytes=max_command_bytes
@@ -53,9 +53,9 @@ class Weather:
         return replace(self, node_settings=settings)
 
     @staticmethod
-    def draw(rng: Random) -> Weather:
+    def draw(rng: Random) -> FaultMix:
         delays: list[Delay] = [Uniform(0.0005, 0.002), Normal(0.01, 0.005), Exponential(0.005), Exponential(0.05)]
-        return Weather(
+        return FaultMix(
             crash=rng.choice([0, 0.05, 0.15]),
             cut=rng.choice([0, 0.05, 0.1]),
             pause=rng.choice([0, 0.05]),

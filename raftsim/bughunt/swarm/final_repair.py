@@ -22,7 +22,7 @@ from raftsim.sim.world import World
 __all__ = ["elected", "get", "leading", "members", "put"]
 
 # Long enough for requests that were waiting for a leader (up to 5 s), including removals, to finish or time out.
-CALM_S: Final = 6.0
+QUIET_S: Final = 6.0
 AGREE_S: Final = 20.0
 INSPECTIONS: Final = 5  # how many times to inspect the logs while there's no stable leader
 CONVERGE_S: Final = 600.0  # catching up is slow with one entry per Append, or with tiny snapshot chunks
@@ -34,13 +34,18 @@ SERVICE: Final = "service"
 DURABILITY: Final = "durability"
 
 
-def settle(world: World, *, retire: bool = False, dead: Collection[str] = (), corrupt: Collection[str] = ()) -> None:
+def heal_and_verify(
+    world: World, *, retire: bool = False, dead: Collection[str] = (), corrupt: Collection[str] = ()
+) -> None:
     """Clear all faults, then require a single leader, identical logs, a successful write and read, and no lost writes.
 
     See `repair` and `recover` for the arguments.
     """
     repair(world, dead, corrupt)
     recover(world, retire=retire, dead=dead)
+
+
+settle = heal_and_verify  # an alias (see docs/reference/compatibility.md)
 
 
 def repair(world: World, dead: Collection[str], corrupt: Collection[str]) -> None:
@@ -50,7 +55,7 @@ def repair(world: World, dead: Collection[str], corrupt: Collection[str]) -> Non
         if name in corrupt and name not in dead and name not in world.alive:
             world.faults.inject(Wipe(name))
             world.faults.repair(Outage, name)
-    world.run(CALM_S)
+    world.run(QUIET_S)
 
 
 def recover(world: World, *, retire: bool, dead: Collection[str]) -> None:
@@ -140,9 +145,9 @@ def serve(world: World, broken: Collection[str] = ()) -> None:
     is_fresh = world.samples is not None or index_of(read_outcome) == index_of(write_outcome)
     require(world, is_fresh, SERVICE, f"{name} served a read that didn't reflect its last write")
     require(world, _wait_for_convergence(world, broken), SERVICE, "a new write didn't reach every member")
-    assert world.judges is not None
+    assert world.checkers is not None
     for name in members(world):
-        lost = [] if name in broken else world.judges.durability.lost(name)
+        lost = [] if name in broken else world.checkers.durability.lost(name)
         require(world, not lost, DURABILITY, f"{name} lost acknowledged writes (count: {len(lost)}, first: {lost[:1]})")
 
 
@@ -166,11 +171,11 @@ def _require_success(world: World, name: str, request: Command | Query, broken: 
     The request is retried once if it's rejected while the server is receiving a snapshot. With tiny chunks, the
     transfer can take longer than the request timeout.
     """
-    outcome = world.ask(name, request)
+    outcome = world.request(name, request)
     node = world.hosts[name].node
     if outcome.kind == REFUSED and node is not None and node.raft.incoming is not None:
         _wait_for_convergence(world, broken)
-        outcome = world.ask(name, request)
+        outcome = world.request(name, request)
     operation = "write" if isinstance(request, Command) else "read"
     require(
         world, outcome.kind == OK, SERVICE, f"a {operation} through {name} failed ({outcome.kind}: {outcome.reason})"

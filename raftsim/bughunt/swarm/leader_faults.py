@@ -36,7 +36,7 @@ class LeaderFaults:
         self.probability = self._rng.choice([0, 0.03, 0.1])
         world.listeners[CONFIG].append(self._interrupt_change)
 
-    def strike(self) -> None:
+    def inject(self) -> None:
         leader = self._world.leader()
         if self._rng.random() < self.probability and leader is not None and len(self._world.names) > 1:
             self._rng.choice([self._delay, self._isolate_and_read])(leader)

@@ -21,7 +21,7 @@ from raftsim.bughunt.swarm.blocks import Block, find_block, holds_committed_log
 from raftsim.bughunt.swarm.change_faults import ChangeFaults
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
 from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_FAILOVER
-from raftsim.bughunt.swarm.fault_schedule import Steadiness, Storm
+from raftsim.bughunt.swarm.fault_scheduler import FaultScheduler, MinDurations
 from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.bughunt.swarm.stale_data import maybe_restart_with_stale_data
@@ -59,7 +59,7 @@ Verdict = Literal["pass", "violated", "undecided", "unrecoverable", "blocked"]
 
 
 @dataclass(frozen=True, slots=True)
-class Ending:
+class RunResult:
     """The result of a run. `failed_check` is the check that failed or was undecided, and `text` explains why.
 
     Two verdicts don't indicate a bug. `unrecoverable` means that the failure came after too many disks were lost to
@@ -86,52 +86,57 @@ class Ending:
         return self.failed_check
 
 
-def play(
+def run(
     seed: int, for_s: float = STORM_S, *, keep_copies: bool = True, machine: Callable[[], Machine] | None = None
-) -> Ending:
+) -> RunResult:
     """Run the swarm with `seed`, injecting faults for `for_s` seconds of virtual time.
 
     `machine` creates a custom state machine to use instead of Nomad's variables. With `keep_copies=False`, the run may
     lose more disks than the cluster can tolerate. A failure after that point is expected, and is reported as
     `unrecoverable`.
     """
-    return Run(seed, keep_copies=keep_copies, machine=machine).play(for_s)
+    return Run(seed, keep_copies=keep_copies, machine=machine).execute(for_s)
+
+
+# Aliases (see docs/reference/compatibility.md)
+play = run
+Ending = RunResult
 
 
 def run_traced(
     seed: int, for_s: float, path: str, mutant: str = "", machine: Callable[[], Machine] | None = None
-) -> tuple[Ending, Violation | None]:
-    """Like `play`, but also write every event to a trace at `path`, with `mutant` recorded in the header.
+) -> tuple[RunResult, Violation | None]:
+    """Like `run`, but also write every event to a trace at `path`, with `mutant` recorded in the header.
 
     Returns the result along with the first violation that the server checkers found. Raises OSError if the file can't
     be written.
     """
     # The header needs the servers and settings, which are also generated from the seed.
-    storm = Run(seed, machine=machine).storm
-    settings = storm.weather.settings
+    scheduler = Run(seed, machine=machine).scheduler
+    settings = scheduler.fault_mix.settings
     header = Header(
         file=TRACE_NAME,
         scenario="",
         seed=seed,
-        servers=dict(storm.world.ids),
+        servers=dict(scheduler.world.ids),
         version=__version__,
         mutant=mutant,
         lease_s=settings.lease_s if settings.lease_reads else 0.0,
         uncommitted_bytes=settings.max_uncommitted_bytes,
-        command_bytes=storm.weather.node_settings.max_command_bytes,
-        pending_requests=storm.weather.node_settings.max_pending_requests,
+        command_bytes=scheduler.fault_mix.node_settings.max_command_bytes,
+        pending_requests=scheduler.fault_mix.node_settings.max_pending_requests,
     )
     with TraceWriter(path, header) as trace:
-        run = Run(seed, [trace], machine=machine)
-        ending = run.play(for_s)
-        violated = ending.verdict == "violated"
-        reason = violation_message(ending.failed_check, ending.text) if violated else ending.text
-        trace.end(ending.verdict, reason, run.world.judged)
-    return ending, next(iter(run.world.violations), None)
+        traced = Run(seed, [trace], machine=machine)
+        result = traced.execute(for_s)
+        violated = result.verdict == "violated"
+        reason = violation_message(result.failed_check, result.text) if violated else result.text
+        trace.end(result.verdict, reason, traced.world.first_checked)
+    return result, next(iter(traced.world.violations), None)
 
 
 class Run:
-    """A swarm run, which can only be executed once. The `observers` are called with every event in its `storm`."""
+    """A swarm run, which can only be executed once. The `observers` are called with every event."""
 
     def __init__(
         self,
@@ -153,41 +158,41 @@ class Run:
             "down_s": rng.choice([0, 0.2, 2]),
             "windows": rng.choice([0, 0.5, 1]),
         }
-        self.steadiness = Steadiness(**durations)
+        self.min_durations = MinDurations(**durations)
         self.load = _load(rng)
-        self.storm = Storm(
+        self.scheduler = FaultScheduler(
             seed,
             sizes=SIZES,
-            steadiness=self.steadiness,
+            min_durations=self.min_durations,
             keep_copies=keep_copies,
             observers=[self._hash_event, *observers],
             machine=machine,
         )
-        self.world = self.storm.world
+        self.world = self.scheduler.world
         self._servers = len(self.world.names)
         self.broken = self._choose_broken(rng)
         self.clients = Clients(self.world, self.load, seed, samples=self.world.samples)
         self._rng = rng
 
-    def play(self, for_s: float) -> Ending:
+    def execute(self, for_s: float) -> RunResult:
         try:
-            verdict, failed_check, text = self._play(for_s)
+            verdict, failed_check, text = self._execute(for_s)
         except InvariantViolated as error:
             violation = error.violation
             verdict = "violated"
             failed_check = violation.invariant
             text = violation.detail
-            if quorum_loss := self.storm.losses.quorum_loss:
+            if quorum_loss := self.scheduler.losses.quorum_loss:
                 verdict = "unrecoverable"
                 text = f"{quorum_loss}; {text}"
         history = self.clients.history()
         self._lines.extend(f"{operation}\n" for operation in history)
         self._flush()
-        return Ending(
+        return RunResult(
             verdict=verdict,
             failed_check=failed_check,
             text=text,
-            facts=dict(sorted(self.storm.seen.items())),
+            facts=dict(sorted(self.scheduler.seen.items())),
             drawn=self._drawn(for_s),
             operations=len(history),
             events=self.world.events,
@@ -195,17 +200,17 @@ class Run:
             digest=self._hash.hexdigest(),
         )
 
-    def _play(self, for_s: float) -> tuple[Verdict, str, str]:
+    def _execute(self, for_s: float) -> tuple[Verdict, str, str]:
         """Return the verdict and, unless it's a pass, the check and the reason. Raises InvariantViolated."""
-        world, storm = self.world, self.storm
-        storm.storm(for_s)
-        faults = ChangeFaults(world, storm.weather.settings, storm.losses, self._seed)
-        if storm.changing:
-            faults.strike()
-        elif storm.weather.change and self._rng.random() < 0.5:
+        world, scheduler = self.world, self.scheduler
+        scheduler.inject_faults(for_s)
+        faults = ChangeFaults(world, scheduler.fault_mix.settings, scheduler.losses, self._seed)
+        if scheduler.changing:
+            faults.inject_all()
+        elif scheduler.fault_mix.change and self._rng.random() < 0.5:
             faults.inject(faults.remove_healthy_voters)
-        if storm.losses.dead:
-            storm.seen[KILLED_PERMANENTLY] = len(storm.losses.dead)
+        if scheduler.losses.dead:
+            scheduler.seen[KILLED_PERMANENTLY] = len(scheduler.losses.dead)
         self.clients.stop()
         block = None
         if self._maybe_include_leader():
@@ -223,11 +228,11 @@ class Run:
             return "blocked", UNAVOIDABLE_BLOCK, str(block)
 
         if self._rng.random() < SLOW_FAILOVER_SHARE:
-            storm.seen[SLOW_FAILOVER] += 1
+            scheduler.seen[SLOW_FAILOVER] += 1
             final_repair.converge(world, self._unavailable)
-            fail_over_on_slow_network(world, storm.weather.settings, self._rng, self._unavailable)
+            fail_over_on_slow_network(world, scheduler.fault_mix.settings, self._rng, self._unavailable)
         if not self.broken:
-            maybe_restart_with_stale_data(world, storm.losses, self._servers, self._seed)
+            maybe_restart_with_stale_data(world, scheduler.losses, self._servers, self._seed)
             faults.reject_all_appends()
             faults.lose_majority()
         return "pass", "", ""
@@ -235,20 +240,20 @@ class Run:
     @property
     def _unavailable(self) -> frozenset[str]:
         """The servers that remain unavailable after the storm."""
-        return self.broken.union(self.storm.losses.dead)
+        return self.broken.union(self.scheduler.losses.dead)
 
     def _recover_with_all_survivors(self) -> Block | None:
         """Repair every server that isn't dead, and check that the cluster works. Return any unavoidable block."""
         world = self.world
-        weather = self.storm.weather
-        losses = self.storm.losses
+        fault_mix = self.scheduler.fault_mix
+        losses = self.scheduler.losses
         final_repair.repair(world, losses.dead, losses.corrupt)
         block = find_block(world, losses)
         if block is not None:
             require(world, block.unavoidable, final_repair.CONVERGENCE, f"avoidable block: {block}")
             require(world, holds_committed_log(world), final_repair.DURABILITY, "no server has all committed entries")
             return block
-        final_repair.recover(world, retire=not weather.protected, dead=losses.dead)
+        final_repair.recover(world, retire=not fault_mix.protected, dead=losses.dead)
         votes_restored = world.run_until(lambda: all_voters_have_their_disks(world, losses.dead), REGAIN_VOTE_S)
         require(world, votes_restored, final_repair.CONVERGENCE, "a server that lost its disk never regained its vote")
         return None
@@ -259,11 +264,11 @@ class Run:
         final_repair.clear_faults(world, broken)
         for name in sorted(broken):
             self._break_permanently(name)
-        world.run(final_repair.CALM_S)
+        world.run(final_repair.QUIET_S)
         self._transfer_to_broken_server()
         healthy_server = next(name for name in world.names if name not in broken)
         # This write lets a leader discover that its disk has stalled. It's allowed to fail.
-        world.ask(healthy_server, client_requests.write(world, "first", ""))
+        world.request(healthy_server, client_requests.write(world, "first", ""))
         final_repair.converge(world, broken)
         final_repair.serve(world, broken)
 
@@ -276,7 +281,7 @@ class Run:
         Without pre-vote, a candidate with a single link would keep raising its peer's term, forcing the leader to step
         down each time. In that case, the last link is cut as well.
         """
-        world, settings = self.world, self.storm.weather.settings
+        world, settings = self.world, self.scheduler.fault_mix.settings
         faults: list[AnyFault | None] = [Crash(name), Pause(name), Isolate(name)]
         if settings.check_quorum:
             faults.append(StallDisk(name, inf))
@@ -303,7 +308,7 @@ class Run:
         """Read the final value of every key that the clients used."""
         final = {}
         for key in self.load.mix.names():
-            outcome = self.world.ask(final_repair.elected(self.world), client_requests.get(key))
+            outcome = self.world.request(final_repair.elected(self.world), client_requests.get(key))
             require(
                 self.world,
                 outcome.kind == OK,
@@ -336,9 +341,9 @@ class Run:
 
         Runs with membership changes lose servers during the storm instead.
         """
-        weather, names = self.storm.weather, self.world.names
+        fault_mix, names = self.scheduler.fault_mix, self.world.names
         max_broken = (len(names) - 1) // 2
-        if weather.change or weather.wipe or not self.storm.founded or not max_broken or rng.random() < 0.3:
+        if fault_mix.change or fault_mix.wipe or not self.scheduler.founded or not max_broken or rng.random() < 0.3:
             return frozenset()
         return frozenset(rng.sample(names, rng.randint(1, max_broken)))
 
@@ -350,17 +355,17 @@ class Run:
         return self.broken
 
     def _drawn(self, for_s: float) -> dict[str, Any]:
-        storm = self.storm
+        scheduler = self.scheduler
         drawn = {
             "servers": self._servers,
             "storm_s": for_s,
-            "founded": storm.founded,
-            "disk_form": storm.form,
-            "disk_faults": storm.disk_faults,
-            "clock_drift": storm.drift,
+            "founded": scheduler.founded,
+            "disk_form": scheduler.form,
+            "disk_faults": scheduler.disk_faults,
+            "clock_drift": scheduler.drift,
             "stay_broken": sorted(self.broken),
-            "weather": storm.weather,
-            "steadiness": self.steadiness,
+            "weather": scheduler.fault_mix,
+            "steadiness": self.min_durations,
             "load": self.load,
         }
         settings: dict[str, Any] = plain(drawn)

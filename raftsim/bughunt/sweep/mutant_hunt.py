@@ -26,8 +26,8 @@ class Hunt:
     """The result of a hunt.
 
     Of the `seeds` that were run, `finds` detected the mutant, starting with the seed `first`. `wanted` is the number of
-    detections that ends the hunt. `judges` counts the detections by each check, and `cpu_s` is the total CPU time of
-    the runs with the mutant.
+    detections that ends the hunt. `failed_checks` counts the detections by each check, and `cpu_s` is the total CPU
+    time of the runs with the mutant.
     """
 
     mutant: str
@@ -35,7 +35,7 @@ class Hunt:
     finds: int
     wanted: int
     first: int | None
-    judges: dict[str, int] = field(default_factory=dict)
+    failed_checks: dict[str, int] = field(default_factory=dict)
     cpu_s: float = 0.0
 
     @property
@@ -67,42 +67,42 @@ def hunt(mutant: str, seeds: Iterable[int], wanted: int, storm_s: float) -> Hunt
     bug is injected, so every detection is a false positive.
     """
     package = MutatedPackage(mutant)
-    play = package.module("bughunt.swarm.swarm_run").play
-    run_unmutated = MutatedPackage("").module("bughunt.swarm.swarm_run").play
-    judges: Counter[str] = Counter()
+    run = package.module("bughunt.swarm.swarm_run").run
+    run_unmutated = MutatedPackage("").module("bughunt.swarm.swarm_run").run
+    failed_checks: Counter[str] = Counter()
     seeds_run = 0
     first = None
     cpu_s = 0.0
     for seed in seeds:
         seeds_run += 1
         cpu_start = process_time()
-        failed_check = _failed_check(play, seed, storm_s)
+        failed_check = _failed_check(run, seed, storm_s)
         cpu_s += process_time() - cpu_start
         if failed_check and not (mutant and _failed_check(run_unmutated, seed, storm_s)):
             if first is None:
                 first = seed
-            judges[failed_check] += 1
-        if judges.total() == wanted:
+            failed_checks[failed_check] += 1
+        if failed_checks.total() == wanted:
             break
     package.close()
     return Hunt(
         mutant,
         seeds=seeds_run,
-        finds=judges.total(),
+        finds=failed_checks.total(),
         wanted=wanted,
         first=first,
-        judges=dict(judges.most_common()),
+        failed_checks=dict(failed_checks.most_common()),
         cpu_s=cpu_s,
     )
 
 
-def _failed_check(play: Callable[[int, float], Any], seed: int, storm_s: float) -> str:
+def _failed_check(run: Callable[[int, float], Any], seed: int, storm_s: float) -> str:
     """Return the check that found a violation with this seed, or an empty string if none did."""
     try:
-        ending = play(seed, storm_s)
+        run_result = run(seed, storm_s)
     except Exception as error:  # noqa: BLE001 - an exception that escapes a run is a finding
         return f"exception {type(error).__name__}"
-    return str(ending.failed_check) if ending.verdict == "violated" else ""
+    return str(run_result.failed_check) if run_result.verdict == "violated" else ""
 
 
 def at_most(finds: int, seeds: int, probability: float) -> float:

@@ -66,20 +66,20 @@ class Swarm:
 
     def run(self, seed: int) -> Result:
         target_package = package(self.mutant)
-        ending = target_package.module("bughunt.swarm.swarm_run").play(
+        run_result = target_package.module("bughunt.swarm.swarm_run").run(
             seed, self.storm_s, machine=load_machine(target_package, self.machine)
         )
-        verdict = {"pass": PASS, "violated": FAILED, "blocked": BLOCKED}.get(ending.verdict, VACUOUS)
+        verdict = {"pass": PASS, "violated": FAILED, "blocked": BLOCKED}.get(run_result.verdict, VACUOUS)
         return Result(
             seed,
             verdict,
-            failed_check=ending.failed_check,
-            text=ending.text,
-            facts=ending.facts,
-            drawn=ending.drawn,
-            events=ending.events,
-            virtual_s=ending.virtual_s,
-            digest=ending.digest,
+            failed_check=run_result.failed_check,
+            text=run_result.text,
+            facts=run_result.facts,
+            drawn=run_result.drawn,
+            events=run_result.events,
+            virtual_s=run_result.virtual_s,
+            digest=run_result.digest,
         )
 
     def replay(self, seed: int) -> str:

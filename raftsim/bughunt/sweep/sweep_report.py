@@ -13,7 +13,7 @@ from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.single_run.scenario_run import run_scenario
 from raftsim.bughunt.swarm.coverage import LABELS
-from raftsim.bughunt.swarm.swarm_run import Ending
+from raftsim.bughunt.swarm.swarm_run import RunResult
 from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.bughunt.sweep.subjects import EXCEPTION, ScenarioSubject, Swarm, load_machine
 from raftsim.machine.variable_commands import decode_command
@@ -63,27 +63,27 @@ def _swarm_report(subject: Swarm, seed: int) -> Run:
         target_package = package(subject.mutant)
         run_traced = target_package.module("bughunt.swarm.swarm_run").run_traced
         machine = load_machine(target_package, subject.machine)
-        ending, violation = run_traced(seed, subject.storm_s, path, subject.mutant, machine)
+        result, violation = run_traced(seed, subject.storm_s, path, subject.mutant, machine)
         trace, clients = read_trace(path, violation, decode_command)
-        return Run(_swarm_facts(subject, seed, ending), clients, trace, recording(path))
+        return Run(_swarm_facts(subject, seed, result), clients, trace, recording(path))
 
 
-def _swarm_facts(subject: Swarm, seed: int, ending: Ending) -> Facts:
+def _swarm_facts(subject: Swarm, seed: int, result: RunResult) -> Facts:
     decided: dict[str, verdicts.Verdict] = {"pass": "pass", "violated": "violated"}
-    verdict = decided.get(ending.verdict, "unknown")
+    verdict = decided.get(result.verdict, "unknown")
     return Facts(
         name=subject.name,
         file=f"generated from seed {seed}",
         about=ABOUT,
-        scenario=json.dumps(ending.drawn, indent=2),
+        scenario=json.dumps(result.drawn, indent=2),
         verdict=verdict,
         word=verdicts.LABELS[verdict],
         exit_code=verdicts.EXIT_CODES[verdict],
-        reason=f"{ending.failed_check}, {ending.text}" if ending.failed_check else "",
-        failed_check=ending.failed_check,
+        reason=f"{result.failed_check}, {result.text}" if result.failed_check else "",
+        failed_check=result.failed_check,
         seed=seed,
         mutant=subject.mutant,
-        digest=ending.digest,
+        digest=result.digest,
         replay=subject.replay(seed),
-        summary=f"{ending.operations:,} requests, {ending.events:,} events, {ending.virtual_s:,.0f} s of virtual time",
+        summary=f"{result.operations:,} requests, {result.events:,} events, {result.virtual_s:,.0f} s of virtual time",
     )

@@ -12,7 +12,7 @@ import click
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.bughunt.mutants.run_with_mutant import mutant_runner, package
-from raftsim.bughunt.shrink.inevitable import NOTHING_MORE, Moment, Search
+from raftsim.bughunt.shrink.inevitable import SKIP_STEPS, BranchPoint, Search
 from raftsim.bughunt.shrink.shrinker import DoesNotFail
 from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import command, number_option, option
@@ -67,34 +67,34 @@ def inevitable(*, scenario: str, seed: int, mutant: str, as_json: bool) -> int:
             f"{scenario}: Python scenarios aren't supported because they have no steps to skip", code=BAD_INPUT
         )
     with failing(DoesNotFail, scenario, code=NO_FAILURE), Progress() as progress:
-        play = package(mutant).module("bughunt.shrink.other_future").play
-        search = Search(with_resolved_machine_path(loaded.text, loaded.file), seed, play, progress.show)
-        moments = search.run()
+        run_branch = package(mutant).module("bughunt.shrink.branched_run").run_branch
+        search = Search(with_resolved_machine_path(loaded.text, loaded.file), seed, run_branch, progress.show)
+        points = search.run()
     if as_json:
-        print(json.dumps(_to_json(search, moments)))
+        print(json.dumps(_to_json(search, points)))
     else:
         with_mutant = f", mutant {mutant}" if mutant else ""
         show(f"{styled(loaded.name, Style.BOLD)} (seed {seed}{with_mutant}): {search.failed.reason}")
-        print("\n".join(_describe(loaded, seed, mutant, *moments) if moments else [wrapped(_NEVER_AVOIDABLE)]))
+        print("\n".join(_describe(loaded, seed, mutant, *points) if points else [wrapped(_NEVER_AVOIDABLE)]))
         show(f"Based on {search.runs} runs. This isn't a proof: the search may have missed an unlikely way to pass.")
     return FOUND
 
 
-def _to_json(search: Search, moments: tuple[Moment, Moment] | None) -> dict[str, object]:
-    last, doomed = moments or (None, None)
+def _to_json(search: Search, points: tuple[BranchPoint, BranchPoint] | None) -> dict[str, object]:
+    last, doomed = points or (None, None)
     return {
         "schema": "raftsim.inevitable/1",
         "failed_check": search.failed.failed_check,
         "judge": search.failed.failed_check,
         "reason": search.failed.reason,
         "last": last and last.events,
-        "way": last and last.way,
+        "way": last and last.continuation,
         "without": doomed and doomed.events,
         "runs": search.runs,
     }
 
 
-def _describe(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: Moment) -> Iterator[str]:
+def _describe(scenario: Scenario, seed: int, mutant: str, last: BranchPoint, doomed: BranchPoint) -> Iterator[str]:
     """Yield the events between the two points, and how the run could still have passed from the first."""
     with TemporaryDirectory(prefix="raftsim-inevitable-") as directory:
         trace = str(Path(directory) / "run.jsonl")
@@ -104,7 +104,7 @@ def _describe(scenario: Scenario, seed: int, mutant: str, last: Moment, doomed: 
     before, *after = (trace_event(event_line(record, names)) for record in records.values())
     condition = (
         "if the remaining steps are skipped"
-        if last.way == NOTHING_MORE
+        if last.continuation == SKIP_STEPS
         else "with the same steps but different random numbers"
     )
     yield before

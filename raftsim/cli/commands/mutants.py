@@ -186,7 +186,7 @@ def _search_row(result: Hunt, number: str) -> Row:
         "From": _finite(low),
         "To": _finite(high),
         "CpuSeconds": _finite(result.mean_cpu_s),
-        "Judges": result.judges,
+        "Judges": result.failed_checks,
     }
 
 

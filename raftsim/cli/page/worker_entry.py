@@ -20,7 +20,7 @@ class Searches:
     To stop a command, the web UI terminates the worker.
     """
 
-    def ask(self, _path: str, body: str, send: Send) -> None:
+    def request(self, _path: str, body: str, send: Send) -> None:
         send_result(lambda: _search(json.loads(body)), send)
 
 
@@ -36,7 +36,7 @@ class OwnRaft:
         self._check = grade_source
         self._on_progress = on_progress
 
-    def ask(self, _path: str, body: str, send: Send) -> None:
+    def request(self, _path: str, body: str, send: Send) -> None:
         send_result(lambda: self._check(**json.loads(body), progress=self._on_progress), send)
 
 

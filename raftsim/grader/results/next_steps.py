@@ -51,7 +51,7 @@ def missing_part(run: Run, options: Options, violation: Violation) -> Missing | 
             return Missing.TIMER
         if len(hosts) > 1 and not run.cluster.payloads:
             return Missing.MESSAGES
-        has_elected = ElectionSafety.name in run.judges.first_checked
+        has_elected = ElectionSafety.name in run.checkers.first_checked
         if options.only != ELECTIONS and has_elected and not run.cluster.applied:
             return Missing.COMMANDS
     saves_state = run.cluster.user.saves_state or any(host.saved is not None for host in hosts)

@@ -158,7 +158,7 @@ def record(
         else:
             verdict = "unknown" if ending.undecided else "pass"
             reason = ending.undecided
-        writer.end(verdict, reason, run.judges.first_checked)
+        writer.end(verdict, reason, run.checkers.first_checked)
     if printed.error:
         raise printed.error
     steps = [*fault_steps(highlights(observer.faults), Names(ids))]
@@ -209,7 +209,7 @@ class _FailureObserver:
         if event.kind in (FAULT, PAUSE, RESUME):
             fields = plain(event.subject)
             self.faults.append(Record(event.time, self.events, event.node, event.kind, None, fields))
-        if violations := self.run.judges.violations:
+        if violations := self.run.checkers.violations:
             self.event = self.events
             clues = Clues(self._journal, self.run.world)
             if violations[0].invariant in INDEXES_RISE:  # found between two events, so this one is unrelated

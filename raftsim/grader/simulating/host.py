@@ -60,7 +60,7 @@ class UserHost:
         self.info = info
         self.name = name
         self.id = info.id
-        self.life = 0
+        self.incarnation = 0
         self.paused = False
         self.node: Raft | None = None
         self.clock = SimClock(cluster.timeline, self.turn)
@@ -103,7 +103,7 @@ class UserHost:
 
     def start(self) -> None:
         assert self.node is None, self.name
-        self.life += 1
+        self.incarnation += 1
         self.applied = self.applied_term = self._snapshot = 0
         self._store = KeyValueStore()
         self._state.start()
@@ -112,7 +112,7 @@ class UserHost:
         self._api.observe(self._note, self._cluster.places.current_location)
         saved = None if self.saved is None else contract.unpacked(self.saved)
         self._call(contract.START, self._make, self._api, saved)
-        if self.life == 1 and self._deadline < inf:
+        if self.incarnation == 1 and self._deadline < inf:
             self.first_timer_s = self._deadline - self.clock.now()
 
     def _make(self, node: Node, saved: Any) -> None:
@@ -247,7 +247,7 @@ class UserHost:
             self._deadline = inf
             self._call(contract.TIMEOUT, self.node.timeout)
 
-    def ask(self, pending: PendingOutcome) -> None:
+    def request(self, pending: PendingOutcome) -> None:
         """Handle a client request."""
         if self.node is None:
             pending.answer(Outcome(REFUSED, reason=UNREACHABLE, detail=self.info.address))
@@ -283,7 +283,7 @@ class UserHost:
 
     # Connection events, which are ignored because these servers have no connections
 
-    def deliver_to_life(self, addressed: tuple[Any, int]) -> None: ...
+    def deliver_to_incarnation(self, addressed: tuple[Any, int]) -> None: ...
     def met(self, news: tuple[PeerInfo, int]) -> None: ...
     def lost(self, news: tuple[str, int]) -> None: ...
     def refused(self, news: tuple[str, int]) -> None: ...

@@ -145,9 +145,9 @@ class Run:
         )
         run_seed = seed + (self.plan.variant << 64)  # seeds everything except the faults
         checked = invariants(user.facts)
-        self.judges = Checkers(invariants=with_lab_commits(checked) if user.is_lab else checked)
+        self.checkers = Checkers(invariants=with_lab_commits(checked) if user.is_lab else checked)
         self.world: Simulation[UserHost] = Simulation(
-            names, seed=run_seed, network=None, judges=self.judges, strict=True, observers=observers
+            names, seed=run_seed, network=None, checkers=self.checkers, strict=True, observers=observers
         )
         members = initial(Server(name, name) for name in options.names(seed))
         world = self.world
@@ -184,7 +184,7 @@ class Run:
         info = PeerInfo(name, name, name, 3)
         if self.cluster.user.declaration == Declaration():
             return UserHost(info, name, self.cluster)
-        return FeatureHost(info, name, self.cluster, self._connections, self.judges)
+        return FeatureHost(info, name, self.cluster, self._connections, self.checkers)
 
     def simulate(self, output: TextIO | None = None) -> RunResult:
         """Run the simulation. Anything that the user's code prints goes to `output`, or is discarded if that's None."""
@@ -201,7 +201,7 @@ class Run:
             violation=violation,
             plan=replace(self.plan, faults=tuple(self._scheduler.started)),
             bursts=self._scheduler.bursts,
-            exercised=frozenset(self.judges.first_checked) | self._final_checks,
+            exercised=frozenset(self.checkers.first_checked) | self._final_checks,
             tracebacks=self.cluster.tracebacks,
             calls=self.cluster.calls,
             events=self.world.events,
@@ -249,7 +249,7 @@ class Run:
         if self._connections is not None:
             self._connections.end_delays()
         if self.cluster.user.facts & OPERATIONS:
-            return FeatureRecovery(self.world, self.cluster, self.judges.expected)
+            return FeatureRecovery(self.world, self.cluster, self.checkers.expected)
         return Recovery(self.world, self.cluster)
 
     def _run_with_faults(self, unit_s: float) -> None:

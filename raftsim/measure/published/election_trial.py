@@ -85,7 +85,7 @@ def elect(election: Election, seed: int) -> ElectionResult:
         settings=settings,
         network=NetworkModel(election.delay),
         disk=DiskModel(election.write_min_s, election.write_max_s),
-        judges=False,
+        checkers=False,
         down=names,
         held=initial_log,
     )

@@ -77,7 +77,7 @@ class LongLogCluster:
             settings=settings,
             network=NETWORK,
             disk=DiskModel(WRITE_S, WRITE_S),
-            judges=False,
+            checkers=False,
             down=down,
             held=held or full_logs_except(),
             observers=[self._observe],
@@ -113,7 +113,7 @@ class LongLogCluster:
     def change(self, op: str, *names: str) -> Outcome:
         """Request a single membership change from the leader."""
         ids = [self.world.ids[name] for name in names]
-        return self.world.ask(self.leader(), ChangeMembership(tuple((op, id, id) for id in ids)))
+        return self.world.request(self.leader(), ChangeMembership(tuple((op, id, id) for id in ids)))
 
     def load(self, entries_per_s: float) -> None:
         """Start sending commands at a constant rate."""

@@ -64,7 +64,7 @@ def promote_when_caught_up(new: tuple[str, ...], failing: bool, seed: int) -> Me
     slowest_s = 0.0
     for _ in range(WRITES):
         start = world.now
-        committed = world.ask(leader, PUT).kind == OK
+        committed = world.request(leader, PUT).kind == OK
         slowest_s = max(slowest_s, world.now - start if committed else MAX_WAIT_S)
     return Measured((1000 * slowest_s, float(rejected)))
 

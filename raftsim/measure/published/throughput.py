@@ -62,7 +62,7 @@ def _cluster(servers: int, seed: int, jitter: float) -> tuple[World, str]:
 
     network = NetworkModel(Uniform(*around(ONE_WAY_S)))
     disk = DiskModel(*around(WRITE_S))
-    world = World(servers, seed=seed, network=network, disk=disk, judges=False)
+    world = World(servers, seed=seed, network=network, disk=disk, checkers=False)
     world.run_until(lambda: any(_ready(world, name) for name in world.names), 60)
     leader = world.leader()
     assert leader is not None
@@ -161,7 +161,7 @@ def latency_ms(prepare: Callable[[World, str], Any], seed: int) -> Measured:
     world, leader = _cluster(3, seed, 0.0)
     prepare(world, leader)
     start = world.now
-    world.ask(leader, VALUE)
+    world.request(leader, VALUE)
     return Measured((1000 * (world.now - start),))
 
 

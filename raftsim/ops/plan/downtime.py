@@ -98,7 +98,7 @@ def _new_cluster(scenario: Scenario, failover: Failover, seed: int) -> World:
         network=scenario.network.model,
         links=zoned(zone_of, scenario.network.zones),
         disk=scenario.disks.model,
-        judges=False,
+        checkers=False,
     )
 
 

@@ -130,7 +130,7 @@ class _Simulation:
     def execute(self, step: scenario_model.Step) -> None:
         """Run one of the plan's steps. Raises Ended."""
         self._steps.append(step)
-        run_until_complete(run_phases.take(self._context, step))
+        run_until_complete(run_phases.execute(self._context, step))
 
     def _replay(self) -> _Simulation:
         """Return a new simulation in the same state, by repeating every step with the same seed."""
@@ -199,7 +199,7 @@ class _Simulation:
         try:
             cluster = Cluster(self._context, self._scenario)  # it knows the servers that have joined
             for step in steps:
-                run_until_complete(run_phases.take(self._context, cluster.read(step)))
+                run_until_complete(run_phases.execute(self._context, cluster.read(step)))
             if self._context.product.has_autopilot and self._lacks_majority():
                 return None  # a real leader steps down before autopilot could promote another server
             return self._target.now() - started_s if self._writes(started_s + self._limit_s) else None

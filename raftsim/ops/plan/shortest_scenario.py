@@ -55,4 +55,4 @@ def _failure(text: str, seed: int) -> tuple[int, str]:
     except BadScenario:  # a step needs a server that another step would have added
         return 0, ""
     report = run_simulated(scenario, seed, lambda _: None)
-    return (len(report.taken), report.problem) if report.verdict == VIOLATED else (0, "")
+    return (len(report.step_starts), report.problem) if report.verdict == VIOLATED else (0, "")

@@ -53,7 +53,7 @@ class HttpPorts:
         for port in self._open.values():
             port.agent.live_view = url
 
-    def begin_life(self, name: str) -> Events:
+    def start_incarnation(self, name: str) -> Events:
         incarnation = self.telemetry[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return incarnation.events
 
@@ -77,7 +77,9 @@ class HttpPorts:
             if name not in self._open and world.hosts[name].node is not None:
                 agent = VirtualAgent(world, name, self.telemetry, input_log, self.numbers[name], acl=self._acl)
                 agent.live_view = self._live_view
-                self._runner.run(self._listen(Port(agent, self.numbers[name], partial(input_log.reach, name))))
+                self._runner.run(
+                    self._listen(Port(agent, self.numbers[name], partial(input_log.call_when_ready, name)))
+                )
 
     def serve(self, seconds: float) -> None:
         self._runner.run(asyncio.sleep(seconds))
@@ -99,21 +101,21 @@ class HttpPorts:
 class Port(HttpServer):
     """The HTTP port for one incarnation of a server."""
 
-    def __init__(self, agent: VirtualAgent, port: int, reach: Callable[[Callable[[], None]], None]) -> None:
+    def __init__(self, agent: VirtualAgent, port: int, call_when_ready: Callable[[Callable[[], None]], None]) -> None:
         super().__init__(agent, LOOPBACK, port, names=(), bursts=False)
         self.agent = agent
-        self._reach = reach
+        self._call_when_ready = call_when_ready
 
     def connect(self) -> asyncio.Protocol:
-        return _Connection(super().connect(), self._reach)
+        return _Connection(super().connect(), self._call_when_ready)
 
 
 class _Connection(asyncio.Protocol):
     """A client connection. Incoming data becomes a simulation event, and outgoing data is sent immediately."""
 
-    def __init__(self, inner: asyncio.Protocol, reach: Callable[[Callable[[], None]], None]) -> None:
+    def __init__(self, inner: asyncio.Protocol, call_when_ready: Callable[[Callable[[], None]], None]) -> None:
         self._inner = inner
-        self._reach = reach
+        self._call_when_ready = call_when_ready
         self._loop = asyncio.get_running_loop()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
@@ -139,4 +141,4 @@ class _Connection(asyncio.Protocol):
         def arrive() -> None:
             self._loop.call_soon(callback, *args)
 
-        self._reach(arrive)
+        self._call_when_ready(arrive)

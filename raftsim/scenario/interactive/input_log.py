@@ -48,10 +48,10 @@ class InputLog:
         if self.full is None and (self.place.events >= MAX_EVENTS or len(self.entries) >= MAX_ENTRIES):
             self.full = LogCutoff(self._target.now(), self.count())
 
-    def reach(self, name: str, callback: Callable[[], None]) -> None:
-        """See `World.reach`."""
-        self.note(lambda cluster: cluster.input_log.reach(name, _nothing))
-        self._target.world.reach(name, callback)
+    def call_when_ready(self, name: str, callback: Callable[[], None]) -> None:
+        """See `World.call_when_ready`."""
+        self.note(lambda cluster: cluster.input_log.call_when_ready(name, _nothing))
+        self._target.world.call_when_ready(name, callback)
 
     def submit(self, name: str, request: Request, done: Callable[[Outcome], None]) -> int:
         """Submit a request like `World.submit`, and return an ID to pass to `hang_up`."""

@@ -62,7 +62,7 @@ class LiveInteractiveSteps:
         return self._steps.holds if self._steps is not None else {}
 
     def do(self, step: Step, *, follows: bool = False) -> Future[str]:  # noqa: ARG002 - live servers can't rewind
-        return self._executor.submit(self._take, step)
+        return self._executor.submit(self._execute, step)
 
     def close(self) -> None:
         """Stop accepting steps. If any steps have run, also stop the servers."""
@@ -70,13 +70,13 @@ class LiveInteractiveSteps:
             self._target.close()
         self._executor.shutdown(cancel_futures=True)
 
-    def _take(self, step: Step) -> str:
+    def _execute(self, step: Step) -> str:
         try:
-            return self._sync_and_take(step)
+            return self._sync_and_execute(step)
         except ClusterError as error:
             raise Refused(str(error)) from None
 
-    def _sync_and_take(self, step: Step) -> str:
+    def _sync_and_execute(self, step: Step) -> str:
         """Run a step, first catching up with any changes that other commands made since the last step."""
         if self._steps is None:
             self._target = LiveTarget(self._cluster, self._faults, 0, SLACK)

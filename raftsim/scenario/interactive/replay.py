@@ -32,7 +32,7 @@ class Replay:
     def passed(self, seconds: float) -> None:
         """Do nothing, because a replay has no speed limit."""
 
-    def take(self) -> None:
+    def execute_pending(self) -> None:
         """Apply the entries that are due. Call this between events."""
         while not self.ended:
             if self._reached_target or (self._is_due and self._entries[0] is self._last):

@@ -89,7 +89,7 @@ class SimulatedSteps:
             self.close()
         return future
 
-    def take(self) -> None:
+    def execute_pending(self) -> None:
         """Run the queued steps in order, stopping at the first one that doesn't finish immediately."""
         while self._queue and self._in_progress is None:
             step, follows, future = self._queue.popleft()
@@ -98,7 +98,7 @@ class SimulatedSteps:
 
     def begin(self, step: Step, future: Future[str], *, follows: bool) -> None:
         """Start a step immediately. Its result is delivered to `future`."""
-        self._in_progress = self._resolve(self._take(step, follows=follows), future)
+        self._in_progress = self._resolve(self._execute(step, follows=follows), future)
         self.advance()
 
     def advance(self) -> bool:
@@ -128,11 +128,11 @@ class SimulatedSteps:
             future.set_exception(Refused(GONE))
             raise
 
-    async def _take(self, step: Step, *, follows: bool) -> str:
+    async def _execute(self, step: Step, *, follows: bool) -> str:
         entry = self._input_log.note(lambda cluster: cluster.repeat_step(step, follows=follows))
         try:
             with self._target.bypass_acl():
-                reply = await (self._catch(step) if CATCH in step else self._steps.take(step))
+                reply = await (self._catch(step) if CATCH in step else self._steps.execute(step))
         except InvariantBroken as violation:
             raise Refused(f"this cluster violated an invariant: {violation}") from None
         entry.starts_action = not follows
@@ -155,13 +155,13 @@ class SimulatedSteps:
             raise Refused("this message is no longer in flight")
         message, entry = caught
         src, dst = map(world.name_of, (message.src, message.dst))
-        await self._steps.take({"hold": {"kind": kind_of(message), "from": src, "to": dst, "limit": 1}})
+        await self._steps.execute({"hold": {"kind": kind_of(message), "from": src, "to": dst, "limit": 1}})
         name = list(self._steps.holds)[-1]
         world.network.holds[-1].fetch(entry)
         self._caught[name] = expected_fields
         template, steps = FATES[fate]
         for verb in steps:
-            await self._steps.take({verb: name})
+            await self._steps.execute({verb: name})
         if fate == "delay":
             world.after(by_ms / 1000, partial(self._deliver, name))
         return f"the {kind_of(message)} from {src} to {dst} {template.format(name)}"

@@ -38,12 +38,12 @@ class RewindableCluster:
         scenario: Scenario,
         seed: int,
         ports: ClientPorts | None = None,
-        tell: Callable[[Line], None] = lambda _: None,
+        on_output: Callable[[Line], None] = lambda _: None,
         ended: Callable[[Report], None] = lambda _: None,
     ) -> None:
         self.pace = Pace(time.monotonic)
-        self._make = partial(VirtualCluster, scenario, seed, ports, tell, ended, self.pace, self._handle_requests)
-        self._tell = tell
+        self._make = partial(VirtualCluster, scenario, seed, ports, on_output, ended, self.pace, self._handle_requests)
+        self._on_output = on_output
         self._requests: deque[GoBackRequest] = deque()
         self._on_arrival: Callable[[], None] | None = None  # called when the replay reaches its target
         self._reseeds = 0  # number of reseeds so far
@@ -114,7 +114,7 @@ class RewindableCluster:
     def _rewind(self, request: GoBackRequest, past: ReplayPrefix) -> None:
         old = self.present
         count = past.last.events if past.last else past.events
-        self._tell(Line(old.target.now(), f"rewinding: replaying {count:,} {'event' if count == 1 else 'events'}"))
+        self._on_output(Line(old.target.now(), f"rewinding: replaying {count:,} {'event' if count == 1 else 'events'}"))
         old.close()
         self._on_arrival = partial(
             self._finish_rewind, request, old.target.now(), sum(entry.starts_action for entry in old.input_log.entries)
@@ -132,7 +132,7 @@ class RewindableCluster:
         noun = "actions" if undone > 1 else "action"
         actions_note = f" and {undone} {noun}" if undone else ""
         reply = f"rewound to {now:.3f} s and paused, undoing {end_s - now:.3f} s{actions_note}"
-        self._tell(Line(now, reply))
+        self._on_output(Line(now, reply))
         request.reply_future.set_result(reply)
 
 

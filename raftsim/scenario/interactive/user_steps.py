@@ -122,9 +122,9 @@ class InteractiveSteps:
 
         This isn't thread-safe. Nothing else may advance the target's time during the call.
         """
-        return run_until_complete(self.take(step))
+        return run_until_complete(self.execute(step))
 
-    async def take(self, step: Step) -> str:
+    async def execute(self, step: Step) -> str:
         """Run a step like `do`, for a caller that does other work while the step is in progress."""
         view = self._context.view()
         leader = view.leader()
@@ -133,7 +133,7 @@ class InteractiveSteps:
         leadership = 0 if status is None else status["term"]
         self._lines.clear()
         try:
-            reply, recorded_steps = await self._take(step)
+            reply, recorded_steps = await self._execute(step)
         except BadScenario as invalid:
             raise Refused(invalid.summary()) from None
         except Ended as end:
@@ -152,7 +152,7 @@ class InteractiveSteps:
         if not is_caused_by_disk:
             self._script.add([step], self._now(), None, 0)
 
-    async def _take(self, document: Step) -> tuple[str, list[Step]]:
+    async def _execute(self, document: Step) -> tuple[str, list[Step]]:
         """Run a step. Returns the reply for the web UI and the scenario steps that reproduce it."""
         if "hold" in document:  # name the hold so that later steps can release it
             hold = f"m{len(self._hold_arguments) + 1}"
@@ -169,7 +169,7 @@ class InteractiveSteps:
             setup_steps = [{"until": {"held": step.action.hold}}]  # messages may take longer to arrive in a replay
         vacuous_before = len(context.vacuous)
         faults_before = self._fault_counts()
-        await run_phases.take(context, step)
+        await run_phases.execute(context, step)
         had_no_effect = len(context.vacuous) > vacuous_before and self._fault_counts() == faults_before
         if had_no_effect and not isinstance(step.action, Release):
             raise Refused(context.vacuous[-1])
@@ -179,12 +179,12 @@ class InteractiveSteps:
         reply = STEPS[verb].format(announced.subject) or self._lines[-1].text
         if step.verb == "transfer":  # the API responds before the transfer is complete
             transfer, until_leader = transfer_steps(announced.servers[0])
-            await run_phases.take(context, self._cluster.read(until_leader))
+            await run_phases.execute(context, self._cluster.read(until_leader))
             return reply, [transfer, until_leader]
         return reply, [*setup_steps, document]
 
     async def _send(self, document: Step, action: Operator) -> tuple[str, list[Step]]:
-        """Run an `operator` step. Returns the same as `_take`."""
+        """Run an `operator` step. Returns the same as `_execute`."""
         if self._acl and ("?" in action.target or not action.target.startswith(VARIABLES)):
             raise Refused("this request needs a token: with ACLs enabled, the web UI can only read and write variables")
         name, reply = await send_request(self._context, action)

@@ -72,7 +72,7 @@ class VirtualAgent(SimAgent):
         acl: bool,
     ) -> None:
         super().__init__(world, name)
-        self._number = world.hosts[name].life
+        self._number = world.hosts[name].incarnation
         self._telemetry_by_server = telemetry
         self._telemetry = telemetry[name]
         self._inputs = inputs
@@ -85,7 +85,7 @@ class VirtualAgent(SimAgent):
     def ended(self) -> bool:
         """Whether this incarnation has crashed or stopped."""
         host = self._world.hosts[self.name]
-        return host.node is None or host.life != self._number
+        return host.node is None or host.incarnation != self._number
 
     @property
     def tape(self) -> ServerEventBuffer:

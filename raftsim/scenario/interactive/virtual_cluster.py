@@ -37,7 +37,7 @@ REST_S: Final = 0.01  # idle time between turns
 class VirtualCluster:
     """A cluster that runs `scenario` and then keeps running. Each call to `turn` advances it.
 
-    `ended` receives the scenario's report, and `tell` receives the output lines. `ports` lets clients reach the
+    `ended` receives the scenario's report, and `on_output` receives the output lines. `ports` lets clients reach the
     servers. Between events, `step_runner` runs the user's steps and `between` is called. `trace_buffer` holds the
     events, and `input_log` holds the external inputs. If `past` is given, the cluster starts by replaying another
     cluster's history as fast as possible.
@@ -50,7 +50,7 @@ class VirtualCluster:
         scenario: Scenario,
         seed: int,
         ports: ClientPorts | None = None,
-        tell: Callable[[Line], None] = lambda _: None,
+        on_output: Callable[[Line], None] = lambda _: None,
         ended: Callable[[Report], None] = lambda _: None,
         pace: Pace | None = None,
         between: Callable[[], None] = lambda: None,
@@ -58,22 +58,22 @@ class VirtualCluster:
     ) -> None:
         self.pace = pace or Pace(time.monotonic)
         self._ports = ports
-        self._tell = tell
+        self._on_output = on_output
         self._ended = ended
         self._between = between
         self.trace_buffer = SimulationBuffer(
             header_of(scenario, seed),
             self._state_as_events,
-            lambda: self.target.judged,
+            lambda: self.target.first_checked,
             _subject_formatter(secret=scenario.cluster.acl),
         )
         self._active_faults = ActiveFaults()
         observers: list[Observer] = [self.trace_buffer, self._observe]
-        begin_life = None
+        start_incarnation = None
         if ports is not None:
             observers.append(ports.observe)
-            begin_life = ports.begin_life
-        self.target = PacedTarget(scenario, seed, observers, begin_life, self.pace, self._serve_clients)
+            start_incarnation = ports.start_incarnation
+        self.target = PacedTarget(scenario, seed, observers, start_incarnation, self.pace, self._serve_clients)
         self.input_log = InputLog(self.target, lambda: self.trace_buffer.count)
         self.context = RunContext(self.target, Report(scenario.name, scenario.file, seed), self._say)
         self.step_runner = SimulatedSteps(self.context, self.target, scenario, self.input_log, self._follow_servers)
@@ -133,7 +133,7 @@ class VirtualCluster:
         self.trace_buffer.turn()
         self.input_log.turn()
         if (replay := self.replay) is not None:
-            replay.take()
+            replay.execute_pending()
             if not replay.ended:
                 return
             self.replay = None
@@ -142,7 +142,7 @@ class VirtualCluster:
             self._pause_on_violation(violations[0])
         self._follow_servers()
         self._between()
-        self.step_runner.take()
+        self.step_runner.execute_pending()
 
     def _pause_on_violation(self, violation: Violation) -> None:
         """Pause time after a violation, because later events are meaningless."""
@@ -157,7 +157,7 @@ class VirtualCluster:
 
     def _say(self, line: Line) -> None:
         if self.replay is None:  # replayed lines were already reported the first time
-            self._tell(line)
+            self._on_output(line)
 
     def _observe(self, event: Event) -> None:
         self.pace.on_event()
@@ -178,7 +178,7 @@ class VirtualCluster:
 class ClientPorts(Protocol):
     """The optional interface through which clients reach a cluster's servers. `HttpPorts` implements it."""
 
-    def begin_life(self, name: str) -> Listener:
+    def start_incarnation(self, name: str) -> Listener:
         """Record that a server is starting. Returns the listener for its state machine's changes."""
 
     def observe(self, event: Event) -> None: ...

@@ -98,7 +98,7 @@ def _release(verb: str) -> Callable[[Block, Field, Names], fault_actions.Release
     return read
 
 
-def _link(_block: Block, field: Field, names: Names) -> fault_actions.Link:
+def _link(_block: Block, field: Field, names: Names) -> fault_actions.LinkStep:
     spec = field.block("'link'", _LINK)
     src = spec.require("from", names.selector, ALL)
     dst = spec.require("to", names.selector, ALL)
@@ -110,16 +110,16 @@ def _link(_block: Block, field: Field, names: Names) -> fault_actions.Link:
         raise field.problem(
             f"'link' requires exactly one of 'cut', 'clog', or a set of link properties{did_you_mean('', LINK)}"
         )
-    return fault_actions.Link(src, dst, text=field.render(), changes=changed, cut=cut, clog_s=clog_s)
+    return fault_actions.LinkStep(src, dst, text=field.render(), changes=changed, cut=cut, clog_s=clog_s)
 
 
-def _partition(_block: Block, field: Field, names: Names) -> fault_actions.Partition:
+def _partition(_block: Block, field: Field, names: Names) -> fault_actions.PartitionStep:
     if not field.is_sequence:
-        return fault_actions.Partition((), field.choice(SHAPES), field.word)
+        return fault_actions.PartitionStep((), field.choice(SHAPES), field.word)
     groups = tuple(names.selector_list(item) for item in field.items("'partition'"))
     if len(groups) < 2:
         raise field.problem(f"expected at least two groups, such as [[n1, n2], [n3]], got {field.show()}")
-    return fault_actions.Partition(groups, "", field.render())
+    return fault_actions.PartitionStep(groups, "", field.render())
 
 
 def _disk(block: Block, field: Field, names: Names) -> InjectFault | RepairFault:

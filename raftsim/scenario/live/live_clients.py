@@ -59,7 +59,7 @@ class LiveClients:
 
         return asyncio.run_coroutine_threadsafe(wrapper(), self._loop).result()
 
-    def ask(self, name: str, request: Command | Query) -> LiveTicket:
+    def request(self, name: str, request: Command | Query) -> LiveTicket:
         """Send a request to a server, without retries."""
         ticket = LiveTicket()
         self._loop.call_soon_threadsafe(self._start, name, request, ticket.end, REQUEST_S)
@@ -112,7 +112,7 @@ class LiveClients:
         self, name: str, request: Command | Query, done: Callable[[Outcome], None], timeout_s: float
     ) -> None:
         if isinstance(node := self._cluster.nodes[name], ProductNode):
-            done(await self._loop.run_in_executor(self._pool, ask_product, node, request, timeout_s))
+            done(await self._loop.run_in_executor(self._pool, request_from_product, node, request, timeout_s))
             return
         try:
             link = await self._link(name, type(request))
@@ -137,7 +137,7 @@ class LiveClients:
         return await asyncio.shield(task)
 
 
-def ask_product(node: ProductNode, request: Command | Query, timeout_s: float = REQUEST_S) -> Outcome:
+def request_from_product(node: ProductNode, request: Command | Query, timeout_s: float = REQUEST_S) -> Outcome:
     """Read, write, or delete a key on a product, and return the outcome in the variable store's format.
 
     An error from a product never guarantees that the request had no effect. Its version numbers aren't positions in a

@@ -168,10 +168,10 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
     def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
         self.cluster.nodes[name].set_peer_protocol(peer_protocol)
 
-    def readdress(self, name: str, address: str, *, told: bool) -> None:
+    def readdress(self, name: str, address: str, *, knows_peers: bool) -> None:
         self.fault_state.before_restart(name)
         self.cluster.readdress(name, endpoint(address)[1] if address else 0)
-        if not told:
+        if not knows_peers:
             return
         others = [node.plan for other, node in self.cluster.nodes.items() if other != name and node.state() == RUNNING]
         if others:

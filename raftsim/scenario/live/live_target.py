@@ -156,7 +156,7 @@ class LiveTarget:
         """Do nothing, because live servers have no trace."""
 
     def submit(self, name: str, request: ClientRequest) -> LiveTicket:
-        return self._live_clients.ask(name, request_of(request, time.time_ns(), self.samples))
+        return self._live_clients.request(name, request_of(request, time.time_ns(), self.samples))
 
     def call(self, name: str, request: Call) -> LiveCall:
         return LiveCall(self._requests.submit(call, self._cluster.nodes[name], request, self._cluster.credentials))

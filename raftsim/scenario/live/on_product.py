@@ -16,7 +16,7 @@ from raftsim.scenario.model.conditions import Condition, Number, OperatorRespons
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
 from raftsim.scenario.steps.basic_actions import Restart
-from raftsim.scenario.steps.fault_actions import Link
+from raftsim.scenario.steps.fault_actions import LinkStep
 from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
 from raftsim.scenario.steps.operator_actions import Change, Join, Operator
 from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps, fault_kinds
@@ -149,7 +149,7 @@ def _step_features(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[st
 
 def _action_features(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
     match action:
-        case Link():
+        case LinkStep():
             yield from (f"link: {key}" for key in (*_NOT_ON_TCP, "queue_bytes") if action.changes.get(key))
         case Restart() if action.peer_protocol is not None or not action.starts:
             yield "restart: with a protocol, or without a start"

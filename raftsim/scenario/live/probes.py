@@ -33,7 +33,7 @@ class ProbeDeposedLeader:
     Until there's a new value, a deposed leader's old one is still correct, so reading it would prove nothing.
     """
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         history = context.server_groups.history
         if len(history.elections) < 2 or history.elections[-1] <= history.marks.get(_LAST_PROBE, 0.0):
             return

@@ -252,8 +252,8 @@ class OperatorResponseCheck:
 
     request: Action
 
-    async def take(self, context: Any) -> None:
-        await self.request.take(context)
+    async def execute(self, context: Any) -> None:
+        await self.request.execute(context)
 
 
 @dataclass(frozen=True, slots=True)

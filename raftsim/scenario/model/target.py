@@ -129,11 +129,11 @@ class Faults(Protocol):
     def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
         """Set the peer protocol version that a stopped server will use the next time it starts."""
 
-    def readdress(self, name: str, address: str, *, told: bool) -> None:
+    def readdress(self, name: str, address: str, *, knows_peers: bool) -> None:
         """Start a stopped server at a different address, keeping its data. Requires Raft protocol 3.
 
-        Pass "" to allocate a new address. If `told` is set, the server is given the current addresses of the other
-        servers, which may also have moved.
+        Pass "" to allocate a new address. If `knows_peers` is set, the server is given the current addresses of the
+        other servers, which may also have moved.
         """
 
     def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
@@ -218,5 +218,5 @@ class Held(Protocol):
 class Action(Protocol):
     """A step or a final check that can be executed."""
 
-    async def take(self, context: Any) -> None:
+    async def execute(self, context: Any) -> None:
         """Execute the action in `context`, which is a `RunContext`. Raises `Ended` if it fails."""

@@ -51,14 +51,14 @@ class SimFaults:
     def set_peer_protocol(self, name: str, peer_protocol: int) -> None:
         self._world.set_peer_protocol(name, peer_protocol)
 
-    def readdress(self, name: str, address: str, *, told: bool) -> None:
-        self._world.readdress(name, address, told=told)
+    def readdress(self, name: str, address: str, *, knows_peers: bool) -> None:
+        self._world.readdress(name, address, knows_peers=knows_peers)
 
     def write_peers_json(self, name: str, members: Mapping[str, bool]) -> EffectCount:
         self._world.write_peers_json(name, members)
         host = self._world.hosts[name]
-        incarnation = host.life
-        return lambda: host.life > incarnation
+        incarnation = host.incarnation
+        return lambda: host.incarnation > incarnation
 
     def _link(self, src: str, dst: str) -> Link:
         return self._world.ids[src], self._world.ids[dst]

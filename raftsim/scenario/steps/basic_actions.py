@@ -1,4 +1,4 @@
-"""Basic steps: wait, check, write, read, and restart servers. Each step's `take` method runs it."""
+"""Basic steps: wait, check, write, read, and restart servers. Each step's `execute` method runs it."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Until:
     within_s: float
     bind: str | None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         if not await context.wait(self.condition.holds, self.within_s):
             measured = self.condition.measured(context.view())
             raise context.timed_out(
@@ -48,7 +48,7 @@ class Run:
     for_s: float
     throughout: tuple[Condition, ...]
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         view = context.view()
         throughout = []
         for condition in self.throughout:
@@ -78,7 +78,7 @@ class Run:
 class Check:
     conditions: tuple[Condition, ...]
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         await expect(context, self.conditions, "check")
 
 
@@ -92,7 +92,7 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], keyword
         if not condition.holds(context.view()):
             raise context.violated(f"{keyword} {condition.text} does not hold{condition.measured(context.view())}")
         for final_check in condition.final_checks:
-            await final_check.take(context)
+            await final_check.execute(context)
             context.target.discard_statuses()  # The check may have sent a request that changed the cluster.
         context.report.expectations += 1
         context.say(f"{keyword} {condition.text}  ok", verb=keyword)
@@ -105,7 +105,7 @@ class Restart:
     starts: bool  # if False, the server must fail to start or exit soon after, because of its disk
     peer_protocol: int | None  # the peer protocol version to restart with, or None to keep the current version
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         servers = context.find(
             self.server,
             where=lambda name: not context.target.is_up(name),
@@ -157,7 +157,9 @@ async def re_add(context: RunContext, name: str, within_s: float) -> None:
 
 @dataclass(frozen=True, slots=True)
 class Pick(ServerStep):
-    async def take_for(self, context: RunContext, name: str) -> None:
+    verb = "pick"
+
+    async def execute_on(self, context: RunContext, name: str) -> None:
         """Do nothing. This step only binds a name to the servers."""
 
 
@@ -172,7 +174,7 @@ class Caption:
     kind: str
     text: str
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         text = self.text
         for name, servers in context.server_groups.bound.items():
             text = text.replace(f"{{{name}}}", ", ".join(servers))
@@ -215,7 +217,7 @@ class Put:
     acked: Comparison | None  # the required number of acknowledged writes (None for all), checked only with `wait`
     only: WriteVariable | None = None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         context.find(self.via)
         number = 1 + sum(not isinstance(batch, DirectWrites) for batch in context.batches)
         writes = [self.only] if self.only else numbered_writes(number, self.count, self.keys)
@@ -258,7 +260,7 @@ class Get:
     path: str = PATH
     value: str | None = None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         context.find(self.via)
         if self.path != PATH and context.target.samples is not None:
             raise Ended(INVALID, f"get {self.path}: this state machine doesn't support variables")
@@ -288,7 +290,7 @@ class ControlClients:
     clients: tuple[str, ...]
     works: bool
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         for name in self.clients:
             results = context.server_groups.history.client_results[name]
             if self.works:

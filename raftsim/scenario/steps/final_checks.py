@@ -33,7 +33,7 @@ class Durable:
 
     on: Selector | None = None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         await _finish_batches(context)
         if context.target.samples is not None:
             await _check_commands_durable(context)
@@ -91,7 +91,7 @@ class Linearizable:
 
     since: str | None = None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         histories = _histories(context)
         if context.target.samples is not None:
             _record_comparison(context, len(histories[-1]))
@@ -141,7 +141,7 @@ def _record_comparison(context: RunContext, operations: int) -> None:
 class ExactlyOnce:
     """Check that no operation was applied twice."""
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         if context.target.samples is not None:
             raise Ended(INVALID, "'exactly_once' requires variables, which this state machine doesn't support")
         for history in _histories(context):
@@ -155,7 +155,7 @@ class ExactlyOnce:
 class FreshWrite:
     """Check that the cluster acknowledges a new write within the default timeout."""
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         await _submit_with_retries(context, WriteVariable(PROBE_PATH, f"{context.target.now():.6f}"))
 
 
@@ -163,7 +163,7 @@ class FreshWrite:
 class FreshRead:
     """Check that the cluster serves a linearizable read within the default timeout."""
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         await _submit_with_retries(context, ReadVariable(PROBE_PATH))
 
 
@@ -177,7 +177,7 @@ class Undisturbed:
     server: Selector
     for_s: float
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         names = context.find(self.server)
         status = context.view().leader_status()
         if status is None:
@@ -199,7 +199,7 @@ class Watched:
 
     invariant: str
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         if self.invariant not in context.target.invariants:
             raise Ended(INVALID, f"the invariant '{self.invariant}' isn't checked on this cluster")
 
@@ -208,7 +208,7 @@ class Watched:
 class Consumed:
     """Check that every peers.json was used at startup, so that none is left over for the next start."""
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         unused = [name for name, was_used in context.server_groups.history.recoveries.items() if not was_used()]
         if unused:
             raise context.violated(f"peers.json hasn't been used yet by {', '.join(unused)}")

@@ -27,9 +27,9 @@ async def assign_initial_roles(context: RunContext, cluster: ScenarioCluster) ->
     policy = RetryPolicy(LEADER, within_s, within_s)
     if cluster.non_voters:
         changes = tuple((LEARNER, named(name)) for name in cluster.non_voters)
-        await Change(changes, policy, wait=True, text=f"non-voters {', '.join(cluster.non_voters)}").take(context)
+        await Change(changes, policy, wait=True, text=f"non-voters {', '.join(cluster.non_voters)}").execute(context)
     if cluster.leader:
-        await Transfer(named(cluster.leader), policy, wait=True, bind=None).take(context)
+        await Transfer(named(cluster.leader), policy, wait=True, bind=None).execute(context)
         await context.wait(OneLeader(()).holds, within_s)
     if cluster.down:
-        await InjectCrash(Crash, union([named(name) for name in cluster.down])).take(context)
+        await InjectCrash(Crash, union([named(name) for name in cluster.down])).execute(context)

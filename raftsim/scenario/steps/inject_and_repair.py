@@ -38,7 +38,7 @@ class InjectFault:
         """The words that identify the fault in a file."""
         return f"{self.verb}: {self.kind.key()}" if issubclass(self.kind, DiskFault) else self.verb
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         servers = self._find(context)
         binding = context.bind(self.bind, servers)
         value = self.text or self.server.text
@@ -100,7 +100,7 @@ class RepairFault:
     def keywords(self) -> str:
         return f"{self.verb}: {self.key}"
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         servers = context.find(self.server)
         binding = context.bind(self.bind, servers)
         for name in servers:
@@ -110,16 +110,18 @@ class RepairFault:
 
 @dataclass(frozen=True, slots=True)
 class Resume(ServerStep):
+    verb = "resume"
+
     def find(self, context: RunContext) -> tuple[str, ...]:
         return context.find(self.server, where=context.server_groups.paused.__contains__, qualifier=" that is paused")
 
-    async def take_for(self, context: RunContext, name: str) -> None:
+    async def execute_on(self, context: RunContext, name: str) -> None:
         context.fault_table.repair(Pause, name)
 
 
 @dataclass(frozen=True, slots=True)
 class Heal:
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         faults = context.fault_table.of(LinkFault)
         isolated = sorted(context.server_groups.isolated)
         if not faults:
@@ -136,7 +138,7 @@ class ClearFaults:
     verb: str
     kept: tuple[type[AnyFault], ...] = ()
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         table = context.fault_table
         context.timed_actions.clear()
         context.effects.finish(context.background)

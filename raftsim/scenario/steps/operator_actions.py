@@ -49,7 +49,7 @@ class Remove:
     retry_policy: RetryPolicy
     bind: str | None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         servers = await _select(context, self.server, self.retry_policy)
         binding = context.bind(self.bind, servers)
         context.announce("remove", self.server.text, servers, binding)
@@ -81,7 +81,7 @@ class Leave:
     retry_policy: RetryPolicy
     bind: str | None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         servers = await _select(context, self.server, self.retry_policy)
         binding = context.bind(self.bind, servers)
         for name in servers:
@@ -104,7 +104,7 @@ class Change:
     text: str
     bind: str | None = None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         changes = tuple((op, name) for op, selector in self.changes for name in context.find(selector))
         label = f"change {self.text}" + context.bind(self.bind, tuple(name for _, name in changes))
         _check_product(context, changes)
@@ -135,7 +135,7 @@ class Join:
     retry_policy: RetryPolicy
     bind: str | None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         names = tuple(
             name for requested in self.names for name in context.server_groups.bound.get(requested, (requested,))
         )
@@ -143,7 +143,7 @@ class Join:
         # A new voter starts as a learner, unless the product that's being modeled adds it before it starts.
         if len(names) > 1 and self.voter and product.has_one_learner and not product.adds_before_start:
             for number, name in enumerate(names):
-                await replace(self, names=(name,), zones=self.zones[number : number + 1], bind=None).take(context)
+                await replace(self, names=(name,), zones=self.zones[number : number + 1], bind=None).execute(context)
             context.bind(self.bind, names)
             return
         _check_product(context, tuple((VOTER if self.voter else LEARNER, name) for name in names))
@@ -196,7 +196,7 @@ class SaveSnapshot:
     name: str
     retry_policy: RetryPolicy
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         writes = context.expected_values()
         started_s = context.target.now()
         archive = await _snapshot_request(context, "save", self.name, self.retry_policy, "GET")
@@ -210,7 +210,7 @@ class RestoreSnapshot:
     name: str
     retry_policy: RetryPolicy
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         saved = context.snapshots[self.name]
         completed_counts = [batch.completed_counts() for batch in context.batches]
         sent_s = context.target.now()
@@ -244,7 +244,7 @@ class Promote:
     retry_policy: RetryPolicy
     bind: str | None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         servers = await _select(context, self.server, self.retry_policy)
         binding = context.bind(self.bind, servers)
         _check_product(context, tuple((VOTER, name) for name in servers))
@@ -293,7 +293,7 @@ class Transfer:
     wait: bool
     bind: str | None
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         name = (await _select(context, self.server, self.retry_policy))[0]
         binding = context.bind(self.bind, (name,))
         if not context.product.commands["transfer"]:
@@ -332,7 +332,7 @@ class Operator:
     text: str
     keep: tuple[tuple[str, str], ...] = ()  # the response values to save, as (name, path) pairs
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         deadline = context.target.now() + self.retry_s * context.target.slack
         while True:
             name, reply = await send_request(context, self)

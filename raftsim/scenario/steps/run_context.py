@@ -34,7 +34,10 @@ from raftsim.scenario.verdicts import Verdict
 from raftsim.server.status_types import ServerStatus
 
 _BINDING: Final = " (as %s)"
-Look = Callable[[float, int, ObservedState], None]  # receives each observation: the time, file line, and cluster state
+OnOutput = Callable[["Line"], None]
+OnState = Callable[
+    [float, int, ObservedState], None
+]  # receives each observation: the time, file line, and cluster state
 
 
 class RunContext:
@@ -47,8 +50,8 @@ class RunContext:
         self,
         target: Target,
         report: Report,
-        tell: Callable[[Line], None],
-        look: Look | None = None,
+        on_output: OnOutput,
+        on_state: OnState | None = None,
         until_s: float = inf,
     ) -> None:
         self.target = target
@@ -71,8 +74,8 @@ class RunContext:
         self.default_within_s = DEFAULT_WITHIN_S
         self.timed_actions = TimedActions()
         self._names_by_id = {id: name for name, id in target.ids.items()}
-        self._tell = tell
-        self._look = look
+        self._on_output = on_output
+        self._on_state = on_state
         self._until_s = until_s
         self._last_roles: dict[str, tuple[str, int] | None] = dict.fromkeys(target.names)
         self._role_lines = RoleLines()
@@ -92,7 +95,7 @@ class RunContext:
     def say(self, text: str, *, verb: str = "", subject: str = "") -> None:
         """Output a line. Pass `verb` if the line announces a step, and `subject` for what the step acted on."""
         self.sum_up_elections()
-        self._tell(Line(self.target.now(), text, self.report.line, verb=verb, subject=subject))
+        self._on_output(Line(self.target.now(), text, self.report.line, verb=verb, subject=subject))
 
     def announce(self, verb: str, value: str, servers: tuple[str, ...], suffix: str = "", *, subject: str = "") -> None:
         """Output the line for a step that acts on servers, such as `crash leader = n2`.
@@ -102,12 +105,12 @@ class RunContext:
         subject = (subject or ", ".join(servers)) + suffix
         text = f"{verb} {value} = {subject}"
         self.sum_up_elections()
-        self._tell(Line(self.target.now(), text, self.report.line, verb=verb, servers=servers, subject=subject))
+        self._on_output(Line(self.target.now(), text, self.report.line, verb=verb, servers=servers, subject=subject))
 
     def sum_up_elections(self) -> None:
         """Report how many elections were omitted from the output since the last line."""
         if text := self._role_lines.summarize():
-            self._tell(Line(self.target.now(), text, self.report.line))
+            self._on_output(Line(self.target.now(), text, self.report.line))
 
     def view(self) -> ObservedState:
         """Observe the current state of the cluster."""
@@ -123,8 +126,8 @@ class RunContext:
                     self._note_members(name, status)
         for name, hold in self.holds.items():
             self.server_groups.held[name] = len(hold.held)
-        if self._look is not None:
-            self._look(self.target.now(), self.report.line, self._view)
+        if self._on_state is not None:
+            self._on_state(self.target.now(), self.report.line, self._view)
         return self._view
 
     async def wait(self, holds: Callable[[ObservedState], bool], within_s: float) -> bool:
@@ -304,7 +307,7 @@ class RunContext:
         if role != old_role and self._role_lines.should_report(name, role, old_role):
             if role == LEADER:
                 self.sum_up_elections()
-            self._tell(Line(self.target.now(), f"{name} {role.upper()} term {term}", self.report.line, role=role))
+            self._on_output(Line(self.target.now(), f"{name} {role.upper()} term {term}", self.report.line, role=role))
 
 
 class Ended(Exception):

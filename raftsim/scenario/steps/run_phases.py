@@ -36,14 +36,14 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
         context.background.append(context.effects.watch("background", effect))
 
 
-async def take(context: RunContext, step: Step) -> None:
+async def execute(context: RunContext, step: Step) -> None:
     """Run one step. Raises Ended."""
     now = context.target.now()
     context.report.line = step.line
-    context.report.taken.append((step.line, now))
+    context.report.step_starts.append((step.line, now))
     context.server_groups.history.marks[step.verb] = now
     context.target.discard_statuses()
-    await step.action.take(context)
+    await step.action.execute(context)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,9 +53,9 @@ class Repeat:
     count: int
     steps: tuple[Step, ...]
 
-    async def take(self, context: RunContext) -> None:
+    async def execute(self, context: RunContext) -> None:
         for step in self.unrolled:
-            await take(context, step)
+            await execute(context, step)
 
     @property
     def unrolled(self) -> tuple[Step, ...]:

@@ -75,7 +75,7 @@ class Report:
     - `detail`: the same as `problem`, but without the name of the violated invariant.
     - `line`: the step's line number in the file, or 0 if there's none.
 
-    `taken` holds the line number and start time of every step that ran.
+    `step_starts` holds the line number and start time of every step that ran.
     """
 
     name: str
@@ -87,7 +87,7 @@ class Report:
     failed_check: str = ""
     line: int = 0
     violation: Violation | None = None
-    taken: list[tuple[int, float]] = field(default_factory=list)
+    step_starts: list[tuple[int, float]] = field(default_factory=list)
     expectations: int = 0  # number of conditions that were checked and held
     # Each fault's effect count. A count of 0 makes the run vacuous.
     faults: list[tuple[str, int]] = field(default_factory=list)
@@ -99,7 +99,7 @@ class Report:
     digest: str | None = None
     events: int | None = None
     virtual_s: float | None = None  # simulated runs only
-    judged: dict[str, float] = field(default_factory=dict)  # when each invariant was first checked
+    first_checked: dict[str, float] = field(default_factory=dict)  # when each invariant was first checked
     wall_s: float = 0.0
     # A one-sentence summary of the leaderless periods and write downtime, if the caller observed the run.
     story: str = ""
@@ -140,7 +140,7 @@ class Report:
             "line": self.line,
             "seed": self.seed,
             "story": self.story,
-            "faults": [{"fault": fault, "felt": effect_count} for fault, effect_count in self.faults],
+            "faults": [{"fault": fault, "effect_count": count, "felt": count} for fault, count in self.faults],
             "checked": asdict(self.checked),
             "digest": self.digest,
             "events": self.events,

@@ -13,8 +13,8 @@ MUTATING: Final = ("create", "open", "write", "sync", "rename", "remove")  # "op
 class FileFaults:
     """The file operations that are set to fail.
 
-    `failing` and `failing_once` map an operation in MUTATING to an errno. `felt` counts the operations that each fault
-    has affected.
+    `failing` and `failing_once` map an operation in MUTATING to an errno. `effect_count` counts the operations that
+    each fault has affected.
     """
 
     def __init__(self) -> None:

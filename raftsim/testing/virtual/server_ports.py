@@ -60,7 +60,7 @@ class ServerPorts:
 
     def __init__(self, ips: Mapping[str, str]) -> None:
         self._ips = ips
-        self._lives: dict[str, AgentTelemetry] = {}
+        self._telemetry: dict[str, AgentTelemetry] = {}
         self._open: dict[str, tuple[HttpServer, Listener]] = {}
         self._now_s = 0.0
         self._unobserved: list[list[Observer]] = []  # observer lists for the event kinds that are currently skipped
@@ -72,22 +72,22 @@ class ServerPorts:
         self._world = world
         self._loop = loop
         for kind, observers in world.listeners.items():
-            if kind not in {START, CRASH}.union(*(life.logged for life in self._lives.values())):
+            if kind not in {START, CRASH}.union(*(telemetry.logged for telemetry in self._telemetry.values())):
                 observers.remove(self.observe)  # Skip most event kinds, because observing them is expensive.
                 self._unobserved.append(observers)
         for name in world.alive:
             loop.call_soon(self._start, name)
 
-    def begin_life(self, name: str) -> Events:
+    def start_incarnation(self, name: str) -> Events:
         """Start a new incarnation of a server."""
-        life = self._lives[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
-        return life.events
+        telemetry = self._telemetry[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
+        return telemetry.events
 
     def observe(self, event: Event) -> None:
         self._now_s = event.time
-        if event.kind == FAULT or event.node not in self._lives:
+        if event.kind == FAULT or event.node not in self._telemetry:
             return
-        self._lives[event.node].observe(event.kind, event.subject)
+        self._telemetry[event.node].observe(event.kind, event.subject)
         if event.kind == CRASH:
             self._loop.call_soon(self._abort, event.node)
         elif event.kind == START and event.time > 0:
@@ -107,7 +107,7 @@ class ServerPorts:
         if host.node is None:
             return
         ip = self._ips[name]
-        agent = _Agent(self._world, name, self._lives, self._world, HTTP_PORT, acl=False)
+        agent = _Agent(self._world, name, self._telemetry, self._world, HTTP_PORT, acl=False)
         agent.observe_all = self.observe_all
         http = HttpServer(agent, ip, HTTP_PORT, bursts=False)
         port = RpcPort(

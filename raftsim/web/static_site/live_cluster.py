@@ -43,7 +43,7 @@ class LiveCluster:
             self._send("\n".join(lines))
         return sleep_s
 
-    def ask(self, path: str, body: str, send: Send) -> None:
+    def request(self, path: str, body: str, send: Send) -> None:
         """Handle a request for `path` with a JSON `body`, and pass the response to `send`, possibly asynchronously."""
         if path == "recorded":
             send("".join(f"{line}\n" for lines in self._cluster.recorded() for line in lines))

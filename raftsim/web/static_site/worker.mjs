@@ -23,7 +23,7 @@ let host = null;
 
 /** @param {Request} request */
 function handle({ number, path, body }) {
-  host.ask(path, body, (/** @type {string} */ text) => postMessage({ number, text }));
+  host.request(path, body, (/** @type {string} */ text) => postMessage({ number, text }));
 }
 
 self.onmessage = ({ data }) => (host ? handle(data) : queued.push(data));

@@ -11,7 +11,7 @@ import pytest
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import Copy, MutatedPackage
-from raftsim.bughunt.swarm.swarm_run import play
+from raftsim.bughunt.swarm.swarm_run import run
 from raftsim.raft import commitment, quorum
 from raftsim.raft.raft import Raft
 
@@ -40,7 +40,7 @@ def test_lazy_imports_resolve_to_the_copy(copy: Copy) -> None:
 
 
 def test_copy_behaves_like_the_real_package(copy: Copy) -> None:
-    assert copy.module("bughunt.swarm.swarm_run").play(3, 2.0).digest == play(3, 2.0).digest
+    assert copy.module("bughunt.swarm.swarm_run").run(3, 2.0).digest == run(3, 2.0).digest
     copy.close()
 
 

@@ -39,7 +39,7 @@ FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't
 def test_swarm_finds_the_mutant(id: str, checkers: set[str], seed: int) -> None:
     found = hunt(id, range(seed, seed + SEEDS), 1, STORM_S)
     assert found.finds, f"not found in {found.seeds} seeds"
-    assert set(found.judges) <= checkers
+    assert set(found.failed_checks) <= checkers
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,8 @@ from hypothesis import strategies as st
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import package, trap_file
-from raftsim.bughunt.shrink.inevitable import ATTEMPTS, OTHER_CHANCES, Moment, Search
-from raftsim.bughunt.shrink.other_future import Branch, PlayBranch, RunOutcome
+from raftsim.bughunt.shrink.branched_run import Branch, RunBranch, RunOutcome
+from raftsim.bughunt.shrink.inevitable import ATTEMPTS, RESEED, BranchPoint, Search
 
 EVENTS = 1000
 
@@ -20,7 +20,7 @@ EVENTS = 1000
 def test_search_brackets_the_point_of_no_return(lost: int) -> None:
     """Events come in threes. Before event `lost`, new random numbers can save the run, but skipping steps can't."""
 
-    def play(_: str, __: int, branch: Branch | None) -> RunOutcome:
+    def run_branch(_: str, __: int, branch: Branch | None) -> RunOutcome:
         if branch is None:
             return RunOutcome(
                 "failed_check", "reason", passed=False, time_s=1.0, line=None, events=EVENTS, branched_at=0
@@ -30,25 +30,25 @@ def test_search_brackets_the_point_of_no_return(lost: int) -> None:
         branched_at = 0 if after >= EVENTS else after
         return RunOutcome("", "", passed=saved, time_s=1.0, line=None, events=EVENTS, branched_at=branched_at)
 
-    search = Search("", 0, play, lambda _: None)
+    search = Search("", 0, run_branch, lambda _: None)
     last = (lost - 1) // 3 * 3
-    found = (Moment(last, OTHER_CHANCES), Moment(min(last + 3, EVENTS), ""))
+    found = (BranchPoint(last, RESEED), BranchPoint(min(last + 3, EVENTS), ""))
     assert search.run() == (found if lost else None)
     assert search.runs <= 1 + 2 * ATTEMPTS * 11
 
 
-def play_with(mutant: str) -> PlayBranch:
-    play_branch: PlayBranch = package(mutant).module("bughunt.shrink.other_future").play
-    return play_branch
+def run_with(mutant: str) -> RunBranch:
+    run_branch: RunBranch = package(mutant).module("bughunt.shrink.branched_run").run_branch
+    return run_branch
 
 
 @pytest.mark.integration
 def test_point_of_no_return_exists_only_if_bug_needs_a_fault() -> None:
     restart = "entries-before-term"
-    search = Search(trap_file(CATALOGUE[restart]).read_text(), 1, play_with(restart), lambda _: None)
+    search = Search(trap_file(CATALOGUE[restart]).read_text(), 1, run_with(restart), lambda _: None)
     found = search.run()
     assert found is not None
     assert found[0].events == 113  # n3 is restarted
     assert found[1].events == search.failed.events
     election = "match-seeded"
-    assert Search(trap_file(CATALOGUE[election]).read_text(), 1, play_with(election), lambda _: None).run() is None
+    assert Search(trap_file(CATALOGUE[election]).read_text(), 1, run_with(election), lambda _: None).run() is None

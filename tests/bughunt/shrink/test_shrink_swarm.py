@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.bughunt.shrink.acts_to_scenario import scenario_of
+from raftsim.bughunt.shrink.actions_to_scenario import scenario_of
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-from raftsim.bughunt.shrink.play_candidate import play
-from raftsim.bughunt.shrink.recorded_action import Act
+from raftsim.bughunt.shrink.recorded_action import RecordedAction
+from raftsim.bughunt.shrink.run_candidate import run
 from raftsim.bughunt.shrink.shrink_swarm import NoScenario, SwarmShrinker, first_that_replays
 from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Shrinker
 from raftsim.bughunt.shrink.swarm_recording import Recording
@@ -28,9 +28,9 @@ PASSING = Recording(HEAD, (), 1.0, "", "")
 def shrink_swarm_run(seed: int, runner: CandidateRunner, runs: int) -> Shrinker:
     """Shrink a failing swarm run to a scenario, and return the shrinker."""
     budget = Budget(runs)
-    acts = SwarmShrinker(runner.record(seed, STORM_S), seed, runner, budget, lambda _: None)
-    acts.run()
-    shrinker = Shrinker(*acts.scenario(), runner, budget, lambda _: None)
+    actions = SwarmShrinker(runner.record(seed, STORM_S), seed, runner, budget, lambda _: None)
+    actions.run()
+    shrinker = Shrinker(*actions.scenario(), runner, budget, lambda _: None)
     shrinker.run()
     return shrinker
 
@@ -48,10 +48,10 @@ def test_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, failed_c
     runner = CandidateRunner(mutant)
     best = shrink_swarm_run(seed, runner, 40).best
     assert len(best.document["steps"]) <= steps, best.text
-    again = runner.play(best.text, best.played.seed)
+    again = runner.run(best.text, best.result.seed)
     assert again is not None
     assert again.failed_check == failed_check
-    healthy = play(best.text, best.played.seed)
+    healthy = run(best.text, best.result.seed)
     assert healthy is not None
     assert healthy.failed_check != failed_check
 
@@ -60,15 +60,15 @@ def test_swarm_failure_becomes_a_short_scenario(seed: int, mutant: str, failed_c
 def test_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
     """With this bug, the new non-voter's copy counts toward the quorum while the voter n2 is down."""
     head, runner = {"name": "x", "cluster": {"nodes": 2}}, CandidateRunner("learners-count")
-    acts = (
-        Act(2.0, "add", ("n3",)),
-        Act(2.0, "add", ("n4",)),
-        Act(2.0, "change", ("n1", (("learner", "n4"),))),
-        Act(3.0, "crash", ("n2",)),
-        Act(3.0, "put", ("n1",)),
+    actions = (
+        RecordedAction(2.0, "add", ("n3",)),
+        RecordedAction(2.0, "add", ("n4",)),
+        RecordedAction(2.0, "change", ("n1", (("learner", "n4"),))),
+        RecordedAction(3.0, "crash", ("n2",)),
+        RecordedAction(3.0, "put", ("n1",)),
     )
-    failed = next(run for seed in range(9) if (run := runner.replay(head, acts, seed, "")).failed_check)
-    recording = Recording(head, acts, 3.0, failed.failed_check, failed.reason.partition(", ")[2])
+    failed = next(run for seed in range(9) if (run := runner.replay(head, actions, seed, "")).failed_check)
+    recording = Recording(head, actions, 3.0, failed.failed_check, failed.reason.partition(", ")[2])
     shrinker = SwarmShrinker(recording, failed.seed, runner, Budget(40), lambda _: None)
     shrinker.run()
     text, _ = shrinker.scenario()
@@ -79,7 +79,7 @@ def test_failure_that_needs_an_added_server_becomes_a_scenario() -> None:
 def test_failure_that_does_not_replay_falls_back_to_a_later_seed() -> None:
     runner = CandidateRunner("count-own-unsynced")
     failing = runner.record(5, 4.0)
-    by_chance = replace(failing, acts=(), head={"name": "x", "cluster": {"nodes": 1}})
+    by_chance = replace(failing, actions=(), head={"name": "x", "cluster": {"nodes": 1}})
     later = {
         1: replace(by_chance, failed_check="", text=""),
         2: replace(failing, text="at 1 s: another failure"),
@@ -91,21 +91,21 @@ def test_failure_that_does_not_replay_falls_back_to_a_later_seed() -> None:
 
 
 def test_every_action_converts_to_steps() -> None:
-    acts = [
-        Act.of(0.5, Isolate("n1")),
-        Act.of(0.5, CutLinks(frozenset([("n2", "n3")]))),
-        Act.of(0.75, StallDisk("n2", float("inf"))),
-        Act.of(0.75, CutPower("n3", 30)),
-        Act.of(0.75, Repair(DiskFault, "n3")),
-        Act(0.75, "put", ("n2",)),
-        Act(0.75, "put", ("n2",)),
-        Act(0.75, "get", ("n2",)),
-        Act(0.75, "clock", ("n1", 1.125)),
-        Act(1.0, "transfer", ("n1", "n2")),
-        Act(1.0, "change", ("n1", (("learner", "n2"),))),
-        Act(1.0, "pause", ("n1",)),
+    actions = [
+        RecordedAction.of(0.5, Isolate("n1")),
+        RecordedAction.of(0.5, CutLinks(frozenset([("n2", "n3")]))),
+        RecordedAction.of(0.75, StallDisk("n2", float("inf"))),
+        RecordedAction.of(0.75, CutPower("n3", 30)),
+        RecordedAction.of(0.75, Repair(DiskFault, "n3")),
+        RecordedAction(0.75, "put", ("n2",)),
+        RecordedAction(0.75, "put", ("n2",)),
+        RecordedAction(0.75, "get", ("n2",)),
+        RecordedAction(0.75, "clock", ("n1", 1.125)),
+        RecordedAction(1.0, "transfer", ("n1", "n2")),
+        RecordedAction(1.0, "change", ("n1", (("learner", "n2"),))),
+        RecordedAction(1.0, "pause", ("n1",)),
     ]
-    document = scenario_of(HEAD, acts, LIVENESS)
+    document = scenario_of(HEAD, actions, LIVENESS)
     assert document["steps"] == [
         {"run": "500ms"},
         {"partition": [["n1"], ["n2", "n3"]]},

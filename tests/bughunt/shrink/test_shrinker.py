@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.bughunt.shrink.candidate_runner import CandidateRunner
-from raftsim.bughunt.shrink.play_candidate import Played, is_same_failure, play
+from raftsim.bughunt.shrink.run_candidate import RunResult, is_same_failure, run
 from raftsim.bughunt.shrink.shrinker import Budget, DoesNotFail, Shrinker
 from raftsim.bughunt.shrink.shrunk_file import result_of
 from raftsim.scenario.language.yaml_output import read, verb_of, with_steps, write
@@ -70,14 +70,14 @@ def test_mutant_failure_shrinks_to_a_few_steps(
     name: str, mutant: str, failed_check: str, steps: int, servers: int
 ) -> None:
     text, runner = padded(name), CandidateRunner(mutant)
-    seed = next(seed for seed in range(20) if (found := runner.play(text, seed)) and found.failed_check == failed_check)
+    seed = next(seed for seed in range(20) if (found := runner.run(text, seed)) and found.failed_check == failed_check)
     best = shrunk(text, seed, runner, 60).best
     assert len(best.document["steps"]) <= steps, best.text
-    assert best.played.condition.servers <= servers, best.text
-    again = runner.play(best.text, best.played.seed)
+    assert best.result.condition.servers <= servers, best.text
+    again = runner.run(best.text, best.result.seed)
     assert again is not None
     assert again.failed_check == failed_check
-    healthy = play(best.text, best.played.seed)
+    healthy = run(best.text, best.result.seed)
     assert healthy is not None
     assert healthy.failed_check != failed_check, best.text
 
@@ -99,13 +99,13 @@ steps:
 def test_shrinking_does_not_make_an_assertion_harder_to_meet() -> None:
     """The assertion can't be checked sooner, with more servers down, or without the server to be replaced."""
     document = read(ASSERTIONS)
-    first = play(write(document), 0)
+    first = run(write(document), 0)
     assert first is not None
     assert first.failed_check == "expectation"
 
     def same(steps: list[int], nodes: int = 3) -> bool:
         less = {**document, "cluster": {"nodes": nodes}, "steps": [document["steps"][number] for number in steps]}
-        other = play(write(less), 0)
+        other = run(write(less), 0)
         assert other is not None
         return other.failed_check == first.failed_check and is_same_failure(first, other)
 
@@ -159,7 +159,7 @@ def test_different_exception_is_a_different_failure(tmp_path: Path, monkeypatch:
     monkeypatch.chdir(tmp_path)
     steps = "[{until: {leader: one}}, {put: 4}, {get: {count: 1, every: 1ms}}, {put: 4}]"
     best = shrunk(f"name: x\nmachine: two_bugs.py:Counter\nsteps: {steps}\n", 1).best
-    assert "ZeroDivisionError" in best.played.reason
+    assert "ZeroDivisionError" in best.result.reason
 
 
 STUCK = """
@@ -187,7 +187,7 @@ def test_candidate_that_also_fails_without_the_mutant_is_rejected() -> None:
         "put",
         "until",
     ]
-    first, without_the_put = runner.play(write(document), 0), runner.play(idle, 0)
+    first, without_the_put = runner.run(write(document), 0), runner.run(idle, 0)
     assert first is not None
     assert without_the_put is not None
     assert is_same_failure(first, without_the_put)
@@ -196,13 +196,13 @@ def test_candidate_that_also_fails_without_the_mutant_is_rejected() -> None:
 
 
 def test_candidate_cannot_lose_more_disks_than_the_quorum_tolerates() -> None:
-    def played(text: str) -> Played:
-        found = play(text, 1)
+    def result(text: str) -> RunResult:
+        found = run(text, 1)
         assert found is not None
         return found
 
     lost = "name: x\ncluster: {nodes: %d}\nsteps:\n  - until: {leader: one}\n  - put: 2\n  - wipe: n1\n  - run: 1s\n"
-    three, two = played(lost % 3), played(lost % 2)
+    three, two = result(lost % 3), result(lost % 2)
     assert is_same_failure(three, three)
     assert not is_same_failure(three, two)
 
@@ -213,7 +213,7 @@ name: x
 settings: {lease_reads: true, fast_failover: false, max_clock_drift: 20%}
 steps: [{run: 1s}]
 """
-    with_bound, without = play(text, 1), play(text.replace(", max_clock_drift: 20%", ""), 1)
+    with_bound, without = run(text, 1), run(text.replace(", max_clock_drift: 20%", ""), 1)
     assert with_bound is not None
     assert without is not None
     assert is_same_failure(with_bound, with_bound)
@@ -242,5 +242,5 @@ def test_best_result_is_kept_when_the_budget_runs_out() -> None:
     text = (SCENARIOS / "figure-8.yaml").read_text()
     few, some = shrunk(text, 0, runner, 1), shrunk(text, 0, runner, 24)
     assert len(some.best.document["steps"]) < len(few.best.document["steps"]) < len(few.start["steps"])
-    assert some.best.played.failed_check == "commit quorum"
+    assert some.best.result.failed_check == "commit quorum"
     assert 1 <= some.count_failing_seeds(2) <= 2

@@ -120,14 +120,14 @@ def test_rolled_back_change_does_not_block():
 def test_blocked_run_verdict(unavoidable, verdict, monkeypatch):
     monkeypatch.setattr(swarm_run, "find_block", lambda *_: Block(2.0, {"n3": 1.5}, unavoidable))
     seed = next(seed for seed in range(100) if not swarm_run.Run(seed).broken)
-    ending = swarm_run.play(seed, 1.0)
-    assert ending.verdict == verdict
-    assert all(detail in ending.text for detail in ("2.000 s", "n3", "1.500 s"))
+    result = swarm_run.run(seed, 1.0)
+    assert result.verdict == verdict
+    assert all(detail in result.text for detail in ("2.000 s", "n3", "1.500 s"))
 
 
 def test_sweep_counts_blocked_seeds_separately(monkeypatch):
-    blocked = swarm_run.Ending("blocked", "unavoidable block", "no server can be elected", {}, {}, 0, 0, 0.0, "")
-    monkeypatch.setattr(swarm_run, "play", lambda *_, **__: blocked)
+    blocked = swarm_run.RunResult("blocked", "unavoidable block", "no server can be elected", {}, {}, 0, 0, 0.0, "")
+    monkeypatch.setattr(swarm_run, "run", lambda *_, **__: blocked)
     tally = Tally()
     tally.add(Swarm().run(7))
     resumed = Tally.from_plain(json.loads(json.dumps(tally.plain())))
@@ -138,8 +138,8 @@ def test_sweep_counts_blocked_seeds_separately(monkeypatch):
 
 
 def test_fully_blocked_sweep_does_not_report_pass(monkeypatch, capsys, tmp_path):
-    blocked = swarm_run.Ending("blocked", "unavoidable block", "no server can be elected", {}, {}, 0, 0, 0.0, "")
-    monkeypatch.setattr(swarm_run, "play", lambda *_, **__: blocked)
+    blocked = swarm_run.RunResult("blocked", "unavoidable block", "no server can be elected", {}, {}, 0, 0, 0.0, "")
+    monkeypatch.setattr(swarm_run, "run", lambda *_, **__: blocked)
     page = tmp_path / "sweep.html"
     main(["sweep", "swarm", "-seeds=7..7", "-j=1", f"-dir={tmp_path / 'sweep'}", f"-report={page}"])
     assert "BLOCKED  swarm: 0 of 1 seed passed" in capsys.readouterr().out

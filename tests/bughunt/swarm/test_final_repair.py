@@ -8,7 +8,7 @@ import pytest
 from raftsim.bughunt.swarm import client_requests, final_repair
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.coverage import WIPED
-from raftsim.bughunt.swarm.swarm_run import play
+from raftsim.bughunt.swarm.swarm_run import run
 from raftsim.check.violation import InvariantViolated
 from raftsim.raft.log import Log
 from raftsim.raft.roles import REMOVE
@@ -28,7 +28,7 @@ def test_log_is_only_corrupted_where_recovery_must_detect_it() -> None:
     world = World(1, disk=DiskModel(form=BYTES))
     assert world.disk("n1").corruptible_bytes() == 0
     for number in range(20):
-        world.ask("n1", put(f"key/{number}", "x" * 200))
+        world.request("n1", put(f"key/{number}", "x" * 200))
     size = world.disk("n1").corruptible_bytes()
     assert size > 0
     for offset in (0, size // 2, size - 1):
@@ -46,16 +46,16 @@ LOSING_SEEDS = range(12)
 
 @pytest.mark.integration
 def test_failure_after_quorum_loss_is_not_a_bug() -> None:
-    endings = [play(seed, 8.0, keep_copies=False) for seed in LOSING_SEEDS]
-    assert {ending.verdict for ending in endings} == {"pass", "unrecoverable"}
-    assert all(re.match(r"quorum lost after .*\); at ", each.text) for each in endings if each.verdict != "pass")
-    assert any(WIPED in each.facts for each in endings if each.verdict == "pass")
+    results = [run(seed, 8.0, keep_copies=False) for seed in LOSING_SEEDS]
+    assert {result.verdict for result in results} == {"pass", "unrecoverable"}
+    assert all(re.match(r"quorum lost after .*\); at ", each.text) for each in results if each.verdict != "pass")
+    assert any(WIPED in each.facts for each in results if each.verdict == "pass")
 
 
 @pytest.mark.integration
 def test_failure_with_a_quorum_of_copies_is_a_bug(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Log, "is_up_to_date", lambda *_: True)
-    assert any(play(seed, 8.0).verdict == "violated" for seed in LOSING_SEEDS)
+    assert any(run(seed, 8.0).verdict == "violated" for seed in LOSING_SEEDS)
 
 
 @pytest.mark.integration
@@ -107,7 +107,7 @@ def test_convergence_waits_for_a_slow_cluster_that_makes_progress(monkeypatch: p
     late = next(name for name in world.names if name != leader)
     world.cut(leader, late)
     for number in range(100):
-        assert world.ask(leader, client_requests.put(f"key/{number}", "")).kind == "ok"
+        assert world.request(leader, client_requests.put(f"key/{number}", "")).kind == "ok"
     world.heal()
     began = world.now
     final_repair.converge(world)

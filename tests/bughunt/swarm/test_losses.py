@@ -7,10 +7,10 @@ import pytest
 from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, converged
 from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, KILLED_PERMANENTLY
-from raftsim.bughunt.swarm.fault_schedule import Storm
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.fault_scheduler import FaultScheduler
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.bughunt.swarm.losses import Losses
-from raftsim.bughunt.swarm.swarm_run import play
+from raftsim.bughunt.swarm.swarm_run import run
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import OK
 from raftsim.sim.world import World
@@ -56,7 +56,7 @@ def test_dead_servers_and_lost_disks_share_the_limit():
     losses.kill_permanently("n1")
     losses.wipe("n2")
     assert not any(losses.tolerates([name]) for name in ("n3", "n4", "n5"))
-    settle(world, dead=losses.dead)
+    heal_and_verify(world, dead=losses.dead)
     assert "n1" not in world.alive
 
 
@@ -117,17 +117,19 @@ def test_quorum_loss_is_reported_when_losses_are_unlimited():
 
 @pytest.mark.integration
 def test_server_with_corrupt_log_rejoins_with_empty_disk():
-    storms = (Storm(seed) for seed in range(1000))
-    for storm in (storm for storm in storms if storm.weather.wipe and not storm.weather.change):
-        storm.storm(15.0)
-        if storm.seen[CORRUPT_LOG]:
+    schedulers = (FaultScheduler(seed) for seed in range(1000))
+    for scheduler in (
+        scheduler for scheduler in schedulers if scheduler.fault_mix.wipe and not scheduler.fault_mix.change
+    ):
+        scheduler.inject_faults(15.0)
+        if scheduler.seen[CORRUPT_LOG]:
             break
-    assert storm.seen[CORRUPT_LOG]
-    settle(storm.world, retire=True, corrupt=storm.losses.corrupt)
-    assert storm.world.run_until(lambda: all_voters_have_their_disks(storm.world), 20)
+    assert scheduler.seen[CORRUPT_LOG]
+    heal_and_verify(scheduler.world, retire=True, corrupt=scheduler.losses.corrupt)
+    assert scheduler.world.run_until(lambda: all_voters_have_their_disks(scheduler.world), 20)
 
 
 @pytest.mark.integration
 def test_servers_crash_permanently_in_runs_with_membership_changes():
-    endings = (play(seed, 3.0) for seed in range(20))
-    assert any(KILLED_PERMANENTLY in ending.facts and ending.drawn["weather"]["change"] for ending in endings)
+    results = (run(seed, 3.0) for seed in range(20))
+    assert any(KILLED_PERMANENTLY in result.facts and result.drawn["weather"]["change"] for result in results)

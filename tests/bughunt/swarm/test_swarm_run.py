@@ -11,7 +11,7 @@ import pytest
 from raftsim.bughunt.swarm import final_repair
 from raftsim.bughunt.swarm import swarm_run as swarm
 from raftsim.bughunt.swarm.coverage import FACTS
-from raftsim.bughunt.swarm.swarm_run import Ending, play
+from raftsim.bughunt.swarm.swarm_run import RunResult, run
 from raftsim.machine.sessions import Sessions
 from tests import hashseeds
 from tests.bughunt.mutants.injection import force_stale_reads
@@ -21,8 +21,8 @@ SHORT_S = 10.0
 
 
 @pytest.fixture(scope="module")
-def endings() -> list[Ending]:
-    return [play(seed, SHORT_S) for seed in SEEDS]
+def results() -> list[RunResult]:
+    return [run(seed, SHORT_S) for seed in SEEDS]
 
 
 @pytest.mark.integration
@@ -39,20 +39,20 @@ def endings() -> list[Ending]:
     ],
 )
 def test_recovery_regression_seeds(seed: int, storm_s: float) -> None:
-    assert play(seed, storm_s).verdict == "pass"
+    assert run(seed, storm_s).verdict == "pass"
 
 
-def test_no_false_alarm(endings: list[Ending]) -> None:
+def test_no_false_alarm(results: list[RunResult]) -> None:
     assert [
-        (seed, ending.failed_check, ending.text)
-        for seed, ending in zip(SEEDS, endings, strict=True)
-        if ending.verdict not in {"pass", "blocked"}
+        (seed, result.failed_check, result.text)
+        for seed, result in zip(SEEDS, results, strict=True)
+        if result.verdict not in {"pass", "blocked"}
     ] == []
 
 
 @pytest.mark.integration
 def test_server_may_reject_a_read_while_it_receives_a_snapshot_in_tiny_chunks() -> None:
-    assert play(51000141).verdict == "pass"
+    assert run(51000141).verdict == "pass"
 
 
 @pytest.mark.soak
@@ -60,29 +60,29 @@ def test_server_may_reject_a_read_while_it_receives_a_snapshot_in_tiny_chunks() 
 def test_no_false_alarm_in_many_seeds() -> None:
     seen: Counter[str] = Counter()
     for seed in range(100_000, 110_000):
-        ending = play(seed)
-        assert ending.verdict in {"pass", "blocked"}, (seed, ending.failed_check, ending.text)
-        seen.update(ending.facts.keys())
+        result = run(seed)
+        assert result.verdict in {"pass", "blocked"}, (seed, result.failed_check, result.text)
+        seen.update(result.facts.keys())
     assert set(FACTS) <= set(seen)
 
 
-def test_swarm_is_not_vacuous(endings: list[Ending]) -> None:
+def test_swarm_is_not_vacuous(results: list[RunResult]) -> None:
     """An event only has to occur in some seeds, and a few rare events may not occur in this sample at all."""
-    seen = {fact for ending in endings for fact in ending.facts}
+    seen = {fact for result in results for fact in result.facts}
     assert seen <= set(FACTS)
     assert len(set(FACTS) - seen) < 4, set(FACTS) - seen
-    assert {ending.drawn["servers"] for ending in endings} >= {1, 3, 5}
-    assert {ending.drawn["disk_form"] for ending in endings} == {"records", "bytes"}
-    assert any(ending.drawn["stay_broken"] for ending in endings)
-    assert sum(ending.operations for ending in endings) > 1_000
-    steadiness = [ending.drawn["steadiness"] for ending in endings]
-    assert all(len({steady[key] for steady in steadiness}) > 1 for key in ("up_s", "down_s", "windows"))
+    assert {result.drawn["servers"] for result in results} >= {1, 3, 5}
+    assert {result.drawn["disk_form"] for result in results} == {"records", "bytes"}
+    assert any(result.drawn["stay_broken"] for result in results)
+    assert sum(result.operations for result in results) > 1_000
+    min_durations = [result.drawn["steadiness"] for result in results]
+    assert all(len({steady[key] for steady in min_durations}) > 1 for key in ("up_s", "down_s", "windows"))
 
 
 def outcome(seed: int) -> str:
     """Return a run's entire result on one line."""
-    ending = play(seed, SHORT_S)
-    return repr([getattr(ending, field.name) for field in fields(ending)])
+    result = run(seed, SHORT_S)
+    return repr([getattr(result, field.name) for field in fields(result)])
 
 
 @pytest.mark.integration
@@ -93,8 +93,8 @@ def test_run_is_independent_of_hash_seed() -> None:
     assert found[0][0] != found[0][1]
 
 
-def first_violated(seeds: Iterable[int] = range(40)) -> Ending:
-    return next(ending for ending in (play(seed, SHORT_S) for seed in seeds) if ending.verdict == "violated")
+def first_violated(seeds: Iterable[int] = range(40)) -> RunResult:
+    return next(result for result in (run(seed, SHORT_S) for seed in seeds) if result.verdict == "violated")
 
 
 @pytest.mark.integration
@@ -123,13 +123,13 @@ def test_undecided_history_is_not_a_pass(monkeypatch: pytest.MonkeyPatch) -> Non
     from raftsim.check import UNKNOWN, CheckResult
 
     monkeypatch.setattr(swarm, "linearizable", lambda *_: CheckResult(UNKNOWN, 7, undecided=(("a",),)))
-    ending = play(0, 1.0)
-    assert (ending.verdict, ending.failed_check) == ("undecided", swarm.LINEARIZABILITY)
+    result = run(0, 1.0)
+    assert (result.verdict, result.failed_check) == ("undecided", swarm.LINEARIZABILITY)
 
 
 def test_runaway_message_loop_ends_the_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(swarm, "EVENT_LIMIT", 2 * swarm.LINES)
     monkeypatch.setattr(swarm, "EVENT_LIMIT_PER_S", 0)
-    ending = play(0, SHORT_S)
-    assert (ending.verdict, ending.failed_check) == ("violated", final_repair.CONVERGENCE)
-    assert ending.text.endswith(f"never went idle ({3 * swarm.LINES} events)")
+    result = run(0, SHORT_S)
+    assert (result.verdict, result.failed_check) == ("violated", final_repair.CONVERGENCE)
+    assert result.text.endswith(f"never went idle ({3 * swarm.LINES} events)")

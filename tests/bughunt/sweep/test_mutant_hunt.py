@@ -59,8 +59,8 @@ def test_hunt_stops_after_requested_detections() -> None:
 def test_failure_without_mutant_is_not_a_detection(monkeypatch: pytest.MonkeyPatch) -> None:
     seed = hunt(ID, range(100), 1, 5.0).first
     assert seed is not None
-    failure = swarm_run.Ending("violated", "convergence", "a false alarm", {}, {}, 0, 0, 0.0, "")
-    monkeypatch.setattr(swarm_run, "play", lambda *_: failure)  # the mutant runs in a separate copy of the package
+    failure = swarm_run.RunResult("violated", "convergence", "a false alarm", {}, {}, 0, 0, 0.0, "")
+    monkeypatch.setattr(swarm_run, "run", lambda *_: failure)  # the mutant runs in a separate copy of the package
     assert hunt(ID, [seed], 1, 5.0).finds == 0
     assert hunt("", [seed], 1, 5.0).finds == 1
 
@@ -68,4 +68,4 @@ def test_failure_without_mutant_is_not_a_detection(monkeypatch: pytest.MonkeyPat
 @pytest.mark.integration
 def test_package_without_a_mutant_has_no_findings() -> None:
     none = hunt("", range(4), 1, 5.0)
-    assert (none.seeds, none.finds, none.judges) == (4, 0, {})
+    assert (none.seeds, none.finds, none.failed_checks) == (4, 0, {})

@@ -68,8 +68,8 @@ def test_dask_cluster_matches_a_single_process() -> None:
 def test_injected_bug_is_reported_once() -> None:
     tally = tally_of(Swarm(10.0), range(12), faulty_executors.hasty())
     assert tally.count(FAILED) > 4
-    judges = {group.failed_check for _, group in tally.ordered()}
-    assert "durable before send" in {failed_check.replace("-", " ") for failed_check in judges}
+    failed_checks = {group.failed_check for _, group in tally.ordered()}
+    assert "durable before send" in {failed_check.replace("-", " ") for failed_check in failed_checks}
     name, group = tally.ordered()[0]
     assert len(group.seeds) > 1
     assert name.startswith(f"{group.failed_check}: ")

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.bughunt.shrink import play_candidate as playing
-from raftsim.bughunt.shrink.play_candidate import Played
+from raftsim.bughunt.shrink import run_candidate
+from raftsim.bughunt.shrink.run_candidate import RunResult
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.language.yaml_output import read
@@ -108,16 +108,16 @@ def test_partial_result_is_written_on_budget_exhaustion_or_ctrl_c(
     assert main(["shrink", file.name, "-seed=3", "-budget=2", "-o", "some.yaml"]) == 0
     assert capsys.readouterr().out.startswith("SPENT  from 7 steps to ")
 
-    left, play = 4, playing.play
+    left, run_original = 4, run_candidate.run
 
-    def interrupted(text: str, seed: int) -> Played | None:
+    def interrupted(text: str, seed: int) -> RunResult | None:
         nonlocal left
         left -= 1
         if not left:
             raise KeyboardInterrupt
-        return play(text, seed)
+        return run_original(text, seed)
 
-    monkeypatch.setattr(playing, "play", interrupted)
+    monkeypatch.setattr(run_candidate, "run", interrupted)
     assert main(["shrink", file.name, "-seed=3", "-o", "some.yaml"]) == 130
     out = capsys.readouterr().out
     assert out.startswith("STOPPED  from 7 steps to ")

@@ -16,7 +16,7 @@ from raftsim.web.static_site.live_cluster import LiveCluster
 TEST = """
 import json
 from raftsim.cli.page.worker_entry import OwnRaft
-OwnRaft(print).ask("test", json.dumps({"text": "class Raft: pass", "only": ""}), print)
+OwnRaft(print).request("test", json.dumps({"text": "class Raft: pass", "only": ""}), print)
 """
 SHORT = "name: well\nsteps:\n  - run: 1ms\n"
 
@@ -30,9 +30,9 @@ class Page:
         self.cluster.turn()
         assert any('"role":"leader"' in line for line in self.lines)
 
-    def ask(self, path: str, **body: Any) -> str:
+    def request(self, path: str, **body: Any) -> str:
         responses: list[str] = []
-        self.cluster.ask(path, json.dumps(body) if body else "", responses.append)
+        self.cluster.request(path, json.dumps(body) if body else "", responses.append)
         while not responses:
             self.cluster.turn()
         return responses[0]
@@ -40,13 +40,13 @@ class Page:
 
 def test_actions_and_undo() -> None:
     page = Page()
-    assert json.loads(page.ask("actions"))["speed"] == 1
-    assert "killed" in json.loads(page.ask("do", crash="leader"))["told"]
-    assert "crash" in json.loads(page.ask("actions"))["script"]
-    assert '"kind":"crash"' in page.ask("recorded")
-    assert " and 1 action" in json.loads(page.ask("back", undo="deed"))["told"]
-    assert json.loads(page.ask("back", undo="deed")) == {"error": "nothing to undo"}
-    assert json.loads(page.ask("time", speed=-1)) == {"error": "the speed must be between 0 and 1000"}
+    assert json.loads(page.request("actions"))["speed"] == 1
+    assert "killed" in json.loads(page.request("do", crash="leader"))["told"]
+    assert "crash" in json.loads(page.request("actions"))["script"]
+    assert '"kind":"crash"' in page.request("recorded")
+    assert " and 1 action" in json.loads(page.request("back", undo="deed"))["told"]
+    assert json.loads(page.request("back", undo="deed")) == {"error": "nothing to undo"}
+    assert json.loads(page.request("time", speed=-1)) == {"error": "the speed must be between 0 and 1000"}
 
 
 def test_invalid_server_count_is_rejected() -> None:
@@ -56,7 +56,7 @@ def test_invalid_server_count_is_rejected() -> None:
 
 def search(**body: str) -> str:
     responses: list[str] = []
-    Searches().ask("search", json.dumps(body), responses.append)
+    Searches().request("search", json.dumps(body), responses.append)
     return responses[0]
 
 
@@ -89,7 +89,7 @@ platform, sys.platform = sys.platform, "emscripten"
 import raftsim.base.system
 sys.platform = platform
 from raftsim.cli.page.worker_entry import Searches
-Searches().ask("search", {json.dumps(body)!r}, print)
+Searches().request("search", {json.dumps(body)!r}, print)
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
     assert '"schema":"raftsim.trace' in done.stdout, done.stderr

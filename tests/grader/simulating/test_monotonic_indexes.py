@@ -77,7 +77,7 @@ def test_indexes_may_reset_after_stop() -> None:
     assert run.simulate().violation is None
     run.world.stop("n1")
     run.world.restart("n1")
-    assert not run.judges.violations
+    assert not run.checkers.violations
 
 
 def test_only_some_runs_are_crashless() -> None:

@@ -35,7 +35,10 @@ def test_reapplying_an_old_policy_exposes_no_variables(caplog: pytest.LogCapture
     servers = SimulatedAclCluster()
     text = PATH_A % "deny"
     stored = {**read_rules(""), "variables": [["default", "a", ["deny"]]]}
-    assert servers.target._world.ask(servers.leader, Command(put_policy_command("closed", "", text, stored))).kind == OK
+    assert (
+        servers.target._world.request(servers.leader, Command(put_policy_command("closed", "", text, stored))).kind
+        == OK
+    )
     servers.policy("open", PATH_A % "read")
     assert servers.ask("PUT", "/v1/var/a", {"Items": {"k": "v"}}).status == 200
     secret = servers.token("closed", "open")["SecretID"]

@@ -52,7 +52,7 @@ def test_default_timeout_allows_for_a_slow_products_failover():
     """
     report = run_simulated(parse(text, "x"), 1, print)
     assert report.verdict == "pass"
-    assert report.virtual_s - report.taken[-1][1] > 10
+    assert report.virtual_s - report.step_starts[-1][1] > 10
 
 
 @pytest.mark.parametrize(("product", "verdict"), [("nomad", "pass"), ("etcd", "violated")])

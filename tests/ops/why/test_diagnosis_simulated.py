@@ -82,7 +82,7 @@ def hang(*names: str) -> Callable[[World], None]:
 
 
 def remove(world: World) -> None:
-    world.ask("n1", RemovePeer(id=world.ids["n2"]))
+    world.request("n1", RemovePeer(id=world.ids["n2"]))
 
 
 def add(world: World) -> None:
@@ -245,7 +245,7 @@ def test_constrained_election_reports_missing_entries() -> None:
     """The only server that reaches a majority lacks entries, and the servers that have them reach no others."""
     world = running_cluster(5)
     world.cut("n1", "n2")
-    assert world.ask("n1", put("a", "b")).kind == OK
+    assert world.request("n1", put("a", "b")).kind == OK
     world.crash("n1")
     world.heal()
     for source, target in permutations(("n3", "n4", "n5"), 2):
@@ -263,11 +263,11 @@ def test_printed_commands_reconnect_servers_that_all_moved() -> None:
     for name in world.names:
         world.crash(name)
     for name in world.names:
-        world.readdress(name, told=False)
+        world.readdress(name, knows_peers=False)
     for _ in range(2):
         joins = [command for command in commands(diagnosed(world, "n1", "local")) if "server join" in command]
         *_, flag, address = shlex.split(joins[0])
-        assert world.ask(flag.removeprefix("-address=http://"), ContactServers((address,))).value["joined"] == 1
+        assert world.request(flag.removeprefix("-address=http://"), ContactServers((address,))).value["joined"] == 1
     assert diagnosed(world, "n1", "local").health is Health.HEALTHY
 
 

@@ -36,8 +36,8 @@ def test_interactive_run_matches_batch_run() -> None:
         while not reports:
             cluster.turn()
     expected = run_simulated(scenario, 7, lambda _: None)
-    assert [(report.verdict, report.digest, report.taken) for report in reports] == [
-        (expected.verdict, expected.digest, expected.taken)
+    assert [(report.verdict, report.digest, report.step_starts) for report in reports] == [
+        (expected.verdict, expected.digest, expected.step_starts)
     ]
 
 

@@ -21,7 +21,7 @@ from raftsim.machine.variable_commands import put_command
 from raftsim.measure.product_fidelity import RunSummary
 from raftsim.products.programs import adapter_of
 from raftsim.scenario.language.load import resolve_vary
-from raftsim.scenario.live.live_clients import LiveClients, ask_product
+from raftsim.scenario.live.live_clients import LiveClients, request_from_product
 from raftsim.scenario.live.on_product import as_simulated, impossible
 from raftsim.scenario.live.premises import settings_on
 from raftsim.scenario.model.client_group import ClientGroup
@@ -136,7 +136,7 @@ def test_only_unsent_writes_are_classified_as_refused(error, kind):
         def put(self, *_):
             raise error
 
-    assert ask_product(Node(), Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind
+    assert request_from_product(Node(), Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind
 
 
 @pytest.mark.parametrize("answer", [b"Content-Length: 90\r\n\r\n", b""], ids=["in the body", "in the headers"])
@@ -148,7 +148,7 @@ def test_only_unsent_writes_are_classified_as_refused(error, kind):
 def test_truncated_response_is_not_a_missing_key_or_a_conflict(programs, tmp_path, asked, answer):
     node = cluster_of(programs / "nomad", tmp_path).nodes["n1"]
     with socket.create_server(("127.0.0.1", node.plan.http_port)) as server, ThreadPoolExecutor(1) as pool:
-        outcome = pool.submit(ask_product, node, asked)
+        outcome = pool.submit(request_from_product, node, asked)
         with server.accept()[0] as connection:
             connection.sendall(b"HTTP/1.1 200 OK\r\n" + answer)
             connection.shutdown(socket.SHUT_WR)
@@ -246,7 +246,7 @@ def test_write_is_only_resent_if_it_was_not_forwarded(programs, tmp_path, error,
     node = cluster_of(programs / "consul", tmp_path).nodes["n1"]
     responses = iter([(500, b"rpc error making call: " + error), (200, b'{"Results": [{"KV": {"ModifyIndex": 9}}]}')])
     node.send = lambda *_: next(responses)
-    assert ask_product(node, Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind
+    assert request_from_product(node, Command(put_command("default", "k", {"value": "v"}, None, 1))).kind == kind
 
 
 def test_consul_server_never_queries_the_default_address(programs, tmp_path):

@@ -36,7 +36,7 @@ def one_of_two_dead_servers_returns(seed: int) -> None:
     world.restart(leader)
     world.restart(dead[0])
     world.run(5)
-    outcome = world.ask(elected(world), put("key", "later"))
+    outcome = world.request(elected(world), put("key", "later"))
     require(
         world,
         outcome.kind == OK,
@@ -49,7 +49,7 @@ def servers_crash_one_at_a_time(seed: int) -> None:
     """Kill two of five servers one at a time, with min_quorum set to four."""
     world = World(5, seed=seed, node_settings=_AUTOPILOT_ON)
     config = AutopilotConfig(min_quorum=4)
-    assert world.ask(elected(world), Command(set_command(config, None))).value["applied"]
+    assert world.request(elected(world), Command(set_command(config, None))).value["applied"]
     for _ in range(2):
         leader = elected(world)
         world.crash(next(name for name in world.alive if name != leader))

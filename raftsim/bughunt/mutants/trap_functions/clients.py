@@ -8,7 +8,7 @@ from typing import Any
 from raftsim.bughunt.mutants.trap_functions.cluster_setup import write
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged
-from raftsim.bughunt.swarm.final_repair import elected, settle
+from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.check import Map
 from raftsim.check.client_history.client_guarantees import exactly_once
 from raftsim.check.violation import InvariantViolated
@@ -31,7 +31,7 @@ def variable_deleted_while_isolated(seed: int) -> None:
     _request_ok(world, Command(delete_command("default", "doomed", None)))
     _catch_up_from_snapshot(world)
     write(world, 20)  # make every server take a snapshot
-    settle(world)
+    heal_and_verify(world)
 
 
 def session_restored_from_snapshot(seed: int) -> None:
@@ -43,7 +43,7 @@ def session_restored_from_snapshot(seed: int) -> None:
     command = put_command("default", "key/session", {"value": "in a session"}, None, 0)
     _request_ok(world, Command(session_command(session, 1, command)))
     write(world, 20)  # make every server take a snapshot
-    settle(world)
+    heal_and_verify(world)
 
 
 def command_retried(seed: int) -> None:
@@ -62,7 +62,7 @@ def command_retried(seed: int) -> None:
     alice.answered(alice_write, _request_ok(world, command)["value"], world.now)
     for violation in exactly_once([*history, alice_write], Map()):
         raise InvariantViolated(violation)
-    settle(world)
+    heal_and_verify(world)
 
 
 def _isolate_follower(world: World) -> None:
@@ -79,6 +79,6 @@ def _catch_up_from_snapshot(world: World) -> None:
 
 
 def _request_ok(world: World, request: Command | Query) -> Any:
-    outcome = world.ask(elected(world), request)
+    outcome = world.request(elected(world), request)
     assert outcome.kind == OK, outcome
     return outcome.value

@@ -18,7 +18,7 @@ def start_with_real_log(
     seed: int,
     node_settings: NodeSettings | None = None,
     *,
-    judges: bool = True,
+    checkers: bool = True,
     observers: Iterable[Observer] = (),
 ) -> tuple[World, str, str]:
     """Start three servers that run the real log on simulated files.
@@ -26,7 +26,7 @@ def start_with_real_log(
     Returns the simulation, the leader, and one of the followers.
     """
     disk = DiskModel(form=BYTES)
-    world = World(3, seed=seed, disk=disk, node_settings=node_settings, judges=judges, observers=observers)
+    world = World(3, seed=seed, disk=disk, node_settings=node_settings, checkers=checkers, observers=observers)
     leader = elected(world)
     return world, leader, next(name for name in world.names if name != leader)
 
@@ -34,7 +34,7 @@ def start_with_real_log(
 def write(world: World, count: int = 1) -> None:
     """Write `count` values sequentially, and require each write to be acknowledged."""
     for number in range(count):
-        outcome = world.ask(elected(world), put(f"key/{number % 5}", f"at {world.now}"))
+        outcome = world.request(elected(world), put(f"key/{number % 5}", f"at {world.now}"))
         require(world, outcome.kind == OK, SERVICE, f"a write wasn't acknowledged: {outcome.reason}")
 
 

@@ -15,7 +15,7 @@ from raftsim.bughunt.mutants.trap_functions.cluster_setup import (
     store_of,
     write,
 )
-from raftsim.bughunt.swarm.final_repair import require, settle
+from raftsim.bughunt.swarm.final_repair import heal_and_verify, require
 from raftsim.raft.messages import Append
 from raftsim.scenario.steps.run_report import LIVENESS
 from raftsim.sim.world import World
@@ -32,7 +32,7 @@ def power_loss_drops_unsynced_data(seed: int) -> None:
     world, _, follower = start_with_real_log(seed)
     _write_to_all(world)
     restart_after_power_loss(world, follower)
-    settle(world)
+    heal_and_verify(world)
 
 
 def power_loss_after_log_rollover(seed: int) -> None:
@@ -41,7 +41,7 @@ def power_loss_after_log_rollover(seed: int) -> None:
     _write_to_all(world, 30)
     assert len(store_of(world, follower).files.directory(f"{follower}/raft/wal").names()) > 1
     restart_after_power_loss(world, follower)
-    settle(world)
+    heal_and_verify(world)
 
 
 def sync_fails(seed: int) -> None:
@@ -59,7 +59,7 @@ def sync_fails(seed: int) -> None:
         world.restart(follower)
         world.run(0.2)
     restart_after_power_loss(world, follower)
-    settle(world)
+    heal_and_verify(world)
 
 
 def torn_write(seed: int) -> None:
@@ -76,7 +76,7 @@ def torn_write(seed: int) -> None:
     assert follower not in world.alive
     require_restart(world, follower)
     assert store.torn
-    settle(world)
+    heal_and_verify(world)
 
 
 def old_release_follower_loses_entries(seed: int) -> None:
@@ -84,7 +84,7 @@ def old_release_follower_loses_entries(seed: int) -> None:
 
     From then on, the follower rejects every Append. The leader must not respond to each rejection with another Append.
     """
-    world, _, follower = start_with_real_log(seed, judges=False, observers=[_clear_lost_by])
+    world, _, follower = start_with_real_log(seed, checkers=False, observers=[_clear_lost_by])
     world.disk(follower).lie()
     _write_to_all(world, 4)
     restart_after_power_loss(world, follower)

@@ -114,7 +114,7 @@ def change_replaced_by_snapshot(seed: int) -> None:
     node_settings = NodeSettings(snapshot_threshold_entries=5, trailing_entries=0)
     world, old = start_change_while_isolated(World(3, seed=seed, node_settings=node_settings))
     for number in range(20):
-        assert world.ask(elected(world), put("key", str(number))).kind == OK
+        assert world.request(elected(world), put("key", str(number))).kind == OK
     world.run(0.2)
     assert leading(world).log.base_index > 5
     world.heal()
@@ -128,7 +128,7 @@ def snapshot_before_change(seed: int) -> None:
     node_settings = NodeSettings(snapshot_threshold_entries=4)
     world = World(3, seed=seed, settings=Settings(max_append_entries=1), node_settings=node_settings)
     leader = elected(world)
-    assert world.ask(leader, put("key", "third")).kind == OK
+    assert world.request(leader, put("key", "third")).kind == OK
     change = world.hold(Match(kinds={"append"}, src={world.ids[leader]}, index=lambda index: index > 4))
     world.disk(leader).stall(0.05)  # so that entry 4 isn't committed until the change has started
     world.submit(leader, put("key", "fourth"))

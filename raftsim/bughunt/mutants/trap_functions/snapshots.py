@@ -12,7 +12,7 @@ from raftsim.bughunt.mutants.trap_functions.cluster_setup import (
     write,
 )
 from raftsim.bughunt.swarm.cluster_queries import converged
-from raftsim.bughunt.swarm.final_repair import CONVERGENCE, require, settle
+from raftsim.bughunt.swarm.final_repair import CONVERGENCE, heal_and_verify, require
 from raftsim.server.faults.message_match import Match
 from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.world import World
@@ -24,7 +24,7 @@ def newer_snapshot_corrupted(seed: int) -> None:
     The follower must start from the older snapshot and the log after it. The checkers are disabled because they would
     report the newer snapshot as lost.
     """
-    world, _, follower = start_with_real_log(seed, _snapshot_every(40), judges=False)
+    world, _, follower = start_with_real_log(seed, _snapshot_every(40), checkers=False)
     write(world, 100)
     world.run(0.5)
     world.crash(follower)
@@ -62,7 +62,7 @@ def chunks_from_two_leaders(seed: int) -> None:
     world.restart(old)
     write(world, 20)
     hold.deliver()
-    settle(world)
+    heal_and_verify(world)
 
 
 def power_loss_after_snapshot_install(seed: int) -> None:
@@ -74,7 +74,7 @@ def power_loss_after_snapshot_install(seed: int) -> None:
     _wait(world, lambda: converged(world))
     assert world.hosts[follower].disk.restored().snapshot is not None
     restart_after_power_loss(world, follower)
-    settle(world)
+    heal_and_verify(world)
 
 
 def _snapshot_every(entries: int) -> NodeSettings:

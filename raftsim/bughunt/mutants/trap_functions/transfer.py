@@ -17,10 +17,10 @@ def transfer_to_learner(seed: int) -> None:
     world, leader, *_ = _start_cluster(seed)
     world.add("n4")
     learner = world.ids["n4"]
-    added = world.ask(leader, ChangeMembership(((LEARNER, learner, world.hosts["n4"].info.address),)))
+    added = world.request(leader, ChangeMembership(((LEARNER, learner, world.hosts["n4"].info.address),)))
     assert added.kind == OK
     world.run(1)
-    world.ask(leader, TransferLeadership(id=learner))
+    world.request(leader, TransferLeadership(id=learner))
 
 
 def write_during_transfer(seed: int) -> None:
@@ -40,7 +40,7 @@ def transfer_to_lagging_server(seed: int) -> None:
     """
     world, leader, target, _ = _start_cluster(seed)
     held_appends = world.hold(Match({"append"}, dst={world.ids[target]}))
-    assert world.ask(leader, put("key", "new")).kind == OK
+    assert world.request(leader, put("key", "new")).kind == OK
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.2)
     held_appends.deliver()
@@ -53,7 +53,7 @@ def transfer_to_dead_server(seed: int) -> None:
     world.crash(target)
     world.submit(leader, TransferLeadership(id=world.ids[target]))
     world.run(0.05)
-    outcome = world.ask(leader, put("key", "later"))
+    outcome = world.request(leader, put("key", "later"))
     require(world, outcome.kind == OK, LIVENESS, f"a write failed ({outcome.kind}): {outcome.reason}")
 
 
@@ -79,7 +79,7 @@ def _start_cluster(seed: int, settings: Settings | None = None) -> tuple[World, 
     """
     world = World(3, seed=seed, settings=settings)
     leader = elected(world)
-    assert world.ask(leader, put("key", "before")).kind == OK
+    assert world.request(leader, put("key", "before")).kind == OK
     world.run(1)
     first, second = (name for name in world.names if name != leader)
     return world, leader, first, second

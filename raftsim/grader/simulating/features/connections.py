@@ -38,7 +38,7 @@ class Connection:
 
     number: int
     link: Link
-    lives: tuple[int, int]  # the sender's and the receiver's incarnation
+    incarnations: tuple[int, int]  # the sender's and the receiver's incarnation
     queue: deque[_InFlight] = field(default_factory=deque)
     stalled_until: float = 0.0
     broken_by: LossReason | None = None
@@ -68,7 +68,9 @@ class Connections:
     def close(self, connection: Connection) -> bool:
         """Stop sending on a connection. Return whether its sender was still using it."""
         sender = self._hosts[connection.link[0]]
-        is_in_use = self._current.get(connection.link) is connection and connection.lives[0] == sender.life
+        is_in_use = (
+            self._current.get(connection.link) is connection and connection.incarnations[0] == sender.incarnation
+        )
         if is_in_use:
             del self._current[connection.link]
         return is_in_use
@@ -93,8 +95,10 @@ class Connections:
     def _open(self, link: Link) -> Connection:
         sender, receiver = self._hosts[link[0]], self._hosts[link[1]]
         connection = self._current.get(link)
-        if connection is None or connection.lives[0] != sender.life:
-            connection = self._current[link] = Connection(next(self._numbers), link, (sender.life, receiver.life))
+        if connection is None or connection.incarnations[0] != sender.incarnation:
+            connection = self._current[link] = Connection(
+                next(self._numbers), link, (sender.incarnation, receiver.incarnation)
+            )
         return connection
 
     def _deliver(self, connection: Connection) -> None:
@@ -120,6 +124,6 @@ class Connections:
         receiver = self._hosts[connection.link[1]]
         if connection.link in self._network.cuts:
             return CUT
-        if receiver.node is None or receiver.life != connection.lives[1]:
+        if receiver.node is None or receiver.incarnation != connection.incarnations[1]:
             return DOWN
         return LOSS if is_lost else None

@@ -12,7 +12,7 @@ from raftsim.bughunt.swarm.change_faults import remove_peer
 from raftsim.bughunt.swarm.client_requests import write
 from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, TORN, Coverage
 from raftsim.bughunt.swarm.fault_menu import RefuseConnections, draw_server_fault, repair_drawn_faults
-from raftsim.bughunt.swarm.fault_mix import Weather
+from raftsim.bughunt.swarm.fault_mix import FaultMix
 from raftsim.bughunt.swarm.leader_faults import LeaderFaults
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.faults.kinds.clocks import SkewClock
@@ -41,7 +41,7 @@ OPS: Final = (VOTER, VOTER, LEARNER, REMOVE)
 
 
 @dataclass(frozen=True, slots=True)
-class Steadiness:
+class MinDurations:
     """The minimum time that a server stays up or down.
 
     `windows` is the probability that a crash lasts between half and twice the minimum election timeout. The server then
@@ -53,7 +53,7 @@ class Steadiness:
     windows: float = 0.0
 
 
-class Storm:
+class FaultScheduler:
     """A simulation with random faults.
 
     `sizes` lists the possible numbers of initial servers. With `keep_copies`, lost disks and dead servers always leave
@@ -66,7 +66,7 @@ class Storm:
         seed: int,
         *,
         sizes: Sequence[int] = SIZES,
-        steadiness: Steadiness | None = None,
+        min_durations: MinDurations | None = None,
         keep_copies: bool = True,
         observers: Iterable[Observer] = (),
         machine: Callable[[], Machine] | None = None,
@@ -80,50 +80,50 @@ class Storm:
         self._disk_rng = Random(f"{seed}/disk faults")
         self.disk_faults = self._disk_rng.choice([0, 0.1, 0.3])
         self.form: Form = self._disk_rng.choice(FORMS)
-        weather = Weather.draw(self.rng)
+        fault_mix = FaultMix.draw(self.rng)
         if self.changing:
-            weather = replace(weather, change=0.2, wipe=0.05)
+            fault_mix = replace(fault_mix, change=0.2, wipe=0.05)
         if self.drift:
-            weather = weather.with_leases(self.drift)
+            fault_mix = fault_mix.with_leases(self.drift)
         if Random(f"{seed}/limits").random() < LOW_LIMIT_SHARE:
-            weather = weather.with_low_uncommitted_limit()
+            fault_mix = fault_mix.with_low_uncommitted_limit()
         self._sizes = Random(f"{seed}/sizes")
         max_command_bytes = COMMAND_LIMIT_BYTES if machine is None else NodeSettings().max_command_bytes
-        weather = weather.with_sizes(
+        fault_mix = fault_mix.with_sizes(
             apply_batch_entries=self._sizes.choice([1, 1000]), max_command_bytes=max_command_bytes
         )
-        self.weather = weather
-        self.steadiness = steadiness or Steadiness()
+        self.fault_mix = fault_mix
+        self.min_durations = min_durations or MinDurations()
         self._windows = Random(f"{seed}/windows")
         self._until: dict[str, float] = {}  # server -> the earliest time at which it may crash or restart again
-        self._storming = False
+        self._is_injecting = False
         self._coverage = Coverage()
         self.seen = self._coverage.seen
         size = self.rng.choice(sizes)
         self.raft_protocol = self.rng.choice([2, 3])
-        self.founded = self.rng.random() < 0.7 or not weather.settings.pre_vote
+        self.founded = self.rng.random() < 0.7 or not fault_mix.settings.pre_vote
         self.world = World(
             size,
             seed=seed,
             raft_protocol=self.raft_protocol,
-            network=weather.network,
-            disk=replace(weather.disk, form=self.form),
-            settings=weather.settings,
-            node_settings=weather.node_settings,
+            network=fault_mix.network,
+            disk=replace(fault_mix.disk, form=self.form),
+            settings=fault_mix.settings,
+            node_settings=fault_mix.node_settings,
             founded=self.founded,
             observers=[self._coverage.observe, *observers],
             machine=machine or standard_machine,
             compared=machine is not None,
         )
-        timeout_s = weather.settings.election_timeout_max_s
+        timeout_s = fault_mix.settings.election_timeout_max_s
         self._leader_faults = LeaderFaults(self.world, timeout_s, self._aim_change, self._crash, seed)
         self._loss_rng = Random(f"{seed}/losses")
         self.losses = Losses(self.world, self._loss_rng, timeout_s, keep_quorum=keep_copies, founded=self.founded)
 
-    def storm(self, for_s: float) -> None:
+    def inject_faults(self, for_s: float) -> None:
         """Inject faults and send requests until virtual time reaches `for_s` seconds. Raises InvariantViolated."""
-        self._storming = True
-        deaths = self._loss_rng.choice(DEATHS) if self.weather.change else 0
+        self._is_injecting = True
+        deaths = self._loss_rng.choice(DEATHS) if self.fault_mix.change else 0
         death_times = sorted(self._loss_rng.uniform(0, 0.6 * for_s) for _ in range(deaths))
         while self.world.now < for_s:
             self.world.run(self.rng.choice([0.001, 0.01, 0.1, 0.4]))
@@ -135,14 +135,14 @@ class Storm:
                 self.world.faults.try_inject(draw_server_fault(self._disk_rng, name, has_files=self.form != RECORDS))
             if self.drift and self._clocks.random() < 0.1:
                 self._set_clock()
-            self._leader_faults.strike()
-            self.ask()
+            self._leader_faults.inject()
+            self.send_requests()
         self._leader_faults.end()
-        self._storming = False
+        self._is_injecting = False
 
-    def ask(self) -> None:
+    def send_requests(self) -> None:
         """Send requests between faults."""
-        if self.rng.random() < self.weather.burst:
+        if self.rng.random() < self.fault_mix.burst:
             name = self.rng.choice(self.world.names)
             for number in range(BURST):
                 self.world.submit(name, write(self.world, f"burst/{number}", f"{self.world.now}-{number}"))
@@ -152,20 +152,20 @@ class Storm:
             )
 
     def _break_or_repair(self) -> None:
-        """Either repair the cluster or inject at most one fault, using the probabilities in `weather`."""
-        weather = self.weather
+        """Either repair the cluster or inject at most one fault, using the probabilities in `fault_mix`."""
+        fault_mix = self.fault_mix
         roll = self.rng.random()
         name = self.rng.choice(self.world.names)
         if roll > 0.85:
             self._repair()
             return
         faults: list[tuple[float, Callable[[str], None]]] = [
-            (weather.crash, self._crash),
-            (weather.cut, self._cut_links),
-            (weather.pause, self._pause),
-            (weather.change, self._change),
-            (weather.transfer, self._transfer),
-            (weather.wipe, lambda _: self._lose_disks()),
+            (fault_mix.crash, self._crash),
+            (fault_mix.cut, self._cut_links),
+            (fault_mix.pause, self._pause),
+            (fault_mix.change, self._change),
+            (fault_mix.transfer, self._transfer),
+            (fault_mix.wipe, lambda _: self._lose_disks()),
         ]
         for probability, inject in faults:
             if roll < probability:
@@ -201,22 +201,22 @@ class Storm:
         self.world.faults.try_inject(Pause(name))
 
     def _crash(self, name: str) -> None:
-        world, steadiness = self.world, self.steadiness
+        world, min_durations = self.world, self.min_durations
         if not self._may_change_state(name) or world.faults.try_inject(Crash(name)) is None:
             return
-        down_s = steadiness.down_s
-        if steadiness.windows and self._windows.random() < steadiness.windows:
-            down_s = self.weather.settings.election_timeout_min_s * self._windows.uniform(0.5, 2)
+        down_s = min_durations.down_s
+        if min_durations.windows and self._windows.random() < min_durations.windows:
+            down_s = self.fault_mix.settings.election_timeout_min_s * self._windows.uniform(0.5, 2)
             world.after(down_s, lambda: self._restart_after_window(name))
         self._until[name] = world.now + down_s
 
     def _restart_after_window(self, name: str) -> None:
-        if self._storming and name not in self.world.alive and name not in self.losses.dead:
+        if self._is_injecting and name not in self.world.alive and name not in self.losses.dead:
             self._restart(name)
 
     def _restart(self, name: str) -> None:
         self.world.faults.repair(Outage, name)
-        self._until[name] = self.world.now + self.steadiness.up_s
+        self._until[name] = self.world.now + self.min_durations.up_s
         store = self.world.hosts[name].disk.store
         if isinstance(store, ByteStore) and store.torn:
             self.seen[TORN] += 1
@@ -285,11 +285,11 @@ class Storm:
         """Remove a peer, and sometimes repeat the request to simulate a script that retries too early."""
         remove_peer(self.world, via, peer)
         if self.rng.random() < 0.5:
-            delay_s = self.rng.uniform(0, self.weather.settings.election_timeout_min_s)
+            delay_s = self.rng.uniform(0, self.fault_mix.settings.election_timeout_min_s)
             self.world.after(delay_s, partial(remove_peer, self.world, via, peer))
 
     def _aim_change(self, name: str) -> None:
-        if self.weather.change:
+        if self.fault_mix.change:
             self._change(name)
 
     def _transfer(self, name: str) -> None:

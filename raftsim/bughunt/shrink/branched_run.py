@@ -57,14 +57,14 @@ class Branch:
     skip_steps: bool
 
 
-PlayBranch = Callable[[str, int, Branch | None], RunOutcome]
+RunBranch = Callable[[str, int, Branch | None], RunOutcome]
 
 
 class _SkipSteps(BaseException):
     """Aborts a scenario's remaining steps. It's a BaseException so that no step catches it."""
 
 
-def play(text: str, seed: int, branch: Branch | None) -> RunOutcome:
+def run_branch(text: str, seed: int, branch: Branch | None) -> RunOutcome:
     """Run the scenario in `text`, switching to a different continuation at `branch` if one is given."""
     scenario = _scenario(text, seed)
 
@@ -141,7 +141,7 @@ def _failure_position(scenario: Scenario, report: Report, now: float) -> tuple[i
     """Return the `line` and `time_s` fields for the outcome of a run that has just ended."""
     if report.violation is not None or report.line in [condition.line for condition in scenario.always]:
         return None, now
-    start_times = [time_s for line, time_s in report.taken if line == report.line]
+    start_times = [time_s for line, time_s in report.step_starts if line == report.line]
     return report.line, start_times[-1] if start_times else now
 
 
@@ -156,7 +156,7 @@ async def _passes_without_steps(scenario: Scenario, context: RunContext, failed:
         await context.spend(lambda _: False, wait_s)
         asserting_steps = [step for step in scenario.steps if step.line == failed.line]
         for step in asserting_steps:
-            await run_phases.take(context, step)
+            await run_phases.execute(context, step)
         if not asserting_steps:
             await run_phases.finish(context, scenario)
     except Ended as end:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
-from raftsim.bughunt.shrink.recorded_action import ADD, APPEND_CHANGE, LEAD, Act, fault_or_repair
+from raftsim.bughunt.shrink.recorded_action import ADD, APPEND_CHANGE, LEAD, RecordedAction, fault_or_repair
 from raftsim.bughunt.shrink.swarm_replay import CONVERGE_S, TAIL_S
 from raftsim.faults.table import Repair
 from raftsim.scenario.language.write_faults import fault_steps, repair_step
@@ -16,19 +16,19 @@ from raftsim.scenario.steps.run_report import DURABILITY, LIVENESS
 _KEYWORDS: Final = {op: keyword for keyword, op in CHANGES.items()}
 
 
-def scenario_of(head: Document, acts: Sequence[Act], failed_check: str) -> Document:
+def scenario_of(head: Document, actions: Sequence[RecordedAction], failed_check: str) -> Document:
     """Return a scenario that performs the same actions at the same times, then asserts what `failed_check` checks."""
     names = [f"n{number + 1}" for number in range(head["cluster"]["nodes"])]
     steps: list[Step] = []
     now_s = 0.0
-    for act in acts:
-        if act.time_s > now_s and act.verb != LEAD:
-            steps.append({"run": duration(act.time_s - now_s)})
-        now_s = max(now_s, act.time_s)
-        if act.verb == ADD:
-            names += act.args
-        new_steps = _steps_of(act, names)
-        if act.verb == "put" and steps and "put" in steps[-1] and steps[-1]["via"] == act.args[0]:
+    for action in actions:
+        if action.time_s > now_s and action.verb != LEAD:
+            steps.append({"run": duration(action.time_s - now_s)})
+        now_s = max(now_s, action.time_s)
+        if action.verb == ADD:
+            names += action.args
+        new_steps = _steps_of(action, names)
+        if action.verb == "put" and steps and "put" in steps[-1] and steps[-1]["via"] == action.args[0]:
             put = steps.pop()["put"]
             count = int(put["count"] if isinstance(put, dict) else put) + 1
             new_steps = [{**new_steps[0], "put": {"count": count, "clients": count}}]
@@ -43,10 +43,10 @@ def scenario_of(head: Document, acts: Sequence[Act], failed_check: str) -> Docum
     return document
 
 
-def _steps_of(act: Act, names: Sequence[str]) -> list[Step]:
-    change = fault_or_repair(act)
+def _steps_of(action: RecordedAction, names: Sequence[str]) -> list[Step]:
+    change = fault_or_repair(action)
     if change is None:
-        return _STEPS[act.verb](*act.args)
+        return _STEPS[action.verb](*action.args)
     return [repair_step(change)] if isinstance(change, Repair) else fault_steps(change, names)
 
 

@@ -21,7 +21,7 @@ _COUNTS: Final = re.compile(rf"\b(?:{'|'.join(NUMBERS)}|acked):")
 
 
 @dataclass(frozen=True, slots=True)
-class Played:
+class RunResult:
     """The result of a run.
 
     - `failed_check` and `reason`: the violation, or empty if there was none.
@@ -47,10 +47,12 @@ class Played:
         return signature(self.failed_check, self.problem)
 
 
-Play = Callable[[str, int], Played | None]  # takes scenario text and a seed, and returns None if the text is invalid
+RunCandidate = Callable[
+    [str, int], RunResult | None
+]  # takes scenario text and a seed, and returns None if the text is invalid
 
 
-def play(text: str, seed: int) -> Played | None:
+def run(text: str, seed: int) -> RunResult | None:
     """Run the scenario in `text` in virtual time."""
     try:
         scenario = parse(text, "")
@@ -68,7 +70,7 @@ def play(text: str, seed: int) -> Played | None:
     settings = scenario.cluster.settings
     violated = report.verdict == VIOLATED
     step, assertion = _ended_in(scenario, text, report.line)
-    return Played(
+    return RunResult(
         seed=seed,
         failed_check=report.failed_check if violated else "",
         reason=report.reason if violated else "",
@@ -81,7 +83,7 @@ def play(text: str, seed: int) -> Played | None:
     )
 
 
-def is_same_failure(first: Played, other: Played) -> bool:
+def is_same_failure(first: RunResult, other: RunResult) -> bool:
     """Return whether `other` is the same failure as `first`: it has the same signature and isn't easier to trigger."""
     if other.signature != first.signature or other.lease not in (None, first.lease):
         return False
