@@ -21,7 +21,7 @@ steps:
     within: 5s
     as: new
 
-  - disk: {node: full, mend: true}
+  - disk: {node: full, repair: true}
   - restart: full
   - until: {converged: true}
   - put: 10

@@ -25,7 +25,7 @@ steps:
   - put: 10
     via: new
 
-  - disk: {node: old, mend: true}
+  - disk: {node: old, repair: true}
   - until: {converged: true}
   - put: 10
 

@@ -21,14 +21,14 @@ steps:
   - until: {leader: one, not: [old]}
     within: 5s
     as: new
-  - disk: {node: old, mend: true}
+  - disk: {node: old, repair: true}
   - restart: old
   - until: {converged: true}
 
   - disk: {node: old, fail: sync}
   - put: 10
     via: new
-  - disk: {node: old, mend: true}
+  - disk: {node: old, repair: true}
   - restart: old
   - until: {converged: true}
 

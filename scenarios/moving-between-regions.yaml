@@ -48,7 +48,7 @@ steps:
   - remove: leader
     retry: 60s
     as: gone
-  - calm: true
+  - clear_faults: true
   - until: {voters: 3, converged: true}
     within: 20s
   - check:

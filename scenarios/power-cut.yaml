@@ -25,7 +25,7 @@ steps:
     wait: false
   - until: {leader: one, not: [dark]}
     as: second
-  - disk: {node: dark, mend: true}
+  - disk: {node: dark, repair: true}
   - restart: dark
   - until: {converged: true}
 

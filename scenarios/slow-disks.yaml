@@ -18,7 +18,7 @@ steps:
   - put: 20
     via: chief
     within: 500ms
-  - disk: {node: lazy, mend: true}
+  - disk: {node: lazy, repair: true}
 
   - disk: {node: chief, slow: 300}
   - put: 20
@@ -33,7 +33,7 @@ steps:
   - put: 20
     via: new
     within: 500ms
-  - disk: {node: chief, mend: true}
+  - disk: {node: chief, repair: true}
   - until: {converged: true}
 
 expect: {acked: present}

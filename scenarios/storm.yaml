@@ -28,7 +28,7 @@ steps:
   - until: {leader: one}
     within: 20s
   - run: 5s
-  - calm: true
+  - clear_faults: true
   - until: {converged: true}
     within: 20s
 

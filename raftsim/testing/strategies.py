@@ -54,7 +54,7 @@ class TestedCluster(Cluster):
 
     def repair(self) -> None:
         """Clear all faults and wait for the servers to converge."""
-        self.calm()
+        self.clear_faults()
         self.until({"converged": True}, within="60s")
 
 

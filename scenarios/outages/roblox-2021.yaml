@@ -26,7 +26,7 @@ steps:
     within: 30s
     retry: 30s
   - run: 30s
-  - disk: {node: [chief, second], mend: true}
+  - disk: {node: [chief, second], repair: true}
   - until: {converged: true}
 
 expect: {acked: present}

@@ -119,10 +119,16 @@ class Translator:
             self._down.update(values)
         elif verb in _STOPS and values[-2:] != ["as", "restarted"]:
             self._unknown_servers_down = True
-        elif verb == "calm" or (verb in _STARTS and values == ["all"]):
+        elif _starts_all_servers(verb, values):
             self._down.clear()
         elif verb in _STARTS:
             self._down.difference_update(values)
+
+
+def _starts_all_servers(verb: str, values: list[str]) -> bool:
+    if verb in ("clear_faults", "calm"):
+        return all(value.lower() == "true" for value in values)
+    return verb in _STARTS and values == ["all"]
 
 
 def with_patient_promotion(verb: str, steps: Sequence[str]) -> list[str]:

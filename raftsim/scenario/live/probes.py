@@ -21,7 +21,8 @@ _PROBES: Final = (
     ClientGroup("probe_any_server", count=2, mix=_READS, rate=5.0, patience_s=0.0),
     ClientGroup("probe_first_leader", count=2, mix=_READS, rate=10.0, patience_s=0.0, sticky=True),
 )
-_REPAIRS: Final = ("heal", "resume", "calm")  # steps after which a deposed leader can learn about its successor
+# After these steps, a deposed leader can learn about its successor.
+_REPAIRS: Final = ("heal", "resume", "clear_faults", "calm")
 _NEXT_READ_S: Final = 2 * ANSWER_TIMEOUT_S  # long enough for a reader to give up on one request and send another
 _LAST_PROBE: Final = "last probe"  # a mark that no scenario can bind, because it contains a space
 

@@ -12,7 +12,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.live.live_target import spec_of
 from raftsim.scenario.live.premises import skip_reason
-from raftsim.scenario.live.probes import with_probes
+from raftsim.scenario.live.probes import ProbeDeposedLeader, with_probes
 from raftsim.scenario.runner import run_live, run_simulated
 from raftsim.scenario.steps.run_report import Report
 from tests.scenario.live.stub_programs import cluster_of, programs, scenario_on
@@ -137,6 +137,12 @@ def test_probes_detect_a_deposed_leader_that_still_serves_reads(monkeypatch, end
     monkeypatch.setattr("raftsim.raft.settings.Settings.lease_s", 1000.0)
     monkeypatch.setattr("raftsim.scenario.simulated.sim_target.SimTarget.stops_at_violation", False)
     assert run_simulated(scenario, 1, print).failed_check == "linearizability"
+
+
+@pytest.mark.parametrize("verb", ["clear_faults", "calm"])
+def test_probes_run_before_faults_are_cleared(verb):
+    scenario = with_probes(parse(f"name: x\nsteps: [{verb}: true]", "x"))
+    assert isinstance(scenario.steps[0].action, ProbeDeposedLeader)
 
 
 def test_probes_do_not_prolong_a_fault_without_an_election():

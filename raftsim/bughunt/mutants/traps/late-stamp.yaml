@@ -21,7 +21,7 @@ steps:
   - until: {leader: n2}
   - run: 50ms
   - isolate: n1
-  - disk: {node: n1, mend: true}
+  - disk: {node: n1, repair: true}
   - run: 50ms
   - put: 3
     via: n2

@@ -17,7 +17,7 @@ steps:
   - until: {leader: one, not: [old]}
     within: 5s
   - put: 1
-  - disk: {node: old, mend: true}
+  - disk: {node: old, repair: true}
   - until: {converged: true}
 
 expect: {acked: present}

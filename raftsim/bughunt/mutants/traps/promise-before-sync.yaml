@@ -14,7 +14,7 @@ steps:
   - clock: {node: n1, jump: 2s}
   - run: 50ms
   - crash: n3
-  - disk: {node: n3, mend: true}
+  - disk: {node: n3, repair: true}
   - restart: n3
   - heal: all
   - isolate: n1

@@ -12,7 +12,7 @@ steps:
   - disk: {node: n1, stall: forever}
   - restart: n1
   - until: {node: n1, term: ">= 3"}
-  - disk: {node: n1, mend: true}
+  - disk: {node: n1, repair: true}
   - until: {leader: n1}
   - put: 1
 

@@ -25,7 +25,7 @@ steps:
   - clock: {node: n2, jump: 2s}
   - until: {leader: n2}
   - run: 50ms
-  - disk: {node: n3, mend: true}
+  - disk: {node: n3, repair: true}
   - restart: n1
   - put: 1
   - until: {converged: true}

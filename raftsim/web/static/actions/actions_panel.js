@@ -62,7 +62,7 @@ export class ActionsPanel {
       split: () => this.#onCluster("Split the vote", splitVote),
       repair: () => this.#onCluster("Heal and restart all", repairs),
       unchoose: () => this.choose(this.#chosen),
-      mend: () => this.#runStep("Heal all links", { heal: "all" }),
+      "heal-links": () => this.#runStep("Heal all links", { heal: "all" }),
       join: () => this.#runStep("Add a server", { join: 1 }),
       align: () => this.#runStep("Time out all servers", timeOut("all")),
       spread: () => {
@@ -157,7 +157,7 @@ export class ActionsPanel {
     const key = command.slice(3);
     const action = this.#actions.find((candidate) => candidate.key === key);
     if (!this.#steps.size) return true;
-    if (key === "h") byId("mend").click();
+    if (key === "h") byId("heal-links").click();
     else if (key === "H") byId("repair").click();
     else if (key === "a") byId("split").click();
     else if (key === "A") byId("spread").click();

@@ -58,7 +58,7 @@ export function repairs({ present, names }) {
   const down = membersWhere(({ up }) => !up);
   const steps = [
     ...(cuts.size || faultsOf("link").length ? [{ heal: "all" }] : []),
-    ...[...disks].map((node) => ({ disk: { node, mend: true } })),
+    ...[...disks].map((node) => ({ disk: { node, repair: true } })),
     ...clocks.map(({ target }) => ({ clock: { node: target[1], rate: 1 } })),
     ...(pausedServers.length ? [{ resume: pausedServers }] : []),
     ...(down.length ? [{ restart: down }] : []),

@@ -75,6 +75,6 @@ export const faultActions = (node) => [
   { label: "Stall disk", step: { disk: { node, stall: "forever" } } },
   { label: "Fail syncs", step: { disk: { node, fail: "sync" } } },
   { label: "Make disk read-only", step: { disk: { node, read_only: true } } },
-  { label: "Repair disk", step: { disk: { node, mend: true } } },
+  { label: "Repair disk", step: { disk: { node, repair: true } } },
   { label: "Wipe disk", step: { wipe: node }, irreversible: true },
 ];
