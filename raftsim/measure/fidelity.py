@@ -14,12 +14,13 @@ from typing import Final
 
 from raftsim.check import Operation
 from raftsim.raft.messages import Message
+from raftsim.scenario.live.live_runner import run_live
 from raftsim.scenario.live.live_target import LiveTarget
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Converged
 from raftsim.scenario.model.scenario_model import Disks, Network, Scenario
 from raftsim.scenario.model.target import Action
-from raftsim.scenario.runner import run_live, run_simulated
+from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.basic_actions import Run, Until
 from raftsim.scenario.steps.run_report import PASS, Report
 from raftsim.server.faults.delays import Uniform

@@ -25,12 +25,12 @@ __all__ = ["BadScenario", "Cluster", "Ended", "InvariantBroken"]
 
 
 def __getattr__(name: str) -> Any:
-    """Import the exported classes on first use, because the CLI rarely needs them."""
+    """Import the exported classes on first use, so that commands can import `library.py` without the simulator."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.model.target import InvariantBroken
-    from raftsim.scenario.python_api import Cluster
-    from raftsim.scenario.steps.run_context import Ended
+    from raftsim.scenario.language.problems import BadScenario  # noqa: PLC0415
+    from raftsim.scenario.model.target import InvariantBroken  # noqa: PLC0415
+    from raftsim.scenario.python_api import Cluster  # noqa: PLC0415
+    from raftsim.scenario.steps.run_context import Ended  # noqa: PLC0415
 
     return {exported.__name__: exported for exported in (BadScenario, Cluster, Ended, InvariantBroken)}[name]

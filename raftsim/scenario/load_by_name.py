@@ -1,7 +1,4 @@
-"""Load the scenarios that a command specifies by path, by name, or as inline steps.
-
-Imports are deferred because commands import this module before they select the compiled build.
-"""
+"""Load the scenarios that a command specifies by path, by name, or as inline steps."""
 
 from __future__ import annotations
 
@@ -9,13 +6,20 @@ import json
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING
 
+from raftsim.agent.import_state_machine import relative_to
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.scenario.language import INLINE_PREFIX
-
-if TYPE_CHECKING:
-    from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.language.inline_steps import scenario_of
+from raftsim.scenario.language.load import load, parse, with_machine
+from raftsim.scenario.language.overrides import override
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.read_scenario import scenario_directory
+from raftsim.scenario.language.simulated_only import only_simulated
+from raftsim.scenario.library import find
+from raftsim.scenario.live.on_product import on_product
+from raftsim.scenario.live.premises import skip_reason
+from raftsim.scenario.model.scenario_model import Scenario
 
 
 def load_all(
@@ -26,8 +30,6 @@ def load_all(
     `settings` such as `cluster.nodes=5` override values in the files. `machine` and `on` are the values of the
     `-machine` and `-on` options.
     """
-    from raftsim.scenario.language.problems import BadScenario
-
     scenarios = []
     problems = []
     for file in files:
@@ -37,17 +39,11 @@ def load_all(
             problems += error.lines()
             continue
         if on:
-            from raftsim.scenario.live.on_product import on_product
-            from raftsim.scenario.live.premises import skip_reason
-
             scenario = on_product(scenario, on)
             if reason := skip_reason(scenario):
                 problems.append(f"{scenario.file}: error: {reason}")
-        elif live:
-            from raftsim.scenario.language.simulated_only import only_simulated
-
-            if keys := only_simulated(scenario):
-                problems.append(f"{scenario.file}: error: -live doesn't support {', '.join(keys)} (virtual time only)")
+        elif live and (keys := only_simulated(scenario)):
+            problems.append(f"{scenario.file}: error: -live doesn't support {', '.join(keys)} (virtual time only)")
         scenarios.append(scenario)
     if problems:
         raise bad_input(problems, "nothing was run")
@@ -56,10 +52,6 @@ def load_all(
 
 def skip_reasons(names: Iterable[str], on: str, settings: Sequence[str] = ()) -> dict[str, str]:
     """Return the valid scenarios that can't run on the program `on`, each with the reason."""
-    from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.live.on_product import on_product
-    from raftsim.scenario.live.premises import skip_reason
-
     reasons = {}
     for name in names:
         with suppress(BadScenario):
@@ -73,13 +65,7 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
 
     Raises BadScenario if the scenario is invalid, or Failure if a setting is.
     """
-    from raftsim.scenario.language.load import load, parse, with_machine
-    from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.library import find
-
     if file.startswith(INLINE_PREFIX):
-        from raftsim.scenario.language.inline_steps import scenario_of
-
         scenario = scenario_of(file.removeprefix(INLINE_PREFIX))
     else:
         path, name = find(file)
@@ -92,10 +78,6 @@ def load_one(file: str, settings: Sequence[str] = (), machine: str = "") -> Scen
             f"{option}: can't be used with the Python scenario {scenario.file}. Edit its HEAD dictionary instead",
             code=BAD_INPUT,
         )
-    from raftsim.agent.import_state_machine import relative_to
-    from raftsim.scenario.language.overrides import override
-    from raftsim.scenario.language.read_scenario import scenario_directory
-
     if machine:
         settings = (*settings, f"machine={json.dumps(relative_to(scenario_directory(scenario.file), machine))}")
     try:

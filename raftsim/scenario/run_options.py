@@ -5,20 +5,18 @@ from __future__ import annotations
 from dataclasses import dataclass
 from math import inf
 from random import SystemRandom
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
-if TYPE_CHECKING:
-    from raftsim.scenario.model.scenario_model import Scenario
-    from raftsim.scenario.steps.run_report import Report
-
+from raftsim.scenario.library import shell_quote
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.steps.basic_actions import Caption
+from raftsim.scenario.steps.run_report import Report
 
 MAX_SEED: Final = (1 << 63) - 1
 LECTURE_SEED: Final = 5  # This seed gives the servers in the bundled lectures visibly different election timeouts.
 
 
 def is_lecture(scenario: Scenario) -> bool:
-    from raftsim.scenario.steps.basic_actions import Caption
-
     return any(isinstance(step.action, Caption) for step in scenario.steps)
 
 
@@ -47,6 +45,4 @@ class RunOptions:
 
     def replay(self, report: Report) -> str:
         """Return the command line that reproduces a run."""
-        from raftsim.scenario.library import shell_quote
-
         return f"raftsim run {shell_quote(report.file)} -seed={report.seed}{self.flags}"

@@ -1,20 +1,21 @@
-"""Run a complete scenario on simulated or live servers, and report the result."""
+"""Run a complete scenario and report the result. For live servers, see live/live_runner.py."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from math import inf
 from time import perf_counter
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import Final, Protocol
 
 from raftsim.check import UNKNOWN, CheckResult
 from raftsim.check.violation import violation_message
 from raftsim.faults.kinds.links import LinkFault
-from raftsim.products.needs import Need
 from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.language.python_scenario import error_text, line_in
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken, Target, TargetError
+from raftsim.scenario.python_api import Cluster
+from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import Ended, OnOutput, OnState, RunContext
@@ -22,7 +23,6 @@ from raftsim.scenario.steps.run_report import (
     EXPECTATION,
     INVALID,
     LIVENESS,
-    PASS,
     UNREACHABLE,
     VACUOUS,
     VIOLATED,
@@ -30,12 +30,7 @@ from raftsim.scenario.steps.run_report import (
 )
 from raftsim.sim.server_config import Observer
 
-if TYPE_CHECKING:
-    from raftsim.scenario.live.live_target import LiveTarget
-    from raftsim.scenario.python_api import Cluster
-
 _SIGNAL_EXIT_BASE: Final = 128  # Exit codes above 128 indicate a signal, which must terminate the whole process.
-_HARMFUL_STALL_S: Final = 0.3  # A leader's lease can be 0.5 s, and up to 0.2 s pass between its heartbeats.
 
 
 def run(
@@ -128,8 +123,6 @@ def _ineffective_faults(context: RunContext) -> list[str]:
 
 def _run_program(context: RunContext, scenario: Scenario, program: Callable[[Cluster], None]) -> None:
     """Run a Python scenario, whose steps are blocking calls. Any exception it raises is reported as a failed step."""
-    from raftsim.scenario.python_api import Cluster
-
     try:
         program(Cluster(context, scenario))
     except (Ended, InvariantBroken, TargetError):
@@ -174,8 +167,6 @@ def run_simulated(
     `observers` receive every event. If `digested` is false, the report has no digest, which cuts the run time by a
     third. See `run` for the other arguments.
     """
-    from raftsim.scenario.simulated.sim_target import SimTarget
-
     scenario = resolve_vary(scenario, seed)
     target = SimTarget(scenario, seed, observers, digested=digested)
     report = run(scenario, target, seed, on_output, on_state, until_s)
@@ -183,59 +174,3 @@ def run_simulated(
     report.first_checked = target.first_checked
     report.checked.invariants = len(report.first_checked)
     return report
-
-
-def run_live(
-    scenario: Scenario,
-    seed: int,
-    slack: float,
-    on_output: OnOutput,
-    on_state: OnState | None = None,
-    until_s: float = inf,
-    at_end: Callable[[LiveTarget], None] | None = None,
-) -> Report:
-    """Run the scenario on real server processes.
-
-    The processes are always stopped before this function returns or raises, even after a signal. The seed determines
-    random selectors and client operations. `at_end` is called while the servers are still running.
-    """
-    from raftsim.agent.deferred_signals import DeferredSignals
-    from raftsim.scenario.live.live_target import live_target
-    from raftsim.scenario.live.on_product import on_product
-    from raftsim.scenario.live.premises import skip_reason
-    from raftsim.scenario.live.probes import with_probes
-
-    scenario = on_product(resolve_vary(scenario, seed), scenario.on)
-    if reason := skip_reason(scenario):  # This seed may have chosen values that weren't checked earlier.
-        return Report(scenario.name, scenario.file, seed, INVALID, reason)
-    needs = scenario.needs if scenario.on else ()
-    if Need.LINEARIZABLE_READS in needs:
-        scenario = with_probes(scenario)
-    report = Report(scenario.name, scenario.file, seed)
-    try:
-        with DeferredSignals() as interrupts, live_target(scenario, seed, slack) as target:
-            initial_installs = target.snapshot_installs()  # A server may install one when the cluster forms.
-            report = interrupts.during(lambda: run(scenario, target, seed, on_output, on_state, until_s))
-            if Need.SNAPSHOT_INSTALL in needs:
-                _require_snapshot(report, target.snapshot_installs() - initial_installs)
-            _mention_stall(report, target.longest_relay_stall_s())
-            if at_end is not None:
-                at_end(target)
-    except TargetError as error:
-        return Report(scenario.name, scenario.file, seed, UNREACHABLE, str(error))
-    return report
-
-
-def _mention_stall(report: Report, stall_s: float) -> None:
-    """Point out that raftsim itself may have caused a failure. A delay never excuses a lost write or a stale read."""
-    if report.failed_check in {EXPECTATION, LIVENESS} and stall_s >= _HARMFUL_STALL_S:
-        report.problem += (
-            f". raftsim's relays stalled for {stall_s:.1f} s, which can cause an election. Rerun on an idle machine"
-        )
-
-
-def _require_snapshot(report: Report, installs: int) -> None:
-    report.checked.snapshot_installs = installs
-    if report.verdict == PASS and not installs:
-        report.verdict = VACUOUS
-        report.problem = f"the scenario needs {Need.SNAPSHOT_INSTALL}, but no server logged that it installed one"

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from hashlib import file_digest
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import Any, Final
 
+from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.load_by_name import load_one
+from raftsim.scenario.model.scenario_model import Scenario
 
-if TYPE_CHECKING:
-    from raftsim.scenario.model.scenario_model import Scenario
 # Caches the results of `summarize` for the bundled scenarios, keyed by `checksum`. Parsing them all would take more
 # than a second.
 TITLES: Final = "titles.json"
@@ -31,9 +32,6 @@ def checksum(path: Path) -> str:
 
 def summarize(name: str) -> dict[str, Any]:
     """Load a scenario, and return its title, its section of the paper, and whether it can run on live servers."""
-    from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.language.simulated_only import only_simulated
-
     try:
         scenario = load_one(name)
     except BadScenario as error:

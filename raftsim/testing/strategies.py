@@ -53,8 +53,8 @@ class TestedCluster(Cluster):
                 raise
 
     def repair(self) -> None:
-        """Clear all faults and wait for the servers to converge."""
-        self.clear_faults()
+        """Clear all faults except `slow`, and wait for the servers to converge."""
+        self.calm()
         self.until({"converged": True}, within="60s")
 
 

@@ -18,7 +18,6 @@ from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.record_replay import run_traced
 from raftsim.scenario.run_options import RunOptions
-from raftsim.scenario.runner import run_live
 from raftsim.scenario.steps.run_context import Line, OnOutput, OnState
 from raftsim.scenario.steps.run_report import Report
 from raftsim.sim.server_config import Observer
@@ -71,6 +70,8 @@ def _run_observed(
             on_state(now_s, line, view)
 
     if options.live:
+        from raftsim.scenario.live.live_runner import run_live
+
         return run_live(scenario, seed, options.slack, emit, observe_state, options.until_s)
     runner = run_with_mutant.mutant_runner(options.mutant)
 
