@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 FAILURE: Final = "failure"
 ERROR: Final = "error"
 SKIPPED: Final = "skipped"
-_INVALID_XML: Final = re.compile("[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_INVALID_XML: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
 class Case(NamedTuple):
