@@ -38,7 +38,8 @@ class Checked:
 
 class FaultJson(TypedDict):
     fault: str
-    felt: int  # the fault's effect count
+    effect_count: int
+    felt: int  # an alias of `effect_count`
 
 
 class ReportJson(TypedDict):

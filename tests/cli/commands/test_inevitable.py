@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.bughunt.shrink.inevitable import NOTHING_MORE
+from raftsim.bughunt.shrink.inevitable import SKIP_STEPS
 from raftsim.cli.main import main
 
 pytestmark = pytest.mark.integration
@@ -39,7 +39,7 @@ def test_failure_is_avoidable_until_the_step_that_causes_it(tmp_path: Path, caps
     assert main(["inevitable", str(file), "-seed=3", "-json"]) == 0
     found = json.loads(capsys.readouterr().out)
     assert found["failed_check"] == found["judge"] == "expectation"
-    assert found["way"] == NOTHING_MORE
+    assert found["way"] == SKIP_STEPS
     assert found["without"] == found["last"] + 2
 
 
