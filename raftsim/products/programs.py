@@ -5,12 +5,15 @@ from __future__ import annotations
 import os
 import shutil
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from raftsim.base import system
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.product_node import ProductNode
 from raftsim.products.facts import Product
 from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS, load, program_names
+
+if TYPE_CHECKING:
+    from raftsim.local_cluster.product_node import ProductNode  # requires sockets, which browsers don't have
 
 
 def adapter_of(program: str) -> type[ProductNode]:

@@ -51,3 +51,7 @@ def test_client_commands_load_nothing_heavy(stub: Stub, args: list[str]) -> None
 @pytest.mark.parametrize("args", [["run", "leader-crash", "-seed=1"], ["cluster", "status", "-help"]])
 def test_commands_that_serve_nothing_do_not_load_the_http_server(args: list[str]) -> None:
     assert "aiohttp" not in imported(*args)
+
+
+def test_simulated_run_loads_no_live_servers() -> None:
+    assert not {"asyncio", "ssl"} & imported("run", "leader-crash", "-seed=1")
