@@ -14,8 +14,8 @@ from typing import Final
 
 from raftsim.check import Operation
 from raftsim.raft.messages import Message
-from raftsim.scenario.live.live_runner import run_live
 from raftsim.scenario.live.live_target import LiveTarget
+from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.conditions import Converged
 from raftsim.scenario.model.scenario_model import Disks, Network, Scenario

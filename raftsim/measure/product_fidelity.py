@@ -9,9 +9,9 @@ from typing import Final
 
 from raftsim.measure.fidelity import CLIENTS, GROUP, longest_outage
 from raftsim.scenario.language.load import resolve_vary
-from raftsim.scenario.live.live_runner import run_live
 from raftsim.scenario.live.on_product import as_simulated, on_product, slack_of
 from raftsim.scenario.live.probes import with_probe_clients
+from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.model.conditions import Acked, Condition, Converged, OneLeader
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S, Scenario, Step

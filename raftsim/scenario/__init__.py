@@ -8,6 +8,7 @@ The public API consists of `Cluster` and the exceptions that its steps raise: `E
 - `steps/`: executes steps and final checks
 - `simulated/`, `live/`: the two implementations of `Target`
 - `runner.py`, `record_replay.py`, `python_api.py`: run a scenario in full, with a trace, or step by step from Python
+- `live_runner.py`: runs a scenario on live servers, which simulated runs must not import
 - `interactive/`: clusters that users control from the web UI
 """
 

@@ -1,4 +1,4 @@
-"""Run a complete scenario and report the result. For live servers, see live/live_runner.py."""
+"""Run a complete scenario and report the result. For live servers, see live_runner.py."""
 
 from __future__ import annotations
 

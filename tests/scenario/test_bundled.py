@@ -19,7 +19,7 @@ from raftsim.cli.main import main
 from raftsim.scenario.language.load import load
 from raftsim.scenario.language.simulated_only import only_simulated
 from raftsim.scenario.library import find, groups
-from raftsim.scenario.live.live_runner import run_live
+from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_context import Line
 from raftsim.scenario.steps.run_report import PASS, VACUOUS

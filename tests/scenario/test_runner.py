@@ -9,7 +9,7 @@ from raftsim.check.violation import Violation
 from raftsim.scenario import runner
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.simulated_only import only_simulated
-from raftsim.scenario.live.live_runner import run_live
+from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.model.target import InvariantBroken, TargetError, Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable
 from raftsim.scenario.runner import run_simulated
@@ -180,7 +180,7 @@ def test_startup_failure_is_reported_as_unreachable(monkeypatch: pytest.MonkeyPa
     def refuses(*_: object) -> NoReturn:
         raise TargetError("n1 did not start: no space left on device")
 
-    monkeypatch.setattr("raftsim.scenario.live.live_runner.live_target", refuses)
+    monkeypatch.setattr("raftsim.scenario.live_runner.live_target", refuses)
     report = run_live(parse(HEAD, "x.yaml"), 1, 1.0, lambda _: None)
     assert (report.verdict, report.reason) == (UNREACHABLE, "n1 did not start: no space left on device")
 

@@ -12,8 +12,8 @@ from statistics import median
 from raftsim.measure.fidelity import longest_outage
 from raftsim.products.programs import find_program
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.live.live_runner import run_live
 from raftsim.scenario.live.on_product import as_simulated, on_product
+from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS
 

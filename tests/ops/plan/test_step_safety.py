@@ -13,7 +13,7 @@ from raftsim.ops.plan.plan import LEADER, format_step
 from raftsim.ops.plan.safe_order import NoOrder, safe_order
 from raftsim.ops.plan.shortest_scenario import shortest_scenario
 from raftsim.scenario.language.load import parse
-from raftsim.scenario.live.live_runner import run_live
+from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS, VIOLATED
 from tests.ops.plan.plans import PLANS, model, plan, typed_plan

@@ -11,8 +11,8 @@ import pytest
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.scenario.live.live_faults import LiveFaults
-from raftsim.scenario.live.live_runner import run_live
 from raftsim.scenario.live.live_target import LiveTarget
+from raftsim.scenario.live_runner import run_live
 from tests.scenario.live.stub_programs import cluster_of, programs, scenario_on
 
 __all__ = ["programs"]

@@ -22,9 +22,9 @@ from raftsim.measure.product_fidelity import RunSummary
 from raftsim.products.programs import adapter_of
 from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.live.live_clients import LiveClients, request_from_product
-from raftsim.scenario.live.live_runner import run_live
 from raftsim.scenario.live.on_product import as_simulated, impossible
 from raftsim.scenario.live.premises import settings_on
+from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.server.requests import Command, Query
 from tests.agent.processes import wait_until

@@ -10,10 +10,10 @@ from raftsim.cli.main import main
 from raftsim.local_cluster.cluster_spec import with_dotted_keys
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
-from raftsim.scenario.live.live_runner import run_live
 from raftsim.scenario.live.live_target import spec_of
 from raftsim.scenario.live.premises import skip_reason
 from raftsim.scenario.live.probes import ProbeDeposedLeader, with_probes
+from raftsim.scenario.live_runner import run_live
 from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import Report
 from tests.scenario.live.stub_programs import cluster_of, programs, scenario_on
