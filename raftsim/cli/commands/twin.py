@@ -31,6 +31,7 @@ from raftsim.products.merge_outputs import merge
 from raftsim.products.observed_cluster import Observed, Unreadable
 from raftsim.products.read_output import decode, read_outputs
 from raftsim.products.registry import PRODUCTS, any_title
+from raftsim.scenario.language.load import parse
 from raftsim.trace.sentences import printable
 
 MAX_BYTES: Final = 4 << 20
@@ -73,8 +74,6 @@ def twin(clients: Sequence[Client], *, file: tuple[str, ...], out: str, product:
 
     The exit code is 2 if a file can't be read, or if it has a line that may be a row but can't be parsed.
     """
-    from raftsim.scenario.language.load import parse
-
     outputs, source = (_read_files(file), ", ".join(file)) if file else _query(clients)
     try:
         cluster = merge(outputs)
