@@ -111,7 +111,7 @@ def _explain(clients: Sequence[Client], subject: str, form: OutputFormat | None)
         document = diagnosis_json(diagnosis, servers.address, subject)
     if subject not in ("", LEADER):
         document["Reasons"] = describe_server(diagnosis, subject)
-        show_response(explanation, form, format_lines(explanation["Reasons"]))
+        show_response(document, form, format_lines(document["Reasons"]))
         return diagnosis
     show_response(document, form, format_diagnosis(diagnosis))
     if diagnosis.findings and not form and is_terminal(sys.stdout):

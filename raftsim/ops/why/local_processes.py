@@ -7,9 +7,9 @@ from contextlib import suppress
 from urllib.parse import urlsplit
 
 from raftsim.agent.process import DEAD, PAUSED
-from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
 from raftsim.products.observation import LocalProcess
 
@@ -22,20 +22,20 @@ def local_processes(addresses: Sequence[str]) -> tuple[LocalProcess, ...]:
         with suppress(ClusterError):
             plan = load_plan(cluster_dir(name))
             if not plan.spec.program and any(node.http_address in hosts for node in plan.nodes):
-                cluster = LocalCluster(cluster_dir(name), plan, tied=False)
-                return tuple(_process(cluster, node.name, name if names[1:] else "") for node in plan.nodes)
+                nodes = (ClusterNode(node, cluster_dir(name) / node.name, tied=False) for node in plan.nodes)
+                scheme = "https" if plan.spec.tls else "http"
+                return tuple(_process(node, scheme, name if names[1:] else "") for node in nodes)
     return ()
 
 
-def _process(cluster: LocalCluster, name: str, cluster_name: str) -> LocalProcess:
-    node = cluster.nodes[name]
+def _process(node: ClusterNode, scheme: str, cluster_name: str) -> LocalProcess:
     state = node.state()
     return LocalProcess(
         id=node.plan.id,
-        name=name,
+        name=node.plan.name,
         cluster=cluster_name,
         running=state != DEAD,
         paused=state == PAUSED,
         stop_reason=node.stop_reason() if state == DEAD else "",
-        api_address=cluster.environment(node.plan.http_address)["NOMAD_ADDR"],
+        api_address=f"{scheme}://{node.plan.http_address}",
     )
