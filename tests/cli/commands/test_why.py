@@ -15,11 +15,11 @@ from raftsim.base.log_markers import STOPPING_PREFIX
 from raftsim.cli.main import main
 from raftsim.cli.printing.why_output import format_diagnosis
 from raftsim.ops.why.diagnosis import diagnose
-from raftsim.products.survey_json import load_survey
 from tests.cli.stub import Stub
 from tests.cli.terminal import run
 from tests.ops.why.test_status_reasons import N1, N2, N3, N4, status
 from tests.products.offline import go_offline
+from tests.products.survey_json import load_survey
 
 PATH = "/v1/raftsim/status"
 Why = Callable[..., tuple[int, str]]

@@ -19,7 +19,6 @@ from raftsim.ops.why.report import headline
 from raftsim.ops.why.watch import dump_survey
 from raftsim.products.observation import Round, Survey
 from raftsim.products.raftsim.observe import observation_of
-from raftsim.products.survey_json import load_survey
 from raftsim.raft.log import Restored
 from raftsim.raft.roles import LEARNER
 from raftsim.server.node_settings import NodeSettings
@@ -27,6 +26,7 @@ from raftsim.server.requests import OK, ContactServers, RemovePeer
 from raftsim.sim.world import World
 from tests.ops.why.simulated import Access, diagnosed, observe, survey_of
 from tests.ops.why.situations import SITUATIONS, situation
+from tests.products.survey_json import load_survey
 from tests.sim.scenes import change
 
 REMOVE = "raftsim operator raft remove-peer -peer-address=127.0.0.1:46"

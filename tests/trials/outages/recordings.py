@@ -13,7 +13,7 @@ from pathlib import Path
 
 from raftsim.ops.why.diagnosis import diagnose
 from raftsim.ops.why.report import diagnosis_json
-from raftsim.products.survey_json import load_survey
+from tests.products.survey_json import load_survey
 from tests.trials.cluster import Json
 from tests.trials.isolation import RECORD_FILE
 from tests.trials.outages.record import Answer, Record, survey_path
