@@ -10,7 +10,7 @@ from raftsim.scenario import titles
 from raftsim.scenario.language.load import load
 from raftsim.scenario.language.simulated_only import only_simulated
 from tests.docs.pages import DOCS
-from tests.scenario.reproducers import TRAPS
+from tests.scenario.reproducers import REPRODUCERS
 
 PAGE = DOCS / "reference" / "scenarios.md"
 FOLDER = Path(__file__).parents[2] / "scenarios"
@@ -59,7 +59,7 @@ def entry(name: str) -> str:
     scenario = load(str(FOLDER / f"{name}.yaml"))
     mode = " (*simulator only*)" if only_simulated(scenario) else ""
     line = f"- [{name}](../../scenarios/{name}.yaml){mode}: {titles.title(scenario)}."
-    if mutants := [f"`{mutant}`" for scenario_name, mutant, _ in TRAPS if scenario_name == name]:
+    if mutants := [f"`{mutant}`" for scenario_name, mutant, _ in REPRODUCERS if scenario_name == name]:
         listed = " and ".join(mutants) if len(mutants) < 3 else f"{', '.join(mutants[:-1])}, and {mutants[-1]}"
         line += f" Catches {listed}."
     if name.startswith("outages/"):

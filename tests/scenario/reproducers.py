@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from raftsim.scenario.steps.run_report import DURABILITY, EXPECTATION, LIVENESS
 
-TRAPS = [
+REPRODUCERS = [
     ("bit-rot", "damage-taken-for-torn", "restored as written"),
     ("blue-green-6", "half-of-the-votes", "voters only"),
     ("bridge", "leader-without-quorum-stays", LIVENESS),

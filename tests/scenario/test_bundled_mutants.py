@@ -10,7 +10,7 @@ import pytest
 from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, runner_in
 from raftsim.scenario.language.load import load
 from raftsim.scenario.steps.run_report import VIOLATED
-from tests.scenario.reproducers import TRAPS
+from tests.scenario.reproducers import REPRODUCERS
 
 pytestmark = pytest.mark.integration
 
@@ -19,7 +19,7 @@ SEEDS = 8
 MUTANT_COMMENT = re.compile(r"^# With the bug: raftsim run (\S+) -mutant=(\S+)$", re.MULTILINE)
 
 
-@pytest.mark.parametrize(("name", "mutant", "checker"), TRAPS, ids=lambda value: str(value).replace(" ", "-"))
+@pytest.mark.parametrize(("name", "mutant", "checker"), REPRODUCERS, ids=lambda value: str(value).replace(" ", "-"))
 def test_scenario_detects_its_mutant(name: str, mutant: str, checker: str) -> None:
     scenario = load(str(SCENARIOS / f"{name}.yaml"))
     with closing(MutatedPackage(mutant)) as copy:
@@ -31,4 +31,4 @@ def test_scenario_detects_its_mutant(name: str, mutant: str, checker: str) -> No
 
 def test_scenario_files_list_their_mutants() -> None:
     listed = [pair for path in sorted(SCENARIOS.glob("*.yaml")) for pair in MUTANT_COMMENT.findall(path.read_text())]
-    assert listed == [(name, mutant) for name, mutant, _ in TRAPS]
+    assert listed == [(name, mutant) for name, mutant, _ in REPRODUCERS]

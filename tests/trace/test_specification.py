@@ -10,7 +10,8 @@ from subprocess import PIPE
 import pytest
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.run_with_mutant import mutant_runner, trap_file
+from raftsim.bughunt.mutants.run_reproducer import reproducer_file
+from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
 from raftsim.scenario.language.load import load, parse
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.record_replay import run_traced
@@ -90,7 +91,7 @@ def test_run_with_random_faults_conforms(seed: int, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_reproducer_conforms_only_without_its_mutant(mutant: str, tmp_path: Path) -> None:
-    reproducer = load(str(trap_file(CATALOGUE[mutant])))
+    reproducer = load(str(reproducer_file(CATALOGUE[mutant])))
     assert first_violation(reproducer, 1, tmp_path, mutant) is not None
     assert first_violation(reproducer, 1, tmp_path) is None
 

@@ -4,6 +4,6 @@
 modules contain the mutants, grouped by topic. Each mutant has a bug number such as B44, which comments throughout
 raftsim cite. To look one up, run `raftsim mutants -list`.
 
-Each mutant also has a reproducer: a run that fails a check with the mutant and passes without it. The code calls a
-reproducer a trap. It's either a scenario file in `traps/` or a function in `trap_functions/`.
+Each mutant also has a reproducer: a run that fails a check with the mutant and passes without it. It's either a
+scenario file in `reproducers/` or a function in `trap_functions/`. `run_reproducer.py` runs it.
 """

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.autopilot import (
     one_of_two_dead_servers_returns,
     servers_crash_one_at_a_time,
@@ -11,7 +11,7 @@ from raftsim.raft import membership
 from raftsim.server import autopilot
 
 
-@with_trap(one_of_two_dead_servers_returns)
+@with_reproducer(one_of_two_dead_servers_returns)
 @mutant("B65", "autopilot removes a server when most servers are dead", needs=("crash",), failed_check="convergence")
 def dead_majority_removed() -> None:
     """Autopilot removes a dead server even though most of the other servers are also dead.
@@ -27,7 +27,7 @@ def dead_majority_removed() -> None:
     replace(membership, "roll_back_change", lambda *_: None)
 
 
-@with_trap(servers_crash_one_at_a_time)
+@with_reproducer(servers_crash_one_at_a_time)
 @mutant("B65", "autopilot shrinks the cluster below its minimum size", needs=("crash",), failed_check="quorum margin")
 def min_quorum_ignored() -> None:
     """Autopilot ignores the minimum cluster size that the operator configured.

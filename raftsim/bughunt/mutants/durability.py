@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import replace as changed
 from typing import Any
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.durability import (
     power_loss_after_log_rollover,
     power_loss_drops_unsynced_data,
@@ -88,7 +88,7 @@ def count_own_unsynced() -> None:
     edit(RaftState, "append_own", ("return index", "self.durable.index = index\n    return index"))
 
 
-@with_trap(power_loss_drops_unsynced_data)
+@with_reproducer(power_loss_drops_unsynced_data)
 @mutant("B38", "log writes are never synced", needs=("power cut",), failed_check="restored as written")
 def append_without_sync() -> None:
     """A server treats entries as durable after writing them, without syncing the file.
@@ -124,7 +124,7 @@ def apply_before_durable() -> None:
     replace(Raft, "propose", propose_and_commit)
 
 
-@with_trap(sync_fails)
+@with_reproducer(sync_fails)
 @mutant("B40", "a failed sync is ignored", needs=("disk failure", "power cut"), failed_check="restored as written")
 def sync_error_swallowed() -> None:
     """A write or sync fails, and the server continues as if it had succeeded.
@@ -142,7 +142,7 @@ def sync_error_swallowed() -> None:
     replace(Segment, "append", append_ignoring_errors)
 
 
-@with_trap(sync_fails)
+@with_reproducer(sync_fails)
 @mutant("B40", "a failed sync is retried", needs=("disk failure", "power cut"), failed_check="restored as written")
 def sync_tried_again() -> None:
     """A server retries a failed sync and trusts the result.
@@ -224,7 +224,7 @@ def rewrite_in_parts() -> None:
     replace(Wal, "_append_frame", append_one_at_a_time)
 
 
-@with_trap(power_loss_after_log_rollover)
+@with_reproducer(power_loss_after_log_rollover)
 @mutant("B38", "a new log file's directory isn't synced", needs=("power cut",), failed_check="convergence")
 def new_name_not_synced() -> None:
     """When a log file fills up, the server creates a new one and syncs the file but not its directory.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.change_faults import one_voter_left
 from raftsim.raft import election, quorum
 from raftsim.raft.log import Log
@@ -184,7 +184,7 @@ def vote_asked_before_sync() -> None:
     edit(election, "_request_votes", ("raft.send_after_sync(Vote(", "raft.send(Vote("))
 
 
-@with_trap(one_voter_left)
+@with_reproducer(one_voter_left)
 @mutant(
     "B68",
     "a single voter elects itself while a lease is active",

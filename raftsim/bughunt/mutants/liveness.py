@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 from weakref import WeakKeyDictionary
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.elections import slow_failovers, tied_timeouts
 from raftsim.raft import election, fast_failover, replication
 from raftsim.raft.log import Log
@@ -34,7 +34,7 @@ def newer_in_both_gets_the_vote() -> None:
     )
 
 
-@with_trap(tied_timeouts)
+@with_reproducer(tied_timeouts)
 @mutant("B08", "the election timeout is randomized only once", failed_check="liveness")
 def timeout_drawn_once() -> None:
     """A server picks its election timeout only once, at startup, with a granularity of 10 ms.
@@ -54,7 +54,7 @@ def timeout_drawn_once() -> None:
     replace(election, "reset_election_timer", reset)
 
 
-@with_trap(slow_failovers)
+@with_reproducer(slow_failovers)
 @mutant("B08", "fast failover retries without backing off", needs=("crash", "delay"), failed_check="convergence")
 def failover_window_fixed() -> None:
     """After the leader's process exits, candidates retry a split vote within a short window that never grows.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions import clients
 from raftsim.machine.base import Slices
 from raftsim.machine.session_table import Session
@@ -13,7 +13,7 @@ from raftsim.machine.variable_records import unpack_state
 from raftsim.machine.variables import Variables
 
 
-@with_trap(clients.variable_deleted_while_isolated)
+@with_reproducer(clients.variable_deleted_while_isolated)
 @mutant("B48", "a snapshot is merged into the existing state", needs=("partition",), failed_check="equal snapshots")
 def state_merged() -> None:
     """A follower merges a received snapshot into its state instead of replacing the state.
@@ -61,7 +61,7 @@ def state_restored_in_part() -> None:
     replace(Variables, "restore", restore_all_but_last)
 
 
-@with_trap(clients.command_retried)
+@with_reproducer(clients.command_retried)
 @mutant("B69", "a retried command is applied twice", needs=("lost answer",), failed_check="exactly once")
 def retry_applied_twice() -> None:
     """The state machine doesn't cache its responses.
@@ -74,7 +74,7 @@ def retry_applied_twice() -> None:
     replace(Session, "remember", lambda *_: None)
 
 
-@with_trap(clients.session_restored_from_snapshot)
+@with_reproducer(clients.session_restored_from_snapshot)
 @mutant("B69", "snapshots omit client sessions", needs=("partition",), failed_check="equal snapshots")
 def sessions_not_in_snapshot() -> None:
     """A snapshot contains the state but not the client sessions.

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.membership import (
     change_overwritten,
     change_replaced_by_snapshot,
@@ -32,7 +32,7 @@ def _queue_changes_only_if(condition: str) -> None:
     replace(membership, "_check_confirmed", lambda *_: None)
 
 
-@with_trap(only_learners_replicate)
+@with_reproducer(only_learners_replicate)
 @mutant("B31", "non-voters count toward the commit quorum", needs=("membership", "hold"), failed_check="commit quorum")
 def learners_count() -> None:
     """A leader counts the copies on all members instead of only those on voters.
@@ -64,7 +64,7 @@ def early_change() -> None:
     _queue_changes_only_if("self._raft.config_index > self._raft.commit or self._raft.config.joint")
 
 
-@with_trap(concurrent_removals)
+@with_reproducer(concurrent_removals)
 @mutant(
     "B55", "two membership changes are in flight at once", needs=("membership",), failed_check="configuration safety"
 )
@@ -84,7 +84,7 @@ def two_changes() -> None:
     _queue_changes_only_if("not self._raft.ready")
 
 
-@with_trap(only_new_voters_replicate)
+@with_reproducer(only_new_voters_replicate)
 @mutant(
     "B56",
     "a joint configuration commits with only the new voters",
@@ -102,7 +102,7 @@ def joint_commit_by_one_half() -> None:
     edit(quorum, "committed_index", ("incoming if leaving is None else min(incoming, leaving)", "incoming"))
 
 
-@with_trap(only_new_voters_reachable)
+@with_reproducer(only_new_voters_reachable)
 @mutant(
     "B56",
     "a joint configuration elects with only the new voters",
@@ -136,7 +136,7 @@ def removed_leader_counts_itself() -> None:
     replace(quorum, "can_be_majority", lambda *_: True)
 
 
-@with_trap(one_of_two_removes_itself)
+@with_reproducer(one_of_two_removes_itself)
 @mutant(
     "B59",
     "a server that's being removed never campaigns",
@@ -153,7 +153,7 @@ def leaving_server_never_stands() -> None:
     edit(election, "on_timeout", ("in raft.configs", "in raft.configs[-1:]"))
 
 
-@with_trap(change_overwritten)
+@with_reproducer(change_overwritten)
 @mutant(
     "B60",
     "a configuration stays active after its entry is truncated",
@@ -176,7 +176,7 @@ def config_not_rolled_back() -> None:
     )
 
 
-@with_trap(change_replaced_by_snapshot)
+@with_reproducer(change_replaced_by_snapshot)
 @mutant(
     "B61",
     "a configuration stays active after a snapshot replaces it",
@@ -195,7 +195,7 @@ def config_survives_snapshot() -> None:
     edit(snapshots, "install_snapshot", ("raft.configs = [", f"raft.configs = {keep} else ["))
 
 
-@with_trap(snapshot_before_change)
+@with_reproducer(snapshot_before_change)
 @mutant(
     "B62",
     "a snapshot stores an uncommitted configuration",
@@ -228,7 +228,7 @@ def unheard_is_lost() -> None:
     edit(Progress, "__post_init__", ("self.contact)", 'self.contact)\n    self.contact = float("-inf")'))
 
 
-@with_trap(removal_waits_through_a_partition)
+@with_reproducer(removal_waits_through_a_partition)
 @mutant(
     "B65",
     "a leader without a quorum skips the removal check",
@@ -247,7 +247,7 @@ def removal_unchecked_without_quorum() -> None:
     edit(membership, "_check_quorum", ("silent = ", skip_check))
 
 
-@with_trap(removal_after_unnoticed_failure)
+@with_reproducer(removal_after_unnoticed_failure)
 @mutant(
     "B65",
     "a removal relies on replies from before the request",
@@ -265,7 +265,7 @@ def removal_unconfirmed() -> None:
     replace(membership, "_check_confirmed", lambda *_: None)
 
 
-@with_trap(transfer_during_a_removal)
+@with_reproducer(transfer_during_a_removal)
 @mutant(
     "B21",
     "leadership is transferred during an uncommitted change",
@@ -283,7 +283,7 @@ def transfer_before_rollback() -> None:
     edit(leadership_transfer, "send_timeout_now", (" or membership.may_need_rollback(raft)", ""))
 
 
-@with_trap(stall_during_a_removal)
+@with_reproducer(stall_during_a_removal)
 @mutant(
     "B17",
     "a leader with a stalled disk doesn't roll back its change",
@@ -300,7 +300,7 @@ def stall_without_rollback() -> None:
     edit(membership, "roll_back_change", ("election.disk_is_stalled(raft, now)", "False"))
 
 
-@with_trap(removal_repeated)
+@with_reproducer(removal_repeated)
 @mutant(
     "B60", '"not found" is based on an uncommitted configuration', needs=("membership", "crash"), failed_check="service"
 )

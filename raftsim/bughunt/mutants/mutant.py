@@ -40,7 +40,7 @@ FAULT_LABELS: Final = {
     "wipe": "disk wipe",
 }
 
-Trap = Callable[[int], object]  # called with a seed; raises InvariantViolated
+Reproducer = Callable[[int], object]  # called with a seed; raises InvariantViolated
 
 _replaced: Final[list[Callable[[], None]]] = []  # each callback restores one patched function
 
@@ -49,10 +49,10 @@ _replaced: Final[list[Callable[[], None]]] = []  # each callback restores one pa
 class Mutant:
     """A known bug that can be injected into the server's code.
 
-    `number` is its bug number, such as "B24". `story` describes the bug and its consequences. `source` cites the
+    `number` is its bug number, such as "B24". `description` describes the bug and its consequences. `source` cites the
     requirement that it violates and the implementations that had it. `needs` lists the faults that are required to
-    trigger it. `failed_check` is the checker that reports it in its reproducer. `inject` injects it. `trap` is the
-    reproducer function, or None if the reproducer is the scenario file traps/<id>.yaml.
+    trigger it. `failed_check` is the checker that reports it in its reproducer. `inject` injects it. `reproducer` is
+    the reproducer function, or None if the reproducer is the scenario file reproducers/<id>.yaml.
     """
 
     id: str
@@ -63,7 +63,7 @@ class Mutant:
     needs: tuple[str, ...]
     failed_check: str
     inject: Callable[[], None]
-    trap: Trap | None = None
+    reproducer: Reproducer | None = None
 
 
 def flag(id: str) -> str:
@@ -80,28 +80,28 @@ def mutant(
     paragraph must start with "Source:", unless you pass `source`, which lets several mutants share a citation.
     """
 
-    def decorate(plant: Callable[[], None]) -> Mutant:
-        story, _, cited = " ".join((getdoc(plant) or "").split()).partition(" Source: ")
+    def decorate(inject: Callable[[], None]) -> Mutant:
+        description, _, cited = " ".join((getdoc(inject) or "").split()).partition(" Source: ")
         return Mutant(
-            id=plant.__name__.replace("_", "-"),
+            id=inject.__name__.replace("_", "-"),
             number=number,
             title=title,
-            description=story,
+            description=description,
             source=source or cited,
             needs=needs,
             failed_check=failed_check,
-            inject=plant,
+            inject=inject,
         )
 
     return decorate
 
 
-def with_trap(trap: Trap) -> Callable[[Mutant], Mutant]:
+def with_reproducer(reproducer: Reproducer) -> Callable[[Mutant], Mutant]:
     """Return a decorator that gives a mutant a reproducer function instead of a scenario file.
 
     Place it above `@mutant`.
     """
-    return lambda original: dataclasses.replace(original, trap=trap)
+    return lambda original: dataclasses.replace(original, reproducer=reproducer)
 
 
 def replace(owner: Any, name: str, replacement: Any) -> None:

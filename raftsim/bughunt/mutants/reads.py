@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.transfer import read_after_transfer
 from raftsim.raft import commitment, leases, reads
 from raftsim.raft.messages import AppendReply
@@ -11,7 +11,7 @@ from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 
 
-@with_trap(read_after_transfer)
+@with_reproducer(read_after_transfer)
 @mutant(
     "B22",
     "a leader keeps its lease during a leadership transfer",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.change_faults import disk_lost, disk_lost_while_isolated, majority_lost
 from raftsim.bughunt.mutants.trap_functions.durability import sync_fails, torn_write
 from raftsim.bughunt.mutants.trap_functions.recovery import stale_data_returns
@@ -29,7 +29,7 @@ def damage_taken_for_torn() -> None:
     replace(log_recovery, "_check_end", lambda *_: None)
 
 
-@with_trap(torn_write)
+@with_reproducer(torn_write)
 @mutant("B42", "a torn write is treated as corruption", needs=("power cut within a write",), failed_check="convergence")
 def torn_taken_for_damage() -> None:
     """A server treats every checksum mismatch as corruption.
@@ -41,7 +41,7 @@ def torn_taken_for_damage() -> None:
     replace(Image, "frame_begun_later", lambda _: True)
 
 
-@with_trap(sync_fails)
+@with_reproducer(sync_fails)
 @mutant(
     "B40",
     "entries read at startup are assumed to be durable",
@@ -103,7 +103,7 @@ def wiped_server_counts() -> None:
     replace(membership, "_mark_lost_disk", lambda *_: None)
 
 
-@with_trap(disk_lost)
+@with_reproducer(disk_lost)
 @mutant(
     "B44",
     "a leader keeps a change that depends on a lost disk",
@@ -121,7 +121,7 @@ def change_never_taken_back() -> None:
     replace(membership, "roll_back_change", lambda *_: None)
 
 
-@with_trap(disk_lost_while_isolated)
+@with_reproducer(disk_lost_while_isolated)
 @mutant(
     "B44",
     "an isolated leader doesn't roll back its change",
@@ -140,7 +140,7 @@ def rollback_needs_quorum() -> None:
     edit(membership, "roll_back_change", ("if election.has_quorum", needs_old_quorum))
 
 
-@with_trap(majority_lost)
+@with_reproducer(majority_lost)
 @mutant("B44", "a rejected demotion crashes the leader", needs=("wipe",), failed_check="no exception")
 def refused_demotion_raises() -> None:
     """A leader doesn't handle the error when its demotion of a wiped voter is rejected.
@@ -153,7 +153,7 @@ def refused_demotion_raises() -> None:
     edit(membership, "replace_wiped_voters", ("# Even if", "else:\n                raise\n            # Even if"))
 
 
-@with_trap(stale_data_returns)
+@with_reproducer(stale_data_returns)
 @mutant("B44", "the cluster ID depends only on addresses", needs=("stale data",), failed_check="service")
 def cluster_id_from_addresses() -> None:
     """A cluster that's rebuilt on the same addresses gets the same ID as its predecessor.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Final
 from weakref import WeakKeyDictionary
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.durability import old_release_follower_loses_entries
 from raftsim.raft import commitment, membership, quorum, replication
 from raftsim.raft.log import COMMAND, Entry, Log
@@ -194,7 +194,7 @@ def stale_write_completion() -> None:
     replace(Node, "synced", acknowledge)
 
 
-@with_trap(old_release_follower_loses_entries)
+@with_reproducer(old_release_follower_loses_entries)
 @mutant(
     "B74", "a leader reports lost entries after every rejection", needs=("disk", "power cut"), failed_check="liveness"
 )

@@ -1,4 +1,4 @@
-"""Run scenarios and reproducers in a copy of the package that has a mutant injected.
+"""Run scenarios in a copy of the package that has a mutant injected.
 
 The copy's modules have distinct names (such as "raftsim_1.raft.raft"), define their own classes, and import only each
 other. A bug in the copy therefore can't affect the real package, and the real code doesn't need any switches for bugs.
@@ -8,8 +8,7 @@ from __future__ import annotations
 
 import importlib
 import sys
-from collections.abc import Iterable, Sequence
-from contextlib import closing
+from collections.abc import Sequence
 from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from importlib.abc import Loader, MetaPathFinder
@@ -20,16 +19,11 @@ from pathlib import Path
 from types import CodeType, ModuleType
 from typing import Any, ClassVar, Final
 
-from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.mutant import Mutant
-from raftsim.check.violation import InvariantViolated
-from raftsim.scenario.language.load import load
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import ScenarioRunner, run_simulated
 from raftsim.scenario.steps.run_context import OnOutput
-from raftsim.scenario.steps.run_report import PASS, Report
+from raftsim.scenario.steps.run_report import Report
 
-NO_FAILURE: Final = ("", "")
 PACKAGE: Final = "raftsim"
 _numbers = count(1)
 
@@ -163,49 +157,3 @@ def _to_real_classes(copied: Any) -> Any:
     return getattr(module, kind.__name__)(
         **{field.name: _to_real_classes(getattr(copied, field.name)) for field in fields(copied)}
     )
-
-
-def run_trap(id: str, seed: int) -> tuple[str, str]:
-    """Run a mutant's reproducer in this package, and return the failing checker and its message, or NO_FAILURE.
-
-    This doesn't inject the mutant. To run with the mutant, call it in a copy, as `run_trap_with_mutant` does.
-    """
-    mutant = CATALOGUE[id]
-    if mutant.trap is None:
-        report = run_simulated(_trap(mutant.id), seed, lambda _: None, digested=False)
-        return NO_FAILURE if report.verdict == PASS else (report.failed_check or report.verdict, report.reason)
-    try:
-        mutant.trap(seed)
-    except InvariantViolated as violated:
-        return violated.violation.invariant, str(violated.violation)
-    return NO_FAILURE
-
-
-def run_trap_with_mutant(id: str, seeds: Iterable[int]) -> list[tuple[str, str]]:
-    """Run a mutant's reproducer once per seed, in a copy of the package that has the mutant injected."""
-    with closing(MutatedPackage(id)) as copy:
-        run_in_copy = copy.module("bughunt.mutants.run_with_mutant").run_trap
-        return [run_in_copy(id, seed) for seed in seeds]
-
-
-def check_trap(id: str, seeds: Sequence[int]) -> str:
-    """Check that the expected checker fails with the mutant, and that nothing fails without it.
-
-    Returns a description of the problem, or "" if there is none.
-    """
-    expected = CATALOGUE[id].failed_check
-    for seed, (checker, _) in zip(seeds, run_trap_with_mutant(id, seeds), strict=True):
-        if checker != expected:
-            return f"seed {seed}: expected {expected}, got {checker or 'no failure'}"
-        if (failure := run_trap(id, seed)) != NO_FAILURE:
-            return f"seed {seed}: fails without the mutant ({failure[0]})"
-    return ""
-
-
-@lru_cache(maxsize=1)  # loading a reproducer takes as long as running it
-def _trap(id: str) -> Scenario:
-    return load(str(trap_file(CATALOGUE[id])))
-
-
-def trap_file(mutant: Mutant) -> Path:
-    return Path(__file__).parent / "traps" / f"{mutant.id}.yaml"

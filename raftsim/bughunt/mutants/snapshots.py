@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.snapshots import (
     chunks_from_two_leaders,
     newer_snapshot_corrupted,
@@ -97,7 +97,7 @@ def log_cut_beyond_snapshot() -> None:
     replace(Compaction, "saved", saved)
 
 
-@with_trap(newer_snapshot_corrupted)
+@with_reproducer(newer_snapshot_corrupted)
 @mutant("B49", "the log is compacted past the fallback snapshot", needs=("bit rot",), failed_check="convergence")
 def log_cut_for_one_snapshot() -> None:
     """A server keeps two snapshots in case one is corrupt, but compacts the log up to the newer one.
@@ -138,7 +138,7 @@ def compacted_taken_for_conflict() -> None:
     replace(replication, "_append_entries", cut)
 
 
-@with_trap(chunks_from_two_leaders)
+@with_reproducer(chunks_from_two_leaders)
 @mutant("B51", "chunks from two snapshots are mixed", needs=("crash", "hold"), failed_check="equal snapshots")
 def chunks_mixed() -> None:
     """A follower checks only a snapshot chunk's offset, not which snapshot it belongs to.
@@ -184,7 +184,7 @@ def chunk_never_sent_again() -> None:
     edit(snapshots, "send_snapshot", ("lost = now", "lost = False and now"))
 
 
-@with_trap(power_loss_after_snapshot_install)
+@with_reproducer(power_loss_after_snapshot_install)
 @mutant(
     "B38", "a received snapshot is acknowledged before it's synced", needs=("power cut",), failed_check="convergence"
 )
@@ -215,7 +215,7 @@ def later_configuration_saved() -> None:
     edit(Compaction, "begin", ("assert config_index <= applied, (config_index, applied)", ""))
 
 
-@with_trap(no_space_for_a_snapshot)
+@with_reproducer(no_space_for_a_snapshot)
 @mutant(
     "B40", "a server stops when there's no space for a snapshot", needs=("disk failure",), failed_check="no exception"
 )

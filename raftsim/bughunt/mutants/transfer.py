@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_trap
+from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
 from raftsim.bughunt.mutants.trap_functions.change_faults import transfer_fails_twice
 from raftsim.bughunt.mutants.trap_functions.transfer import (
     transfer_to_dead_server,
@@ -15,7 +15,7 @@ from raftsim.raft.raft import Raft
 from raftsim.server.membership_requests import MembershipRequests
 
 
-@with_trap(transfer_to_learner)
+@with_reproducer(transfer_to_learner)
 @mutant("B18", "leadership is transferred to a non-voter", needs=("membership",), failed_check="leadership transfer")
 def transfer_to_non_voter() -> None:
     """A leader transfers leadership to any member that an operator specifies.
@@ -27,7 +27,7 @@ def transfer_to_non_voter() -> None:
     edit(leadership_transfer, "begin_transfer", ("target not in voters", "target not in raft.progress"))
 
 
-@with_trap(write_during_transfer)
+@with_reproducer(write_during_transfer)
 @mutant(
     "B20",
     "writes are accepted during a leadership transfer",
@@ -45,7 +45,7 @@ def writes_during_transfer() -> None:
     edit(Raft, "propose", ("if self.transfer_target is not None:", "if False:"))
 
 
-@with_trap(transfer_to_lagging_server)
+@with_reproducer(transfer_to_lagging_server)
 @mutant(
     "B20",
     "a transfer doesn't wait for the target to catch up",
@@ -81,7 +81,7 @@ def force_without_a_word() -> None:
     edit(election, "_request_votes", ("pre, force))", "pre, force or not pre))"))
 
 
-@with_trap(transfer_to_dead_server)
+@with_reproducer(transfer_to_dead_server)
 @mutant("B21", "a leadership transfer never times out", needs=("transfer", "crash"), failed_check="liveness")
 def transfer_never_given_up() -> None:
     """A leader waits indefinitely for the transfer target to take over, and rejects commands in the meantime.
@@ -93,7 +93,7 @@ def transfer_never_given_up() -> None:
     replace(leadership_transfer, "expire_transfer", lambda *_: None)
 
 
-@with_trap(transfer_to_dead_server)
+@with_reproducer(transfer_to_dead_server)
 @mutant(
     "B21",
     "a transfer reported as refused still happens",
@@ -111,7 +111,7 @@ def refused_transfer_happens() -> None:
     edit(MembershipRequests, "settle", ("UNKNOWN if sent_timeout_now else REFUSED", "REFUSED"))
 
 
-@with_trap(transfer_fails_twice)
+@with_reproducer(transfer_fails_twice)
 @mutant(
     "B54",
     "a failed transfer ends the joint configuration too early",

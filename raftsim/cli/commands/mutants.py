@@ -11,7 +11,7 @@ import click
 from raftsim.base.errors import BAD_INPUT
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.mutant import FAULT_LABELS, Mutant
-from raftsim.bughunt.mutants.run_with_mutant import check_trap
+from raftsim.bughunt.mutants.run_reproducer import check_reproducer
 from raftsim.bughunt.sweep.mutant_hunt import Hunt, hunt
 from raftsim.bughunt.sweep.process_pool import run_tasks
 from raftsim.cli.arguments import scenario_completion
@@ -143,7 +143,7 @@ def _entry(mutant: Mutant) -> Row:
 
 def _run_reproducers(selected: Sequence[Mutant], seeds: range, jobs: int) -> list[Row]:
     """Run each mutant's reproducer with these seeds."""
-    problems = _run_parallel(jobs, {mutant.id: (check_trap, mutant.id, seeds) for mutant in selected})
+    problems = _run_parallel(jobs, {mutant.id: (check_reproducer, mutant.id, seeds) for mutant in selected})
     return [
         {
             "Mutant": mutant.id,

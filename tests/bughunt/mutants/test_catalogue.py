@@ -9,7 +9,8 @@ import pytest
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE, MUTANT_MODULES
 from raftsim.bughunt.mutants.mutant import Mutant
-from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, check_trap, trap_file
+from raftsim.bughunt.mutants.run_reproducer import check_reproducer, reproducer_file
+from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage
 
 KNOWN = {
     "B01", "B02", "B03", "B04", "B05", "B07", "B09", "B12", "B13", "B15", "B16", "B21", "B24", "B25",
@@ -27,8 +28,8 @@ def test_ids_are_unique() -> None:
 
 
 def test_every_reproducer_file_has_a_mutant() -> None:
-    traps = {trap_file(mutant) for mutant in CATALOGUE.values() if mutant.trap is None}
-    assert traps == set(next(iter(traps)).parent.iterdir())
+    reproducers = {reproducer_file(mutant) for mutant in CATALOGUE.values() if mutant.reproducer is None}
+    assert reproducers == set(next(iter(reproducers)).parent.iterdir())
 
 
 @pytest.mark.parametrize("id", CATALOGUE)
@@ -67,4 +68,4 @@ def test_every_patch_applies_and_uses_only_defined_names(monkeypatch: pytest.Mon
 )
 @pytest.mark.parametrize("id", CATALOGUE)
 def test_reproducer_fails_only_with_its_mutant(id: str, seeds: range) -> None:
-    assert check_trap(id, seeds) == ""
+    assert check_reproducer(id, seeds) == ""

@@ -7,7 +7,8 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.run_with_mutant import package, trap_file
+from raftsim.bughunt.mutants.run_reproducer import reproducer_file
+from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.bughunt.shrink.branched_run import Branch, RunBranch, RunOutcome
 from raftsim.bughunt.shrink.inevitable import ATTEMPTS, RESEED, BranchPoint, Search
 
@@ -45,10 +46,10 @@ def run_with(mutant: str) -> RunBranch:
 @pytest.mark.integration
 def test_point_of_no_return_exists_only_if_bug_needs_a_fault() -> None:
     restart = "entries-before-term"
-    search = Search(trap_file(CATALOGUE[restart]).read_text(), 1, run_with(restart), lambda _: None)
+    search = Search(reproducer_file(CATALOGUE[restart]).read_text(), 1, run_with(restart), lambda _: None)
     found = search.run()
     assert found is not None
     assert found[0].events == 113  # n3 is restarted
     assert found[1].events == search.failed.events
     election = "match-seeded"
-    assert Search(trap_file(CATALOGUE[election]).read_text(), 1, run_with(election), lambda _: None).run() is None
+    assert Search(reproducer_file(CATALOGUE[election]).read_text(), 1, run_with(election), lambda _: None).run() is None

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.run_with_mutant import trap_file
+from raftsim.bughunt.mutants.run_reproducer import reproducer_file
 from raftsim.cli.main import main
 from raftsim.trace.file import open_decompressed
 
@@ -18,9 +18,9 @@ from raftsim.trace.file import open_decompressed
 def test_judge(crash: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["judge", crash]) == 0
     assert "Linearizable:" in capsys.readouterr().out
-    trap = trap_file(CATALOGUE["read-before-own-commit"])
+    reproducer = reproducer_file(CATALOGUE["read-before-own-commit"])
     stale = str(tmp_path / "stale.jsonl")
-    assert main(["run", str(trap), "-seed=1", "-mutant=read-before-own-commit", "-trace", stale]) == 1
+    assert main(["run", str(reproducer), "-seed=1", "-mutant=read-before-own-commit", "-trace", stale]) == 1
     capsys.readouterr()
     assert main(["judge", stale]) == 1
     *lines, rules = capsys.readouterr().out.splitlines()
@@ -108,7 +108,9 @@ def test_stdin(crash):
 @pytest.mark.parametrize("mutant", ["log-without-limit", "command-too-large"])
 def test_trace_is_checked_against_the_limits_of_its_run(mutant, tmp_path, capsys):
     trace = tmp_path / "run.jsonl"
-    assert main(["run", str(trap_file(CATALOGUE[mutant])), "-seed=1", f"-mutant={mutant}", f"-trace={trace}"]) == 1
+    assert (
+        main(["run", str(reproducer_file(CATALOGUE[mutant])), "-seed=1", f"-mutant={mutant}", f"-trace={trace}"]) == 1
+    )
     header, *events, ending = map(json.loads, trace.read_text().splitlines())
     limits = ("uncommitted_bytes", "command_bytes", "pending_requests")
     old_header = {key: value for key, value in header.items() if key not in limits}

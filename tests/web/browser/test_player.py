@@ -21,7 +21,7 @@ from tests.web.browser.look import COLOR_RULES, assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
 
 FIGURE_8 = Path(__file__).parents[3] / "scenarios" / "figure-8.yaml"
-TRAPS = Path(__file__).parents[3] / "raftsim" / "bughunt" / "mutants" / "traps"
+REPRODUCERS = Path(__file__).parents[3] / "raftsim" / "bughunt" / "mutants" / "reproducers"
 MUTANT = "commit-prior-term"
 PANELS = ("Messages", "Logs", "Why", "Events", "Checks")
 
@@ -270,7 +270,7 @@ async def test_every_view_is_accessible(visit: Visit, address: str, width: int) 
 async def test_client_history_is_checked(visit: Visit, tmp_path: Path) -> None:
     """A client misses its own write. Each operation links to its request, and the illegal one to its response."""
     path, bug = tmp_path / "stale.jsonl", "read-before-own-commit"
-    run_traced(load(str(TRAPS / f"{bug}.yaml")), 1, lambda _: None, str(path), mutant_runner(bug), bug)
+    run_traced(load(str(REPRODUCERS / f"{bug}.yaml")), 1, lambda _: None, str(path), mutant_runner(bug), bug)
     with served(path) as server:
         page = await visit(server.url)
         await page.get_by_role("button", name="Check the client history").click()
