@@ -2,7 +2,7 @@
 
 import pytest
 
-from raftsim.bughunt.mutants.trap_functions.membership import stall_during_a_removal, transfer_during_a_removal
+from raftsim.bughunt.mutants.reproducer_functions.membership import stall_during_a_removal, transfer_during_a_removal
 from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import members

@@ -5,5 +5,5 @@ modules contain the mutants, grouped by topic. Each mutant has a bug number such
 raftsim cite. To look one up, run `raftsim mutants -list`.
 
 Each mutant also has a reproducer: a run that fails a check with the mutant and passes without it. It's either a
-scenario file in `reproducers/` or a function in `trap_functions/`. `run_reproducer.py` runs it.
+scenario file in `reproducers/` or a function in `reproducer_functions/`. `run_reproducer.py` runs it.
 """

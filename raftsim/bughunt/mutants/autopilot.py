@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.autopilot import (
+from raftsim.bughunt.mutants.reproducer_functions.autopilot import (
     one_of_two_dead_servers_returns,
     servers_crash_one_at_a_time,
 )

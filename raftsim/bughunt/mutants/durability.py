@@ -8,7 +8,7 @@ from dataclasses import replace as changed
 from typing import Any
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.durability import (
+from raftsim.bughunt.mutants.reproducer_functions.durability import (
     power_loss_after_log_rollover,
     power_loss_drops_unsynced_data,
     sync_fails,

@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.change_faults import one_voter_left
+from raftsim.bughunt.mutants.reproducer_functions.change_faults import one_voter_left
 from raftsim.raft import election, quorum
 from raftsim.raft.log import Log
 from raftsim.raft.messages import Vote

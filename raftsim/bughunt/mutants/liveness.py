@@ -6,7 +6,7 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.elections import slow_failovers, tied_timeouts
+from raftsim.bughunt.mutants.reproducer_functions.elections import slow_failovers, tied_timeouts
 from raftsim.raft import election, fast_failover, replication
 from raftsim.raft.log import Log
 from raftsim.raft.messages import Append, Vote

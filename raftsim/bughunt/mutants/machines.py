@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions import clients
+from raftsim.bughunt.mutants.reproducer_functions import clients
 from raftsim.machine.base import Slices
 from raftsim.machine.session_table import Session
 from raftsim.machine.sessions import Sessions

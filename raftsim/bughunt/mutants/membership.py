@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.membership import (
+from raftsim.bughunt.mutants.reproducer_functions.membership import (
     change_overwritten,
     change_replaced_by_snapshot,
     concurrent_removals,

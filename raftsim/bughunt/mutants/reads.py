@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.transfer import read_after_transfer
+from raftsim.bughunt.mutants.reproducer_functions.transfer import read_after_transfer
 from raftsim.raft import commitment, leases, reads
 from raftsim.raft.messages import AppendReply
 from raftsim.raft.raft import Raft

@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.change_faults import disk_lost, disk_lost_while_isolated, majority_lost
-from raftsim.bughunt.mutants.trap_functions.durability import sync_fails, torn_write
-from raftsim.bughunt.mutants.trap_functions.recovery import stale_data_returns
+from raftsim.bughunt.mutants.reproducer_functions.change_faults import (
+    disk_lost,
+    disk_lost_while_isolated,
+    majority_lost,
+)
+from raftsim.bughunt.mutants.reproducer_functions.durability import sync_fails, torn_write
+from raftsim.bughunt.mutants.reproducer_functions.recovery import stale_data_returns
 from raftsim.raft import membership
 from raftsim.raft.config import Config
 from raftsim.raft.state import BootstrapState

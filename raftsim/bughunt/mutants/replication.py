@@ -6,7 +6,7 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.durability import old_release_follower_loses_entries
+from raftsim.bughunt.mutants.reproducer_functions.durability import old_release_follower_loses_entries
 from raftsim.raft import commitment, membership, quorum, replication
 from raftsim.raft.log import COMMAND, Entry, Log
 from raftsim.raft.messages import Append, AppendReply, Message

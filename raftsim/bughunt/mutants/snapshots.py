@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.snapshots import (
+from raftsim.bughunt.mutants.reproducer_functions.snapshots import (
     chunks_from_two_leaders,
     newer_snapshot_corrupted,
     no_space_for_a_snapshot,

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from raftsim.bughunt.mutants.mutant import edit, mutant, replace, with_reproducer
-from raftsim.bughunt.mutants.trap_functions.change_faults import transfer_fails_twice
-from raftsim.bughunt.mutants.trap_functions.transfer import (
+from raftsim.bughunt.mutants.reproducer_functions.change_faults import transfer_fails_twice
+from raftsim.bughunt.mutants.reproducer_functions.transfer import (
     transfer_to_dead_server,
     transfer_to_lagging_server,
     transfer_to_learner,

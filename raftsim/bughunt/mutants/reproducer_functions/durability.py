@@ -8,7 +8,7 @@ from __future__ import annotations
 import errno
 from typing import Final
 
-from raftsim.bughunt.mutants.trap_functions.cluster_setup import (
+from raftsim.bughunt.mutants.reproducer_functions.cluster_setup import (
     require_restart,
     restart_after_power_loss,
     start_with_real_log,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-from raftsim.bughunt.mutants.trap_functions.cluster_setup import write
+from raftsim.bughunt.mutants.reproducer_functions.cluster_setup import write
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
