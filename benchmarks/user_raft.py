@@ -19,8 +19,8 @@ from benchmarks.systems import BenchmarkError
 from raftsim.grader.loading.implementation import Implementation
 from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.grader.simulating.run import Options, Run
+from tests.grader.injected_bugs import MY_RAFT
 from tests.grader.javascript import javascript_program
-from tests.grader.planted_bugs import MY_RAFT
 
 
 def main(args: Sequence[str]) -> None:

@@ -52,7 +52,7 @@ from tests.check.story import BREAKING, Story, command
 from tests.check.test_all_checkers import MODULES
 from tests.check.test_logs import commit_index_falls, term_falls
 from tests.check.test_queues import leader_takes_more_when_some_is_committed
-from tests.grader.planted_bugs import MY_RAFT
+from tests.grader.injected_bugs import MY_RAFT
 
 pytestmark = pytest.mark.integration
 

@@ -82,7 +82,7 @@ VARIANTS = {
 }
 
 
-def planted(name: str) -> str:
+def modified_source(name: str) -> str:
     """Return the source of full_raft.py with this bug or variant."""
     source = FULL_RAFT.read_text()
     for old, new in VARIANTS[name] if name in VARIANTS else [BUGS[name][1:]]:

@@ -1,4 +1,4 @@
-"""Differently shaped Rafts, so that the fault schedule isn't tuned to one. Each bug in planted_bugs.py fits all."""
+"""Differently shaped Rafts, so that the fault schedule isn't tuned to one. Each bug in injected_bugs.py fits all."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any, Final
 from raftsim.grader.invariants.rules import MESSAGES
 from raftsim.grader.loading.implementation import Implementation, implementation
 from raftsim.grader.simulating.run import Options, Run
-from tests.grader.planted_bugs import BUGS, MY_RAFT
+from tests.grader.injected_bugs import BUGS, MY_RAFT
 
 SEEDS: Final = 300
 SHAPED_RAFT: Final = Path(__file__).with_name("shaped_raft.py")

@@ -18,8 +18,8 @@ from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.grader.simulating.faults import Plan
 from raftsim.grader.simulating.run import Options
 from raftsim.trace.file import TraceReader
+from tests.grader.injected_bugs import MY_RAFT
 from tests.grader.javascript import javascript_program
-from tests.grader.planted_bugs import MY_RAFT
 
 
 @pytest.fixture(autouse=True)

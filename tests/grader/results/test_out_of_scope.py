@@ -5,7 +5,7 @@ from raftsim.grader.results.out_of_scope import out_of_scope
 from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.grader.simulating.run import Options
 from tests.grader.feature_bugs import FULL_RAFT
-from tests.grader.planted_bugs import MY_RAFT
+from tests.grader.injected_bugs import MY_RAFT
 
 REMOVALS = "remove or demote"
 

@@ -14,7 +14,7 @@ from raftsim.cli.main import main
 from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.grader.simulating import run as user_run
 from raftsim.trace.file import TraceReader
-from tests.grader.planted_bugs import MY_RAFT
+from tests.grader.injected_bugs import MY_RAFT
 
 pytestmark = pytest.mark.integration
 

@@ -19,7 +19,7 @@ from raftsim.grader.simulating.features.operations import PATTERNS
 from raftsim.grader.simulating.run import REPLICATION, Options, Run
 from raftsim.grader.simulating.trial_runs import load_and_probe
 from tests.grader import full_raft, my_raft
-from tests.grader.feature_bugs import BUGS, FULL_RAFT, VARIANTS, planted
+from tests.grader.feature_bugs import BUGS, FULL_RAFT, VARIANTS, modified_source
 from tests.prerequisites import not_applicable
 
 NEW_INVARIANTS = {"configuration safety", "fresh reads", "changes complete", "transfers complete"}
@@ -50,7 +50,7 @@ def test_correct_implementation_exercises_feature_invariants() -> None:
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_correct_implementation_passes(seeds, variant, tmp_path) -> None:
     file = tmp_path / "raft.py"
-    file.write_text(planted(variant))
+    file.write_text(modified_source(variant))
     for seed in range(seeds):
         assert Run(load(file), seed, Options((3, 1, 5, 2, 4)[seed % 5])).simulate().violation is None, seed
 
@@ -71,19 +71,19 @@ SAMPLE_BUGS = {
 )
 def test_bug_is_found(bug, tmp_path) -> None:
     file = tmp_path / "raft.py"
-    file.write_text(planted(bug))
+    file.write_text(modified_source(bug))
     violations = (Run(load(file), seed, Options(3)).simulate().violation for seed in range(200))
     assert BUGS[bug][0] in (violation.invariant for violation in violations if violation)
 
 
 def test_every_bug_applies_to_the_sample() -> None:
-    assert all(planted(bug) for bug in BUGS)
+    assert all(modified_source(bug) for bug in BUGS)
 
 
 @pytest.mark.parametrize("bug", ["a failed transfer blocks commands forever", "a transfer does nothing"])
 def test_transfer_bug_is_found_without_faults(bug) -> None:
     module: dict = {}
-    exec(planted(bug), module)
+    exec(modified_source(bug), module)
     violation = Run(implementation(module["Raft"]), 0, Options(3), Plan(())).simulate().violation
     assert violation is not None
     assert violation.invariant == BUGS[bug][0]
@@ -104,7 +104,7 @@ def test_unanswered_read_is_not_blamed_on_a_command() -> None:
 @pytest.mark.integration
 @pytest.mark.usefixtures("in_tmp_path")
 def test_failure_is_shrunk_reported_and_replayed(capsys) -> None:
-    Path("no_joint.py").write_text(planted("several voters change without joint consensus"))
+    Path("no_joint.py").write_text(modified_source("several voters change without joint consensus"))
     assert main(["test", "no_joint.py", "-servers=3", "-j=1", "-json", "-trace=run.jsonl"]) == 1
     failure = json.loads(capsys.readouterr().out)["failure"]
     assert failure["rule"] == "configuration safety"

@@ -4,7 +4,7 @@ import pytest
 
 from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.grader.simulating.run import Options, Run
-from tests.grader.planted_bugs import CLASSIC_BUGS, MY_RAFT, OPTIMIZATIONS, planted
+from tests.grader.injected_bugs import CLASSIC_BUGS, MY_RAFT, OPTIMIZATIONS, modified_source
 
 pytestmark = pytest.mark.integration
 
@@ -35,7 +35,7 @@ def test_correct_implementation_passes(source, seeds) -> None:
 @each_seed_count
 def test_optimized_implementation_passes(tmp_path, change, seeds) -> None:
     source = tmp_path / "my_raft.py"
-    source.write_text(planted(change))
+    source.write_text(modified_source(change))
     assert first_failure(source, seeds) is None
 
 
@@ -49,7 +49,7 @@ def test_no_false_alarm_in_many_seeds(servers) -> None:
 @pytest.mark.parametrize("bug", CLASSIC_BUGS)
 def test_bug_is_found(tmp_path, bug) -> None:
     source = tmp_path / "my_raft.py"
-    source.write_text(planted(bug))
+    source.write_text(modified_source(bug))
     assert first_failure(source, SEEDS) is not None
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.grader.held_out import HELD_OUT, held_out
-from tests.grader.planted_bugs import BUGS
+from tests.grader.injected_bugs import BUGS
 from tests.grader.shapes import COMMITS_WHOLE_LOG, SEEDS, SHAPES, first_failing_seed, harmless_because, shaped
 
 pytestmark = pytest.mark.integration

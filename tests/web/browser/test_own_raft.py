@@ -7,7 +7,7 @@ from pathlib import Path
 from playwright.async_api import Page, expect
 
 from raftsim import grader
-from tests.grader.planted_bugs import planted
+from tests.grader.injected_bugs import modified_source
 from tests.web.browser.conftest import ON_PYODIDE
 from tests.web.browser.look import assert_accessible, assert_fits
 from tests.web.browser.visit import Visit
@@ -41,7 +41,7 @@ async def test_bug_is_found_and_its_run_shown(visit: Visit, site: str) -> None:
     editor = page.get_by_label("my_raft.py")
     await expect(editor).to_have_value(TEMPLATE)
     assert "Next: set an election timer" in await result_of(page, TEMPLATE)
-    result = await result_of(page, planted("votes without a look at the log"), "everything")
+    result = await result_of(page, modified_source("votes without a look at the log"), "everything")
     assert "voted in term" in result
     await expect(page.get_by_text("Violated invariant (up-to-date votes)")).to_be_visible()
     await expect(page.locator("#headline")).to_contain_text("up-to-date votes")

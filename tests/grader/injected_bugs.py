@@ -153,7 +153,7 @@ OPTIMIZATIONS = {
 }
 
 
-def planted(name: str) -> str:
+def modified_source(name: str) -> str:
     """Return the source of my_raft.py with this change."""
     old, new = (BUGS | OPTIMIZATIONS)[name]
     source = MY_RAFT.read_text()
