@@ -16,7 +16,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.history import read_history
 from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.ops.record_cluster import ScenarioFromLog
-from raftsim.scenario.interactive.recorded_steps import cluster_of
+from raftsim.scenario.interactive.live_steps import cluster_of
 from raftsim.scenario.language.yaml_output import write
 
 NO_ACTIONS, UNREACHABLE = 3, 4

@@ -16,11 +16,12 @@ from raftsim.faults.table import out_of_service
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.scenario.interactive.recorded_steps import cluster_of
+from raftsim.scenario.interactive.recorded_steps import cluster_section
 from raftsim.scenario.interactive.user_steps import NAME, InteractiveSteps
 from raftsim.scenario.language.read_scenario import scenario_from_head
-from raftsim.scenario.language.yaml_output import Step
+from raftsim.scenario.language.yaml_output import Document, Step
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.live_target import LiveTarget
 
@@ -127,3 +128,9 @@ def changes(before: ObservedFaults, after: ObservedFaults) -> Iterator[Step]:
     if before.isolated - after.isolated:
         yield {"heal": "all"}
     yield from ({Isolate.name: name} for name in sorted(after.isolated - before.isolated))
+
+
+def cluster_of(spec: ClusterSpec) -> Document:
+    """Return the scenario's `cluster` section for a local cluster."""
+    election_s = spec.election_timeout_min_s, spec.election_timeout_max_s
+    return cluster_section(spec.nodes, spec.heartbeat_interval_s, election_s, spec.raft_protocol)

@@ -8,13 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from math import ceil
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_output import Document, Step, duration
-
-if TYPE_CHECKING:
-    from raftsim.local_cluster.cluster_spec import ClusterSpec  # requires sockets, which browsers don't have
 
 MAX_PAUSE_S: Final = 10.0  # maximum recorded delay between steps; an idle cluster has settled by then
 MAX_ACTIONS: Final = 60
@@ -74,12 +71,6 @@ class RecordedSteps:
 
 def transfer_steps(name: str) -> list[Step]:
     return [{"transfer": name}, {"until": {"leader": name}}]
-
-
-def cluster_of(spec: ClusterSpec) -> Document:
-    """Return the scenario's `cluster` section for a local cluster."""
-    election_s = spec.election_timeout_min_s, spec.election_timeout_max_s
-    return cluster_section(spec.nodes, spec.heartbeat_interval_s, election_s, spec.raft_protocol)
 
 
 def cluster_section(nodes: int, heartbeat_s: float, election_s: Iterable[float], raft_protocol: int) -> Document:
