@@ -70,7 +70,7 @@ def _run_observed(
             on_state(now_s, line, view)
 
     if options.live:
-        from raftsim.scenario.live_runner import run_live
+        from raftsim.scenario.live_runner import run_live  # noqa: PLC0415 - needs processes, which browsers lack
 
         return run_live(scenario, seed, options.slack, emit, observe_state, options.until_s)
     runner = run_with_mutant.mutant_runner(options.mutant)
