@@ -97,7 +97,7 @@ def process_info(pid: int) -> ProcessInfo | None:
     On macOS, this also returns None for a process that has exited but hasn't been reaped by its parent.
     """
     if sys.platform == "darwin":
-        import psutil
+        import psutil  # noqa: PLC0415 - only installed on macOS
 
         try:
             process = psutil.Process(pid)
@@ -185,7 +185,7 @@ def session_members(leader: int) -> dict[int, int]:
 
 def _pids() -> list[int]:
     if sys.platform == "darwin":
-        import psutil
+        import psutil  # noqa: PLC0415 - only installed on macOS
 
         return [pid for pid in psutil.pids() if pid]  # To system calls, PID 0 means the caller.
     try:
@@ -197,7 +197,7 @@ def _pids() -> list[int]:
 def die_with_parent() -> bool:
     """Make this process exit as soon as its parent does. Returns False if that isn't supported."""
     if sys.platform == "linux":
-        import ctypes
+        import ctypes  # noqa: PLC0415 - only needed on Linux
 
         return bool(ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) == 0)
     if not IS_WINDOWS:  # on Windows, the parent PID doesn't change when the parent exits
@@ -214,7 +214,7 @@ def _exit_with_parent(parent: int) -> None:
 def exec_program(command: Sequence[str], environment: Mapping[str, str]) -> NoReturn:
     """Replace this process with another program."""
     if sys.platform == "win32":  # on Windows, `execve` exits immediately and loses the exit code
-        import subprocess
+        import subprocess  # noqa: PLC0415 - only needed on Windows
 
         sys.exit(subprocess.call(command, env=environment))
     os.execve(command[0], [*command], environment)
@@ -225,7 +225,7 @@ def resident_memory() -> int:
     if sys.platform == "win32":
         return 0
     if sys.platform == "darwin":
-        import psutil
+        import psutil  # noqa: PLC0415 - only installed on macOS
 
         return int(psutil.Process().memory_info().rss)
     try:

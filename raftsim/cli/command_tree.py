@@ -203,7 +203,7 @@ def _show_failure(error: Failure, args: list[str]) -> None:
 def _missing_server_hint(error: Failure, args: list[str]) -> str:
     if not (isinstance(error, NoServer) or isinstance(error.__context__, NoCluster)):
         return ""
-    from raftsim.cli.guidance import no_server
+    from raftsim.cli.guidance import no_server  # noqa: PLC0415 - loaded like a command
 
     return no_server.no_server_hint(error, args) if isinstance(error, NoServer) else no_server.no_cluster_hint()
 
@@ -217,7 +217,7 @@ def _show_usage_error(error: click.UsageError, args: list[str]) -> None:
 
 
 def _suggest(args: list[str], *, known_words: int = 0, search_tree: bool = True) -> None:
-    from raftsim.cli.guidance.suggestions import suggestions
+    from raftsim.cli.guidance.suggestions import suggestions  # noqa: PLC0415 - loaded like a command
 
     lines = suggestions(raftsim, args, groups=GROUPS if search_tree else (), known_words=known_words)
     if lines:

@@ -27,7 +27,12 @@ from raftsim.compiled.hot_functions import find_hot_functions
 from raftsim.compiled.modules import PACKAGE, compiled_files, module_name
 from raftsim.compiled.translation_units import Function, merge_modules, merge_shims
 
-_MYPY_OPTIONS: Final = ("--strict", "--ignore-missing-imports", "--disable-error-code=import-untyped")
+_MYPY_OPTIONS: Final = (
+    "--strict",
+    "--ignore-missing-imports",
+    "--disable-error-code=import-untyped",
+    "--disable-error-code=type-abstract",
+)
 _C_OPTIONS: Final = (
     "-fvisibility=hidden",  # allows direct calls between modules
     "-fno-plt",  # shortens calls into Python

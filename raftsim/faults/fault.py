@@ -132,6 +132,7 @@ class ServerFault(Fault[World_contra]):
     """
 
     has_step: ClassVar[bool] = True
+    requires_a_parameter: ClassVar[bool] = False  # whether the fault does nothing if every parameter has its default
     draws: ClassVar[tuple[Draw, ...]] = ()
 
     server: str

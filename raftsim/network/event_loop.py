@@ -14,7 +14,7 @@ T = TypeVar("T")
 def loop_factory() -> Callable[[], asyncio.AbstractEventLoop] | None:
     """Return uvloop's loop factory, or None to use asyncio's default."""
     try:
-        import uvloop
+        import uvloop  # noqa: PLC0415 - an optional dependency
     except ImportError:
         return None
     factory: Callable[[], asyncio.AbstractEventLoop] = uvloop.new_event_loop

@@ -124,3 +124,12 @@ def test_only_clear_faults_ends_a_slow_state_machine():
 def test_background_partition_needs_a_shape(split):
     with pytest.raises(BadScenario):
         Cluster.simulated(background={"every": "1s", "partition": {"split": split, "for": "1s"}})
+
+
+def test_overlapping_equal_background_faults_take_effect():
+    background = {"every": "1s", "slow_disk": {"node": "n1", "fsync": "5ms", "for": "1500ms"}}
+    with Cluster.simulated(seed=1, background=background) as cluster:
+        cluster.run("5s")
+        cluster.put(5)
+        cluster.run("300ms")
+    assert dict(cluster._context.report.faults)["background"] > 0

@@ -13,10 +13,12 @@ from raftsim.faults.kinds.links import Cut
 from raftsim.faults.kinds.processes import Outage, Pause
 from raftsim.sim.world import World
 
-# Outages, pauses, and cuts are repaired on their own schedules.
+# Outages, pauses, and cuts are repaired on their own schedules, and instant faults don't need a repair.
 DRAWN_FAMILIES: Final = tuple(
     dict.fromkeys(
-        kind.family for kind in SERVER_FAULTS.values() if kind.draws and kind.family not in (Outage, Pause, Cut)
+        kind.family
+        for kind in SERVER_FAULTS.values()
+        if kind.draws and kind.family not in (Outage, Pause, Cut, InstantFault)
     )
 )
 

@@ -21,9 +21,11 @@ from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.results import command_line, suggestion
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style, role_style, show, styled
+from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.local_cluster.select_cluster import drill_at_address, running_drills, select_cluster
 from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, only_cluster
 from raftsim.products.programs import adapter_of
@@ -225,17 +227,13 @@ def _node_command(verb: str, example: str, node: str) -> Callable[[Callable[...,
 @_node_command("kill", "Kill the leader", "leader")
 def kill(*, name: str | None, node: str) -> None:
     """Kill a server's process (SIGKILL)."""
-    print(f"Killed {_open(name).kill(node)}")
+    print(f"Killed {LocalFaults(_open(name)).inject(Crash, node)}")
 
 
 @_node_command("stop", "Shut down a follower", "follower")
 def stop_node(*, name: str | None, node: str) -> None:
     """Shut down a server gracefully (SIGTERM)."""
-    local = _open(name)
-    server = local.select(node)
-    if server.state() == DEAD:
-        raise Failure(f"{server.plan.name} is not running")
-    print(f"Stopped {local.stop_node(server.plan.name)}")
+    print(f"Stopped {LocalFaults(_open(name)).inject(Stop, node)}")
 
 
 @_node_command("start", "Start a server that you stopped", "n2")
@@ -289,7 +287,7 @@ def wipe(*, name: str | None, node: str) -> None:
 
     This simulates a lost disk. The server stays down until you restart it.
     """
-    print(f"Wiped {_open(name).wipe(node)}")
+    print(f"Wiped {LocalFaults(_open(name)).inject(Wipe, node)}")
 
 
 @_node_command("readdress", "Move a server to a new address", "n2")
@@ -308,7 +306,7 @@ def pause(*, name: str | None, node: str) -> None:
 
     The server's connections stay open, but it stops responding.
     """
-    print(f"Paused {_open(name).pause(node)}")
+    print(f"Paused {LocalFaults(_open(name)).inject(Pause, node)}")
 
 
 @_node_command("resume", "Resume a server", "n1")

@@ -31,7 +31,7 @@ class OwnRaft:
     """
 
     def __init__(self, on_progress: Send) -> None:
-        from raftsim.grader.results.browser_editor import grade_source
+        from raftsim.grader.results.browser_editor import grade_source  # noqa: PLC0415 - a lazily loaded command
 
         self._check = grade_source
         self._on_progress = on_progress
@@ -45,7 +45,7 @@ def _search(request: dict[str, Any]) -> str:
 
     Raises Refused if the command fails.
     """
-    from raftsim.cli.main import main
+    from raftsim.cli.main import main  # noqa: PLC0415 - a lazily loaded command
 
     with (
         TemporaryDirectory() as directory,

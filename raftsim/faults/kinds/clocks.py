@@ -36,6 +36,7 @@ class SkewClock(ClockFault):
     """
 
     name = "clock"
+    requires_a_parameter = True
 
     rate: float | None = field(default=None, metadata=parameter(Number("rate", 1 / MAX_RATE, MAX_RATE)))
     jump_s: float = field(default=0.0, metadata=parameter(Duration("jump")))

@@ -16,7 +16,6 @@ from raftsim.server.faults.file_faults import MUTATING
 MAX_BYTES: Final = 1 << 30
 MAX_FACTOR: Final = 1_000_000
 BASELINE_SYNC_S: Final = 0.0003  # the typical sync time, which a slow disk multiplies
-REPAIR_KEYS: Final = ("repair", "mend")  # the key that clears a disk's faults, and its alias
 
 
 class Disk(Protocol):

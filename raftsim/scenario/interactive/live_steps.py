@@ -92,6 +92,8 @@ class LiveInteractiveSteps:
             self._steps.notice(external_step)
         table.adopt(Crash, current.crashed)
         table.adopt(Pause, current.paused)
+        healed = [row for row in table.of(Isolate) if out_of_service([row]).isdisjoint(current.isolated)]
+        table.clear(healed)  # Otherwise, the next link fault would send their cuts again.
         table.adopt(Isolate, current.isolated)
         if "heal" in step:
             self._cluster.heal()

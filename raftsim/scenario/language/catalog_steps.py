@@ -43,7 +43,7 @@ def _mapping_step(kind: type[ServerFault[Any]]) -> Callable[..., None]:
     def read(block: Block, field: Field, names: Names) -> InjectFault:
         spec = field.block(repr(kind.name), keys)
         values = read_parameters(spec, parameters, kind.defaults())
-        if not values:
+        if not values and kind.requires_a_parameter:
             alternatives = " or ".join(repr(parameter.key) for parameter in parameters.values())
             raise field.problem(f"{kind.name!r} requires {alternatives}, got {field.show()}")
         return InjectFault(kind, spec.require("node", names.selector, ALL), names.bind(block), values, field.render())

@@ -9,10 +9,11 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
-from raftsim.faults.kinds.disks import REPAIR_KEYS, DiskFault
+from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import LinkFault
 from raftsim.faults.kinds.processes import Crash, Outage, Pause, Wipe
 from raftsim.faults.kinds.slow_apply import SlowApply
+from raftsim.faults.parameters import REPAIR_KEYS
 from raftsim.faults.partition_shapes import SHAPES
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names

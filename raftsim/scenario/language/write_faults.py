@@ -31,7 +31,7 @@ def fault_steps(fault: AnyFault, names: Sequence[str]) -> list[Step]:
         return [{"disk": {"node": fault.server, fault.key(): True, **_values(fault)}}]
     if type(fault) in STEP_FAULTS.values():
         values = _values(fault)
-        return [{fault.name: {"node": fault.location, **values} if values else fault.location}]
+        return [{fault.name: {"node": fault.location, **values} if fault.parameters() else fault.location}]
     return []
 
 

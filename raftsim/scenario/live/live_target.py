@@ -147,8 +147,6 @@ class LiveTarget:
             for name in names:
                 self.faults.restart(name)
 
-            # The server found a problem on its disk and refused to start, which the scenario may expect.
-
     def lost(self) -> None:
         return None
 

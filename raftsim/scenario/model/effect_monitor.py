@@ -37,13 +37,15 @@ class EffectMonitor:
     """Injects faults, and calls `report` for each one when it ends.
 
     Only settings that actually change count toward a fault's effects. Faults from other monitors aren't considered,
-    because they can end at any time.
+    because they can end at any time. With `faults_expire`, a server's faults don't override each other, because either
+    one may outlast the other.
     """
 
-    def __init__(self, target: Target, report: ReportEffect) -> None:
+    def __init__(self, target: Target, report: ReportEffect, *, faults_expire: bool = False) -> None:
         self.watches: list[Watch] = []
         self._target = target
         self._report = report
+        self._faults_expire = faults_expire
 
     def of(self, kind: type[AnyFault], location: str = "") -> list[Watch]:
         """Return the watches for a class of faults, on one server or everywhere."""
@@ -93,6 +95,8 @@ class EffectMonitor:
         return bool(links) and self._cut_links(earlier).issuperset(links)
 
     def _settings(self, fault: AnyFault) -> dict[_Setting, object]:
+        if self._faults_expire and not isinstance(fault, LinkFault):
+            return {}
         subjects: Iterable[object] = (
             fault.links(self._target.names) if isinstance(fault, LinkFault) else [fault.location]
         )

@@ -22,7 +22,7 @@ class BackgroundFaults:
         self._background = background
         self._rng = context.random_for("background")
         self._exempt_until: dict[str, float] = {}  # server -> the time until which it's exempt from new faults
-        self._effects = EffectMonitor(context.target, self._record_effect)
+        self._effects = EffectMonitor(context.target, self._record_effect, faults_expire=True)
         # A fault stays here until its scheduled end, even if a step clears it earlier.
         self._active: list[ActiveFault] = []
         menu = background.menu

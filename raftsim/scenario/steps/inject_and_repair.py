@@ -42,13 +42,14 @@ class InjectFault:
         servers = self._find(context)
         binding = context.bind(self.bind, servers)
         value = self.text or self.server.text
+        has_variants = self.verb != self.kind.name or self.kind.requires_a_parameter  # then the verb says too little
         for name in servers:
             fault = self.kind(name, **self.values)
             if problem := self._unmet_precondition(context, fault):
                 context.vacuous.append(f"{self.verb} {value}: {problem}")
                 continue
             try:
-                self._inject(context, fault, f"{self.verb} {self.text or name}")
+                self._inject(context, fault, f"{self.verb} {self.text if has_variants else name}")
             except ValueError as error:
                 raise Ended(INVALID, f"{self.verb} {value}: {error}") from None
         context.announce(self.verb, value, servers, binding)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from typing import Final
 
-from raftsim.faults.kinds.disks import REPAIR_KEYS
+from raftsim.faults.parameters import REPAIR_KEYS
 
 DISRUPTIVE_REPAIRS: Final = ("restart",)  # The other repairs do nothing to a healthy cluster.
 _REPAIRED_FAULTS: Final = {"heal": ("partition",), "resume": ("pause",), "restart": ("kill", "wipe", "disk")}
