@@ -29,7 +29,7 @@ def certificate_files(role: str, region: str, domain: str) -> tuple[str, str]:
 def import_certificates() -> ModuleType:
     """Import and return the `certificates` module. Raises TlsError if `cryptography` isn't installed."""
     try:
-        from raftsim.network.tls import certificates
+        from raftsim.network.tls import certificates  # noqa: PLC0415 - needs an optional dependency
     except ImportError:
         raise TlsError(f"working with certificates requires the cryptography package. {install_hint('tls')}") from None
     return certificates
