@@ -55,6 +55,9 @@ class Connection:
         for token in (method, target, *headers):  # `http.client` allows spaces in methods and header names
             if not all("!" <= char <= "~" for char in token):
                 raise ValueError(f"{token!r} contains a character that isn't allowed in HTTP")
+        for name, value in headers.items():
+            if "\r" in value or "\n" in value:  # `http.client` would quote the value, which may be a token
+                raise ValueError(f"the {name} header contains a line break")
         headers = {**self._headers, **headers}
         if (size := _size(body)) and "Transfer-Encoding" not in headers:
             headers.setdefault("Content-Length", str(size))

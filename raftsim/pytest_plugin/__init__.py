@@ -3,8 +3,8 @@
 pytest loads this module in every project that has raftsim installed, so it must work with any version of pytest. The
 rest of raftsim isn't imported until a test uses one of the fixtures.
 
-- `live_hooks.py`, `virtual_hooks.py`, `virtual_state.py`: always loaded, so they import the simulator and the servers
-  only inside functions
+- `pytest_live_cluster.py` and `pytest_virtual_time.py`, next to this package: the hooks, which `-p` selects by name.
+  Like `virtual_state.py`, they're always loaded, so they import the simulator and the servers only inside functions.
 - `live_clusters.py`, `virtual_runs.py`: loaded when a test needs them
 """
 
@@ -16,7 +16,7 @@ import pytest
 
 # The fixtures need the stash from pytest 7 and the hook wrappers from pluggy 1.1.
 if hasattr(pytest, "StashKey") and "wrapper" in inspect.signature(pytest.hookimpl).parameters:
-    pytest_plugins = ["raftsim.pytest_plugin.live_hooks", "raftsim.pytest_plugin.virtual_hooks"]
+    pytest_plugins = ["raftsim.pytest_live_cluster", "raftsim.pytest_virtual_time"]
 else:
 
     def pytest_report_header() -> str:

@@ -1,7 +1,4 @@
-"""Runs one scenario with the options of `raftsim run`: live or simulated, with a mutant, a trace, or a report.
-
-This module imports the simulator, so commands import it after `use_compiled_form`.
-"""
+"""Runs one scenario with the options of `raftsim run`: live or simulated, with a mutant, a trace, or a report."""
 
 from __future__ import annotations
 

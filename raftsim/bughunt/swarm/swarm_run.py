@@ -71,7 +71,7 @@ class RunResult:
     """
 
     verdict: Verdict
-    failed_check: str
+    judge: str  # `failed_check`, under the name that `dataclasses.asdict` and `replace` must keep
     text: str
     facts: Mapping[str, int]
     drawn: Mapping[str, Any]
@@ -81,9 +81,8 @@ class RunResult:
     digest: str
 
     @property
-    def judge(self) -> str:
-        """An alias of `failed_check`."""
-        return self.failed_check
+    def failed_check(self) -> str:
+        return self.judge
 
 
 def run(
@@ -135,6 +134,9 @@ def run_traced(
     return result, next(iter(traced.world.violations), None)
 
 
+play_traced = run_traced  # an alias
+
+
 class Run:
     """A swarm run, which can only be executed once. The `observers` are called with every event."""
 
@@ -174,6 +176,10 @@ class Run:
         self.clients = Clients(self.world, self.load, seed, samples=self.world.samples)
         self._rng = rng
 
+    def play(self, for_s: float) -> RunResult:
+        """An alias of `execute`."""
+        return self.execute(for_s)
+
     def execute(self, for_s: float) -> RunResult:
         try:
             verdict, failed_check, text = self._execute(for_s)
@@ -190,7 +196,7 @@ class Run:
         self._flush()
         return RunResult(
             verdict=verdict,
-            failed_check=failed_check,
+            judge=failed_check,
             text=text,
             facts=dict(sorted(self.scheduler.seen.items())),
             drawn=self._drawn(for_s),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from secrets import randbelow
 
@@ -62,7 +63,9 @@ def run_virtual_demo(file: str | None, spec: ClusterSpec, seed: int | None, sign
     try:
         with (
             HttpPorts(http_ports, acl=scenario.cluster.acl) as ports,
-            closing(RewindableCluster(scenario, seed, ports, print_line, print_verdict)) as history,
+            closing(
+                signals.during(partial(RewindableCluster, scenario, seed, ports, print_line, print_verdict))
+            ) as history,
             serve_page(history.follow, history, history.pace, history, link=ports.link_live_view) as ui_url,
         ):
             _show_banner(history.present.target, ports, scenario, seed, ui_url)

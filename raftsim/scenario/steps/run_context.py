@@ -316,12 +316,14 @@ class Ended(Exception):
     `reason` is the full message, which combines the `problem` and the cluster `state`. See `Report` for the fields.
     """
 
-    def __init__(self, verdict: Verdict, reason: str, failed_check: str = "", *, state: str = "") -> None:
+    def __init__(
+        self, verdict: Verdict, reason: str, failed_check: str = "", *, state: str = "", judge: str = ""
+    ) -> None:
         self.verdict = verdict
         self.problem = reason
         self.state = state
         self.reason = with_state(self.problem, state)
-        self.failed_check = failed_check
+        self.failed_check = failed_check or judge
         super().__init__(self.reason)
 
     @property

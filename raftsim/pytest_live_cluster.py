@@ -42,7 +42,7 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
 
 @pytest.fixture(scope="session")
 def _raftsim_pool(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pool]:
-    from raftsim.testing.cluster_reuse import Pool  # noqa: PLC0415 - see __init__.py
+    from raftsim.testing.cluster_reuse import Pool  # noqa: PLC0415 - see pytest_plugin
 
     pool = Pool(tmp_path_factory.mktemp("raftsim"))
     yield pool
@@ -61,7 +61,7 @@ def raftsim_cluster(
 
     During the test, NO_PROXY is set so that requests to the servers bypass any proxy configured in the environment.
     """
-    from raftsim.pytest_plugin.live_clusters import cluster_for_test  # noqa: PLC0415 - see __init__.py
+    from raftsim.pytest_plugin.live_clusters import cluster_for_test  # noqa: PLC0415 - see pytest_plugin
 
     with cluster_for_test(request, _raftsim_pool, tmp_path_factory.getbasetemp()) as (cluster, report):
         request.node.stash[_REPORT] = report
