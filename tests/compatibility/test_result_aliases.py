@@ -21,7 +21,7 @@ def test_judgement_is_check_result() -> None:
 def test_judge_is_failed_check() -> None:
     assert Ended("violated", "timed out", "liveness").judge == "liveness"
     assert Report("name", "file", 1, failed_check="liveness").judge == "liveness"
-    assert replace(play(1, 0.1), failed_check="service").judge == "service"
+    assert replace(play(1, 0.1), judge="service").failed_check == "service"
 
 
 def test_judge_is_still_a_field_and_a_keyword():
