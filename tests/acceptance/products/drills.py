@@ -30,7 +30,7 @@ OUTAGES = {  # the arguments of each run, and words that its output must have
         "outages/k8s-new-addresses -set=needs=[]": r"until \{leader: one\} timed out",
         "outages/k8s-new-addresses -set=cluster.retry_join=true": "PASS",
         "outage-recovery": "PASS",
-        "outages/roblox-2021": "doesn't support disk, transfer",
+        "outages/roblox-2021": "doesn't support disk: slow, disk: repair, transfer",
     },
 }
 

@@ -39,7 +39,7 @@ pytestmark = pytest.mark.linux
     ("product", "steps", "keys"),
     [
         ("nomad", "{crash: n1}, {restart: n1}, {transfer: n2}, {link: {from: n1, to: n2, delay: 1s}}, {join: 1}", []),
-        ("nomad", "{repeat: 2, steps: [{disk: {node: n1, slow: 2}}]}", ["disk"]),
+        ("nomad", "{repeat: 2, steps: [{disk: {node: n1, slow: 2}}]}", ["disk: slow"]),
         ("nomad", "{link: {from: n1, to: n2, loss: 5%}}", ["link: loss"]),
         ("nomad", "{operator: {node: n1, get: /v1/raftsim/status}}", ["operator: /v1/raftsim/status"]),
         ("nomad", "{demote: n1}", ["change"]),
