@@ -30,7 +30,7 @@ class HttpProxy:
 
 def proxy_for(scheme: str, host: str, port: int) -> HttpProxy | None:
     """Return the proxy to use for a server, or None to connect directly. Raises Failure if its address is unusable."""
-    variable = f"{scheme.upper()}_PROXY"
+    variable = "HTTPS_PROXY" if scheme == "https" else "HTTP_PROXY"
     address = _setting(variable)
     if not address or _is_local(host) or _is_exception(host.lower().rstrip("."), port):
         return None

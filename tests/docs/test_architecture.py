@@ -21,7 +21,7 @@ def test_referenced_files_exist():
 def test_package_table_matches_import_layers():
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"]
     (layers,) = (contract["layers"] for contract in contracts if contract.get("exhaustive"))
-    expected = [[name for name in layer.split(" | ") if (PACKAGE / name).is_dir()] for layer in layers]
+    expected = [[name for name in re.split(" [|:] ", layer) if (PACKAGE / name).is_dir()] for layer in layers]
     table = TEXT.partition("| Package | Contents |\n|---|---|\n")[2].partition("\n\n")[0]
     assert [re.findall(r"`(\w+)/`", row.split("|")[1]) for row in table.splitlines()] == expected
 

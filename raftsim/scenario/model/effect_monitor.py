@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from raftsim.faults.fault import AnyFault, Effect, EffectCount
 from raftsim.faults.kinds.links import Cut, Isolate, LinkChange, LinkFault
+from raftsim.faults.kinds.processes import Wipe
 from raftsim.faults.partition_shapes import Link
 from raftsim.faults.table import ActiveFault
 from raftsim.scenario.model.target import Target
@@ -72,7 +73,8 @@ class EffectMonitor:
         changes_nothing = bool(watch.settings) and watch not in after
         watch.effect = _NO_CHANGE if changes_nothing else row.effect or watch.effect
         self.watches.append(watch)
-        row.on_end = partial(self.finish, [watch])
+        if self._faults_expire or not isinstance(fault, Wipe):  # A restart doesn't bring back the wiped data.
+            row.on_end = partial(self.finish, [watch])
         return row
 
     def finish(self, watches: Iterable[Watch]) -> None:

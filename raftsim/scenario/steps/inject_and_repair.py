@@ -145,6 +145,7 @@ class ClearFaults:
         context.effects.finish(context.background)
         table.clear(table.of(LinkFault))
         # Repair a server before it resumes or restarts.
+        table.clear(sorted(table.of(DiskFault), key=lambda row: row.fault.location))
         on_servers = [row for row in table.rows if not isinstance(row.fault, (Outage, *self.kept))]
         table.clear(sorted(on_servers, key=lambda row: (row.fault.interrupts_service, row.fault.location)))
         restarted = [name for name in context.target.names if table.repair(Outage, name)]
