@@ -469,7 +469,7 @@ def random_step(world: World, clients: Clients, rng: Random, *, removals: bool) 
     step = rng.random()
     if step < 0.08:
         number = len(clients.asked)
-        clients.request(station.id, Command(b"%d" % number) if rng.random() < 0.6 else ALL)
+        clients.ask(station.id, Command(b"%d" % number) if rng.random() < 0.6 else ALL)
     elif step < 0.60:
         busy = [line for line, messages in sorted(world.lines.items()) if messages]
         world.deliver(rng.choice(busy) if busy else ("a", "b"))
@@ -488,9 +488,9 @@ def random_step(world: World, clients: Clients, rng: Random, *, removals: bool) 
     elif step < 0.995:
         world.crash(station.id)
     elif step < 0.997:
-        clients.request(station.id, TransferLeadership())
+        clients.ask(station.id, TransferLeadership())
     elif removals:
-        clients.request(station.id, RemovePeer(id=rng.choice(IDS)))
+        clients.ask(station.id, RemovePeer(id=rng.choice(IDS)))
 
 
 def heal(world: World) -> None:
