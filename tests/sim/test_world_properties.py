@@ -20,14 +20,13 @@ from hypothesis.stateful import (
 
 from raftsim.bughunt.swarm.client_requests import get, put
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, wipeable
-from raftsim.bughunt.swarm.final_repair import clear_faults, elected
+from raftsim.bughunt.swarm.final_repair import clear_faults, elected, heal_and_verify
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Exponential
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLeadership
-from raftsim.server.storage.log_recovery import settle
 from raftsim.sim.disk import BYTES, FORMS, DiskModel, Form
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
@@ -265,7 +264,7 @@ class AnyWorld(RuleBasedStateMachine):
         if not self.started or self.world.violations:
             return
         self.count_milestones()
-        settle(self.world, retire=not self.protected)
+        heal_and_verify(self.world, retire=not self.protected)
         assert self.world.run_until(lambda: all_voters_have_their_disks(self.world), 10), "a vote wasn't restored"
 
     def count_milestones(self) -> None:
