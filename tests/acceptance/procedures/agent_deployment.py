@@ -93,7 +93,9 @@ class AgentDeployment(Deployment):
 
     def admission(self, name: str) -> Admission:
         settings = self.settings[name]
-        if settings.retry_join:
+        # Nobody contacts a removed server, so the seed address's own server can't find the cluster after a wipe.
+        is_removed_seed = settings.retry_join == (self.rpc[name],) and self.rpc[name] in self.removed_addresses
+        if settings.retry_join and not is_removed_seed:
             return Admission.RETRY_JOIN
         return Admission.ADD_PEER if settings.join or settings.servers else Admission.SERVER_JOIN
 

@@ -24,6 +24,7 @@ class Deployment(ABC):
     def __init__(self, raft_protocol: int) -> None:
         self.raft_protocol = raft_protocol
         self.members: list[str] = []
+        self.removed_addresses: set[str] = set()
         self.http: dict[str, str] = {}
         self.rpc: dict[str, str] = {}
 
@@ -120,6 +121,7 @@ class Deployment(ABC):
                 id_flag = [f"-peer-id={self.status(name)['id']}"] if self.raft_protocol == 3 else []
                 self.run_until(is_member, "operator", "raft", "add-peer", f"-peer-address={address}", *id_flag)
         self.members.append(name)
+        self.removed_addresses.discard(address)
 
     def promote(self, name: str) -> None:
         address_flag = f"-peer-address={self.rpc[name]}"
@@ -133,6 +135,7 @@ class Deployment(ABC):
         self.run_until(
             lambda: address not in self.peer_addresses(), "operator", "raft", "remove-peer", f"-peer-address={address}"
         )
+        self.removed_addresses.add(address)
 
     def wait_for_members(self) -> None:
         """Wait until the intended members, and no other servers, are voters in one history."""

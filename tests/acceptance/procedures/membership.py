@@ -26,11 +26,14 @@ def remove_dead_peer(deployment: Deployment, writers: Writers) -> None:
 
 
 def remove_leader(deployment: Deployment, writers: Writers) -> None:
-    """Transfer leadership and remove the old leader. Then wipe it and bring it back under its old name."""
-    name = deployment.leader()
-    successor = next(member for member in deployment.members if member != name)
-    transfer = ("operator", "raft", "transfer-leadership", f"-peer-address={deployment.rpc[successor]}")
-    deployment.run_until(lambda: deployment.leader() != name, *transfer)
+    """Transfer leadership and remove the old leader. Then wipe it and bring it back under its old name.
+
+    The old leader is always n1, which has a special role in several styles.
+    """
+    name = "n1"
+    transfer = ("operator", "raft", "transfer-leadership")
+    deployment.run_until(lambda: deployment.leader() == name, *transfer, f"-peer-address={deployment.rpc[name]}")
+    deployment.run_until(lambda: deployment.leader() != name, *transfer, f"-peer-address={deployment.rpc['n2']}")
     deployment.members.remove(name)
     deployment.remove_peer(deployment.rpc[name])
     deployment.wipe(name)
