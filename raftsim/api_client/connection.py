@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import socket
+import ssl
 import stat
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -65,7 +66,7 @@ class Connection:
             self._connect()
         self._update_timeout()
         # A server may reject the request before reading all of it. Its response still explains why.
-        with suppress(BrokenPipeError, ConnectionResetError):
+        with suppress(BrokenPipeError, ConnectionResetError, ssl.SSLEOFError):
             self._http.request(method, target, None if size == 0 else self._request_chunks(body), headers)
         self._response = self._http.getresponse()
         return self._response

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import socket
+import ssl
 import tempfile
 import threading
 from collections.abc import Sequence
@@ -12,6 +13,8 @@ from pathlib import Path
 import pytest
 
 from raftsim.api_client.client import ApiError, Client
+from raftsim.api_client.tls_options import TlsOptions
+from raftsim.network.tls.certificates import create_ca
 from tests.cli.scripted_server import scripted
 from tests.cli.terminal import TIMEOUT_S
 
@@ -158,3 +161,36 @@ def test_early_upload_rejection_reports_the_reason() -> None:
         with pytest.raises(ApiError, match=r"Unexpected response code: 413 \(too much\)"):
             client.upload("PUT", "/v1/operator/snapshot", file)
         thread.join(TIMEOUT_S)
+
+
+def test_early_rejection_over_tls_is_reported(tmp_path):
+    issued = create_ca()
+    (tmp_path / "server.pem").write_bytes(issued.certificate + issued.key)
+    context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    context.load_cert_chain(tmp_path / "server.pem")
+    with socket.create_server(("127.0.0.1", 0)) as listening, tempfile.TemporaryFile() as file:
+        file.truncate(64 << 20)
+
+        def refuse():
+            with context.wrap_socket(listening.accept()[0], server_side=True) as connected:
+                connected.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                connected.recv(1 << 10)
+                connected.sendall(b"HTTP/1.1 413 Too Large\r\nContent-Length: 8\r\n\r\ntoo much")
+
+        thread = threading.Thread(target=refuse)
+        thread.start()
+        address = f"https://127.0.0.1:{listening.getsockname()[1]}"
+        client = Client(address, allow_real_nomad=True, tls=TlsOptions(tls_skip_verify=True))
+        with pytest.raises(ApiError, match=r"413 \(too much\)"):
+            client.upload("PUT", "/v1/operator/snapshot", file)
+        thread.join(TIMEOUT_S)
+
+
+@pytest.mark.parametrize("token", ["secret\nmore", "secret\r\n more"])
+def test_header_with_a_line_break_is_rejected_without_showing_it(token):
+    with socket.create_server(("127.0.0.1", 0)) as listening:
+        client = Client(f"http://127.0.0.1:{listening.getsockname()[1]}")
+        client.headers["Authorization"] = token
+        with pytest.raises(ApiError, match="line break") as raised:
+            client.read("/v1/vars")
+    assert "secret" not in str(raised.value)
