@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import runpy
 from random import Random
 from typing import get_type_hints
 
 import pytest
 
+from raftsim.bughunt.shrink import run_candidate
 from raftsim.bughunt.shrink.recorded_action import RecordedAction, fault_or_repair
-from raftsim.bughunt.swarm import final_repair
+from raftsim.bughunt.swarm import fault_menu, final_repair
 from raftsim.bughunt.swarm.fault_menu import draw_server_fault
 from raftsim.faults.catalog import DISK_FAULTS, FAULTS, SERVER_FAULTS, STEP_FAULTS
 from raftsim.faults.fault import Needs
+from raftsim.faults.kinds.clocks import SkewClock
 from raftsim.faults.kinds.links import Cut, CutLinks
 from raftsim.faults.kinds.slow_apply import SlowApply
 from raftsim.faults.parameters import Choice, Integer, Number
@@ -21,6 +24,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.write_faults import fault_steps, repair_step
 from raftsim.scenario.language.yaml_output import write
 from raftsim.scenario.live.live_faults import LiveFaults
+from raftsim.scenario.runner import run_simulated
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
 
@@ -45,6 +49,10 @@ def observed_cluster():
     changes = []
     table.observer = changes.append
     return cluster, table, changes
+
+
+def run_document(**sections):
+    return run_simulated(parse(write({"name": "x", **sections}), "x"), 1, lambda _: None)
 
 
 def run_step(cluster, step):
@@ -133,3 +141,36 @@ def test_overlapping_equal_background_faults_take_effect():
         cluster.put(5)
         cluster.run("300ms")
     assert dict(cluster._context.report.faults)["background"] > 0
+
+
+def test_clearing_an_absent_fault_is_vacuous():
+    steps = [{"until": {"leader": "one"}}, {"pause": "n1"}, {"run": "1s"}]
+    assert run_document(steps=[*steps, {"clear_faults": {"pause": "all"}}]).verdict == "pass"
+    assert run_document(steps=[*steps, {"clear_faults": {"pause": "n2"}}]).verdict == "vacuous"
+
+
+def test_background_link_fault_without_effect_does_not_hide_a_failure():
+    """No server sends anything before the first election timeout, so the isolation drops no messages."""
+    background = {"every": "10ms", "isolate": {"for": "5s"}}
+    report = run_document(background=background, steps=[{"until": {"leader": "one"}, "within": "100ms"}])
+    assert report.verdict == "violated"
+
+
+def test_step_for_a_fault_whose_parameters_all_have_defaults(monkeypatch):
+    monkeypatch.setattr(SkewClock, "requires_a_parameter", False)
+    cluster, _, changes = observed_cluster()
+    cluster.clock({"node": "n2"})
+    assert changes == [SkewClock("n2")]
+
+
+def test_swarm_does_not_repair_a_drawn_instant_fault(monkeypatch):
+    monkeypatch.setattr(fault_menu.RefuseConnections, "draws", (lambda _: (),))
+    monkeypatch.setitem(SERVER_FAULTS, "refuse", fault_menu.RefuseConnections)
+    assert runpy.run_path(fault_menu.__file__)["DRAWN_FAMILIES"] == fault_menu.DRAWN_FAMILIES
+
+
+def test_shrinker_sees_that_a_slow_state_machine_was_repaired():
+    steps = [{"slow": {"node": "n1", "apply": "1ms"}}, {"run": "2s"}]
+    for repairs, active_faults in ([], {"slow apply": 1}), ([{"clear_faults": {"slow": "n1"}}], {}):
+        result = run_candidate.run(write({"name": "x", "steps": steps + repairs}), 1)
+        assert result.condition.active_faults == active_faults

@@ -24,7 +24,7 @@ from raftsim.trace.events import Event
 
 _DATA_LOSS_FAULTS: Final = ("lying syncs", "rot")  # faults that lose data after the disk reported it as durable
 # Events that add to the active faults. A primitive records its event under its fault's name.
-_LASTING_FAULTS: Final = {"hold", "slow apply", *(name for name, kind in FAULTS.items() if kind.family is not Outage)}
+_LASTING_FAULTS: Final = {"hold", *(name for name, kind in FAULTS.items() if kind.family is not Outage)}
 _ROUNDING: Final = 0.99
 
 
@@ -134,6 +134,12 @@ class FaultMeter:
             self._clear("link", args[:2])
         elif verb in ("cut", "link", "clog"):
             self._activate(event, verb, args[:2])
+        elif verb == "slow apply":
+            name, apply_s = args
+            if float(apply_s):
+                self._activate(event, verb, name)
+            else:
+                self._clear(verb, name)
         elif verb in _LASTING_FAULTS:
             self._activate(event, verb, args)
 

@@ -158,7 +158,8 @@ def _clear_faults(_block: Block, field: Field, names: Names) -> ClearFaults | Re
     if len(spec.entries) != 1:
         raise field.problem(f"expected true or exactly one fault{did_you_mean('', _CLEARABLE)}, got {field.show()}")
     (name,) = spec.entries
-    return RepairFault(STEP_FAULTS[name], spec.require(name, names.selector, ALL), "clear_faults", name, field.render())
+    servers = spec.require(name, names.selector, ALL)
+    return RepairFault(STEP_FAULTS[name], servers, "clear_faults", name, field.render(), needs_fault=True)
 
 
 def _calm(_block: Block, field: Field, _names: Names) -> ClearFaults:

@@ -88,7 +88,10 @@ class InjectPause(InjectFault):
 
 @dataclass(frozen=True, slots=True)
 class RepairFault:
-    """Clear the faults in `kind`'s family on each selected server. `key` is the key under `verb` that asks for it."""
+    """Clear the faults in `kind`'s family on each selected server. `key` is the key under `verb` that asks for it.
+
+    With `needs_fault`, the run is vacuous if there was nothing to clear.
+    """
 
     kind: type[AnyFault]
     server: Selector
@@ -96,6 +99,7 @@ class RepairFault:
     key: str
     text: str
     bind: str | None = None
+    needs_fault: bool = False
 
     @property
     def keywords(self) -> str:
@@ -104,8 +108,9 @@ class RepairFault:
     async def execute(self, context: RunContext) -> None:
         servers = context.find(self.server)
         binding = context.bind(self.bind, servers)
-        for name in servers:
-            context.fault_table.repair(self.kind, name)
+        repaired = [name for name in servers if context.fault_table.repair(self.kind, name)]
+        if self.needs_fault and not repaired:
+            context.vacuous.append(f"{self.verb} {self.text}: no selected server had this fault")
         context.announce(self.verb, self.text, servers, binding)
 
 

@@ -61,7 +61,7 @@ def test_failure_with_a_quorum_of_copies_is_a_bug(monkeypatch: pytest.MonkeyPatc
 @pytest.mark.integration
 def test_cluster_that_does_not_recover_is_a_violation(monkeypatch: pytest.MonkeyPatch) -> None:
     """The network is never healed, so the run must not pass."""
-    monkeypatch.setattr(World, "heal", lambda _, but=(): None)
+    monkeypatch.setattr(World, "heal", lambda _, **_options: None)
     monkeypatch.setattr(final_repair, "CONVERGE_S", 5.0)
     assert first_violated().judge in {final_repair.CONVERGENCE, final_repair.SERVICE}
 
