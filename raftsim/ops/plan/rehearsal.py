@@ -140,8 +140,13 @@ class _Simulation:
         for step in self._steps:
             with suppress(Ended):
                 copy.execute(step)
-        assert copy._target.events() == self._target.events(), "the replay diverged from the original run"
+        if copy._position() != self._position():
+            raise RuntimeError("the replay diverged from the original run")
         return copy
+
+    def _position(self) -> tuple[int | None, float, str | None]:
+        """Return values that a diverging replay would change. A digest of the events would cost half as much again."""
+        return self._target.events(), self._target.now(), self._target.leader()
 
     def term(self) -> int:
         """Return the leader's term, or 0 if there's no leader."""
