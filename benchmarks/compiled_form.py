@@ -12,7 +12,7 @@ import sys
 from types import TracebackType
 from typing import TYPE_CHECKING, Self
 
-from raftsim.cli.compiled_form import builds_folder
+from raftsim.cli.compiled_form import builds_directory
 from raftsim.compiled.import_hook import existing_build, use_compiled
 
 if TYPE_CHECKING:
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 def is_built() -> bool:
-    return existing_build(builds_folder()) is not None
+    return existing_build(builds_directory()) is not None
 
 
 class CompiledForm:
@@ -48,7 +48,7 @@ class CompiledForm:
 
 
 def main() -> None:
-    assert use_compiled(builds_folder())
+    assert use_compiled(builds_directory())
     from benchmarks.simulation import LOAD, Run, measure
 
     for line in sys.stdin:

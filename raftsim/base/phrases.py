@@ -1,4 +1,4 @@
-"""Formats counts and lists for messages."""
+"""Formats counts, lists, and durations for messages."""
 
 from __future__ import annotations
 
@@ -15,3 +15,10 @@ def listed(names: Sequence[str], conjunction: str = "and") -> str:
     if len(names) <= 2:
         return f" {conjunction} ".join(names)
     return f"{', '.join(names[:-1])}, {conjunction} {names[-1]}"
+
+
+def plain_duration(duration_s: float) -> str:
+    """Format a duration for text or JSON."""
+    if duration_s >= 1:
+        return f"{duration_s:,.{1 if duration_s >= 10 else 2}f} s"
+    return f"{duration_s * 1000:.{0 if duration_s >= 0.01 else 1}f} ms"

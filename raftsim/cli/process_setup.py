@@ -7,7 +7,7 @@ import sys
 from collections.abc import Sequence
 
 from raftsim.base import system
-from raftsim.cli.compiled_form import use_compiled_form
+from raftsim.cli.compiled_form import use_compiled_build
 
 
 def prepare_process(command: str, args: Sequence[str]) -> None:
@@ -15,7 +15,7 @@ def prepare_process(command: str, args: Sequence[str]) -> None:
     if command == "test":
         _pin_hash_seed()
     if wants_compiled_build(command, args):
-        use_compiled_form()
+        use_compiled_build()
 
 
 def wants_compiled_build(command: str, args: Sequence[str]) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from raftsim.base.phrases import plain_duration
 from raftsim.report.report_model import Span
 
 _GAP = "\N{NO-BREAK SPACE}"  # separates a number from its unit
@@ -18,13 +19,6 @@ def clock(time_s: float) -> str:
 def duration_text(duration_s: float) -> str:
     """Format a duration for an HTML page, where it must not wrap."""
     return plain_duration(duration_s).replace(" ", _GAP)
-
-
-def plain_duration(duration_s: float) -> str:
-    """Format a duration for text or JSON."""
-    if duration_s >= 1:
-        return f"{duration_s:,.{1 if duration_s >= 10 else 2}f} s"
-    return f"{duration_s * 1000:.{0 if duration_s >= 0.01 else 1}f} ms"
 
 
 def span_title(span: Span) -> str:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.cli.compiled_form import builds_folder
+from raftsim.cli.compiled_form import builds_directory
 from raftsim.compiled.import_hook import use_compiled
 
 # Prefixes of the tests that need pure Python, grouped by reason
@@ -31,7 +31,7 @@ PURE_PYTHON_ONLY = {
     ),
 }
 
-if not use_compiled(builds_folder()):
+if not use_compiled(builds_directory()):
     raise pytest.UsageError("the compiled build of these sources is missing: run 'raftsim compile'")
 
 

@@ -17,9 +17,9 @@ from raftsim.compiled import import_hook, modules
 
 LOAD_BUILD = f"""
 import sys
-from raftsim.cli.compiled_form import use_compiled_form
+from raftsim.cli.compiled_form import use_compiled_build
 from raftsim.compiled.import_hook import is_used
-use_compiled_form()
+use_compiled_build()
 import {modules.PACKAGE}.raft.raft
 print(is_used())
 """

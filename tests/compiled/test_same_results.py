@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from benchmarks.compiled_form import CompiledForm
-from raftsim.cli.compiled_form import builds_folder
+from raftsim.cli.compiled_form import builds_directory
 from raftsim.compiled import build as building
 from raftsim.ops.plan.plan import Plan
 from tests.cli.terminal import environment
@@ -25,9 +25,9 @@ pytestmark = [pytest.mark.compiled, pytest.mark.timeout(1800)]
 SEEDS = range(200)
 FREED = """
 import gc, weakref
-from raftsim.cli.compiled_form import use_compiled_form
+from raftsim.cli.compiled_form import use_compiled_build
 from raftsim.compiled.import_hook import is_used
-use_compiled_form()
+use_compiled_build()
 assert is_used()
 from raftsim.machine.standard import standard_machine
 from raftsim.server.requests import ReadState
@@ -64,7 +64,7 @@ def home() -> Path:
         pytest.skip(str(missing))
     done = subprocess.run([sys.executable, "-m", "raftsim", "compile"], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
-    return builds_folder().parent
+    return builds_directory().parent
 
 
 def raftsim(*args: str, home: Path) -> str:

@@ -9,7 +9,7 @@ from contextlib import suppress
 from raftsim.base.errors import Failure
 from raftsim.bughunt.compare_builds import check_same_digests
 from raftsim.cli.arguments.go_style_options import command, option
-from raftsim.cli.compiled_form import builds_folder
+from raftsim.cli.compiled_form import builds_directory
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.terminal import show
 from raftsim.compiled.build import CannotBuild, build, is_profile_guided
@@ -37,7 +37,7 @@ def compile_(*, pgo: bool, remove: bool) -> int:
 
     The exit code is 0 if the compiled build is ready and 1 if the build fails.
     """
-    builds = builds_folder()
+    builds = builds_directory()
     if remove:
         shutil.rmtree(builds, ignore_errors=True)
         print("Simulations will run in pure Python.")

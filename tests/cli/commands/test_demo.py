@@ -126,6 +126,29 @@ def test_interrupt_during_startup_cleans_up(home: Path, trigger: str, number: si
     assert not list((home / "clusters").iterdir())
 
 
+ENDLESS_VIRTUAL_STARTUP = """
+import signal, sys
+from raftsim.cli.commands import demo_virtual
+from raftsim.cli.main import main
+
+def build_forever(*_):
+    signal.raise_signal(signal.SIGINT)
+    while True:
+        pass
+
+demo_virtual.RewindableCluster = build_forever
+sys.exit(main())
+"""
+
+
+@pytest.mark.integration
+@pytest.mark.usefixtures("home")
+def test_ctrl_c_interrupts_building_a_virtual_demo() -> None:
+    args = ("demo", "-time=virtual", "-http-port=0")
+    result = processes.run_to_exit([sys.executable, "-c", ENDLESS_VIRTUAL_STARTUP, *args])
+    assert result.returncode == 0, result.stderr
+
+
 # Sends SIGINT from a finalizer when the trigger is printed or imported. Python discards exceptions there, as it does in
 # the weakref callback that follows every import.
 CTRL_C_IN_FINALIZER = """

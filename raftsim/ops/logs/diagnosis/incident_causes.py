@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from heapq import nsmallest
 from typing import Final
 
+from raftsim.base.phrases import plain_duration
 from raftsim.ops.logs.diagnosis import leader_rules, quorum_rules, server_rules
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote
 from raftsim.ops.logs.diagnosis.evidence import Evidence, duration_s
@@ -15,7 +16,6 @@ from raftsim.ops.logs.events import ELECTION_S, Event, clock
 from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, Incident, incidents, leader_of
 from raftsim.ops.logs.load_catalog import catalog_for
 from raftsim.ops.why.findings import Confidence
-from raftsim.report.formatting import plain_duration
 
 _QUOTED_LINES: Final = 4
 _PROVEN, _LIKELY, _SYMPTOM = Confidence.PROVEN, Confidence.LIKELY, Confidence.SYMPTOM

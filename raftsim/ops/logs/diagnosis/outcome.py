@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from math import inf
 
-from raftsim.base.phrases import counted
+from raftsim.base.phrases import counted, plain_duration
 from raftsim.ops.logs.events import UNNAMED, Event, clock
 from raftsim.ops.logs.incidents import STEP_DOWN_EVENTS, Incident, leader_of
-from raftsim.report.formatting import plain_duration
 
 
 def outcome(incident: Incident) -> str:

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.base.phrases import listed
+from raftsim.base.phrases import listed, plain_duration
 from raftsim.ops.logs.diagnosis.evidence import Evidence, describe_failures, first_per, peers_of
 from raftsim.ops.logs.events import ELECTION_S, REPEAT_S, Event
 from raftsim.ops.logs.incidents import (
@@ -18,7 +18,6 @@ from raftsim.ops.logs.incidents import (
     Incident,
     leader_of,
 )
-from raftsim.report.formatting import plain_duration
 
 _REPEATED_CAMPAIGNS: Final = 3
 _CAMPAIGNING_S: Final = 2
