@@ -24,6 +24,9 @@ UTILITIES = ("curl", "fish", "ip", "less", "npm", "openssl", "strace", "systemd-
 SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
 VIRTUAL_TIME_TESTS = ("tests/testing/virtual", "tests/test_pytest_virtual_time.py")
 
+# By default, each file runs in one worker, which is too slow for files with an hour of tests.
+SPLIT_FILES = "--dist=worksteal"
+
 # See tests/prerequisites.py.
 REQUIRE_PREREQUISITES = {"RAFTSIM_PREREQUISITES": "required"}
 
@@ -113,13 +116,13 @@ def soak(session: nox.Session) -> None:
     """Repeat tests with more seeds, rows, and time."""
     install_project(session, "dev")
     install_programs(session, *UTILITIES)
-    run_pytest(session, "-m", f"soak and not {SPECIAL_NEEDS}", "--timeout=3600")
+    run_pytest(session, "-m", f"soak and not {SPECIAL_NEEDS}", "--timeout=3600", SPLIT_FILES)
 
 
 @full_session
 def products_soak(session: nox.Session) -> None:
     """Compare verdicts, plans, and drills with real Nomad, Consul, Vault, and etcd clusters."""
-    run_product_tests(session, "products and soak")
+    run_product_tests(session, "products and soak", SPLIT_FILES)
 
 
 @full_session
@@ -240,13 +243,13 @@ def run_pytest(session: nox.Session, *arguments: str, wrapper: Sequence[str] = (
     session.run(*command, env=REQUIRE_PREREQUISITES, external=True)
 
 
-def run_product_tests(session: nox.Session, markers: str) -> None:
+def run_product_tests(session: nox.Session, markers: str, *arguments: str) -> None:
     """Run tests in a network namespace that has only loopback, so that real servers can't reach any other host."""
     install_project(session, "dev")
     install_programs(session, *UTILITIES, "nomad", "consul", "vault", "etcd")
     user_namespace = () if os.geteuid() == 0 else ("--map-root-user",)
     isolate = ("unshare", *user_namespace, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
-    run_pytest(session, "-m", markers, wrapper=isolate)
+    run_pytest(session, "-m", markers, *arguments, wrapper=isolate)
 
 
 def run_unprivileged(session: nox.Session, version: str, *arguments: str) -> None:
