@@ -264,10 +264,14 @@ class ChangeFaults:
         world, leader = self._world, self._world.leader()
         others = self._others(leader) if leader else []
         if not self._settings.check_quorum and leader == min(world.names) and len(others) > 1:
-            for name in others:
-                world.faults.inject(Wipe(name))
-                world.faults.repair(Outage, name)
-            world.run(4 * self._settings.election_timeout_max_s)
+            self.replace_disks(others)
+
+    def replace_disks(self, names: Sequence[str]) -> None:
+        """Restart servers with empty disks, and give the leader time to try to demote them."""
+        for name in names:
+            self._world.faults.inject(Wipe(name))
+            self._world.faults.repair(Outage, name)
+        self._world.run(4 * self._settings.election_timeout_max_s)
 
     def _others(self, leader: str) -> list[str]:
         """Return the other voters that aren't dead, in random order."""

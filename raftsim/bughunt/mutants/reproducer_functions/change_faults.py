@@ -31,8 +31,8 @@ def disk_lost_while_isolated(seed: int) -> None:
 
 def majority_lost(seed: int) -> None:
     """Wipe both followers. Check-quorum is disabled so that the leader doesn't step down."""
-    faults, _ = _faults(seed, 3, Settings(check_quorum=False))
-    faults.lose_majority()
+    faults, leader = _faults(seed, 3, Settings(check_quorum=False))
+    faults.replace_disks([name for name in ("n1", "n2", "n3") if name != leader])
 
 
 def transfer_fails_twice(seed: int) -> None:
