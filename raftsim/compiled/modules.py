@@ -70,6 +70,7 @@ _RARELY_USED: Final = {
     "bughunt/swarm/slow_network.py",
     "bughunt/swarm/stale_data.py",
     "server/change_events.py",
+    "server/committed_configurations.py",
     "server/discovery.py",
     "server/faults/fault_json.py",
     "server/graceful_leave.py",

@@ -1,4 +1,4 @@
-"""Track the newest committed configuration, so that steps and conditions don't trust a server that's out of date."""
+"""Track the newest committed configuration, so that a cluster's observers don't trust a server that's out of date."""
 
 from __future__ import annotations
 
@@ -31,18 +31,19 @@ class CommittedConfigurations:
 
     def excludes(self, id: str) -> bool:
         """Return whether the newest committed configuration is known and doesn't contain this server."""
-        newest = self._newest()
+        newest = self.newest()
         return newest is not None and id not in _votes(newest)
 
     def supersedes(self, configuration: ConfigurationStatus) -> bool:
         """Return whether a newer configuration with a different membership has been committed."""
-        newest = self._newest()
+        newest = self.newest()
         if newest is None or newest["index"] <= configuration["index"]:
             return False
         # A product's indexes are estimates, so its servers can report different ones for the same configuration.
         return _votes(newest) != _votes(configuration)
 
-    def _newest(self) -> ConfigurationStatus | None:
+    def newest(self) -> ConfigurationStatus | None:
+        """Return the newest committed configuration, or None if no server has reported one."""
         return max(self._reported.values(), key=lambda configuration: configuration["index"], default=None)
 
 
