@@ -9,6 +9,7 @@ from typing import Any, TypeVar
 from raftsim.faults.catalog import STEP_FAULTS
 from raftsim.faults.fault import AnyFault, ServerFault
 from raftsim.scenario.language import schema as schemas
+from raftsim.scenario.language.argument_types import Servers
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.fault_parameters import parameter_schemas, read_parameters, required_keys
 from raftsim.scenario.language.schema import object_with
@@ -30,9 +31,9 @@ def add_catalog_steps(steps: type[StepMethods]) -> None:
 def selector_step(kind: type[ServerFault[Any]], action: type[InjectFault] = InjectFault) -> Callable[..., None]:
     """Return the method for a step such as `pause: leader`."""
 
-    def method(self: StepMethods, servers: Any, **options: Any) -> None: ...
+    def method(self: StepMethods, servers: Servers, *, as_: str | None = None) -> None: ...
 
-    return step(for_servers(partial(action, kind)), schemas.SELECTOR, "as")(_named_after(kind, method))
+    return step(for_servers(partial(action, kind)), schemas.SELECTOR)(_named_after(kind, method))
 
 
 def _mapping_step(kind: type[ServerFault[Any]]) -> Callable[..., None]:
@@ -48,10 +49,10 @@ def _mapping_step(kind: type[ServerFault[Any]]) -> Callable[..., None]:
             raise field.problem(f"{kind.name!r} requires {alternatives}, got {field.show()}")
         return InjectFault(kind, spec.require("node", names.selector, ALL), names.bind(block), values, field.render())
 
-    def method(self: StepMethods, spec: dict[str, Any], **options: Any) -> None: ...
+    def method(self: StepMethods, spec: dict[str, Any], *, as_: str | None = None) -> None: ...
 
     schema = object_with(keys, required=("node", *required_keys(parameters, kind.defaults())))
-    return step(read, schema, "as")(_named_after(kind, method))
+    return step(read, schema)(_named_after(kind, method))
 
 
 def _named_after(kind: type[AnyFault], method: _Method) -> _Method:

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any, Final, Literal
 
 from raftsim.faults.catalog import DISK_FAULTS, STEP_FAULTS
 from raftsim.faults.kinds.disks import DiskFault
@@ -16,6 +16,7 @@ from raftsim.faults.kinds.slow_apply import SlowApply
 from raftsim.faults.parameters import REPAIR_KEYS
 from raftsim.faults.partition_shapes import SHAPES
 from raftsim.scenario.language import schema as schemas
+from raftsim.scenario.language.argument_types import MappingStep, SelectorStep, Servers
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.catalog_steps import selector_step
 from raftsim.scenario.language.fault_parameters import parameter_schemas, read_parameters
@@ -177,31 +178,31 @@ class FaultSteps(StepMethods):
     """Steps that inject or clear faults."""
 
     # These declarations are only for type checkers. See `add_catalog_steps`.
-    clock: Callable[..., None]
-    isolate: Callable[..., None]
-    slow: Callable[..., None]
-    wipe: Callable[..., None]
+    clock: MappingStep
+    isolate: SelectorStep
+    slow: MappingStep
+    wipe: SelectorStep
 
-    @step(_crash, schemas.SELECTOR, "as", "wipe")
-    def crash(self, servers: Any, **options: Any) -> None:
+    @step(_crash, schemas.SELECTOR)
+    def crash(self, servers: Servers, *, as_: str | None = None, wipe: bool = False) -> None:
         """Kill servers (`kill -9` in live mode). Unsynced data may be lost. `wipe: true` also erases their disks."""
 
-    pause = selector_step(Pause, InjectPause)
+    pause: SelectorStep = selector_step(Pause, InjectPause)
 
-    @step(_hold, object_with(_HOLD), "as")
-    def hold(self, spec: dict[str, Any], **options: Any) -> None:
+    @step(_hold, object_with(_HOLD))
+    def hold(self, spec: dict[str, Any], *, as_: str | None = None) -> None:
         """Start holding back messages that match a filter."""
 
-    @step(_release("deliver"), schemas.NAME, "count", "which")
-    def deliver(self, hold: str, **options: Any) -> None:
+    @step(_release("deliver"), schemas.NAME)
+    def deliver(self, hold: str, *, count: int | None = None, which: Literal["oldest", "newest"] = "oldest") -> None:
         """Deliver held messages."""
 
-    @step(_release("drop"), schemas.NAME, "count", "which")
-    def drop(self, hold: str, **options: Any) -> None:
+    @step(_release("drop"), schemas.NAME)
+    def drop(self, hold: str, *, count: int | None = None, which: Literal["oldest", "newest"] = "oldest") -> None:
         """Drop held messages."""
 
-    @step(_release("duplicate"), schemas.NAME, "count", "which")
-    def duplicate(self, hold: str, **options: Any) -> None:
+    @step(_release("duplicate"), schemas.NAME)
+    def duplicate(self, hold: str, *, count: int | None = None, which: Literal["oldest", "newest"] = "oldest") -> None:
         """Deliver copies of held messages, and keep holding the originals."""
 
     @step(_link, object_with(_LINK, required=("from", "to")))
@@ -212,12 +213,12 @@ class FaultSteps(StepMethods):
     def partition(self, shape: str | list[Any]) -> None:
         """Partition the network by cutting the links between servers that don't share a group."""
 
-    @step(_disk, {**object_with(_DISK, required=("node",)), "maxProperties": 2}, "as")
-    def disk(self, spec: dict[str, Any], **options: Any) -> None:
+    @step(_disk, {**object_with(_DISK, required=("node",)), "maxProperties": 2})
+    def disk(self, spec: dict[str, Any], *, as_: str | None = None) -> None:
         """Inject or clear a disk fault."""
 
     @step(for_servers(Resume), schemas.SELECTOR)
-    def resume(self, servers: Any) -> None:
+    def resume(self, servers: Servers) -> None:
         """Resume paused servers."""
 
     @step(_heal, enum_of(("all",)))

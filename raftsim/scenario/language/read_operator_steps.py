@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Mapping
 from typing import Any, Final
 
 from raftsim.raft.roles import LEARNER
 from raftsim.scenario.language import schema as schemas
+from raftsim.scenario.language.argument_types import Duration, Servers
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.schema import Schema, enum_of, object_with, one_of, one_or_list
 from raftsim.scenario.language.step_table import StepMethods, step, waits, within
@@ -211,41 +213,98 @@ def _retry_policy(block: Block, names: Names) -> operator_actions.RetryPolicy:
 
 
 _BY_KEY: Final = [object_with({key: schemas.SELECTOR}, required=(key,)) for key in SERVER_KEYS]
-_RETRY: Final = ("via", "within", "retry")
 
 
 class OperatorSteps(StepMethods):
     """Steps that send requests to a server's operator API."""
 
-    @step(_remove, one_of(schemas.SELECTOR, *_BY_KEY), "as", *_RETRY)
-    def remove(self, servers: Any, **options: Any) -> None:
+    @step(_remove, one_of(schemas.SELECTOR, *_BY_KEY))
+    def remove(
+        self,
+        servers: Servers,
+        *,
+        as_: str | None = None,
+        via: Servers | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Remove servers from the configuration."""
 
-    @step(_leave, one_of(schemas.SELECTOR, *_BY_KEY), "as", *_RETRY)
-    def leave(self, servers: Any, **options: Any) -> None:
+    @step(_leave, one_of(schemas.SELECTOR, *_BY_KEY))
+    def leave(
+        self,
+        servers: Servers,
+        *,
+        as_: str | None = None,
+        via: Servers | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Remove servers gracefully. Each transfers leadership if needed, leaves the configuration, and stops."""
 
-    @step(_change, schemas.map_of(enum_of(CHANGES)), "wait", *_RETRY)
-    def change(self, spec: dict[str, Any], **options: Any) -> None:
+    @step(_change, schemas.map_of(enum_of(CHANGES)))
+    def change(
+        self,
+        spec: dict[str, Any],
+        *,
+        wait: bool = True,
+        via: Servers | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Make several membership changes in one step, as in `{n2: non-voter, n3: remove}`.
 
         Each value is `voter`, `non-voter`, or `remove`.
         """
 
-    @step(_transfer, one_of(schemas.SERVER, *_BY_KEY), "as", "wait", *_RETRY)
-    def transfer(self, servers: Any, **options: Any) -> None:
+    @step(_transfer, one_of(schemas.SERVER, *_BY_KEY))
+    def transfer(
+        self,
+        servers: Servers,
+        *,
+        as_: str | None = None,
+        wait: bool = True,
+        via: Servers | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Transfer leadership to the selected server."""
 
-    @step(_join, one_of(schemas.AMOUNT, object_with(_JOIN)), "as", *_RETRY)
-    def join(self, servers: int | dict[str, Any], **options: Any) -> None:
+    @step(_join, one_of(schemas.AMOUNT, object_with(_JOIN)))
+    def join(
+        self,
+        servers: int | dict[str, Any],
+        *,
+        as_: str | None = None,
+        via: Servers | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Start new servers and add them to the cluster."""
 
-    @step(_promote, one_of(schemas.SELECTOR, object_with(_PROMOTE)), "as", *_RETRY)
-    def promote(self, servers: Any, **options: Any) -> None:
+    @step(_promote, one_of(schemas.SELECTOR, object_with(_PROMOTE)))
+    def promote(
+        self,
+        servers: Servers | Mapping[str, Servers | Duration],
+        *,
+        as_: str | None = None,
+        via: Servers | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Promote non-voters to voters."""
 
-    @step(_demote, one_of(schemas.SELECTOR, *_BY_KEY), "as", "wait", *_RETRY)
-    def demote(self, servers: Any, **options: Any) -> None:
+    @step(_demote, one_of(schemas.SELECTOR, *_BY_KEY))
+    def demote(
+        self,
+        servers: Servers,
+        *,
+        as_: str | None = None,
+        wait: bool = True,
+        via: Servers | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Demote voters to non-voters."""
 
     @step(_peers_json, object_with(_PEERS_JSON, required=("node", "voters")))
@@ -256,16 +315,39 @@ class OperatorSteps(StepMethods):
         recovered servers reject any other server that still has its old data, so wipe those servers before they rejoin.
         """
 
-    @step(_save, schemas.NAME, *_RETRY)
-    def save(self, snapshot: str, **options: Any) -> None:
+    @step(_save, schemas.NAME)
+    def save(
+        self,
+        snapshot: str,
+        *,
+        via: Servers | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Save a snapshot of the cluster's state under the given name."""
 
-    @step(_restore, schemas.NAME, *_RETRY)
-    def restore(self, snapshot: str, **options: Any) -> None:
+    @step(_restore, schemas.NAME)
+    def restore(
+        self,
+        snapshot: str,
+        *,
+        via: Servers | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Restore the cluster's state from a saved snapshot. Writes made after the snapshot are lost."""
 
-    @step(request, schemas.reference("request"), "status", "body", "keep", "within", "retry")
-    def operator(self, spec: dict[str, Any], **options: Any) -> None:
+    @step(request, schemas.reference("request"))
+    def operator(
+        self,
+        spec: dict[str, Any],
+        *,
+        status: int | None = None,
+        body: object = None,
+        keep: dict[str, str] | None = None,
+        within: Duration | None = None,
+        retry: Duration | None = None,
+    ) -> None:
         """Send an arbitrary request to the operator API and check the response.
 
         Use `keep` to save values from the response for later steps.

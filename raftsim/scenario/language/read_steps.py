@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from difflib import get_close_matches
 from typing import Any, Final
 
@@ -28,8 +29,8 @@ def _repeat(block: Block, field: Field, names: Names) -> Repeat:
 class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps):
     """All steps, exposed as methods of `Cluster`."""
 
-    @step(_repeat, schemas.AMOUNT, "steps")
-    def repeat(self, count: int, **options: Any) -> None:
+    @step(_repeat, schemas.AMOUNT)
+    def repeat(self, count: int, *, steps: Sequence[dict[str, Any]] = ()) -> None:
         """Run the steps in `steps` the given number of times."""
 
 

@@ -1,0 +1,26 @@
+"""The types of the values that Python programs pass to steps."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from collections.abc import Set as AbstractSet
+from datetime import timedelta
+from typing import Any, Protocol, TypeAlias
+
+Duration: TypeAlias = str | float | timedelta
+"""A time such as `"1m30s"` or `"2x"` (two election timeouts), a number of seconds, or a `timedelta`."""
+
+Servers: TypeAlias = str | Sequence["Servers"] | AbstractSet[str] | Mapping[str, "Servers"]
+"""A selector, such as `"n1"`, `"leader"`, `["n1", "n2"]`, or `{"zone": "eu"}`."""
+
+
+class SelectorStep(Protocol):
+    """The method for a fault without parameters."""
+
+    def __call__(self, servers: Servers, *, as_: str | None = None) -> None: ...
+
+
+class MappingStep(Protocol):
+    """The method for a fault with parameters."""
+
+    def __call__(self, spec: dict[str, Any], *, as_: str | None = None) -> None: ...
