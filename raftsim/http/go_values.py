@@ -9,7 +9,8 @@ MAX_UINT64: Final = (1 << 64) - 1
 MAX_INT64: Final = (1 << 63) - 1
 MAX_DURATION_CHARS: Final = 100
 _FRACTION_DIGITS: Final = 13  # enough to express fractional hours with nanosecond precision
-_DURATION: Final = re.compile(r"[-+]?(?:(?:[0-9]+\.?[0-9]*|\.[0-9]+)(?:ns|us|µs|μs|ms|s|m|h))+")
+DURATION_PATTERN: Final = r"(?:(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)(?:ns|us|µs|μs|ms|s|m|h))+"  # without a sign
+_DURATION: Final = re.compile(f"[-+]?{DURATION_PATTERN}")
 _DURATION_PART: Final = re.compile(r"([0-9]*)(?:\.([0-9]*))?(ns|us|µs|μs|ms|s|m|h)")
 _UNIT_NS: Final = {
     "ns": 1,

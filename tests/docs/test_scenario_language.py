@@ -7,6 +7,7 @@ from dataclasses import fields
 import pytest
 
 from raftsim.faults.partition_shapes import SHAPES
+from raftsim.http import go_values
 from raftsim.scenario.language import (
     bound_names,
     load,
@@ -100,7 +101,8 @@ def test_conditions() -> None:
 
 def test_units() -> None:
     cells = table(PAGE, "Units").column("Format")
-    assert marked(cells["Duration"])[: len(reading.SECONDS)] == list(reading.SECONDS)
+    units = {unit for unit in go_values._UNIT_NS if unit.isascii()}
+    assert units <= set(marked(cells["Duration"]))
     assert f"at most {reading.MAX_DURATION_S / 60:g} minutes" in cells["Duration"]
     assert set(OPERATORS) <= set(marked(cells["Comparison"]))
 

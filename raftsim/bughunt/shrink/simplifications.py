@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from raftsim.faults.catalog import FAULTS
 from raftsim.faults.parameters import Integer
-from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
+from raftsim.scenario.language.durations import parse_seconds
 from raftsim.scenario.language.yaml_output import ORDER, Document, Step, duration, verb_of, with_steps
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 
@@ -122,8 +122,8 @@ def _simpler(value: Any, key: str, *, times: bool) -> Iterator[Any]:
             value - 1 if value <= SMALL_COUNT else int(_rounded(value, 1)),
         ]
         yield from dict.fromkeys(number for number in smaller_values if 0 < number < value)
-    elif times and isinstance(value, str) and (match := DURATION.fullmatch(value)) and match[2] in SECONDS:
-        yield from _shorter(float(match[1]) * SECONDS[match[2]], value)
+    elif times and isinstance(value, str) and (seconds := parse_seconds(value) or 0) > 0:
+        yield from _shorter(seconds, value)
 
 
 def _shorter(seconds: float, text: str) -> Iterator[str]:

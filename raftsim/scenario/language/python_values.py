@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import timedelta
 from math import isclose
 from typing import Any
 
-from raftsim.scenario.language.yaml_fields import Field, Notes
+from raftsim.scenario.language.yaml_fields import PYTHON_TAG, Field, Notes
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,7 +27,7 @@ class Node:
 
 
 def field_of(value: Any, problems: Notes, line: int = 0) -> Field:
-    """Wrap a string, number, list, or dictionary in a Field. Raises TypeError for other types."""
+    """Wrap a string, number, timedelta, list, or dictionary in a Field. Raises TypeError for other types."""
     return Field(_node(value, Place(max(0, line - 1))), problems)
 
 
@@ -42,9 +43,11 @@ def _node(value: Any, place: Place) -> Node:
         case bool():
             return Node("scalar", "bool", str(value).lower(), place)
         case int():
-            return Node("scalar", "int", str(value), place)
+            return Node("scalar", f"{PYTHON_TAG}int", str(value), place)
         case float():
-            return Node("scalar", "float", _decimal(value), place)
+            return Node("scalar", f"{PYTHON_TAG}float", _decimal(value), place)
+        case timedelta():
+            return Node("scalar", "str", f"{_decimal(value.total_seconds())}s", place)
         case str():
             return Node("scalar", "str", value, place)
         case None:

@@ -14,15 +14,14 @@ from math import isfinite
 from typing import Any, TypeVar
 
 from raftsim.agent.formats.yaml import yaml_scalar
+from raftsim.scenario.language.durations import ELECTION_TIMEOUTS, parse_seconds
 from raftsim.scenario.language.problems import FieldError, Problem, did_you_mean
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 
 T = TypeVar("T")
 D = TypeVar("D")
 
-TIMEOUT_UNIT = "x"  # unit for multiples of the minimum election timeout
-DURATION = re.compile(r"(\d+(?:\.\d+)?)(us|ms|s|m|x)")
-SECONDS = {"us": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0}
+PYTHON_TAG = "python:"  # prefixes the tag of a number that comes from Python instead of a file
 MAX_DURATION_S = 3600.0
 NUMBER = re.compile(r"[+-]?\d+")
 BITS = {"kbit": 1e3, "mbit": 1e6, "gbit": 1e9}
@@ -144,19 +143,28 @@ class Field:
         return word
 
     def duration_s(self) -> float:
-        """Parse a duration such as `150ms`, `5s`, or `1.5s` into seconds. `2x` means two election timeouts."""
-        if self.node.id != "scalar":
-            raise self.problem(f"expected a duration such as 150ms or 5s, got {self.show()}")
-        match = DURATION.fullmatch(self.node.value)
-        if match is None:
-            lacks_unit = re.fullmatch(r"\d+(\.\d+)?", self.node.value)
-            message = (
-                "a duration needs a unit, such as 150ms or 5s" if lacks_unit else "expected a duration such as 150ms"
-            )
-            raise self.problem(f"{message}, got {self.show()}")
-        seconds = float(match[1]) * (self.problems.election_s if match[2] == TIMEOUT_UNIT else SECONDS[match[2]])
+        """Parse a duration such as `150ms` or `1m30s` into seconds.
+
+        `2x` means two election timeouts. A number without a unit is in seconds, and is only valid in Python.
+        """
+        seconds = self._seconds()
         if not 0 < seconds <= MAX_DURATION_S:
             raise self.problem(f"must be greater than 0s and at most {MAX_DURATION_S / 60:g}m, got {self.show()}")
+        return seconds
+
+    def _seconds(self) -> float:
+        if self.node.id != "scalar":
+            raise self.problem(f"expected a duration such as 150ms or 5s, got {self.show()}")
+        text = self.word
+        if str(self.node.tag).startswith(PYTHON_TAG):
+            return float(text)
+        if match := ELECTION_TIMEOUTS.fullmatch(text):
+            return float(match[1]) * self.problems.election_s
+        if re.fullmatch(r"\d+(\.\d+)?", text):
+            raise self.problem(f"a duration needs a unit, such as 150ms or 5s, got {self.show()}")
+        seconds = parse_seconds(text)
+        if seconds is None:
+            raise self.problem(f"expected a duration such as 150ms, got {self.show()}")
         return seconds
 
     def durations(self, *, ordered: bool = True) -> tuple[float, float]:

@@ -11,10 +11,11 @@ from collections.abc import Iterable, Iterator
 from decimal import Decimal
 from typing import Any, Final
 
+from raftsim.scenario.language.durations import SECONDS
 from raftsim.scenario.language.read_scenario import KEYS
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.language.standard_verbs import standardize_verbs
-from raftsim.scenario.language.yaml_fields import SECONDS, Field, Notes
+from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
 from raftsim.trace.sentences import printable
 

@@ -10,9 +10,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from raftsim.bughunt.shrink.simplifications import fewer_servers, places
+from raftsim.scenario.language.durations import parse_seconds
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
-from raftsim.scenario.language.yaml_fields import DURATION, SECONDS
 from raftsim.scenario.language.yaml_output import duration, read, with_steps, write
 from raftsim.scenario.runner import run_simulated
 from tests.hypothesis_profiles import scaled_examples
@@ -37,9 +37,9 @@ def test_rewritten_scenario_has_the_same_digest(name: str) -> None:
 
 @given(st.integers(1, 3_600_000_000) | st.integers(1, 3_600_000).map(lambda millis: millis * 1000))
 def test_duration_round_trip(micros: int) -> None:
-    match = DURATION.fullmatch(duration(micros / 1e6))
-    assert match is not None
-    assert round(float(match[1]) * SECONDS[match[2]] * 1e6) == micros
+    seconds = parse_seconds(duration(micros / 1e6))
+    assert seconds is not None
+    assert round(seconds * 1e6) == micros
 
 
 def test_durations_are_written_in_readable_units() -> None:
