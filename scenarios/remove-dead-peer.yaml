@@ -4,12 +4,10 @@
 name: remove-dead-peer
 about: >
   Two of five servers crash, and an operator removes them with DELETE /v1/operator/raft/peer. The configuration shrinks
-  to three voters, so the cluster survives a third failure that would otherwise have caused quorum loss. Later, someone
-  restarts the removed servers, and they don't disrupt the cluster.
-paper: "Raft section 6 (cluster membership changes); dissertation sections 4.1 and 4.2.3 (disruptive servers)"
+  to three voters, so the cluster survives a third failure that would otherwise have caused quorum loss.
+paper: "Raft section 6 (cluster membership changes); dissertation section 4.1"
 
-cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s], prevote: true}
-needs: [removed_server_keeps_running, removed_server_stays_removed]
+cluster: {nodes: 5, heartbeat: 100ms, election: [500ms, 1s]}
 
 steps:
   - until: {leader: one, voters: 5}
@@ -32,17 +30,6 @@ steps:
     as: third
   - put: 10
   - restart: third
-  - until: {converged: true}
-    within: 5s
-
-  # The removed servers were never told about their removal. They restart, get no heartbeats, and try to campaign. But
-  # the members are in contact with their leader, so none of them grants a pre-vote, and the term doesn't change.
-  - restart: first
-  - restart: second
-  - run: 5s
-    throughout:
-      - {leader: chief, term: unchanged, voters: 3}
-  - put: 10
   - until: {converged: true}
     within: 5s
 

@@ -27,8 +27,8 @@ SECTIONS = {
         addresses-reused all-ips-changed blue-green-6 disk-full-leader early-promotion failover-budget ghost-peer
         grow-and-shrink leader-crash leadership-transfer lost-management-token lost-quorum minority-loss
         minority-partition mixed-versions moving-between-regions outage-recovery protocol-2-to-3 remove-dead-peer
-        remove-leader restore-under-load rolling-restart slow-disks slow-follower slow-link three-regions
-        thundering-herd two-operators wiped-server
+        remove-leader removed-peer-returns restore-under-load rolling-restart slow-disks slow-follower slow-link
+        three-regions thundering-herd two-operators wiped-server
     """,
     "For teachers and students": """
         clean-election crash-mid-replication even-halves figure-8 leader-isolated lossy-network snapshot-catch-up

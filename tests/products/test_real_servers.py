@@ -86,6 +86,14 @@ def test_failover_and_peer_removal_under_load(product, tmp_path):
     assert [path.name for path in tmp_path.iterdir()] == ["x.yaml"]
 
 
+@pytest.mark.parametrize("product", VERIFIED_PRODUCTS)
+def test_bundled_remove_dead_peer(product, tmp_path):
+    needs(product)
+    options = ["-live", f"-on={product}", "-seed=1", "-slack=6", "-set=cluster.election=[3s, 6s]"]
+    done = run_isolated(*COMMAND, "run", "remove-dead-peer", *options, directory=tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def test_servers_join_etcd_one_learner_at_a_time(tmp_path):
     needs("etcd")
     steps = "[{until: {leader: one}}, {put: 1}, {join: 2}, {until: {voters: 5}}]"

@@ -39,6 +39,7 @@ INTEGRATION_LIVE = {
     "paused-leader",  # SIGSTOP
     "leadership-transfer",  # an operator request
     "two-operators",  # membership changes
+    "removed-peer-returns",  # a removed server that restarts
     "learner-behind-the-log",  # a joining server
     "leader-deaf",  # a one-way partition
     "crash-mid-replication",  # held messages
