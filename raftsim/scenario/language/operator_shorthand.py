@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
-from difflib import get_close_matches
 from itertools import takewhile
 from typing import Final
 
 from raftsim.scenario.language.schema import BOOLEAN, NAME, SELECTOR, TEXT, Schema, object_with, one_or_list
+from raftsim.scenario.language.synonyms import intended_verb
 
 RESTARTS: Final = ("restart", "reboot", "upgrade")  # restart servers one at a time, stopping any that are up
 STEPS: Final[Mapping[str, tuple[str, ...]]] = {  # shorthand -> expansion; uppercase words are placeholders
@@ -139,10 +139,10 @@ def with_patient_promotion(verb: str, steps: Sequence[str]) -> list[str]:
 def safe_hint(word: str, verbs: Collection[str]) -> str:
     """Return a hint to append to an error about an unknown verb.
 
-    The hint suggests the closest match. If that verb would discard data or remove members, it lists all verbs instead.
+    The hint suggests the intended verb. If that verb would discard data or remove members, it lists all verbs instead.
     """
     known = sorted({"add", *WORDS, *verbs})
-    matches = get_close_matches(word, known, n=1, cutoff=0.6)
-    if matches and matches[0] not in _DESTRUCTIVE:
-        return f" (did you mean {matches[0]!r}?)"
+    verb = intended_verb(word, known)
+    if verb and verb not in _DESTRUCTIVE:
+        return f" (did you mean {verb!r}?)"
     return f" (choose from: {', '.join(known)})"

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
-from difflib import get_close_matches
+
+from raftsim.scenario.language.suggestions import equivalent, intended
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,9 +42,13 @@ class BadScenario(ValueError):
         return "; ".join(problem.text for problem in self.problems)
 
 
-def did_you_mean(word: str, known: Collection[str]) -> str:
-    """Return a hint such as ` (did you mean 'crash'?)`, or a list of all valid words if none is similar."""
-    matches = get_close_matches(word, sorted(known), n=1, cutoff=0.5)
-    if matches:
-        return f" (did you mean {matches[0]!r}?)"
+def did_you_mean(word: str, known: Collection[str], elsewhere: Mapping[str, str] | None = None) -> str:
+    """Return a hint such as ` (did you mean 'crash'?)`, or a list of all valid words if the intent is unclear.
+
+    `elsewhere` maps keys that are easy to misplace to where they belong, such as `under 'cluster'`.
+    """
+    if elsewhere and not equivalent(word, known) and (key := equivalent(word, elsewhere)):
+        return f" ({key!r} belongs {elsewhere[key]})"
+    if match := intended(word, known):
+        return f" (did you mean {match!r}?)"
     return f" (choose from: {', '.join(sorted(known))})" if known else " (none defined so far)"

@@ -65,17 +65,27 @@ KEYS: Final[dict[str, Schema]] = {
     "always": one_or_list(schemas.PASSIVE_CONDITION),
     "expect": schemas.CONDITIONS,
 }
+_PLACES: Final = {  # where the keys that configure a cluster belong
+    **dict.fromkeys(read_network.LINK, "under 'network'"),
+    **dict.fromkeys(read_settings.SETTING_KEYS, "under 'settings'"),
+    **dict.fromkeys(read_cluster.KEYS, "under 'cluster'"),
+    **dict.fromkeys(KEYS, "at the top level"),
+}
 
 
 def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], None] | None = None) -> Scenario:
-    block = root.block("a scenario", KEYS)
+    block = root.with_misplaced(_PLACES).block("a scenario", KEYS)
     cluster = block.get(
-        "cluster", lambda field: read_cluster.read_cluster(field, keys_of_twin(text)), ScenarioCluster()
+        "cluster",
+        lambda field: read_cluster.read_cluster(field.with_misplaced(_PLACES), keys_of_twin(text)),
+        ScenarioCluster(),
     )
     machine = block.get("machine", lambda field: _machine(field, file), standard_machine)
     if "machine" in block:
         cluster = read_cluster.with_frequent_snapshots(cluster)
-    cluster = block.get("settings", lambda field: read_settings.settings(field, cluster), cluster)
+    cluster = block.get(
+        "settings", lambda field: read_settings.settings(field.with_misplaced(_PLACES), cluster), cluster
+    )
     root.problems.election_s = cluster.settings.election_timeout_min_s
     root.problems.within_s = cluster.default_within_s
     zones = {*cluster.zone_of.values(), *block.get("steps", _join_zones, ())}

@@ -3,18 +3,20 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from difflib import get_close_matches
 from typing import Any, Final
 
+from raftsim.scenario.language import python_values
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.catalog_steps import add_catalog_steps
+from raftsim.scenario.language.operator_shorthand import FILE_SHORTHAND
 from raftsim.scenario.language.problems import FieldError, did_you_mean
 from raftsim.scenario.language.read_basic_steps import BasicSteps
+from raftsim.scenario.language.read_conditions import KEYS as CONDITION_KEYS
 from raftsim.scenario.language.read_fault_steps import FaultSteps
 from raftsim.scenario.language.read_operator_steps import OperatorSteps
 from raftsim.scenario.language.step_table import step, verbs_of
-from raftsim.scenario.language.synonyms import NEAR_SYNONYMS, SYNONYMS
+from raftsim.scenario.language.synonyms import intended_verb
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.scenario_model import Step
 from raftsim.scenario.steps.run_phases import Repeat
@@ -62,23 +64,27 @@ def read_step(field: Field, names: Names) -> Step:
     verbs = [key for key in keys if key.word in VERBS]
     if not verbs:
         word = keys[0].word
-        raise keys[0].problem(f"unknown step {word!r}{_hint(word)}")
+        raise keys[0].problem(f"unknown step {word!r}{_hint(keys[0])}")
     name = verbs[0].word
     verb = VERBS[name]
     for other in verbs[1:]:
         if other.word not in verb.keys:
             raise other.problem(f"a step can only have one action. Move {other.word!r} to its own list item")
-    block = field.block(f"{name!r}", (name, *verb.keys))
-    action = verb.read(block, block.entries[name][1], names)
+    inner_keys = CONDITION_KEYS if name in ("until", "check") else verb.value_keys - {"zone", "others"}
+    block = field.with_misplaced(dict.fromkeys(inner_keys, f"under {name!r}")).block(f"{name!r}", (name, *verb.keys))
+    value = block.entries[name][1].with_misplaced(dict.fromkeys(verb.keys, f"next to {name!r}, not under it"))
+    action = verb.read(block, value, names)
     names.record_verb(name)
     return Step(verbs[0].line, name, action)
 
 
-def _hint(word: str) -> str:
-    """Return the hint for an unknown verb, which may be a misspelled synonym."""
-    known = {**NEAR_SYNONYMS, **SYNONYMS, **{verb: verb for verb in VERBS}}
-    closest = get_close_matches(word, known, n=1, cutoff=0.7)
-    return did_you_mean(known[closest[0]] if closest else word, VERBS)
+def _hint(key: Field) -> str:
+    """Return the hint for an unknown verb, which may be a step's option or a misspelled synonym."""
+    if key.word != "wait" and any(key.word in verb.keys for verb in VERBS.values()):
+        return " (it's an option, so it must be part of another step)"
+    shorthand = () if isinstance(key.node, python_values.Node) else FILE_SHORTHAND
+    verb = intended_verb(key.word, (*VERBS, *shorthand))
+    return f" (did you mean {verb!r}?)" if verb else did_you_mean("", VERBS)
 
 
 def _assume_names(field: Field, names: Names) -> None:

@@ -45,6 +45,11 @@ class Field:
 
     node: Any
     problems: Notes
+    elsewhere: Mapping[str, str] | None = None
+
+    def with_misplaced(self, elsewhere: Mapping[str, str]) -> Field:
+        """Return a copy whose `block` reports where these keys belong. See `did_you_mean`."""
+        return Field(self.node, self.problems, elsewhere)
 
     def problem(self, text: str) -> FieldError:
         mark = self.node.start_mark
@@ -92,7 +97,7 @@ class Field:
             key = Field(key_node, self.problems)
             name = (aliases or {}).get(key.word, key.word)
             if name not in known:
-                key.note(f"unknown key {name!r} in {what}{did_you_mean(name, known)}")
+                key.note(f"unknown key {name!r} in {what}{did_you_mean(name, known, self.elsewhere)}")
             elif name in entries:
                 key.note(f"duplicate key {name!r}")
             else:

@@ -76,7 +76,7 @@ BROKEN = {
     HEAD + "  - crash: n1, n2\n": ["3:12: use a list to select multiple servers: [n1, n2]"],
     HEAD + "  - crash: ''\n": [f"3:12: expected a server {SERVERS}"],
     HEAD + "  - crash:\n  - heal: all\n": ["3:10: expected a string, got nothing"],
-    HEAD + "  - crash: n4\n": ["3:12: unknown server 'n4' (did you mean 'n3'?)"],
+    HEAD + "  - crash: n4\n": ["3:12: unknown server 'n4' (choose from: "],
     HEAD + "  - crash: [n1, 2]\n": ["3:17: expected a string, got 2"],
     HEAD + "  - crash: follower:0\n": ["3:12: expected a follower number"],
     HEAD + "  - crash: {others: n1, x: 2}\n": ["3:25: unknown key 'x' in a selector (choose from: others, zone)"],
@@ -140,8 +140,8 @@ BROKEN = {
     ],
     "name: x\ncluster: {nodes: [{id: a, zone: eu}, {id: b, zone: us}]}\n"
     "network: {zones: {ue-as: {delay: 1ms}, eu-: {}, ap-eu: {dely: 1ms}}}\nsteps:\n  - crash: a\n": [
-        "3:19: unknown zone pair 'ue-as' (did you mean 'eu-us'?)",
-        "3:40: unknown zone pair 'eu-' (did you mean 'eu-us'?)",
+        "3:19: unknown zone pair 'ue-as' (choose from: ",
+        "3:40: unknown zone pair 'eu-' (choose from: ",
         "3:57: unknown key 'dely' in 'ap-eu' (did you mean 'delay'?)",
     ],
     "name: x\ncluster: {nodes: [{id: a, zone: rome}, {id: b, zone: lima}]}\n"
@@ -160,14 +160,14 @@ BROKEN = {
     ],
     # operators
     HEAD + "  - change: {n2: voter, n2: remove}\n": ["3:25: duplicate key 'n2'"],
-    HEAD + "  - partition: [[n1, n2], [n9]]\n": ["3:28: unknown server 'n9' (did you mean 'n3'?)"],
+    HEAD + "  - partition: [[n1, n2], [n9]]\n": ["3:28: unknown server 'n9' (choose from: "],
     HEAD + "  - partition: circle\n": [
         "3:16: unknown value 'circle' (choose from: bridge, halves, isolate_one, one_way, ring)"
     ],
     HEAD + "  - join: {ids: [n1]}\n": ["3:18: server 'n1' already exists and can only rejoin after a 'remove' step"],
     HEAD + "  - join: {count: 2, zones: [eu]}\n": ["3:11: 'zones' must list one zone per server (expected 2, got 1)"],
     HEAD + "  - operator: {get: v1/status}\n": ['3:21: got "v1/status"'],
-    HEAD + "  - operator: {get: '/v1/x?id=${n9}'}\n": ["3:21: unknown server 'n9' (did you mean 'n3'?)"],
+    HEAD + "  - operator: {get: '/v1/x?id=${n9}'}\n": ["3:21: unknown server 'n9' (choose from: "],
     HEAD + "  - operator: {get: /v1/x, put: /v1/x}\n": [
         "3:15: 'operator' requires exactly one method (choose from: get, put, post, delete)"
     ],
@@ -233,10 +233,10 @@ BROKEN = {
     HEAD + "  - get: 5\n": ["3:10: got 5"],
     # multiple errors, reported in file order
     HEAD + "  - crash: ld\n  - run: 5\n  - kil: n1\nexpect: {node: nn, role: folower}\n": [
-        "3:12: unknown server 'ld' (did you mean 'leader'?)",
+        "3:12: unknown server 'ld' (choose from: ",
         "4:10: a duration needs a unit",
         "5:5: unknown step 'kil' (did you mean 'crash'?)",
-        "6:16: unknown server 'nn' (did you mean 'n3'?)",
+        "6:16: unknown server 'nn' (choose from: ",
         "6:26: unknown value 'folower' (did you mean 'follower'?)",
     ],
 }
