@@ -10,6 +10,7 @@ from typing import Final, Protocol
 from raftsim.check import UNKNOWN, CheckResult
 from raftsim.check.violation import violation_message
 from raftsim.faults.kinds.links import LinkFault
+from raftsim.scenario.language import INLINE_PREFIX
 from raftsim.scenario.language.load import resolve_vary
 from raftsim.scenario.language.python_scenario import error_text, line_in
 from raftsim.scenario.model.scenario_model import Scenario
@@ -28,6 +29,7 @@ from raftsim.scenario.steps.run_report import (
     VIOLATED,
     Report,
 )
+from raftsim.scenario.steps.step_syntax import Syntax
 from raftsim.sim.server_config import Observer
 
 _SIGNAL_EXIT_BASE: Final = 128  # Exit codes above 128 indicate a signal, which must terminate the whole process.
@@ -56,6 +58,8 @@ async def run_in_context(
     """Run the scenario in a fresh context, and return the context's report. The context remains usable afterward."""
     report = context.report
     target = context.target
+    if scenario.program is None:
+        context.syntax = Syntax.INLINE if scenario.file.startswith(INLINE_PREFIX) else Syntax.YAML
     started = perf_counter()
     try:
         await run_phases.begin(context, scenario)
@@ -75,6 +79,7 @@ async def run_in_context(
     except Ended as end:
         report.verdict = end.verdict
         report.problem = end.problem
+        report.advice = end.advice
         report.state = end.state
         report.failed_check = end.failed_check
         if (

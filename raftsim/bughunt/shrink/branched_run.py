@@ -16,7 +16,7 @@ from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import Ended, RunContext
-from raftsim.scenario.steps.run_report import PASS, VACUOUS, VIOLATED, Report
+from raftsim.scenario.steps.run_report import PASS, VACUOUS, VIOLATED, Report, with_state
 from raftsim.trace.events import Event
 
 GRACE_S: Final = 2.0  # extra time after the original failure during which an invariant violation still counts
@@ -96,7 +96,7 @@ def run_branch(text: str, seed: int, branch: Branch | None) -> RunOutcome:
     line, time_s = _failure_position(scenario, report, target.now())
     return RunOutcome(
         failed_check=report.failed_check if violated else "",
-        reason=report.reason if violated else "",
+        reason=with_state(report.problem, report.state) if violated else "",
         passed=report.verdict == PASS,
         time_s=time_s,
         line=line,

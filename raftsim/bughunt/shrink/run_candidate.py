@@ -14,7 +14,7 @@ from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.model.conditions import NUMBERS
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.runner import run_simulated
-from raftsim.scenario.steps.run_report import EXPECTATION, LIVENESS, VIOLATED
+from raftsim.scenario.steps.run_report import EXPECTATION, LIVENESS, VIOLATED, with_state
 
 ASSERTION_CHECKS: Final = (LIVENESS, EXPECTATION)  # the checks for the scenario's own assertions
 _COUNTS: Final = re.compile(rf"\b(?:{'|'.join(NUMBERS)}|acked):")
@@ -73,7 +73,7 @@ def run(text: str, seed: int) -> RunResult | None:
     return RunResult(
         seed=seed,
         failed_check=report.failed_check if violated else "",
-        reason=report.reason if violated else "",
+        reason=with_state(report.problem, report.state) if violated else "",
         problem=report.problem if violated else "",
         step=step,
         assertion=assertion,

@@ -93,6 +93,7 @@ class InteractiveSteps:
         self._now = now
         self._lines: list[Line] = []
         self._context = RunContext(target, Report(NAME, NAME, 0), self._lines.append)
+        self._context.waits_for_leader = False  # Waiting would hold up the user's next action.
         self._cluster = Cluster(self._context, replace(scenario_from_head(self._head, NAME), on=on))
         self._script = RecordedSteps([ONE_LEADER])
         self._hold_arguments: dict[str, Step] = {}  # for each hold that the user started, by name

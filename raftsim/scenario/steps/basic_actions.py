@@ -13,9 +13,10 @@ from raftsim.scenario.model.operator_calls import change_members
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, WriteVariable
+from raftsim.scenario.steps.advice import Advisor
 from raftsim.scenario.steps.put_and_get import PATH, Batch, DirectWrites, Reads, describe_writes, numbered_writes
 from raftsim.scenario.steps.run_context import Ended, RunContext
-from raftsim.scenario.steps.run_report import INVALID
+from raftsim.scenario.steps.run_report import INVALID, LIVENESS
 from raftsim.scenario.steps.server_step import ServerStep
 from raftsim.server.faults.message_match import Comparison
 from raftsim.server.requests import OK
@@ -31,7 +32,9 @@ class Until:
         if not await context.wait(self.condition.holds, self.within_s):
             measured = self.condition.measured(context.view())
             raise context.timed_out(
-                f"until {self.condition.text} timed out after {context.limit(self.within_s)}{measured}", self.within_s
+                f"until {self.condition.text} timed out after {context.limit(self.within_s)}{measured}",
+                self.within_s,
+                context.advisor().on_condition(self.condition, waited=True),
             )
         context.report.expectations += 1
         suffix = ""
@@ -90,7 +93,10 @@ async def expect(context: RunContext, conditions: tuple[Condition, ...], keyword
     for condition in conditions:
         context.report.line = condition.line
         if not condition.holds(context.view()):
-            raise context.violated(f"{keyword} {condition.text} does not hold{condition.measured(context.view())}")
+            raise context.violated(
+                f"{keyword} {condition.text} does not hold{condition.measured(context.view())}",
+                advice=context.advisor().on_condition(condition, waited=False),
+            )
         for final_check in condition.final_checks:
             await final_check.execute(context)
             context.target.discard_statuses()  # The check may have sent a request that changed the cluster.
@@ -109,7 +115,8 @@ class Restart:
         servers = context.find(
             self.server,
             where=lambda name: not context.target.is_up(name),
-            qualifier=" that is down. To restart a running server, use 'reboot'",
+            qualifier=" that is down",
+            advise=Advisor.on_restart,
         )
         if self.peer_protocol is None:
             context.target.restart(*servers)
@@ -136,9 +143,10 @@ class Restart:
             halt_reasons = "".join(
                 f" ({name}: {reason})" for name in servers if (reason := context.target.halted(name))
             )
-            raise context.timed_out(
+            raise context.violated(
                 f"restart {self.server.text}: no response within {context.limit(self.within_s)}{halt_reasons}",
-                self.within_s,
+                LIVENESS,
+                advice="" if halt_reasons else context.timeout_advice(self.within_s),
             )
         if context.product.readds_running_servers:
             for name in servers:
@@ -198,7 +206,14 @@ def _shortfall(acked: int, required: Comparison | None, count: int, noun: str) -
         return "" if required.holds(acked) else f", but acked must be {required}"
     if acked == count:
         return ""
-    return f". By default, every {noun} must succeed. To allow failures, add acked: '>= 0' to the step"
+    return f", but every {noun} must succeed"
+
+
+def _request_advice(context: RunContext, step: Put | Get, first_leader: str | None, *, in_time: bool) -> str:
+    if step.acked is not None and not step.acked.holds(step.count):
+        return ""  # The step expects failures, so a repair wouldn't make it pass.
+    advice = context.advisor().on_requests(step.via, first_leader)
+    return advice if advice or in_time else context.timeout_advice(step.within_s)
 
 
 @dataclass(frozen=True, slots=True)
@@ -229,12 +244,17 @@ class Put:
             noun = "client" if self.clients == 1 else "clients"
             context.say(f"put {self._label} from {self.clients} {noun}, in the background", verb="put")
             return
-        if not await context.wait(lambda _: batch.done, self.within_s):
+        first_leader = context.view().leader()
+        in_time = await context.wait(lambda _: batch.done, self.within_s)
+        if not in_time:
             batch.give_up()
         counts = batch.counts()
         failure_reasons = f" ({', '.join(sorted(batch.failures))})" if batch.failures else ""
         if shortfall := _shortfall(counts[OK], self.acked, self.count, "write"):
-            raise context.violated(f"put {self._label}: {describe_writes(counts)}{failure_reasons}{shortfall}")
+            raise context.violated(
+                f"put {self._label}: {describe_writes(counts)}{failure_reasons}{shortfall}",
+                advice=_request_advice(context, self, first_leader, in_time=in_time),
+            )
         context.report.expectations += 1
         context.say(f"put {self._label} via {self.via.text}  {describe_writes(counts)}{failure_reasons}", verb="put")
 
@@ -270,9 +290,13 @@ class Get:
         if not self.wait:
             context.say(f"get {label}, one every {self.every_s:g} s, in the background", verb="get")
             return
-        await context.wait(lambda _: reads.done, self.within_s)
+        first_leader = context.view().leader()
+        in_time = await context.wait(lambda _: reads.done, self.within_s)
         if shortfall := _shortfall(reads.acked, self.acked, self.count, "read"):
-            raise context.violated(f"get {label}: {reads.acked} succeeded{shortfall}")
+            raise context.violated(
+                f"get {label}: {reads.acked} succeeded{shortfall}",
+                advice=_request_advice(context, self, first_leader, in_time=in_time),
+            )
         mismatches = [value for value in reads.values if value != self.value] if self.value is not None else []
         if mismatches:
             raise context.violated(f"get {label}: expected {self.value}, got {mismatches[0] or 'no value'}")

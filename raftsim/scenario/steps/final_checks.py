@@ -272,7 +272,9 @@ async def _submit_with_retries(context: RunContext, request: WriteVariable | Rea
         await context.spend(lambda _: False, min(remaining_s, RETRY_DELAY_S))
     verb = "read" if isinstance(request, ReadVariable) else "write"
     raise context.violated(
-        f"can't {verb} {request.path} within {context.limit(context.default_within_s)} ({reason})", LIVENESS
+        f"can't {verb} {request.path} within {context.limit(context.default_within_s)} ({reason})",
+        LIVENESS,
+        advice=context.advisor().on_quorum(),
     )
 
 

@@ -21,6 +21,7 @@ from raftsim.scenario.steps.fault_actions import stop_server, transfer_if_leader
 from raftsim.scenario.steps.response_matching import expand_body, expand_references, format_reply, mismatch, value_at
 from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
+from raftsim.scenario.steps.wait_for_leader import has_ready_leader, must_wait, wait_for_leader
 from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 RETRY_DELAY_S: Final = 0.5  # delay between attempts when `retry` is set
@@ -34,6 +35,11 @@ class RetryPolicy:
     via: Selector
     within_s: float
     retry_s: float
+
+    async def wait_for_leader(self, context: RunContext, *, can_retry: bool = True) -> None:
+        """Wait until there's a leader to send the request to, unless the retries will do that."""
+        if not (can_retry and self.retry_s):
+            await wait_for_leader(context, self.via, self.within_s)
 
 
 async def _select(context: RunContext, server: Selector, retry_policy: RetryPolicy) -> tuple[str, ...]:
@@ -50,10 +56,12 @@ class Remove:
     bind: str | None
 
     async def execute(self, context: RunContext) -> None:
+        await self.retry_policy.wait_for_leader(context)
         servers = await _select(context, self.server, self.retry_policy)
         binding = context.bind(self.bind, servers)
         context.announce("remove", self.server.text, servers, binding)
         for name in servers:
+            await self.retry_policy.wait_for_leader(context)
             if context.product.removes_dead_s and context.view().membership(context.target.ids[name]) == REMOVE:
                 context.say(f"autopilot has already removed {name}")
                 continue
@@ -82,11 +90,14 @@ class Leave:
     bind: str | None
 
     async def execute(self, context: RunContext) -> None:
+        await self.retry_policy.wait_for_leader(context)
         servers = await _select(context, self.server, self.retry_policy)
         binding = context.bind(self.bind, servers)
         for name in servers:
             if not context.target.is_up(name):
-                raise Ended(INVALID, f"leave {name}: the server is down, so use 'remove {name}' instead")
+                advice = f"Use {context.syntax.step('remove', name)} instead"
+                raise Ended(INVALID, f"leave {name}: the server is down", advice=advice)
+            await self.retry_policy.wait_for_leader(context)
             _check_product(context, ((REMOVE, name),), stops=True)
             await transfer_if_leader(context, name)
             await _remove(context, name, self.retry_policy)
@@ -105,6 +116,7 @@ class Change:
     bind: str | None = None
 
     async def execute(self, context: RunContext) -> None:
+        await self.retry_policy.wait_for_leader(context, can_retry=self.wait)
         changes = tuple((op, name) for op, selector in self.changes for name in context.find(selector))
         label = f"change {self.text}" + context.bind(self.bind, tuple(name for _, name in changes))
         _check_product(context, changes)
@@ -139,6 +151,8 @@ class Join:
         names = tuple(
             name for requested in self.names for name in context.server_groups.bound.get(requested, (requested,))
         )
+        if self.member:
+            await self.retry_policy.wait_for_leader(context)
         product = context.product
         # A new voter starts as a learner, unless the product that's being modeled adds it before it starts.
         if len(names) > 1 and self.voter and product.has_one_learner and not product.adds_before_start:
@@ -165,6 +179,7 @@ class Join:
                 raise context.timed_out(
                     f"{', '.join(names)} didn't catch up within {context.limit(self.retry_policy.within_s)}",
                     self.retry_policy.within_s,
+                    context.advisor().on_servers(names),
                 )
             longer_policy = replace(
                 self.retry_policy, retry_s=max(self.retry_policy.retry_s, self.retry_policy.within_s)
@@ -197,6 +212,7 @@ class SaveSnapshot:
     retry_policy: RetryPolicy
 
     async def execute(self, context: RunContext) -> None:
+        await self.retry_policy.wait_for_leader(context)
         writes = context.expected_values()
         started_s = context.target.now()
         archive = await _snapshot_request(context, "save", self.name, self.retry_policy, "GET")
@@ -211,6 +227,7 @@ class RestoreSnapshot:
     retry_policy: RetryPolicy
 
     async def execute(self, context: RunContext) -> None:
+        await self.retry_policy.wait_for_leader(context)
         saved = context.snapshots[self.name]
         completed_counts = [batch.completed_counts() for batch in context.batches]
         sent_s = context.target.now()
@@ -245,12 +262,18 @@ class Promote:
     bind: str | None
 
     async def execute(self, context: RunContext) -> None:
+        waits_anyway = self.after_stable_s or self.retry_policy.retry_s or context.product.has_autopilot
+        awaits_election = not waits_anyway and must_wait(context, self.retry_policy.via)
+        if awaits_election:
+            await self.retry_policy.wait_for_leader(context)
         servers = await _select(context, self.server, self.retry_policy)
         binding = context.bind(self.bind, servers)
         _check_product(context, tuple((VOTER, name) for name in servers))
         if self.after_stable_s:
             await _wait_stable(context, servers, self)
         ids = [context.target.ids[name] for name in servers]
+        if awaits_election:  # A new leader rejects the promotion until it has heard from the servers.
+            await context.wait(lambda view: all(map(view.is_caught_up, ids)), self.retry_policy.within_s)
 
         def all_are_voters(view: ObservedState) -> bool:
             return all(view.membership(id) == VOTER for id in ids)
@@ -280,7 +303,9 @@ async def _wait_stable(context: RunContext, servers: tuple[str, ...], step: Prom
 
     if not await context.wait(is_stable, step.retry_policy.within_s + step.after_stable_s):
         raise context.violated(
-            f"{', '.join(servers)} didn't keep up with the leader for {step.after_stable_s:g} s", LIVENESS
+            f"{', '.join(servers)} didn't keep up with the leader for {step.after_stable_s:g} s",
+            LIVENESS,
+            advice=context.advisor().on_servers(servers),
         )
 
 
@@ -294,6 +319,7 @@ class Transfer:
     bind: str | None
 
     async def execute(self, context: RunContext) -> None:
+        await self.retry_policy.wait_for_leader(context)
         name = (await _select(context, self.server, self.retry_policy))[0]
         binding = context.bind(self.bind, (name,))
         if not context.product.commands["transfer"]:
@@ -304,13 +330,14 @@ class Transfer:
             return reply.outcome == OK or view.leader() == name
 
         if not self.wait:
+            await self.retry_policy.wait_for_leader(context, can_retry=False)
             via = context.find(self.retry_policy.via)[0]
             context.target.call(via, call)
             context.announce("transfer", self.server.text, (name,), f"{binding}, via {via}")
             return
         context.announce("transfer", self.server.text, (name,), binding)
         label = f"transfer {self.server.text} = {name}{binding}"
-        await _retry_until_done(context, label, self.retry_policy, call, is_done)
+        await _retry_until_done(context, label, self.retry_policy, call, is_done, needed=(name,))
         context.report.expectations += 1
         context.say("done")
 
@@ -335,6 +362,7 @@ class Operator:
     async def execute(self, context: RunContext) -> None:
         deadline = context.target.now() + self.retry_s * context.target.slack
         while True:
+            await wait_for_leader(context, self.server, self.within_s)
             name, reply = await send_request(context, self)
             problem = mismatch(reply, self.status, expand_body(self.body, context))
             problem = problem or self._keep(context, reply)
@@ -372,7 +400,9 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
             context.record_write(write, reply.outcome)
     if reply is None:
         raise context.timed_out(
-            f"operator {step.text}: no response within {context.limit(step.within_s)}", step.within_s
+            f"operator {step.text}: no response within {context.limit(step.within_s)}",
+            step.within_s,
+            context.advisor().on_servers((name,)),
         )
     return name, reply
 
@@ -400,7 +430,8 @@ async def _change(
     def is_done(view: ObservedState, reply: Reply) -> bool:
         return reply.outcome == OK or all(view.membership(context.target.ids[name]) == op for op, name in changes)
 
-    await _retry_until_done(context, label, retry_policy, _members(context, changes), is_done)
+    voters = tuple(name for op, name in changes if op == VOTER)
+    await _retry_until_done(context, label, retry_policy, _members(context, changes), is_done, needed=voters)
 
 
 def _members(context: RunContext, changes: tuple[tuple[str, str], ...]) -> Call:
@@ -416,11 +447,13 @@ async def _retry_until_done(
     is_done: Callable[[ObservedState, Reply], bool],
     *,
     verb: str = "",
+    needed: tuple[str, ...] = (),
 ) -> tuple[str, Reply]:
     """Send a request until it succeeds, and return the last server tried and its response.
 
     Without `retry_s`, there's only one attempt. After any response that isn't a rejection, `is_done` checks whether the
-    request took effect. `verb` labels the output lines that report retries.
+    request took effect. `verb` labels the output lines that report retries. `needed` lists the servers that must be
+    reachable, in addition to a quorum.
     """
     deadline = context.target.now() + retry_policy.retry_s * context.target.slack
     while True:
@@ -428,11 +461,17 @@ async def _retry_until_done(
         if reply is not None and reply.outcome != REFUSED:
             return name, reply
         if context.target.now() >= deadline:
+            awaits_election = not name and must_wait(context, retry_policy.via)
+            if awaits_election and await context.wait(has_ready_leader, retry_policy.within_s):
+                continue  # A short `retry` mustn't make the step give up sooner than it would without one.
+            advice = context.advisor().on_servers((name, *needed) if name else needed)
             if reply is not None:
-                raise context.violated(f"{label} via {name} was rejected: {format_reply(reply)}")
+                raise context.violated(f"{label} via {name} was rejected: {format_reply(reply)}", advice=advice)
             via = f"via {name}" if name else "(no server available)"
             raise context.timed_out(
-                f"{label} {via} didn't complete within {context.limit(retry_policy.within_s)}", retry_policy.within_s
+                f"{label} {via} didn't complete within {context.limit(retry_policy.within_s)}",
+                retry_policy.within_s,
+                advice,
             )
         context.say(f"{label}: {format_reply(reply)}, retrying", verb=verb)
         await context.spend(lambda _: False, RETRY_DELAY_S)
@@ -445,6 +484,7 @@ async def _attempt(
 
     The name is "" if no server is available. The response is None if the attempt timed out.
     """
+    await retry_policy.wait_for_leader(context)
     servers = retry_policy.via.find(context.view()) if retry_policy.retry_s else context.find(retry_policy.via)
     if not servers:
         return "", None

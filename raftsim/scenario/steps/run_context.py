@@ -26,9 +26,11 @@ from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Held, Target
+from raftsim.scenario.steps.advice import Advisor
 from raftsim.scenario.steps.put_and_get import Batch, DirectWrites, Expected, Reads
 from raftsim.scenario.steps.role_lines import RoleLines
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, STOPPED, VIOLATED, Report, with_state
+from raftsim.scenario.steps.step_syntax import Syntax
 from raftsim.scenario.steps.timed_actions import TimedActions
 from raftsim.scenario.verdicts import Verdict
 from raftsim.server.status_types import ServerStatus
@@ -72,6 +74,8 @@ class RunContext:
         self.always: tuple[Condition, ...] = ()
         self.product = PRODUCTS[RAFTSIM]
         self.default_within_s = DEFAULT_WITHIN_S
+        self.syntax = Syntax.PYTHON
+        self.waits_for_leader = True  # whether an operator step waits if there's no leader to send its request to
         self.timed_actions = TimedActions()
         self._names_by_id = {id: name for name, id in target.ids.items()}
         self._on_output = on_output
@@ -213,17 +217,25 @@ class RunContext:
             self.vacuous.append(f"{fault}: {no_effect_reason}")
 
     def find(
-        self, selector: Selector, *, where: Callable[[str], bool] = lambda _: True, qualifier: str = ""
+        self,
+        selector: Selector,
+        *,
+        where: Callable[[str], bool] = lambda _: True,
+        qualifier: str = "",
+        advise: Callable[[Advisor, tuple[str, ...]], str] = lambda *_: "",
     ) -> tuple[str, ...]:
         """Return the servers that currently match the selector and pass the `where` filter.
 
         `qualifier` describes the filter in messages. If no server matches, the run ends, because the step would test
-        nothing.
+        nothing. `advise` returns the advice for when the filter rejects all the selected servers.
         """
         view = self.view()
-        servers = tuple(name for name in selector.find(view) if where(name))
+        selected = selector.find(view)
+        servers = tuple(filter(where, selected))
         if not servers:
-            raise Ended(INVALID, f"'{selector.text}' doesn't match any server{qualifier}", state=view.describe())
+            advice = advise(self.advisor(), selected) if selected else self.advisor().on_selector(selector)
+            problem = f"'{selector.text}' doesn't match any server{qualifier}"
+            raise Ended(INVALID, problem, state=view.describe(), advice=advice)
         return servers
 
     def joined(self, name: str) -> None:
@@ -258,19 +270,27 @@ class RunContext:
         self.server_groups.history.marks[name] = self.target.now()
         return _BINDING % name
 
-    def violated(self, reason: str, failed_check: str = EXPECTATION) -> Ended:
-        return Ended(VIOLATED, reason, failed_check, state=self.view().describe())
+    def advisor(self) -> Advisor:
+        return Advisor(self.view(), self.target.is_up, self.syntax)
+
+    def violated(self, reason: str, failed_check: str = EXPECTATION, *, advice: str = "") -> Ended:
+        return Ended(VIOLATED, reason, failed_check, state=self.view().describe(), advice=advice)
 
     def limit(self, within_s: float) -> str:
         """Format the time that `wait` really allows for `within_s`."""
         slack = self.target.slack
         return f"{within_s:g} s" if slack == 1 else f"{within_s * slack:g} s ({within_s:g} s times {slack:g})"
 
-    def timed_out(self, reason: str, within_s: float) -> Ended:
-        """Return the failure for a step that exceeded `within_s`, and explain the limit if it's the default."""
-        if within_s == self.default_within_s:
-            reason += ". That's the default timeout, which you can change with 'within'"
-        return self.violated(reason, LIVENESS)
+    def timed_out(self, reason: str, within_s: float, advice: str = "") -> Ended:
+        """Return the failure for a step that exceeded `within_s`. `advice` explains why more time wouldn't help."""
+        return self.violated(reason, LIVENESS, advice=advice or self.timeout_advice(within_s))
+
+    def timeout_advice(self, within_s: float) -> str:
+        """Explain where a step's timeout came from, unless the scenario set it."""
+        if within_s != self.default_within_s:
+            return ""
+        option = self.syntax.option("within", f"{2 * within_s:g}s")
+        return f"If the step needs longer than the default timeout, add {option}"
 
     def _note_members(self, name: str, status: ServerStatus) -> None:
         """Record which servers were added or removed in this server's committed configuration.
@@ -313,16 +333,24 @@ class RunContext:
 class Ended(Exception):
     """Ends a run before its last step.
 
-    `reason` is the full message, which combines the `problem` and the cluster `state`. See `Report` for the fields.
+    `reason` is the full message, which combines `problem`, `advice`, and `state`. See `Report` for the fields.
     """
 
     def __init__(
-        self, verdict: Verdict, reason: str, failed_check: str = "", *, state: str = "", judge: str = ""
+        self,
+        verdict: Verdict,
+        reason: str,
+        failed_check: str = "",
+        *,
+        state: str = "",
+        judge: str = "",
+        advice: str = "",
     ) -> None:
         self.verdict = verdict
         self.problem = reason
         self.state = state
-        self.reason = with_state(self.problem, state)
+        self.advice = advice
+        self.reason = with_state(self.problem, state, advice)
         self.failed_check = failed_check or judge
         super().__init__(self.reason)
 

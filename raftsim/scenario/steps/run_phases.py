@@ -23,6 +23,7 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
         context.say(f"vary {name} = {value}")
     for note in model_notes(scenario.cluster):
         context.say(note)
+    context.waits_for_leader = not scenario.violates  # A counterexample skips the steps that can't run immediately.
     await assign_initial_roles(context, scenario.cluster)
     context.product = scenario.cluster.product
     context.default_within_s = scenario.cluster.default_within_s

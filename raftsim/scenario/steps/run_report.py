@@ -70,6 +70,7 @@ class Report:
     `reason` is the full message for users. Code should read these fields instead of parsing it:
 
     - `problem`: why the verdict isn't `pass`, without the cluster state. Empty if the run passed.
+    - `advice`: what in the cluster's state explains the problem, and which step would help. Often empty.
     - `state`: a description of the servers at the time of the failure. Empty if the failure doesn't include one.
     - `failed_check`: the check that failed, which is an invariant's name, LIVENESS, DURABILITY, or EXPECTATION.
     - `violation`: the invariant violation, or None if no invariant was violated.
@@ -105,6 +106,7 @@ class Report:
     # A one-sentence summary of the leaderless periods and write downtime, if the caller observed the run.
     story: str = ""
     page: object = None  # the `Run` for an HTML report, whose type is in a package that this one can't import
+    advice: str = ""
 
     @property
     def judge(self) -> str:
@@ -118,8 +120,8 @@ class Report:
 
     @property
     def reason(self) -> str:
-        """The full message for users: the problem, followed by the cluster state."""
-        return with_state(self.problem, self.state)
+        """The full message for users: the problem, followed by any advice and the cluster state."""
+        return with_state(self.problem, self.state, self.advice)
 
     @property
     def detail(self) -> str:
@@ -150,6 +152,8 @@ class Report:
         }
 
 
-def with_state(problem: str, state: str) -> str:
-    """Append the description of the cluster state, if there is one, to a failure message."""
+def with_state(problem: str, state: str, advice: str = "") -> str:
+    """Append the advice and the description of the cluster state, if there are any, to a failure message."""
+    if advice:
+        problem = f"{problem.removesuffix('.')}. {advice}"
     return f"{problem.removesuffix('.')}. State: {state}" if state else problem
