@@ -55,10 +55,18 @@ async def listen(
             return connect()
         return tls.accept_peer(connect(), on_cleartext=partial(refuse_cleartext, api_url), on_error=on_error)
 
+    loop = asyncio.get_running_loop()
     try:
-        return await asyncio.get_running_loop().create_server(accepted, host, port, backlog=BACKLOG)
+        # asyncio leaves the port open if `create_server` is canceled while it starts serving.
+        server = await loop.create_server(accepted, host, port, backlog=BACKLOG, start_serving=False)
+        try:
+            await server.start_serving()
+        except BaseException:
+            server.close()
+            raise
     except OSError as error:
         raise cannot_listen(error, "peers", f"{host}:{port}") from error
+    return server
 
 
 def refuse_cleartext(api_url: str, data: bytes) -> tuple[bytes, str]:
