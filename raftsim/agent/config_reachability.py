@@ -16,7 +16,7 @@ def unreachable_addresses(resolved: Resolved) -> Iterator[str]:
     """Yield a message for each advertised address that other hosts can't connect to."""
     for key in ("advertise.rpc", "advertise.http"):
         setting = resolved.values.get(key)
-        if setting and _is_wildcard(split_address(setting.value, 1)[0]):
+        if setting and is_wildcard(split_address(setting.value, 1)[0]):
             problem = f"other hosts can't connect to {setting.value}"
             yield f"{setting.place}: {key}: {problem}; specify an address they can reach, or omit this key"
 
@@ -40,7 +40,7 @@ def likely_mistakes(resolved: Resolved) -> Iterator[str]:
             yield f"{servers.place}: {mismatch}; if that port is forwarded, set advertise.rpc"
 
 
-def _is_wildcard(host: str) -> bool:
+def is_wildcard(host: str) -> bool:
     try:
         return ip_address(host).is_unspecified
     except ValueError:

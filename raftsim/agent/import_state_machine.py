@@ -98,13 +98,17 @@ def import_state_machine(name: str) -> Machine:
         machine = factory()
     except Exception as error:  # user code can raise anything
         raise ConfigError(f"raftsim.machine: {name} failed: {_describe_error(error)}") from error
-    missing = [method for method in _REQUIRED_METHODS if not callable(getattr(machine, method, None))]
-    if missing:
+    if missing := missing_methods(machine):
         kind = type(machine).__name__
         raise ConfigError(
             f"raftsim.machine: {name} returned an object of type {kind}, which is missing {', '.join(missing)}"
         )
     return with_sessions(factory, machine) if module_name.endswith(SUFFIX) else machine
+
+
+def missing_methods(machine: object) -> list[str]:
+    """Return the methods of `Machine` that `machine` doesn't have."""
+    return [method for method in _REQUIRED_METHODS if not callable(getattr(machine, method, None))]
 
 
 def with_sessions(factory: Callable[[], Machine], machine: Machine) -> Machine:

@@ -82,6 +82,13 @@ class Connections:
             self._probing = asyncio.create_task(self._probe_while_blocked())
         return await self._call(link, request), link.history_id
 
+    async def close_session(self, session: ClientSession) -> None:
+        """Close `session` if the client is connected to a server of its history."""
+        link = self.current
+        if link is not None and link.history_id == session.history_id:
+            closing = link.call(Command(sessions.close_command(session.id)), self._settings.answer_timeout_s)
+            await asyncio.wait([closing], timeout=self._settings.connect_timeout_s)
+
     async def close(self) -> None:
         """Stop all background tasks and close all connections."""
         tasks = [task for task in (self._dialing, self._following, self._probing) if task is not None]

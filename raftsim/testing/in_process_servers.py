@@ -19,7 +19,8 @@ from typing import Any, Final, TypeVar
 
 from raftsim.agent import ConfigError
 from raftsim.agent.agent import Agent
-from raftsim.agent.config import load, with_open_file_limit
+from raftsim.agent.config import load
+from raftsim.agent.in_process import start_agent
 from raftsim.agent.logs import Logs
 from raftsim.agent.process import DEAD, RUNNING, ProcessId
 from raftsim.base import system
@@ -121,10 +122,7 @@ class LoopNode(ClusterNode):
 
     async def _start(self) -> Agent:
         config = load([self.directory / "agent.json"], {}, dev=False)
-        max_files = system.resource.getrlimit(system.resource.RLIMIT_NOFILE)[0]
-        agent = Agent(with_open_file_limit(config, max_files), self._loop.logs, self._failed)
-        await agent.start()
-        return agent
+        return await start_agent(config, self._loop.logs, self._failed)
 
     def _failed(self, reason: str) -> None:
         _LOGGER.error("%s failed: %s", self.plan.name, reason)

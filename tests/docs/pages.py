@@ -93,6 +93,8 @@ def blocks(page: Path) -> list[Block]:
 
 def is_live(page: Path) -> bool:
     """Whether a page starts servers."""
+    if "from raftsim.embed import serve" in page.read_text():
+        return True
     typed = [
         command.text or "" for block in blocks(page) if block.language == "console" for command in block.commands()
     ]

@@ -55,7 +55,8 @@ def foreign_protocol(head: bytes) -> ForeignProtocol | None:
 
 
 def _api_at(url: str) -> str:
-    return f"; {API_ADDRESS_MARKER} {url}" if url else ""
+    has_api = url and not url.endswith(":0")  # Discovery requires a URL, so a server without an API advertises port 0.
+    return f"; {API_ADDRESS_MARKER} {url}" if has_api else ""
 
 
 def _response(text: str) -> bytes:

@@ -1,0 +1,94 @@
+"""Turn the arguments of `serve` into an agent's configuration and state machine."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final
+
+from raftsim.agent import ConfigError
+from raftsim.agent.config import AgentConfig, build
+from raftsim.agent.config_reachability import is_wildcard
+from raftsim.agent.config_sources import Layer, check_layer, resolve
+from raftsim.agent.import_state_machine import missing_methods
+from raftsim.machine.base import Machine
+from raftsim.machine.sessions import Sessions
+from raftsim.network.addresses import LOOPBACK, endpoint
+
+# The prefixes of the keys that `config` can't set, with the advice for each.
+_RESERVED_KEYS: Final = {
+    ("raftsim.machine",): "use the machine argument",
+    ("data_dir", "server.data_dir"): "use the data_dir argument",
+    ("bind_addr", "addresses.", "ports."): "use the bind and http arguments",
+    ("advertise.rpc",): "use the advertise argument",
+    ("raftsim.servers", "raftsim.join", "server.bootstrap_expect", "server.server_join."): "use the peers argument",
+    ("server.raft_protocol",): "an embedded server always uses Raft protocol 2",
+    ("log_",): "configure the raftsim logger with Python's logging module",
+    ("leave_on_",): "call remove_peer before the server stops",
+}
+
+
+def create_machine(factory: Callable[[], Machine]) -> Machine:
+    """Call `factory`, and wrap its result in client sessions unless it has them already. Raises ConfigError."""
+    if not callable(factory):
+        raise ConfigError(f"machine: expected a class or a function, got an object of type {type(factory).__name__}")
+    machine = factory()
+    if missing := missing_methods(machine):
+        raise ConfigError(f"machine: {type(machine).__name__} is missing {', '.join(missing)}")
+    return machine if isinstance(machine, Sessions) else Sessions(machine)
+
+
+def agent_config(
+    *, data_dir: str, bind: str, advertise: str, peers: Sequence[str], http: str | None, config: Mapping[str, object]
+) -> AgentConfig:
+    """Return the configuration of an embedded server. Raises ConfigError."""
+    rpc_host, rpc_port = _endpoint("bind", bind)
+    http_host, http_port = (LOOPBACK, 0) if http is None else _endpoint("http", http)
+    _endpoint("advertise", advertise)
+    _check_peers(peers, advertise)
+    # Autopilot would remove a server that's down for a while, and nothing would add that server back.
+    defaults = {"name": advertise, "raftsim.autopilot": False}
+    arguments: dict[str, object] = {
+        "server.enabled": True,
+        "data_dir": data_dir,
+        "addresses": {"rpc": rpc_host, "http": http_host},
+        "ports": {"rpc": rpc_port, "http": http_port},
+        "advertise.rpc": advertise,
+        "raftsim": {"servers": [{"address": peer} for peer in peers]} if peers else {"join": True},
+    }
+    return build(
+        resolve([check_layer("serve", defaults), _config_layer(config), check_layer("serve", arguments)]), dev=False
+    )
+
+
+def _endpoint(argument: str, address: str) -> tuple[str, int]:
+    try:
+        return endpoint(address)
+    except ValueError as error:
+        raise ConfigError(f"{argument}: {error}") from None
+
+
+def _check_peers(peers: Sequence[str], own_address: str) -> None:
+    if is_wildcard(endpoint(own_address)[0]):
+        raise ConfigError(f"other servers can't connect to {own_address!r}. Set advertise to an address they can reach")
+    if isinstance(peers, str):
+        raise ConfigError(f"peers: expected a list of addresses, got {peers!r}")
+    for peer in peers:
+        _endpoint("peers", peer)
+        if peers.count(peer) > 1:
+            raise ConfigError(f"peers: {peer!r} is listed more than once")
+    if peers and own_address not in peers:
+        raise ConfigError(
+            f"peers: this server's address, {own_address!r}, isn't listed. To bootstrap a cluster, list every initial "
+            "server. To join an existing cluster, pass an empty list and call add_peer on a member"
+        )
+
+
+def _config_layer(config: Mapping[str, object]) -> Layer:
+    layer = check_layer("config", config)
+    for key, setting in layer.values.items():
+        for prefixes, advice in _RESERVED_KEYS.items():
+            if key.startswith(prefixes):
+                raise ConfigError(f"config: can't set {key}: {advice}")
+        if setting.address_error:
+            raise ConfigError(setting.address_error)
+    return layer

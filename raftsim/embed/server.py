@@ -1,0 +1,128 @@
+"""The interface through which a program uses its embedded server."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+from typing import Any, Final
+
+from raftsim.agent.agent import Agent
+from raftsim.client.channel import CLOSED
+from raftsim.client.client import Client
+from raftsim.client.errors import Refused, Unknown
+from raftsim.embed.local_channel import LocalChannel
+from raftsim.network.addresses import endpoint
+from raftsim.raft.roles import VOTER
+from raftsim.server import requests
+from raftsim.server.requests import OK, UNKNOWN, ChangeMembership, Join, Outcome, ReadMembership, RemovePeer, Request
+
+# Retrying after one of these reasons would give the same outcome.
+_FINAL: Final = (requests.INVALID, requests.NOT_FOUND, requests.LAST_VOTER, CLOSED)
+
+
+@dataclass(frozen=True, slots=True)
+class Configuration:
+    """A Raft configuration, in which each server is identified by its address.
+
+    `index` is the configuration's log index, and `committed` is whether that entry is committed.
+    """
+
+    voters: tuple[str, ...]
+    non_voters: tuple[str, ...]
+    index: int
+    committed: bool
+
+
+class EmbeddedServer:
+    """A running server, as provided by `serve`.
+
+    Requests work on any member, because a follower forwards them to the leader. They're retried for up to `timeout_s`,
+    for example while there's no leader. A request that had no effect raises `raftsim.client.Refused`. A request that
+    may have taken effect raises `raftsim.client.Unknown`. A canceled request may also still take effect.
+    """
+
+    def __init__(self, address: str, agent: Agent, channel: LocalChannel, client: Client) -> None:
+        self._address = address
+        self._agent = agent
+        self._channel = channel
+        self._client = client
+
+    @property
+    def address(self) -> str:
+        """This server's address in the Raft configuration."""
+        return self._address
+
+    @property
+    def leader(self) -> str | None:
+        """The leader's address as far as this server knows, or None. It can be out of date, so it isn't a lock."""
+        return self._agent.node.leader_address or None
+
+    @property
+    def commit_index(self) -> int:
+        """The highest log index that this server knows to be committed."""
+        return self._agent.node.commit_index
+
+    async def command(self, data: bytes) -> Any:
+        """Replicate a command, and return the result of the state machine's `apply` method.
+
+        The command is applied only once, even if it has to be resent after a failover.
+        """
+        return await self._client.command(data)
+
+    async def query(self, query: tuple[Any, ...], *, stale: bool = False, after: int | None = None) -> Any:
+        """Return the result of the state machine's `query` method.
+
+        The read is linearizable by default. With `stale=True`, this server responds without contacting the leader. If
+        you pass `after`, the server waits up to a minute for the result's "index" to exceed it.
+        """
+        return await self._client.query(query, stale=stale, after=after)
+
+    async def configuration(self, *, stale: bool = False) -> Configuration:
+        """Return the leader's latest Raft configuration, or this server's if `stale` is set."""
+        membership = ReadMembership.value_of(await self._request(ReadMembership(stale=stale)))
+        servers = membership["servers"]
+        return Configuration(
+            voters=tuple(sorted(server["address"] for server in servers if server["voter"])),
+            non_voters=tuple(sorted(server["address"] for server in servers if not server["voter"])),
+            index=membership["index"],
+            committed=membership["committed"],
+        )
+
+    async def add_peer(self, address: str) -> None:
+        """Add a server as a non-voter, unless it's already a member.
+
+        Returns once the change is committed. Raises ValueError if `address` isn't a `host:port`.
+        """
+        endpoint(address)
+        await self._request(Join(address, address))
+
+    async def promote_peer(self, address: str) -> None:
+        """Wait for a non-voter to catch up, and make it a voter.
+
+        Returns once the change is committed. Raises ValueError if `address` isn't a `host:port`.
+        """
+        endpoint(address)
+        await self._request(ChangeMembership(((VOTER, "", address),)))
+
+    async def remove_peer(self, address: str) -> None:
+        """Remove a server from the Raft configuration, without stopping it.
+
+        Returns once the change is committed. Raises ValueError if `address` isn't a `host:port`.
+        """
+        endpoint(address)
+        await self._request(RemovePeer(address=address))
+
+    async def _request(self, request: Request) -> Outcome:
+        """Return a request's successful outcome. Sessions don't cover these requests, so only refusals are retried."""
+        settings = self._channel.settings
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + settings.timeout_s
+        backoff_s = settings.retry_min_s
+        while (outcome := await self._channel.call(request)).kind != OK:
+            if outcome.kind == UNKNOWN:
+                raise Unknown(outcome.reason)
+            if outcome.reason in _FINAL or loop.time() + backoff_s >= deadline:
+                raise Refused(outcome.reason, outcome.detail)
+            await asyncio.sleep(backoff_s)
+            backoff_s = min(2 * backoff_s, settings.retry_max_s)
+        return outcome

@@ -1,0 +1,34 @@
+"""The examples of embedded servers pass a strict type check."""
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.docs.pages import DOCS, REPOSITORY, blocks
+
+MISTAKES = """
+from raftsim.check import Mapp  # type: ignore[attr-defined]
+from raftsim.client import Clent  # type: ignore[attr-defined]
+from raftsim.embed import serv  # type: ignore[attr-defined]
+from raftsim.embed import serve
+from raftsim.machine import Machin  # type: ignore[attr-defined]
+
+async def main() -> None:
+    async with serve(int, data_dir="", bind="", peers=[]) as server:  # type: ignore[arg-type]
+        await server.command("text")  # type: ignore[arg-type]
+"""
+
+
+@pytest.mark.integration
+def test_examples_pass_mypy_and_mistakes_dont(tmp_path: Path) -> None:
+    pytest.importorskip("mypy")
+    examples = [block for block in blocks(DOCS / "how-to/embed-a-server.md") if block.language == "python"]
+    assert examples
+    for block in examples:
+        (tmp_path / block.options["file"]).write_text("\n".join(block.body))
+    (tmp_path / "mistakes.py").write_text(MISTAKES)  # In strict mode, an unused ignore comment is an error.
+    command = [sys.executable, "-m", "mypy", "--strict", f"--cache-dir={tmp_path / 'cache'}", *tmp_path.glob("*.py")]
+    result = subprocess.run(command, cwd=REPOSITORY, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
