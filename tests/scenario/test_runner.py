@@ -69,8 +69,8 @@ from tests.scenario.steps.test_fault_actions import HEAD, simulate
             INVALID,
             6,
             (
-                "'any' doesn't match any server. Quorum is lost because 3 of 3 voters are down. Add 'restart: all' first. "
-                "State: n1 down; n2 down; n3 down"
+                "'any' doesn't match any server. Quorum is lost because 3 of 3 voters are down. "
+                "Add 'restart: all' first. State: n1 down; n2 down; n3 down"
             ),
         ),
         (

@@ -65,11 +65,11 @@ KEYS: Final[dict[str, Schema]] = {
     "always": one_or_list(schemas.PASSIVE_CONDITION),
     "expect": schemas.CONDITIONS,
 }
-_PLACES: Final = {  # where the keys that configure a cluster belong
+_PLACES: Final = {  # where the keys that configure a cluster belong, except for words that could mean anything
     **dict.fromkeys(read_network.LINK, "under 'network'"),
     **dict.fromkeys(read_settings.SETTING_KEYS, "under 'settings'"),
-    **dict.fromkeys(read_cluster.KEYS, "under 'cluster'"),
-    **dict.fromkeys(KEYS, "at the top level"),
+    **dict.fromkeys(read_cluster.KEYS.keys() - {"version"}, "under 'cluster'"),
+    **dict.fromkeys(KEYS.keys() - {"name"}, "at the top level"),
 }
 
 

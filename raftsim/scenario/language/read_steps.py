@@ -80,7 +80,7 @@ def read_step(field: Field, names: Names) -> Step:
 
 def _hint(key: Field) -> str:
     """Return the hint for an unknown verb, which may be a step's option or a misspelled synonym."""
-    if key.word != "wait" and any(key.word in verb.keys for verb in VERBS.values()):
+    if key.word in ("acked", "as", "retry", "throughout", "via", "within"):
         return " (it's an option, so it must be part of another step)"
     shorthand = () if isinstance(key.node, python_values.Node) else FILE_SHORTHAND
     verb = intended_verb(key.word, (*VERBS, *shorthand))

@@ -11,7 +11,7 @@ from collections.abc import Collection
 from typing import Final
 
 _MIN_TYPO_CHARS: Final = 3
-_SHORT_WORD_CHARS: Final = 4  # Replacing a letter of such a word usually gives another word, as in `load` and `lead`.
+_SHORT_WORD_CHARS: Final = 4  # A new letter in such a word often gives another word, as in `read` and `ready`.
 _LONG_WORD_CHARS: Final = 9  # A word of this length is still recognizable with two typos.
 _MAX_CHARS: Final = 64
 _OTHER_NAMES: Final = {  # a key or value -> what other tools call it
@@ -72,7 +72,9 @@ def _may_be_typo(word: str, name: str) -> bool:
         return False
     if sorted(word) == sorted(name):
         return True
-    if len(word) == len(name) <= _SHORT_WORD_CHARS or {word[:3], name[:3]} == {"min", "max"}:
+    if len(name) <= _SHORT_WORD_CHARS and not set(word) <= set(name):
+        return False
+    if {word[:3], name[:3]} == {"min", "max"}:
         return False
     # A different start usually makes a different word, as in `block` and `clock`, or the opposite, as in `unisolate`.
     return word[:1] == name[:1]

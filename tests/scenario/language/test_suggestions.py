@@ -48,6 +48,9 @@ def test_suggestion(line, hint):
         "- crash: n4",
         "- block: n1",
         "- cut: n1",
+        "- ready: true",
+        "- status: all",
+        "version: 1",
         "- step: n1",
         "- restort: n1",  # as close to `restart` as to `restore`
         "- check: {available: true}",
