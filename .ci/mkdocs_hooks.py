@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 from pathlib import Path
@@ -15,6 +16,10 @@ DOCS = ROOT / "docs"
 PARENT_LINK = re.compile(r"\]\((?P<path>\.\./[^)#]+)(#[^)]*)?\)")
 TEST_OPTIONS = re.compile(r"^( *```\w+) .*$", re.MULTILINE)  # such as "```yaml file=x.yaml"
 TEST_COMMENT = re.compile(r"<!--.*?-->", re.DOTALL)
+API_PAGE = "reference/python-api.md"
+API_MODULE = re.compile(r"^## `(.+)`$", re.MULTILINE)
+API_ENTRY = re.compile(r"^### `(?P<name>\w+)`\n\n(?P<body>.*?)(?=^##|\Z)", re.MULTILINE | re.DOTALL)
+API_MEMBER = re.compile(r"^- `(?:await )?(\w+)", re.MULTILINE)
 
 
 def on_config(config: MkDocsConfig) -> None:
@@ -41,5 +46,18 @@ def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Fil
             files.append(File.generated(config, copy, abs_src_path=str(target)))
         return f"]({Path(os.path.relpath(DOCS / copy, directory)).as_posix()})"
 
+    if page.file.src_uri == API_PAGE:
+        markdown = API_ENTRY.sub(_mkdocstrings_block, markdown)
     without_tests = TEST_OPTIONS.sub(r"\1", TEST_COMMENT.sub("", markdown))
     return PARENT_LINK.sub(publish, without_tests)
+
+
+def _mkdocstrings_block(entry: re.Match[str]) -> str:
+    """Replace an entry of the API reference (tests/docs/python_api.py) with a block that lists the same members."""
+    module = API_MODULE.findall(entry.string, 0, entry.start())[-1]
+    description, _, members = entry["body"].partition("\nMembers:\n")
+    options = {
+        "members": API_MEMBER.findall(members),
+        "merge_init_into_class": description.startswith(f"`{entry['name']}("),
+    }
+    return f"::: {module}.{entry['name']}\n    options: {json.dumps(options)}\n\n"

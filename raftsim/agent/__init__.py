@@ -11,4 +11,4 @@ from __future__ import annotations
 
 
 class ConfigError(ValueError):
-    """The agent's configuration is invalid. The message identifies the source and the key."""
+    """A server's configuration is invalid. The message identifies the source and the key."""

@@ -23,15 +23,19 @@ _ROWS_PER_PART: Final = 1000
 
 
 class Lock(NamedTuple):
+    """A held lock's owner and fencing token."""
+
     owner: str
     token: int  # the index of the command that acquired the lock
 
 
 def acquire_command(name: str, owner: str) -> bytes:
+    """Return a command that acquires the lock `name` for `owner`."""
     return _pack(("acquire", name, owner))
 
 
 def release_command(name: str, owner: str) -> bytes:
+    """Return a command that releases the lock `name` if `owner` holds it."""
     return _pack(("release", name, owner))
 
 

@@ -15,6 +15,7 @@ NOTHING_TO_RUN = {
     "how-to/test-an-mit-lab-solution.md",
     "reference/compatibility.md",
     "reference/limits.md",
+    "reference/python-api.md",
     "reference/repairs.md",
     "reference/scenarios.md",
     "benchmarks.md",

@@ -82,6 +82,7 @@ class RunResult:
 
     @property
     def failed_check(self) -> str:
+        """The name of the check that failed, if any."""
         return self.judge
 
 

@@ -1,0 +1,30 @@
+"""Show mkdocstrings the `Cluster` methods that are generated from the fault catalog or are aliases."""
+
+from __future__ import annotations
+
+import inspect
+
+import griffe
+
+from raftsim.scenario import Cluster
+
+
+class GeneratedSteps(griffe.Extension):
+    """Adds the signatures and docstrings that static analysis can't find."""
+
+    def on_package(self, *, pkg: griffe.Module, **_: object) -> None:
+        cluster = pkg["scenario.Cluster"].final_target
+        for name, method in inspect.getmembers(Cluster, inspect.isfunction):
+            if name not in cluster.all_members or cluster[name].is_attribute:
+                parameters = griffe.Parameters(*map(_parameter, inspect.signature(method).parameters.values()))
+                docstring = griffe.Docstring(method.__doc__ or "")
+                cluster.set_member(name, griffe.Function(name, parameters=parameters, docstring=docstring))
+
+
+def _parameter(parameter: inspect.Parameter) -> griffe.Parameter:
+    return griffe.Parameter(
+        parameter.name,
+        kind=griffe.ParameterKind[parameter.kind.name.lower()],
+        annotation=parameter.annotation if isinstance(parameter.annotation, str) else None,
+        default=None if parameter.default is parameter.empty else repr(parameter.default),
+    )
