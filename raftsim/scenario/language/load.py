@@ -19,6 +19,9 @@ from raftsim.scenario.language.vary import Choice, draw_values, extremes, read_c
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.steps.attempts import AttemptRequest
+from raftsim.scenario.steps.basic_actions import Check, Get, Put
+from raftsim.server.requests import Command, Query
 
 PROGRAM = ".py"
 MACHINE = "machine"
@@ -37,12 +40,25 @@ def with_machine(scenario: Scenario) -> Scenario:
     """
     if isinstance(scenario.machine, NamedMachine):
         try:
-            scenario.machine.check_for_clients()
+            if _sends_only_its_own_requests(scenario):
+                scenario.machine()
+            else:
+                scenario.machine.check_for_clients()
         except ConfigError as error:
             lines = scenario.text.splitlines()
             line = next((number for number, line in enumerate(lines, 1) if line.startswith(f"{MACHINE}:")), 1)
             raise BadScenario(scenario.file, [Problem(line, 1, str(error))]) from None
     return scenario
+
+
+def _sends_only_its_own_requests(scenario: Scenario) -> bool:
+    """Return whether a scenario spells out its requests, so that its state machine needs no sample requests."""
+    actions = [step.action for step in scenario.steps]
+    requests = [action.request for action in actions if isinstance(action, AttemptRequest)]
+    uses_samples = (
+        scenario.clients or scenario.expect or any(isinstance(action, Put | Get | Check) for action in actions)
+    )
+    return bool(requests) and not uses_samples and all(isinstance(request, Command | Query) for request in requests)
 
 
 def text_of(file: str) -> str:

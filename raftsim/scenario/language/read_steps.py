@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from raftsim.scenario.language import python_values
 from raftsim.scenario.language import schema as schemas
+from raftsim.scenario.language.attempt_steps import AttemptSteps
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.catalog_steps import add_catalog_steps
 from raftsim.scenario.language.operator_shorthand import FILE_SHORTHAND
@@ -28,7 +29,7 @@ def _repeat(block: Block, field: Field, names: Names) -> Repeat:
     return Repeat(field.integer(1, MAX_STEPS), block.require("steps", lambda value: steps(value, names), ()))
 
 
-class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps):
+class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps, AttemptSteps):
     """All steps, exposed as methods of `Cluster`."""
 
     @step(_repeat, schemas.AMOUNT)

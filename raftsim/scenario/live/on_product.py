@@ -15,6 +15,7 @@ from raftsim.raft.settings import Settings
 from raftsim.scenario.model.conditions import Condition, Number, OperatorResponseCheck, Relative, Role, Unchanged
 from raftsim.scenario.model.scenario_model import Scenario, Step
 from raftsim.scenario.model.target import Action
+from raftsim.scenario.steps.attempts import AttemptChange, AttemptRequest
 from raftsim.scenario.steps.basic_actions import Restart
 from raftsim.scenario.steps.fault_actions import LinkStep
 from raftsim.scenario.steps.final_checks import ExactlyOnce, Undisturbed
@@ -22,6 +23,7 @@ from raftsim.scenario.steps.operator_actions import Change, Join, Operator
 from raftsim.scenario.steps.scenario_parts import all_conditions, all_steps, fault_kinds
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.peer_messages import PEER_PROTOCOL
+from raftsim.server.requests import Command, Query
 
 # Steps that need access to a server's internals or its messages.
 _NEEDS_INTERNALS: Final = ("hold", "deliver", "drop", "duplicate", "save", "restore")
@@ -157,6 +159,10 @@ def _action_features(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
             yield "join: without membership"
         case Change() if [op for op, _ in action.changes] != [REMOVE]:
             yield "change"
+        case AttemptChange(change="demote"):
+            yield "attempt: demote"
+        case AttemptRequest(request=Command() | Query()):
+            yield "attempt: a command or a query"
         case Operator() if not action.target.startswith(paths) or action.target.startswith("/v1/raftsim/"):
             yield f"operator: {action.target.partition('?')[0]}"
 

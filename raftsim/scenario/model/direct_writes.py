@@ -11,7 +11,8 @@ from urllib.parse import parse_qs, unquote
 from raftsim.machine.base import InvalidRequest
 from raftsim.machine.variable_commands import ACQUIRE, PUT_LOCKED, check_command, decode_command
 from raftsim.scenario.model.operator_calls import Call
-from raftsim.scenario.model.variable_requests import ITEM, NAMESPACE
+from raftsim.scenario.model.variable_requests import ITEM, NAMESPACE, ClientRequest, WriteVariable
+from raftsim.server.requests import OK, REFUSED, Command, Outcome
 
 _VARIABLES: Final = "/v1/var/"
 
@@ -41,6 +42,22 @@ def written_value(variable: Mapping[str, Any] | None) -> str | None:
 def value_of(items: Mapping[str, str]) -> str:
     """Return a string that represents all of a variable's items."""
     return items[ITEM] if items.keys() == {ITEM} else json.dumps(items, sort_keys=True, ensure_ascii=False)
+
+
+def write_in_request(request: ClientRequest) -> DirectWrite | None:
+    """Return the write that a client request makes, or None if the request doesn't write a variable."""
+    if isinstance(request, WriteVariable):
+        return DirectWrite(request.path, request.value)
+    return write_in_command(request.data) if isinstance(request, Command) else None
+
+
+def write_outcome(write: DirectWrite, outcome: Outcome) -> str:
+    """Return the outcome of a command's write, or "" if the command succeeded without having to write."""
+    if outcome.kind != OK:
+        return outcome.kind
+    if outcome.value["result"] != "ok":
+        return REFUSED  # A lock or a failed check-and-set leaves the variable unchanged, although it was applied.
+    return "" if write.only_creates and not is_new(outcome.value["variable"]) else OK
 
 
 def write_in_command(data: bytes) -> DirectWrite | None:

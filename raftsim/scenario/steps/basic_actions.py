@@ -195,7 +195,7 @@ def _sender(context: RunContext, via: Selector) -> Callable[[ClientRequest], Tic
 
     def send(request: ClientRequest) -> Ticket | None:
         servers = via.find(context.view())
-        return context.target.submit(servers[0], request) if servers else None
+        return context.submit(servers[0], request) if servers else None
 
     return send
 

@@ -74,9 +74,13 @@ async def _check_commands_durable(context: RunContext) -> None:
     await _submit_with_retries(
         context, WriteVariable(PROBE_PATH, "")
     )  # once this succeeds, the leader has applied all earlier entries
+    _check_nothing_lost(context, "acked: present")
+
+
+def _check_nothing_lost(context: RunContext, keywords: str) -> None:
     lost = context.target.lost()
     if lost is None:
-        raise Ended(UNDECIDED, f"'acked: present' {NOT_LIVE}", DURABILITY)
+        raise Ended(UNDECIDED, f"{keywords!r} {NOT_LIVE}", DURABILITY)
     if lost:
         raise context.violated(f"acknowledged command '{lost[0]}' was lost", DURABILITY)
     _resume_clients(context)
@@ -105,15 +109,62 @@ class Linearizable:
         for history in histories:
             if self.since is not None:
                 history = history_since(run_history.since(self.since), history, known_index)
-            result = check.linearizable(history, Map())
-            context.report.history_result = result
-            if result.verdict == VIOLATED:
-                raise context.violated(str(result), LINEARIZABILITY)
-            if result.verdict == UNKNOWN:
-                raise Ended(UNDECIDED, str(result), LINEARIZABILITY)
+            _check_linearizable(context, history)
             verified += history
         checked = context.report.checked
         checked.linearizable_reads, checked.linearizable_writes = _count_completed(verified)
+
+
+def _check_linearizable(context: RunContext, history: list[Operation]) -> None:
+    result = check.linearizable(history, Map())
+    context.report.history_result = result
+    if result.verdict == VIOLATED:
+        raise context.violated(str(result), LINEARIZABILITY)
+    if result.verdict == UNKNOWN:
+        raise Ended(UNDECIDED, str(result), LINEARIZABILITY)
+
+
+@dataclass(frozen=True, slots=True)
+class Verify:
+    """Check that no acknowledged write was lost, and that the requests from all steps and clients are linearizable."""
+
+    async def execute(self, context: RunContext) -> None:
+        if context.target.samples is None:
+            await _verify_variables(context)
+        else:
+            await _verify_commands(context)
+        context.report.expectations += 1
+        context.say("verify  ok", verb="verify")
+
+
+async def _verify_variables(context: RunContext) -> None:
+    await Durable().execute(context)
+    history = context.server_groups.history
+    operations = context.requests.operations()
+    for results in history.client_results.values():
+        operations += results.history()
+    operations.sort(key=lambda operation: operation.called)
+    for period in periods(operations, history.restores):
+        _check_linearizable(context, period)
+    checked = context.report.checked
+    checked.linearizable_reads, checked.linearizable_writes = _count_completed(operations)
+
+
+async def _verify_commands(context: RunContext) -> None:
+    """Verify a custom state machine without changing its state. The simulator has already checked its responses."""
+    await _finish_batches(context)
+    await _drained_histories(context)
+
+    def leader_has_applied_everything(view: ObservedState) -> bool:
+        status = view.leader_status()
+        if status is None or any(other and other["term"] > status["term"] for other in view.statuses.values()):
+            return False
+        return status["ready"] and status["applied_index"] == status["last_log_index"]
+
+    within_s = context.default_within_s
+    if not await context.wait(leader_has_applied_everything, within_s):
+        raise context.violated(f"verify: no leader applied its whole log within {context.limit(within_s)}", LIVENESS)
+    _check_nothing_lost(context, "verify")
 
 
 def _count_completed(history: list[Operation]) -> tuple[int, int]:
@@ -262,7 +313,7 @@ async def _submit_with_retries(context: RunContext, request: WriteVariable | Rea
         servers = context.server_groups.in_service()
         if not servers:
             break
-        ticket = context.target.submit(context.server_groups.rng.choice(servers), request)
+        ticket = context.submit(context.server_groups.rng.choice(servers), request)
         await context.spend(lambda _, ticket=ticket: ticket.outcome is not None, remaining_s)  # type: ignore[misc]
         if ticket.outcome is None:
             break

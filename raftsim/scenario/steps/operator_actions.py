@@ -214,7 +214,7 @@ class SaveSnapshot:
     async def execute(self, context: RunContext) -> None:
         await self.retry_policy.wait_for_leader(context)
         writes = context.expected_values()
-        started_s = context.target.now()
+        started_s = context.requests.timestamp()
         archive = await _snapshot_request(context, "save", self.name, self.retry_policy, "GET")
         context.snapshots[self.name] = SavedState(archive, writes, started_s, context.target.now())
 
@@ -230,7 +230,7 @@ class RestoreSnapshot:
         await self.retry_policy.wait_for_leader(context)
         saved = context.snapshots[self.name]
         completed_counts = [batch.completed_counts() for batch in context.batches]
-        sent_s = context.target.now()
+        sent_s = context.requests.timestamp()
         await _snapshot_request(context, "restore", self.name, self.retry_policy, "PUT", saved.archive)
         for batch, completed in zip(context.batches, completed_counts, strict=True):
             batch.restored(completed)
@@ -390,14 +390,15 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
     target = expand_references(step.target, context, partial(quote, safe=""))
     body = expand_references(step.send, context, lambda value: json.dumps(value)[1:-1]).encode()
     call = Call(step.method, target, body, step.token, step.reset_index)
+    called = context.requests.timestamp()
     ticket = context.target.call(name, call)
     await context.wait(lambda _: ticket.reply is not None, step.within_s)
     reply = ticket.reply
     if write := write_in_call(call):
-        if reply is None:
-            context.record_write(write, UNKNOWN)
-        elif not write.only_creates or reply.outcome != OK or is_new(json.loads(reply.body)):
-            context.record_write(write, reply.outcome)
+        outcome = UNKNOWN if reply is None else reply.outcome
+        if reply is None or not write.only_creates or outcome != OK or is_new(json.loads(reply.body)):
+            context.record_write(write, outcome)
+            context.requests.add_http_write(write, called, outcome)
     if reply is None:
         raise context.timed_out(
             f"operator {step.text}: no response within {context.limit(step.within_s)}",
@@ -409,11 +410,11 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
 
 def _check_product(context: RunContext, changes: tuple[tuple[str, str], ...], *, stops: bool = False) -> None:
     """End the run if the emulated product would reject these changes."""
-    if reason := context.product.refuses(changes, _membership(context), stops=stops):
+    if reason := context.product.refuses(changes, current_membership(context), stops=stops):
         raise context.violated(reason)
 
 
-def _membership(context: RunContext) -> Membership:
+def current_membership(context: RunContext) -> Membership:
     """Return the members of the leader's configuration."""
     view = context.view()
     ids = context.target.ids

@@ -23,9 +23,11 @@ from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.direct_writes import DirectWrite
 from raftsim.scenario.model.effect_monitor import EffectMonitor, Watch
 from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
+from raftsim.scenario.model.request_history import RequestHistory
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import Held, Target
+from raftsim.scenario.model.target import Held, Target, Ticket
+from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.scenario.steps.advice import Advisor
 from raftsim.scenario.steps.put_and_get import Batch, DirectWrites, Expected, Reads
 from raftsim.scenario.steps.role_lines import RoleLines
@@ -65,6 +67,7 @@ class RunContext:
         self.server_groups = ServerGroups(target.names, self.random_for("scenario"), self.fault_table.rows)
         self.server_groups.zone_of = {name: target.zone_of(name) for name in target.names}
         self.batches: list[Batch] = []
+        self.requests = RequestHistory(target.now)
         self.vacuous: list[str] = []  # messages about faults that had no effect
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
@@ -169,6 +172,13 @@ class RunContext:
                 if end < deadline:
                     raise Ended(STOPPED, f"the run was stopped after {self._until_s:g} s")
                 return False
+
+    def submit(self, name: str, request: ClientRequest) -> Ticket:
+        """Send a client request to a server, and add it to the history."""
+        called = self.requests.timestamp()
+        ticket = self.target.submit(name, request)
+        self.requests.add(request, called, ticket)
+        return ticket
 
     def record_write(self, write: DirectWrite, outcome: str) -> None:
         """Record the outcome of a write that isn't part of a `put` step."""

@@ -1,0 +1,105 @@
+"""Read and write the `attempt` step, and read `verify`, which checks what the attempts did."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Any, Final
+
+import msgpack
+
+from raftsim.scenario.language import schema as schemas
+from raftsim.scenario.language.argument_types import Duration, Servers
+from raftsim.scenario.language.bound_names import Names
+from raftsim.scenario.language.read_operator_steps import MAX_JOINING
+from raftsim.scenario.language.step_table import StepMethods, step, waits, within
+from raftsim.scenario.language.yaml_fields import Block, Field
+from raftsim.scenario.model.selectors import ANY, LEADER, named, union
+from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
+from raftsim.scenario.steps.attempts import CHANGE_OPS, AttemptChange, AttemptRequest
+from raftsim.scenario.steps.final_checks import Verify
+from raftsim.server.requests import Command, Query
+
+_HEX: Final = schemas.object_with({"hex": schemas.TEXT}, required=("hex",))
+_REQUESTS: Final[dict[str, schemas.Schema]] = {
+    **dict.fromkeys(CHANGE_OPS, schemas.SELECTOR),
+    "add": schemas.AMOUNT,
+    "write": {**schemas.map_of(schemas.TEXT), "maxProperties": 1},
+    "read": schemas.TEXT,
+    "command": schemas.one_of(schemas.TEXT, _HEX),
+    "query": schemas.one_of({"type": "array"}, _HEX),
+}
+
+
+def _attempt(block: Block, field: Field, names: Names) -> AttemptChange | AttemptRequest:
+    spec = field.block("'attempt'", _REQUESTS)
+    if len(spec.entries) != 1:
+        raise field.problem(f"'attempt' requires exactly one of {', '.join(_REQUESTS)}, got {field.show()}")
+    ((key, (_, value)),) = spec.entries.items()
+    if key not in CHANGE_OPS:
+        if not waits(block):
+            raise field.problem("'wait: false' only applies to membership changes. Use 'put' or 'get' instead")
+        return AttemptRequest(_request(key, value), block.get("via", names.selector, ANY), within(block))
+    via = block.get("via", names.selector, LEADER)
+    new_servers = names.new_servers(value.integer(1, MAX_JOINING)) if key == "add" else ()
+    server = union([named(name) for name in new_servers]) if new_servers else names.selector(value)
+    return AttemptChange(key, server, via, within(block), waits(block), new_servers)
+
+
+def _request(key: str, field: Field) -> ClientRequest:
+    if key == "read":
+        return ReadVariable(field.text())
+    if key == "write":
+        (path, value), *others = field.pairs("'write'", "{color: blue}")
+        if others:
+            raise field.problem(f"'write' takes one variable, got {field.show()}")
+        return WriteVariable(path.text(), value.text())
+    try:
+        if key == "command":
+            return Command(_from_hex(field) if field.is_mapping else field.text().encode())
+        packed = _from_hex(field) if field.is_mapping else msgpack.packb(field.plain())
+        query = msgpack.unpackb(packed, use_list=False, strict_map_key=False)
+    except (ValueError, OverflowError, TypeError) as error:
+        raise field.problem(f"invalid {key}: {error}") from None
+    if not isinstance(query, tuple):
+        raise field.problem(f"a query must be a list, got {field.show()}")
+    return Query(query)
+
+
+def _from_hex(field: Field) -> bytes:
+    return bytes.fromhex(field.block("binary data", ("hex",)).require("hex", Field.text, ""))
+
+
+def request_value(request: ClientRequest) -> dict[str, Any]:
+    """Return the value of the `attempt` step that sends this request."""
+    match request:
+        case WriteVariable(path, value):
+            return {"write": {path: value}}
+        case ReadVariable(path):
+            return {"read": path}
+        case Command():
+            with suppress(UnicodeDecodeError):
+                return {"command": request.data.decode()}
+            return {"command": {"hex": request.data.hex()}}
+        case Query():
+            is_plain = all(isinstance(part, str | int) for part in request.query)
+            return {"query": list(request.query) if is_plain else {"hex": msgpack.packb(request.query).hex()}}
+
+
+def _verify(_block: Block, field: Field, _names: Names) -> Verify:
+    if not field.boolean():
+        raise field.problem("'verify' only accepts true")
+    return Verify()
+
+
+class AttemptSteps(StepMethods):
+    """Steps for runs in which requests may fail."""
+
+    @step(_attempt, {**schemas.object_with(_REQUESTS), "minProperties": 1, "maxProperties": 1})
+    def attempt(
+        self, request: dict[str, Any], *, via: Servers | None = None, wait: bool = True, within: Duration | None = None
+    ) -> None:
+        """Send one request, such as `{remove: leader}`, and continue whether it's ok, refused, or unknown."""
+
+    @step(_verify, schemas.TRUE)
+    def verify(self, everything: bool = True) -> None:
+        """Check that no acknowledged write was lost, and that all reads and writes so far are linearizable."""

@@ -1,0 +1,147 @@
+"""The `attempt` step, which sends one request and accepts any outcome."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Final, Literal
+
+from raftsim.products.facts import RAFTSIM
+from raftsim.products.registry import PRODUCTS
+from raftsim.raft.roles import LEARNER, REMOVE, VOTER
+from raftsim.scenario.model.direct_writes import write_in_request, write_outcome
+from raftsim.scenario.model.membership import PeerChange
+from raftsim.scenario.model.observed_state import ObservedState
+from raftsim.scenario.model.operator_calls import Reply, change_members, remove_peer
+from raftsim.scenario.model.selectors import ALL, Selector
+from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
+from raftsim.scenario.steps.operator_actions import current_membership
+from raftsim.scenario.steps.run_context import RunContext
+from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query
+from raftsim.sim.sample_requests import request_text
+from raftsim.trace.sentences import printable
+
+CHANGE_OPS: Final = {"add": LEARNER, "promote": VOTER, "demote": LEARNER, "remove": REMOVE}
+_MAX_LABEL: Final = 60  # characters of a request to show in the output
+
+
+@dataclass(frozen=True, slots=True)
+class AttemptRequest:
+    """Send a read, a write, a command, or a query."""
+
+    request: ClientRequest
+    via: Selector
+    within_s: float
+
+    async def execute(self, context: RunContext) -> None:
+        await self.send(context)
+
+    async def send(self, context: RunContext) -> Outcome:
+        name = context.find(self.via)[0]
+        ticket = context.submit(name, self.request)
+        await context.wait(lambda _: ticket.outcome is not None, self.within_s)
+        context.view()  # Raises InvariantBroken if an invariant was violated.
+        outcome = ticket.outcome or Outcome(UNKNOWN, reason=f"no response within {self.within_s:g} s")
+        write = write_in_request(self.request) if context.target.samples is None else None
+        if write and (kind := write_outcome(write, outcome)):
+            context.record_write(write, kind)
+        _report(context, f"{self._label()[:_MAX_LABEL]} via {name}", outcome.kind, outcome.reason)
+        return outcome
+
+    def _label(self) -> str:
+        match self.request:
+            case WriteVariable(path, value):
+                return f"write {path}={value}"
+            case ReadVariable(path):
+                return f"read {path}"
+            case Command():
+                return f"command {request_text(self.request.data)}"
+            case Query():
+                return f"query {self.request.query}"
+
+
+@dataclass(frozen=True, slots=True)
+class AttemptChange:
+    """Request a membership change. `change` is a key of `CHANGE_OPS`, and `new_servers` are started first."""
+
+    change: str
+    server: Selector
+    via: Selector
+    within_s: float
+    wait: bool = True
+    new_servers: tuple[str, ...] = ()
+
+    async def execute(self, context: RunContext) -> None:
+        await self.send(context)
+
+    async def send(self, context: RunContext) -> PeerChange:
+        for name in self.new_servers:
+            context.target.faults.add(name, None, None)
+            context.joined(name)
+        deadline = context.target.now() + self.within_s * context.target.slack
+        if self.wait:
+            await _wait_until(context, lambda view: bool(self.via.find(view)), deadline)
+        view = context.view()
+        servers = self._select(view, context)
+        via = self.via.find(view)
+        if via and servers:
+            reply = await self._request(context, via[0], servers, deadline)
+        else:
+            unmatched = self.server if via else self.via
+            reply = _no_reply(REFUSED, f"'{unmatched.text}' doesn't match any server")
+        kind = reply.outcome
+        if kind == REFUSED and self.new_servers and _is_product(context):
+            kind = UNKNOWN  # Most products add a running server without being asked.
+        result = PeerChange(kind, ", ".join(servers), "" if kind == OK else reply.body)
+        _report(context, f"{self.change} {result.server or self.server.text}", kind, result.reason)
+        return result
+
+    def _select(self, view: ObservedState, context: RunContext) -> tuple[str, ...]:
+        servers = self.server.find(view)
+        if self.change == "promote" and self.server is ALL:
+            return tuple(name for name in servers if view.membership(context.target.ids[name]) == LEARNER)
+        return servers
+
+    async def _request(self, context: RunContext, via: str, servers: tuple[str, ...], deadline: float) -> Reply:
+        target = context.target
+        op = CHANGE_OPS[self.change]
+        ids = [target.ids[name] for name in servers]
+        if reason := self._refusal(context, servers):
+            return _no_reply(REFUSED, reason)
+        if self.wait and op == VOTER:  # The leader refuses to promote a server that's behind.
+            halfway = (target.now() + deadline) / 2
+            await _wait_until(context, lambda view: all(map(view.is_caught_up, ids)), halfway)
+        if op == REMOVE and len(ids) == 1:
+            call = remove_peer(ids[0])
+        else:
+            call = change_members((op, target.ids[name], target.address(name)) for name in servers)
+        ticket = target.call(via, call)
+        if not self.wait:
+            return _no_reply(UNKNOWN, "not waiting for the response")
+        await _wait_until(context, lambda _: ticket.reply is not None, deadline)
+        target.discard_statuses()
+        return ticket.reply or _no_reply(UNKNOWN, f"no response within {context.limit(self.within_s)}")
+
+    def _refusal(self, context: RunContext, servers: tuple[str, ...]) -> str:
+        """Return why the request mustn't be sent, or "" if it can be."""
+        if len(servers) > 1 and _is_product(context):
+            return f"{context.product.title} changes one member at a time"
+        changes = tuple((CHANGE_OPS[self.change], name) for name in servers)
+        return context.product.refuses(changes, current_membership(context), stops=False)
+
+
+def _is_product(context: RunContext) -> bool:
+    return context.product.title != PRODUCTS[RAFTSIM].title
+
+
+def _no_reply(outcome: Literal["refused", "unknown"], reason: str) -> Reply:
+    return Reply(0, reason.encode(), outcome)
+
+
+async def _wait_until(context: RunContext, holds: Callable[[ObservedState], bool], deadline: float) -> None:
+    await context.spend(holds, max(0.0, deadline - context.target.now()))
+
+
+def _report(context: RunContext, label: str, kind: str, reason: str) -> None:
+    result = f"{kind}: {reason}" if reason else kind
+    context.say(printable(f"attempt {label}  {result}"), verb="attempt")
