@@ -1,37 +1,55 @@
 """The scenario language for testing Raft clusters, and its runner for simulated and live clusters.
 
-The public API consists of `Cluster` and the exceptions that its steps raise: `Ended`, `InvariantBroken`, and
-`BadScenario`.
+The public API consists of `Cluster`, the results of its methods, and the exceptions that they raise.
 
 - `model/`: the scenario data model, and `Target`, the interface to the cluster under test
 - `language/`: reads and writes scenario files
 - `steps/`: executes steps and final checks
 - `simulated/`, `live/`: the two implementations of `Target`
 - `runner.py`, `record_replay.py`, `python_api.py`: run a scenario in full, with a trace, or step by step from Python
+- `recording.py`: saves the calls of a Python program as a scenario file
 - `live_runner.py`: runs a scenario on live servers, which simulated runs must not import
 - `interactive/`: clusters that users control from the web UI
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from importlib import import_module
+from typing import TYPE_CHECKING, Final
+
+__all__ = [
+    "BadScenario",
+    "Cluster",
+    "Configuration",
+    "Ended",
+    "InvariantBroken",
+    "Outcome",
+    "PeerChange",
+    "TargetError",
+]
+
+_MODULES: Final = {
+    "BadScenario": ".language.problems",
+    "Cluster": ".python_api",
+    "Configuration": ".model.membership",
+    "Ended": ".steps.run_context",
+    "InvariantBroken": ".model.target",
+    "PeerChange": ".model.membership",
+    "TargetError": ".model.target",
+    "Outcome": "..server.requests",
+}
 
 if TYPE_CHECKING:
     from raftsim.scenario.language.problems import BadScenario
-    from raftsim.scenario.model.target import InvariantBroken
+    from raftsim.scenario.model.membership import Configuration, PeerChange
+    from raftsim.scenario.model.target import InvariantBroken, TargetError
     from raftsim.scenario.python_api import Cluster
     from raftsim.scenario.steps.run_context import Ended
+    from raftsim.server.requests import Outcome
+else:
 
-__all__ = ["BadScenario", "Cluster", "Ended", "InvariantBroken"]
-
-
-def __getattr__(name: str) -> Any:
-    """Import the exported classes on first use, so that commands can import `library.py` without the simulator."""
-    if name not in __all__:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from raftsim.scenario.language.problems import BadScenario  # noqa: PLC0415
-    from raftsim.scenario.model.target import InvariantBroken  # noqa: PLC0415
-    from raftsim.scenario.python_api import Cluster  # noqa: PLC0415
-    from raftsim.scenario.steps.run_context import Ended  # noqa: PLC0415
-
-    return {exported.__name__: exported for exported in (BadScenario, Cluster, Ended, InvariantBroken)}[name]
+    def __getattr__(name: str) -> object:
+        """Import the exported classes on first use, so that commands can import `library.py` without the simulator."""
+        if name not in _MODULES:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module(_MODULES[name], __name__), name)

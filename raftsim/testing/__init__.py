@@ -3,6 +3,7 @@
 - The `raftsim_cluster` pytest fixture provides live servers as a `RaftsimCluster`.
 - `simulate` runs an asyncio program in virtual time against a simulated `VirtualCluster`.
 - `clusters` and `faults` are Hypothesis strategies for property tests.
+- `ClusterStateMachine` is a base class for stateful property tests.
 
 pytest discovers the plugin automatically once raftsim is installed.
 """
@@ -10,15 +11,18 @@ pytest discovers the plugin automatically once raftsim is installed.
 from __future__ import annotations
 
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.testing.cluster import RaftsimCluster
 
 if TYPE_CHECKING:
+    from raftsim.testing.state_machine import ClusterStateMachine as ClusterStateMachine
     from raftsim.testing.strategies import TestedCluster as TestedCluster
     from raftsim.testing.strategies import clusters as clusters
+    from raftsim.testing.strategies import fault_steps as fault_steps
     from raftsim.testing.strategies import faults as faults
+    from raftsim.testing.strategies import membership_changes as membership_changes
     from raftsim.testing.virtual.failure import SimulationStalled as SimulationStalled
     from raftsim.testing.virtual.failure import StandsStill as StandsStill
     from raftsim.testing.virtual.isolation import OutsideSimulation as OutsideSimulation
@@ -28,6 +32,7 @@ if TYPE_CHECKING:
 
 # These are imported on first use, because tests with live servers don't need the simulator or Hypothesis.
 _LAZY_IMPORTS: Final = {
+    "ClusterStateMachine": "state_machine",
     "OutsideSimulation": "virtual.isolation",
     "SimulationWarning": "virtual.isolation",
     "SimulationStalled": "virtual.failure",
@@ -35,14 +40,18 @@ _LAZY_IMPORTS: Final = {
     "TestedCluster": "strategies",
     "VirtualCluster": "virtual.virtual_cluster",
     "clusters": "strategies",
+    "fault_steps": "strategies",
     "faults": "strategies",
+    "membership_changes": "strategies",
     "simulate": "virtual.simulate",
 }
 
 __all__ = ["ClusterError", "RaftsimCluster"]  # `import *` must work without Hypothesis.
 
 
-def __getattr__(name: str) -> Any:
-    if name not in _LAZY_IMPORTS:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(f"raftsim.testing.{_LAZY_IMPORTS[name]}"), name)
+if not TYPE_CHECKING:  # Otherwise, type checkers would accept any name.
+
+    def __getattr__(name: str) -> object:
+        if name not in _LAZY_IMPORTS:
+            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+        return getattr(import_module(f"raftsim.testing.{_LAZY_IMPORTS[name]}"), name)

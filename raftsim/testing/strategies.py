@@ -1,4 +1,4 @@
-"""Hypothesis strategies for property tests: simulated clusters, and faults expressed as scenario steps.
+"""Hypothesis strategies for property tests: simulated clusters, and faults and membership changes as scenario steps.
 
 Hypothesis prints the run's full output for the smallest failing example.
 """
@@ -11,10 +11,13 @@ from typing import Any, Final
 from hypothesis import note
 from hypothesis import strategies as st
 
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.machine.base import Machine
 from raftsim.scenario import Cluster
+from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.steps.run_context import Ended, Line
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
 
@@ -25,13 +28,23 @@ Step = dict[str, Any]  # the same format as in a scenario file
 
 _SERVERS: Final = ("leader", "leader", "follower")
 _TIMES: Final = ("100ms", "1s")
-_STEPS: Final[list[Step | None]] = [
-    *[None] * 4,  # These come first because failing examples shrink toward the first element.
+_FAULTS: Final[list[Step]] = [
     *({kind.name: server} for server in _SERVERS for kind in (Crash, Isolate, Pause)),
     *({verb: "all"} for verb in ("restart", "restart", "heal", "heal", "resume")),
     *({"run": time} for time in _TIMES),
     *({"disk": {"node": server, "stall": time}} for server in ("leader", "follower") for time in _TIMES),
     {"clock": {"node": "follower", "rate": 1.5}},
+]
+# `minority` can select servers that are down, and it selects several in a large cluster, which takes joint consensus.
+_CHANGES: Final[list[Step]] = [
+    {"attempt": request, **options}
+    for options in ({"within": "2s"}, {"wait": False})
+    for request in (
+        *({"remove": server} for server in ("leader", "follower", "minority")),
+        {"add": 1},
+        {"promote": "all"},
+        {"demote": "follower"},
+    )
 ]
 
 
@@ -45,9 +58,10 @@ class TestedCluster(Cluster):
 
     def fault(self, step: Step) -> None:
         """Run a step, or do nothing if the step is currently impossible, such as killing a server that's down."""
-        ((verb, value),) = step.items()
+        verb = next((key for key in step if key in VERBS), next(iter(step), ""))
+        options = {key: value for key, value in step.items() if key != verb}
         try:
-            self._execute(verb, value, {})
+            self._execute(verb, step.get(verb), options)
         except Ended as end:
             if end.verdict not in (INVALID, VACUOUS):
                 raise
@@ -58,32 +72,62 @@ class TestedCluster(Cluster):
         self.until({"converged": True}, within="60s")
 
 
+def fault_steps() -> st.SearchStrategy[Step]:
+    """Generate one of the steps that `faults` generates by default. Pass it to `TestedCluster.fault`."""
+    return st.sampled_from(_FAULTS)
+
+
+def membership_changes() -> st.SearchStrategy[Step]:
+    """Generate a step that tries to add, promote, demote, or remove servers. Pass it to `TestedCluster.fault`.
+
+    Half of the steps don't wait for the response, so that later faults and changes overlap with them.
+    """
+    return st.sampled_from(_CHANGES)
+
+
 @st.composite
-def faults(draw: st.DrawFn, /, most: int = MAX_STEPS) -> list[Step]:
+def faults(draw: st.DrawFn, /, most: int = MAX_STEPS, *, membership: bool = False) -> list[Step]:
     """Generate lists of steps that inject or clear server, link, disk, and clock faults, or let time pass.
 
-    These faults never make a disk lose data. Failing lists shrink to be as short as possible.
+    These faults never make a disk lose data. Failing lists shrink to be as short as possible. With `membership`, the
+    lists also contain `membership_changes`.
     """
-    steps = draw(st.lists(st.sampled_from(_STEPS), min_size=most, max_size=most))
+    # None comes first because failing examples shrink toward the first element.
+    choices = [*[None] * 4, *_FAULTS, *(_CHANGES if membership else ())]
+    steps = draw(st.lists(st.sampled_from(choices), min_size=most, max_size=most))
     return [step for step in steps if step is not None]
 
 
 @st.composite
 def clusters(
-    draw: st.DrawFn, /, machine: str | Callable[[], Machine] = "", nodes: int | None = None, **head: Any
+    draw: st.DrawFn,
+    /,
+    machine: str | Callable[[], Machine] = "",
+    nodes: int | None = None,
+    *,
+    mutant: str = "",
+    **head: Any,
 ) -> TestedCluster:
     """Generate simulated clusters that take snapshots very frequently.
 
     Each cluster has three or five servers, unless you set `nodes`. `machine` is a custom state machine's class or name.
+    `mutant` injects one of the bugs that `raftsim mutants` lists, to show whether a test would notice it.
     `head` contains any other top-level scenario keys.
     """
     seed = draw(st.integers(0, 1000))
     size = draw(st.sampled_from((3, 5))) if nodes is None else nodes
     cluster = {"nodes": size, "snapshot": {"threshold": draw(st.integers(2, 10)), "trailing": 0}}
     machine_setting = {"machine": machine} if machine else {}
-    return TestedCluster.simulated(
+    return _cluster_class(mutant).simulated(
         seed, _note_line, **{**head, "cluster": cluster | head.get("cluster", {}), **machine_setting}
     )
+
+
+def _cluster_class(mutant: str) -> type[TestedCluster]:
+    if mutant and mutant not in CATALOGUE:
+        raise ValueError(f"unknown mutant {mutant!r}. To list them, run 'raftsim mutants -list'")
+    cluster_class: type[TestedCluster] = package(mutant).module("testing.strategies").TestedCluster
+    return cluster_class
 
 
 def _note_line(line: Line) -> None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
+from decimal import Decimal
 from math import isfinite
 from typing import Any, TypeVar
 
@@ -162,6 +163,8 @@ class Field:
             raise self.problem(f"expected a duration such as 150ms or 5s, got {self.show()}")
         text = self.word
         if str(self.node.tag).startswith(PYTHON_TAG):
+            # Add the unit, so that the value stays valid when a program's steps are saved to a file.
+            self.node.tag, self.node.value = "str", f"{Decimal(text):f}s"
             return float(text)
         if match := ELECTION_TIMEOUTS.fullmatch(text):
             return float(match[1]) * self.problems.election_s

@@ -138,8 +138,15 @@ class Verify:
 
 
 async def _verify_variables(context: RunContext) -> None:
-    await Durable().execute(context)
+    await _finish_batches(context)
     history = context.server_groups.history
+    if context.expected_values() or history.client_results:
+        await Durable().execute(context)  # A lost write isn't linearizable either, but this describes it better.
+    writes = [operation for operation in context.requests.operations() if operation.function != "get"]
+    if not history.client_results and all(write.returned is None for write in writes):
+        raise Ended(INVALID, "'verify' has nothing to verify, because no write was acknowledged")
+    for path in sorted({write.key for write in writes} - context.expected_values().keys()):
+        await _read(context, path)
     operations = context.requests.operations()
     for results in history.client_results.values():
         operations += results.history()

@@ -137,6 +137,11 @@ class RunContext:
             self._on_state(self.target.now(), self.report.line, self._view)
         return self._view
 
+    @property
+    def last_view(self) -> ObservedState:
+        """The latest observation. Calling `view` instead could poll live servers again."""
+        return self._view
+
     async def wait(self, holds: Callable[[ObservedState], bool], within_s: float) -> bool:
         """Wait until `holds` returns True. The timeout is scaled by the target's slack, to allow for slow machines."""
         return await self.spend(holds, within_s * self.target.slack)

@@ -39,12 +39,17 @@ async def begin(context: RunContext, scenario: Scenario) -> None:
 
 async def execute(context: RunContext, step: Step) -> None:
     """Run one step. Raises Ended."""
+    start_step(context, step)
+    await step.action.execute(context)
+
+
+def start_step(context: RunContext, step: Step) -> None:
+    """Record that a step is about to run."""
     now = context.target.now()
     context.report.line = step.line
     context.report.step_starts.append((step.line, now))
     context.server_groups.history.marks[step.verb] = now
     context.target.discard_statuses()
-    await step.action.execute(context)
 
 
 @dataclass(frozen=True, slots=True)

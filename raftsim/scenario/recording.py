@@ -1,0 +1,43 @@
+"""Record a Python program's calls as a scenario file that replays the same run."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+from raftsim.agent import ConfigError
+from raftsim.agent.import_state_machine import name_of, relative_to
+from raftsim.scenario.language import python_values
+from raftsim.scenario.language.read_scenario import read_scenario
+from raftsim.scenario.language.read_steps import MAX_STEPS
+from raftsim.scenario.language.yaml_fields import Notes
+from raftsim.scenario.language.yaml_output import Step, write
+
+
+class Recording:
+    """The steps that a program has run. `head` has the keys that precede the steps, and `machine` may be a class."""
+
+    def __init__(self, head: Mapping[str, Any]) -> None:
+        self._head = head
+        self._steps: list[Callable[[], Step]] = []
+
+    def add(self, step: Callable[[], Step]) -> None:
+        """Record a step. It's only converted to plain data if the recording is saved."""
+        if len(self._steps) <= MAX_STEPS:
+            self._steps.append(step)
+
+    def text(self, directory: Path, comment: Iterable[str]) -> str:
+        """Return the text of a scenario file in `directory`. Raises ValueError if a file can't express the run."""
+        if not 0 < len(self._steps) <= MAX_STEPS:
+            raise ValueError(f"a scenario must have 1 to {MAX_STEPS} steps")
+        head = dict(self._head)
+        try:
+            if "machine" in head:
+                head["machine"] = relative_to(directory, name_of(head["machine"]))
+            steps = [step() for step in self._steps]
+        except (ConfigError, TypeError) as error:
+            raise ValueError(str(error)) from None
+        root = python_values.field_of(head, Notes())
+        read_scenario(root, "", "", lambda _: None)  # adds units to the durations
+        return write({**root.plain(), "steps": steps}, comment)
