@@ -95,7 +95,7 @@ def _all(view: ObservedState) -> tuple[str, ...]:
 
 
 LEADER = Selector("leader", _leader)
-ANY = Selector("any", lambda view: _one_of(view.server_groups.in_service(), view), is_random=True)
+ANY = Selector("any", lambda view: _one_of(view.members_in_service(), view), is_random=True)
 ALL = Selector("all", _all)
 WORDS = {
     "leader": LEADER,

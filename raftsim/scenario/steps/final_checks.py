@@ -317,7 +317,7 @@ async def _submit_with_retries(context: RunContext, request: WriteVariable | Rea
     deadline = context.target.now() + context.default_within_s * context.target.slack
     reason = "no server is in service"
     while (remaining_s := deadline - context.target.now()) > 0:
-        servers = context.server_groups.in_service()
+        servers = context.view().members_in_service()
         if not servers:
             break
         ticket = context.submit(context.server_groups.rng.choice(servers), request)
