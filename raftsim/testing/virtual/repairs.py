@@ -8,7 +8,7 @@ from typing import Final
 from raftsim.faults.parameters import REPAIR_KEYS
 
 DISRUPTIVE_REPAIRS: Final = ("restart",)  # The other repairs do nothing to a healthy cluster.
-_REPAIRED_FAULTS: Final = {"heal": ("partition",), "resume": ("pause",), "restart": ("kill", "wipe", "disk")}
+_REPAIRED_FAULTS: Final = {"heal": ("partition", "isolate"), "resume": ("pause",), "restart": ("kill", "wipe", "disk")}
 
 
 def repaired_faults(method: str, options: Mapping[str, object]) -> Collection[str]:

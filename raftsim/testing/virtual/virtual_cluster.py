@@ -7,7 +7,7 @@ import inspect
 from collections.abc import Callable, Collection
 from functools import partial, wraps
 from itertools import permutations
-from typing import Any, Final, TypeVar, cast
+from typing import Any, Final, TypeVar, Unpack, cast
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.faults.kinds.clocks import SkewClock
@@ -20,7 +20,7 @@ from raftsim.raft.quorum import vote_result
 from raftsim.raft.roles import FOLLOWER
 from raftsim.server.faults.delays import Uniform
 from raftsim.sim.world import World
-from raftsim.testing.cluster import change_disk
+from raftsim.testing.cluster import DiskOptions, change_disk
 from raftsim.testing.virtual.isolation import note_leak
 from raftsim.testing.virtual.repairs import repaired_faults
 from raftsim.testing.virtual.schedule import Schedule
@@ -135,7 +135,7 @@ class VirtualCluster:
         return name
 
     @_recorded
-    def disk(self, name: str, **fault: Any) -> str:
+    def disk(self, name: str, **fault: Unpack[DiskOptions]) -> str:
         """Inject a fault into a server's disk, specified by one of these keyword arguments.
 
         - `stall=5.0` stalls the disk for that many seconds, or indefinitely with `math.inf`.
@@ -172,10 +172,11 @@ class VirtualCluster:
         self._faults.repair(Cut)
         self._faults.inject(CutLinks(frozenset(links)))
 
+    @_recorded
     def isolate(self, name: str) -> str:
-        """Isolate a host from all the others, and return its name."""
+        """Isolate a host from all the others, and return its name. Earlier partitions stay in place."""
         name = self._select(name, CLIENT)
-        self.partition([name])
+        self._faults.inject(CutLinks(frozenset(links_around([name], {name, *self.names}))))
         return name
 
     @_recorded

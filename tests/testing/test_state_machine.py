@@ -1,0 +1,89 @@
+"""`ClusterStateMachine` passes on correct servers, and saves a short scenario if it finds a bug."""
+
+from __future__ import annotations
+
+import shlex
+from collections import Counter
+
+import pytest
+from hypothesis import Phase, settings
+from hypothesis.stateful import rule, run_state_machine_as_test
+
+from raftsim.cli.main import main
+from raftsim.scenario import InvariantBroken
+from raftsim.scenario.language.load import load
+from raftsim.testing import ClusterStateMachine
+from tests.machine.tickets import Forgetful
+
+pytestmark = pytest.mark.hypothesis
+
+
+@pytest.fixture(autouse=True)
+def save_failures_in_tmp_path(tmp_path, monkeypatch):
+    monkeypatch.setattr(ClusterStateMachine, "failure_directory", tmp_path)
+
+
+def replay(error):
+    """Run the command that a failure printed, and return its exit code."""
+    (note,) = (note for note in error.__notes__ if note.startswith("To replay: "))
+    return main(shlex.split(note.removeprefix("To replay: raftsim ")))
+
+
+def test_correct_servers_pass(tmp_path):
+    reached = Counter()
+
+    class Membership(ClusterStateMachine):
+        def set_up(self):
+            self.founders = set(self.cluster.names)
+            self.first_leader = self.cluster.leader
+
+        def check_final_state(self):
+            members = set(self.cluster.configuration().members)
+            reached["removal"] += bool(self.founders - members)
+            reached["addition"] += bool(members - self.founders)
+            reached["leader change"] += self.cluster.leader != self.first_leader
+            reached["write"] += bool(self.cluster._context.expected_values())
+
+    run_state_machine_as_test(Membership)
+    assert min(reached.values()) >= 2, reached
+    assert not list(tmp_path.iterdir())
+
+
+def test_membership_bug_shrinks_to_a_short_scenario(tmp_path, capsys):
+    class Buggy(ClusterStateMachine):
+        mutant = "removed-leader-counts-itself"
+
+    with pytest.raises(Exception, match="commit quorum") as raised:
+        run_state_machine_as_test(Buggy, settings=settings(Buggy.TestCase.settings, max_examples=500))
+    assert len(load(str(tmp_path / "Buggy.yaml")).steps) <= 6
+    assert replay(raised.value) == 1
+    assert "commit quorum" in capsys.readouterr().out
+
+
+def test_bug_in_a_custom_machine_replays(capsys):
+    class Sales(ClusterStateMachine):
+        machine = Forgetful
+
+        @rule()
+        def sell(self):
+            self.cluster.command(b"sell")
+
+    with pytest.raises(InvariantBroken, match="snapshot is missing") as raised:
+        run_state_machine_as_test(
+            Sales, settings=settings(Sales.TestCase.settings, max_examples=500, phases=[Phase.generate])
+        )
+    assert replay(raised.value) == 1
+    assert "snapshot is missing" in " ".join(capsys.readouterr().out.split())
+
+
+def test_final_checks_run_inside_an_except_block(tmp_path):
+    class Failing(ClusterStateMachine):
+        def check_final_state(self):
+            raise AssertionError("final check")
+
+    try:
+        int("not a number")
+    except ValueError:
+        with pytest.raises(AssertionError, match="final check"):
+            run_state_machine_as_test(Failing, settings=settings(Failing.TestCase.settings, phases=[Phase.generate]))
+    assert (tmp_path / "Failing.yaml").exists()
