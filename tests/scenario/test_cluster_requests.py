@@ -154,3 +154,11 @@ def test_verify_accepts_clients_and_a_restore():
 def test_invalid_attempts_are_rejected(request_):
     with pytest.raises(BadScenario):
         Cluster.simulated().attempt(request_)
+
+
+@pytest.mark.parametrize("selector", ["minority", "majority"])
+def test_random_group_matches_nothing_while_every_server_is_down(selector):
+    cluster = cluster_with_leader()
+    cluster.crash("all")
+    with pytest.raises(Ended, match="doesn't match any server"):
+        cluster.pick(selector, as_="group")

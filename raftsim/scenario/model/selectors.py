@@ -87,6 +87,8 @@ def _minority(view: ObservedState) -> tuple[str, ...]:
 def _sample(view: ObservedState, size: Callable[[int], int]) -> tuple[str, ...]:
     leader = view.leader()
     names = view.members(leader) if leader is not None else view.server_groups.in_service()
+    if not names:
+        return ()
     return tuple(sorted(view.server_groups.rng.sample(names, size(len(names)))))
 
 
