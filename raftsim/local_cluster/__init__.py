@@ -6,6 +6,8 @@
 - `product_node.py` and `relay.py`: a node that runs another product's server, and the relay that injects link faults
 - `credentials.py` and `certificates.py`: tokens, keys, and TLS
 - `cluster_status.py`, `status_changes.py`, `cluster_faults.py`: current status, status changes, and active faults
+- `membership.py`: which servers are members, and which were removed
+- `local_faults.py`: injects and clears faults through the fault table
 - `link_fault_groups.py`: groups link faults into isolated servers and partitions
 - `merged_events.py`: all servers' events merged into one live trace
 - `action_log.py` and `history.py`: the cluster's history

@@ -23,11 +23,11 @@ import signal
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from functools import cached_property, partial
+from functools import cached_property, lru_cache, partial
 from pathlib import Path
 
 from raftsim.agent.client_environment import client_environment
-from raftsim.agent.config_values import new_gossip_key
+from raftsim.agent.config_values import MAX_SERVERS, new_gossip_key
 from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
 from raftsim.base import system
@@ -39,7 +39,9 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, load
 from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError, NoCluster
+from raftsim.local_cluster.history import was_member
 from raftsim.local_cluster.local_node import ClusterNode, forget_link_faults
+from raftsim.local_cluster.membership import selectable, with_membership
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.local_cluster.state_dir import state_dir_hint, unwritable
@@ -86,6 +88,8 @@ class LocalCluster:
         }
         self._tied = tied
         self._certificates = Certificates(directory) if plan.spec.tls else None
+        # Reading the history is too slow for every poll, and the result only changes with the configuration.
+        self._was_member = lru_cache(MAX_SERVERS)(lambda name, index: was_member(directory, self.plan, name, index))
 
     @classmethod
     def create(
@@ -297,14 +301,15 @@ class LocalCluster:
         return running
 
     def select(self, selector: str) -> ClusterNode:
-        """Look up a node by name. `leader` selects the current leader, and `follower` the first running follower."""
+        """Look up a node by name, or a member by role. `follower` selects the first running follower."""
         if selector not in SELECTORS:
             if selector not in self.nodes:
                 raise ClusterError(f"unknown server {selector!r} (choose from {', '.join([*self.nodes, *SELECTORS])})")
             return self.nodes[selector]
         statuses = self.status()
-        followers = (status for status in statuses if status.role == FOLLOWER)
-        chosen = leader_of(statuses) if selector == LEADER else next(followers, None)
+        members = selectable(statuses)
+        followers = (status for status in members if status.role == FOLLOWER)
+        chosen = leader_of(members) if selector == LEADER else next(followers, None)
         if chosen is None:
             error_type = NoCluster if all(status.process == DEAD for status in statuses) else ClusterError
             raise error_type(f"the cluster currently has no {selector}")
@@ -312,7 +317,9 @@ class LocalCluster:
 
     def status(self) -> list[NodeStatus]:
         """Return the status of every node, in plan order."""
-        return query_all(list(self.nodes.values()), self.credentials)
+        nodes = list(self.nodes.values())
+        ids = {node.plan.name: node.plan.id for node in nodes}
+        return with_membership(query_all(nodes, self.credentials), ids, self._was_member)
 
     @cached_property
     def credentials(self) -> Credentials:
@@ -526,10 +533,7 @@ def knows_all_members(leader: NodeStatus, statuses: Sequence[NodeStatus]) -> boo
 
 
 def entry_point(statuses: Sequence[NodeStatus]) -> NodeStatus:
-    """Return the server that clients should use, preferring a running member of the leader's configuration."""
-    leader = leader_of(statuses)
-    servers = leader.raft["configuration"]["servers"] if leader is not None and leader.raft is not None else []
-    members = {server["address"] for server in servers}
+    """Return the server that clients should use, preferring a running member."""
     running = [status for status in statuses if status.process == RUNNING]
-    running_members = [status for status in running if status.rpc_address in members]
+    running_members = [status for status in selectable(statuses) if status.process == RUNNING]
     return (running_members or running or statuses)[0]

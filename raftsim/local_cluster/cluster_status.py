@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import asdict, dataclass
+from enum import StrEnum
 from typing import Any
 
 from raftsim.agent.deferred_signals import DeferredSignals
@@ -12,6 +13,21 @@ from raftsim.agent.process import DEAD, RUNNING
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.server.status_types import ServerStatus
+
+
+class Membership(StrEnum):
+    """A server's place in the newest committed configuration."""
+
+    VOTER = "voter"
+    NON_VOTER = "non-voter"
+    REMOVED = "removed"  # not a member, but known to have been one
+    NONE = "none"  # not a member, and not known to have been one
+    UNKNOWN = "unknown"
+
+    @property
+    def is_member(self) -> bool:
+        """Whether the server is known to be a member."""
+        return self in (Membership.VOTER, Membership.NON_VOTER)
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +40,7 @@ class NodeStatus:
     http_address: str
     rpc_address: str
     raft: ServerStatus | None  # the body of /v1/raftsim/status; product nodes only provide the basic keys
+    membership: Membership = Membership.UNKNOWN
 
     @property
     def role(self) -> str | None:
@@ -38,8 +55,9 @@ class NodeStatus:
         """Return this node's entry in `raftsim cluster status -json`. The Raft fields are null if it didn't respond."""
         process_fields = asdict(self)
         raft_fields = process_fields.pop("raft") or {}
+        membership = str(process_fields.pop("membership"))
         keys = ("id", "role", "term", "leader", "commit_index", "applied_index")
-        return process_fields | {key: raft_fields.get(key) for key in keys}
+        return process_fields | {key: raft_fields.get(key) for key in keys} | {"membership": membership}
 
 
 def query_all(nodes: Sequence[ClusterNode], credentials: Credentials) -> list[NodeStatus]:

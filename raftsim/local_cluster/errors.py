@@ -9,3 +9,7 @@ class ClusterError(Exception):
 
 class NoCluster(ClusterError):
     """The requested cluster doesn't exist, or none of its servers are running."""
+
+
+class FaultRejected(ClusterError):
+    """A fault's precondition doesn't hold, so nothing was changed."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
@@ -96,3 +97,18 @@ def membership(detail: str) -> Membership | None:
         return None
     voters, others = (frozenset(filter(None, parts.get(key, "").split(","))) for key in ("voters", "non-voters"))
     return Membership(int(parts["index"]), voters, others)
+
+
+def was_member(directory: Path, plan: Plan, name: str, before_index: int) -> bool:
+    """Return whether the history shows that a server was a member before a log index."""
+    node = next(node for node in plan.nodes if node.name == name)
+    if node in plan.initial_nodes:  # A start is logged once the initial servers have formed the cluster.
+        return any(action.what == action_log.START and action.node == name for action in action_log.read(directory))
+    ids = {node.name: node.id for node in plan.nodes}
+    logged_by: defaultdict[Membership, set[str]] = defaultdict(set)
+    for event in read_history(directory, plan):
+        logged = membership(event.detail) if event.what == MEMBERS else None
+        if logged and logged.index < before_index and node.id in logged.all:
+            logged_by[logged].add(ids[event.node])
+    # A server logs a configuration before it's committed, so an addition that only reached a minority proves nothing.
+    return any(2 * len(servers & logged.voters) > len(logged.voters) for logged, servers in logged_by.items())

@@ -7,10 +7,11 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
-from raftsim.local_cluster.cluster import LocalCluster, leader_of
+from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_faults import CUT, LinkFaults, link_faults
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.link_fault_groups import LinkFaultGroup, group_link_faults
+from raftsim.local_cluster.membership import current_configuration
 from raftsim.local_cluster.merged_events import IDLE_WINDOW_S, REPORT_DELAY_S, RoleReport
 from raftsim.local_cluster.product_node import Member
 from raftsim.raft.roles import FOLLOWER, LEADER
@@ -50,7 +51,6 @@ class StatusChanges:
         self._pending_roles: list[RoleReport] = []
         self._queried_at = 0.0
         self._links: LinkFaults = {}
-        self._members_term = 0
         self._next_query_s = 0.0
         self.statuses = first
         self.members = [Member(node.id, node.rpc_address, voter=True) for node in cluster.plan.nodes]
@@ -163,14 +163,11 @@ class StatusChanges:
         yield Change(report.server, report.role.upper(), detail)
 
     def _membership(self) -> Iterator[Change]:
-        leader = leader_of(self.statuses)
-        if leader is None or leader.raft is None or not leader.raft["configuration"]["committed"]:
+        configuration = current_configuration(self.statuses)
+        if configuration is None:
             return
-        if leader.term < self._members_term:  # a stale leader may have missed a change
-            return
-        self._members_term = leader.term
         was_voter = {member.id: member.voter for member in self.members}
-        servers = leader.raft["configuration"]["servers"]
+        servers = configuration["servers"]
         self.members = [Member(server["id"], server["address"], server["voter"]) for server in servers]
         is_voter = {member.id: member.voter for member in self.members}
         size = "the cluster has 1 server" if len(servers) == 1 else f"the cluster has {len(servers)} servers"

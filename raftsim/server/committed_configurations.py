@@ -32,7 +32,7 @@ class CommittedConfigurations:
     def excludes(self, id: str) -> bool:
         """Return whether the newest committed configuration is known and doesn't contain this server."""
         newest = self.newest()
-        return newest is not None and id not in _votes(newest)
+        return newest is not None and id not in votes_of(newest)
 
     def supersedes(self, configuration: ConfigurationStatus) -> bool:
         """Return whether a newer configuration with a different membership has been committed."""
@@ -40,12 +40,13 @@ class CommittedConfigurations:
         if newest is None or newest["index"] <= configuration["index"]:
             return False
         # A product's indexes are estimates, so its servers can report different ones for the same configuration.
-        return _votes(newest) != _votes(configuration)
+        return votes_of(newest) != votes_of(configuration)
 
     def newest(self) -> ConfigurationStatus | None:
         """Return the newest committed configuration, or None if no server has reported one."""
         return max(self._reported.values(), key=lambda configuration: configuration["index"], default=None)
 
 
-def _votes(configuration: ConfigurationStatus) -> dict[str, bool]:
+def votes_of(configuration: ConfigurationStatus) -> dict[str, bool]:
+    """Return whether each member is a voter, by ID."""
     return {server["id"]: server["voter"] for server in configuration["servers"]}

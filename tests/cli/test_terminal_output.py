@@ -100,7 +100,7 @@ def test_live_cluster_output_fits_80_columns(tmp_path: Path) -> None:
             assert_fits(shown(command, tmp_path, NOMAD_ADDR=f"http://{address}"))
         assert len(shown("cluster status", tmp_path).splitlines()) == 5
         piped = run("cluster", "status", RAFTSIM_HOME=home, COLUMNS="40").out
-        assert [len(line.split()) for line in piped.splitlines()] == [9] * 5
+        assert [len(line.split()) for line in piped.splitlines()] == [10] * 5
     finally:
         run("cluster", "destroy", RAFTSIM_HOME=home)
 

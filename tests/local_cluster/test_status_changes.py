@@ -29,13 +29,23 @@ def status(
     ids: tuple[str, ...] = IDS,
 ) -> NodeStatus:
     raft: dict[str, Any] = {
+        "id": f"127.0.0.1:{4637 + 10 * int(name[1:])}",
         "role": role,
         "term": term,
         "leader": IDS[0],
         "commit_index": 5,
-        "configuration": {"committed": True, "servers": [{"id": id, "address": id, "voter": True} for id in ids]},
+        "configuration": {
+            "index": 1,
+            "committed": True,
+            "servers": [{"id": id, "address": id, "voter": True} for id in ids],
+        },
     }
     return NodeStatus(name, pid if process != DEAD else None, process, "h", "r", raft if process == RUNNING else None)
+
+
+def followers(count: int) -> list[NodeStatus]:
+    ids = tuple(f"127.0.0.1:{4647 + 10 * offset}" for offset in range(count))
+    return [status(f"n{offset + 1}", ids=ids) for offset in range(count)]
 
 
 HEALTHY = [status("n1", "leader"), status("n2")]
@@ -136,7 +146,7 @@ def watch(
 def test_link_faults_and_heals_are_reported(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, links: dict, faults: dict, injected: str, healed: str
 ) -> None:
-    watcher = watch(tmp_path, monkeypatch, [status(f"n{number}") for number in range(1, 5)])
+    watcher = watch(tmp_path, monkeypatch, followers(4))
     links.update(faults)
     assert lines(watcher) == [injected]
     assert lines(watcher) == []
@@ -147,7 +157,7 @@ def test_link_faults_and_heals_are_reported(
 def test_widened_cut_or_pause_is_not_reported_as_healed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, links: dict
 ) -> None:
-    now = [status("n1"), status("n2"), status("n3")]
+    now = followers(3)
     watcher = watch(tmp_path, monkeypatch, now)
     links.update(cuts("12"))
     lines(watcher)
@@ -181,7 +191,7 @@ def test_election_between_two_queries_is_reported_in_order(tmp_path: Path, monke
 
 
 def test_partially_applied_fault_is_reported_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    watcher = watch(tmp_path, monkeypatch, [status("n1"), status("n2"), status("n3")])
+    watcher = watch(tmp_path, monkeypatch, followers(3))
     observations = iter([cuts("12"), cuts("12", "13"), cuts("12", "13")])
     monkeypatch.setattr("raftsim.local_cluster.status_changes.link_faults", lambda _: next(observations))
     assert lines(watcher) == ["n1  ISOLATED  all peer links cut"]

@@ -25,7 +25,7 @@ from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster.cluster import LocalCluster, entry_point, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.local_cluster.local_faults import LocalFaults
+from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
 from raftsim.local_cluster.select_cluster import drill_at_address, running_drills, select_cluster
 from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, only_cluster
 from raftsim.products.programs import adapter_of
@@ -41,6 +41,7 @@ _STATUS_COLUMNS = {
     "Term": "term",
     "Commit": "commit_index",
     "Applied": "applied_index",
+    "Member": "membership",
 }
 
 
@@ -145,15 +146,18 @@ def start(*, name: str | None, **settings: Any) -> None:
 def status(*, name: str | None, as_json: bool) -> None:
     """Show the status of every server.
 
-    The table lists each server's process, addresses, role, and log indexes. If it doesn't fit the terminal, the
-    Applied and Pid columns are omitted. Piped output always has every column.
+    The table lists each server's process, addresses, role, log indexes, and membership. If it doesn't fit the terminal,
+    the Applied, Pid, and Commit columns are omitted in that order. Piped output always has every column.
+
+    The Member column ('membership' in JSON) is voter, non-voter, removed, none (not known to have joined), or unknown
+    (no majority confirms a committed configuration).
     """
     statuses = _open(name).status()
     if as_json:
         show_json([status.plain() for status in statuses])
         return
     rows = [[_status_cell(key, server.plain()[key]) for key in _STATUS_COLUMNS.values()] for server in statuses]
-    print(fitted_table(rows, headings=[list(_STATUS_COLUMNS)], empty="-", optional=("Applied", "Pid")))
+    print(fitted_table(rows, headings=[list(_STATUS_COLUMNS)], empty="-", optional=("Applied", "Pid", "Commit")))
 
 
 def _status_cell(key: str, value: object) -> Cell:
@@ -321,14 +325,14 @@ def isolate(*, name: str | None, node: str) -> None:
 
     Clients can still reach the server. It stays isolated until you restart it or run 'raftsim cluster heal'.
     """
-    print(f"Isolated {_open(name).isolate(node)}")
+    print(f"Isolated {LocalFaults(_open(name)).inject(IsolateProcess, node)}")
 
 
 @cluster.command("heal", ("Heal all partitions", "raftsim cluster heal"))
 @_name_option
 def heal(*, name: str | None) -> None:
     """Restore all network links between running servers."""
-    print(f"Healed all links on {', '.join(_open(name).heal())}")
+    print(f"Healed all links on {', '.join(LocalFaults(_open(name)).heal_running())}")
 
 
 def _drill_cluster() -> str | None:

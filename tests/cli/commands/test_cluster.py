@@ -43,6 +43,27 @@ def leader() -> str | None:
     return next((node["name"] for node in nodes() if node["role"] == "leader"), None)
 
 
+@pytest.mark.integration
+def test_status_and_roles_follow_membership_changes() -> None:
+    def change(verb: str, server: dict[str, Any]) -> None:
+        address = ok("env").strip().partition("=")[2]
+        result = raftsim("operator", "raft", verb, f"-address={address}", f"-peer-address={server['rpc_address']}")
+        assert result.returncode == 0, result.stderr
+
+    ok("start", "-http-port=0", "-rpc-port=0")
+    ok("node", "add")
+    wait_until(lambda: [node["membership"] for node in nodes()] == ["voter", "voter", "voter", "none"])
+    removed, member, added = (node for node in nodes() if node["role"] != "leader")
+    change("add-peer", added)
+    ok("node", "kill", "n4")
+    change("remove-peer", added)
+    change("remove-peer", removed)
+    expected = [removed["name"], "n4"]
+    wait_until(lambda: [row.split()[0] for row in ok("status").splitlines() if row.endswith("removed")] == expected)
+    assert ok("node", "kill", "follower") == f"Killed {member['name']}\n"
+    assert {node["membership"] for node in nodes()} == {"unknown"}
+
+
 def test_cluster_lifecycle(home: Path) -> None:
     http, rpc = free_base_ports(3)
     started = ok("start", f"-http-port={http}", f"-rpc-port={rpc}").splitlines()
@@ -62,7 +83,7 @@ def test_cluster_lifecycle(home: Path) -> None:
         assert node["term"] >= 1
         assert node["commit_index"] >= node["applied_index"] >= 1
     table = ok("status").splitlines()
-    assert table[0].split() == ["Name", "Pid", "Process", "HTTP", "RPC", "Role", "Term", "Commit", "Applied"]
+    assert " ".join(table[0].split()) == "Name Pid Process HTTP RPC Role Term Commit Applied Member"
     assert len(table) == 4
 
     first = ok("node", "kill", "leader").removeprefix("Killed ").strip()
@@ -71,6 +92,7 @@ def test_cluster_lifecycle(home: Path) -> None:
     wait_until(lambda: leader() not in {None, first})
     assert "-" in ok("status")
     assert "not running" in error_of("node", "kill", first)
+    assert "not running" in error_of("node", "isolate", first)
     running = next(node for node in nodes() if node["pid"])
     assert ok("env") == f"export NOMAD_ADDR=http://{running['http_address']}\n"
     assert ok("node", "restart", first) == f"Restarted {first}\n"
