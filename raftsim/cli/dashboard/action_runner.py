@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
@@ -14,7 +14,7 @@ from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import Command
 from raftsim.local_cluster.status_changes import Change
 
-MAX_PENDING_WRITES: Final = 16  # every other key runs one action at a time
+MAX_PENDING_WRITES: Final = 16  # every other key runs one action at a time for each selection
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,36 +33,40 @@ class ActionRunner:
         self._actions = actions
         self._feed = feed
         self._lock = threading.Lock()
-        self._pending: Counter[Key] = Counter()
+        self._pending: Counter[tuple[Key, str]] = Counter()
         self._latest = 0  # the number of the most recent action
         self.report: Report | None = None
         self.succeeded: frozenset[Key] = frozenset()
 
-    def start(self, key: Key) -> None:
-        """Start the action for a key, and return immediately."""
+    def start(self, key: Key, cursor: str) -> None:
+        """Start the action for a key, and return immediately. `cursor` is the selected server's name, if any."""
         with self._lock:
-            if self._pending[key] >= (MAX_PENDING_WRITES if key is Key.WRITE else 1):
+            if self._is_busy(key, cursor):
                 self.report = Report(f"Still waiting for the outcome of the previous {key.name.lower()}.")
                 return
-            self._pending[key] += 1
+            self._pending[key, cursor] += 1
             self._latest += 1
-            self._feed.in_background(partial(self._run, key, self._latest))
+            self._feed.in_background(partial(self._run, key, cursor, self._latest))
 
     def note(self, message: str) -> None:
         with self._lock:
             self.report = Report(message)
 
-    def _run(self, key: Key, number: int) -> None:
+    def _is_busy(self, key: Key, cursor: str) -> bool:
+        cursors = [selected for pending_key, selected in self._pending.elements() if pending_key is key]
+        return len(cursors) >= MAX_PENDING_WRITES if key is Key.WRITE else cursor in cursors
+
+    def _run(self, key: Key, cursor: str, number: int) -> None:
         try:
-            action = self._actions.prepare(key, self._feed.refresh())
+            action = self._actions.prepare(key, replace(self._feed.refresh(), cursor=cursor))
         except NotApplicable as reason:
-            report = Report(str(reason))
+            report = Report(str(reason), outcome=Outcome.REFUSED)
         else:
             with self._lock:
                 self._show(number, Report(action.title, action.command))
             report = self._perform(key, action)
         with self._lock:
-            self._pending[key] -= 1
+            self._pending[key, cursor] -= 1
             if report.outcome is Outcome.OK:
                 self.succeeded |= {key}
             self._show(number, report)

@@ -11,11 +11,13 @@ from itertools import count
 from typing import Final, NamedTuple
 
 from raftsim.agent.process import DEAD, PAUSED
-from raftsim.cli.dashboard.cluster_view import DOWN, ClusterView, Membership, ServerView
+from raftsim.cli.dashboard.cluster_view import DOWN, ClusterView, ServerView
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import Command, cluster_command, curl_command, encode_body
+from raftsim.faults.kinds.processes import Crash
 from raftsim.local_cluster.cluster import LEADER, LocalCluster
-from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.errors import ClusterError, FaultRejected
+from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.product_node import FAILURES, ApiRequest, ProductNode
 from raftsim.products.programs import adapter_of
@@ -49,7 +51,7 @@ class NotApplicable(Exception):
 
 
 class Actions:
-    """Chooses the action for a key, given the state of the cluster."""
+    """Chooses the action for a key, given the state of the cluster and the selected server."""
 
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
@@ -68,47 +70,55 @@ class Actions:
         }[key](view)
 
     def _kill(self, view: ClusterView) -> Action:
-        name = _leader(view, "There's no leader to kill.").name
-        return self._on_cluster(f"Kill {name}", ("node kill", LEADER), lambda: f"Killed {self._cluster.kill(name)}")
+        name = (view.selected or _leader(view, "There's no leader to kill.")).name
+        words = "node kill", view.cursor or LEADER
+        return self._on_cluster(f"Kill {name}", words, lambda faults: f"Killed {faults.inject(Crash, name)}")
 
     def _isolate(self, view: ClusterView) -> Action:
         if len(view.servers) == 1:
             raise NotApplicable("A single server has no peers to be isolated from. Start the demo with -nodes=3.")
-        leader = _leader(view, "There's no leader to isolate.")
-        if leader.is_isolated:
-            raise NotApplicable(f"{leader.name} is already isolated. Press h to heal its links.")
+        server = view.selected or _leader(view, "There's no leader to isolate.")
+        name = server.name
+        if server.is_isolated:
+            raise NotApplicable(f"{name} is already isolated. Press h to heal its links.")
+        _require_running(view, server)
+        words = "node isolate", view.cursor or LEADER
         return self._on_cluster(
-            f"Isolate {leader.name}", ("node isolate", LEADER), lambda: f"Isolated {self._cluster.isolate(leader.name)}"
+            f"Isolate {name}", words, lambda faults: f"Isolated {faults.inject(IsolateProcess, name)}"
         )
 
     def _restart(self, view: ClusterView) -> Action:
-        if not view.stopped:
-            raise NotApplicable("Every server is already running. Press k to kill the leader first.")
-        name = view.stopped[0].name
-        if view.stopped[0].role == PAUSED:
-            return self._on_cluster(
-                f"Resume {name}", ("node resume", name), lambda: f"Resumed {self._cluster.resume(name)}"
-            )
+        if not view.selected and not view.stopped:
+            raise NotApplicable("Every server is already running. Select one with the arrow keys to restart it.")
+        server = view.selected or view.stopped[0]
+        name = server.name
+
+        def resume(faults: LocalFaults) -> str:
+            faults.resume(name)
+            return f"Resumed {name}"
+
+        if server.role == PAUSED:
+            return self._on_cluster(f"Resume {name}", ("node resume", name), resume)
 
         def restart() -> Result:
             # A server exits with the thread that started it, so send the demo a request as `raftsim cluster` does.
             try:
-                LocalCluster.open(self._cluster.directory, adapter_of=adapter_of).restart(name)
+                LocalFaults(LocalCluster.open(self._cluster.directory, adapter_of=adapter_of)).restart(name)
             except ClusterError as error:
-                is_down = self._cluster.nodes[name].state() == DEAD
-                return Result(Outcome.REFUSED if is_down else Outcome.UNKNOWN, str(error))
+                stayed_down = server.role == DOWN and self._cluster.nodes[name].state() == DEAD
+                return Result(Outcome.REFUSED if stayed_down else Outcome.UNKNOWN, str(error))
             return Result(Outcome.OK, f"Restarted {name}")
 
         return Action(f"Restart {name}", cluster_command(self._cluster, "node restart", name), restart)
 
     def _heal(self, view: ClusterView) -> Action:
         if not view.link_faults:
-            advice = f"Press r to bring {view.stopped[0].name} back." if view.stopped else "Press i to create one."
+            advice = f"{_bring_back(view)}." if view.stopped else "Press i to create one."
             raise NotApplicable(f"There are no link faults to heal. {advice}")
         if len(view.stopped) == len(view.servers):
             raise NotApplicable("Only running servers can be healed. Press r first.")
         return self._on_cluster(
-            "Heal the links", ("heal",), lambda: f"Healed all links on {', '.join(self._cluster.heal())}"
+            "Heal the links", ("heal",), lambda faults: f"Healed all links on {', '.join(faults.heal_running())}"
         )
 
     def _write(self, view: ClusterView) -> Action:
@@ -129,40 +139,34 @@ class Actions:
         return self._over_http(f"Write {target}", node, request, f"Wrote {target}")
 
     def _remove(self, view: ClusterView) -> Action:
-        if not view.dead_peers:
-            removed = [server.name for server in view.servers if server.role == DOWN]
-            if removed:
-                raise NotApplicable(f"{removed[0]} has already been removed. Press r to restart it.")
-            raise NotApplicable("There's no dead peer to remove. Press k to kill the leader first.")
-        dead = view.dead_peers[0].plan
-        node = self._cluster.nodes[_leader(view, f"Only a leader can remove {dead.name}.").name]
+        peer = _peer_to_remove(view).plan
+        node = self._cluster.nodes[_leader(view, f"Only a leader can remove {peer.name}.").name]
         if isinstance(node, ProductNode):
             try:
-                request = node.removal_request(dead.id)
+                request = node.removal_request(peer.id)
             except FAILURES as error:
-                raise NotApplicable(f"Can't look up {dead.name}'s ID: {error}. Try again.") from None
+                raise NotApplicable(f"Can't look up {peer.name}'s ID: {error}. Try again.") from None
         else:
-            selector = "address" if dead.id == dead.rpc_address else "id"
-            request = ApiRequest("DELETE", f"/v1/operator/raft/peer?{selector}={dead.id}")
-        return self._over_http(f"Remove {dead.name}", node, request, f"Removed {dead.name} from the Raft configuration")
+            selector = "address" if peer.id == peer.rpc_address else "id"
+            request = ApiRequest("DELETE", f"/v1/operator/raft/peer?{selector}={peer.id}")
+        return self._over_http(f"Remove {peer.name}", node, request, f"Removed {peer.name} from the Raft configuration")
 
     def _add(self, view: ClusterView) -> Action:
         if self._cluster.plan.spec.program:
             raise NotApplicable("This key only works with raftsim's own servers. Use the product's CLI instead.")
-        if not view.waiting_to_vote:
-            advice = f"Press r to bring {view.stopped[0].name} back first." if view.stopped else ""
-            raise NotApplicable(f"Every running server is already a voter. {advice}".rstrip())
-        server = view.waiting_to_vote[0]
+        server = _server_to_add(view)
         name = server.name
         node = self._cluster.nodes[_leader(view, f"Only a leader can add {name}.").name]
-        if server.membership is Membership.NONE:
+        if not server.membership.is_member:
             return self._over_http(f"Add {name}", node, _change(server, "non-voter"), f"Added {name} as a non-voter")
         return self._over_http(f"Promote {name}", node, _change(server, "voter"), f"Promoted {name} to a voter")
 
-    def _on_cluster(self, title: str, words: tuple[str, ...], function: Callable[[], str]) -> Action:
+    def _on_cluster(self, title: str, words: tuple[str, ...], function: Callable[[LocalFaults], str]) -> Action:
         def perform() -> Result:
             try:
-                return Result(Outcome.OK, function())
+                return Result(Outcome.OK, function(LocalFaults(self._cluster)))  # threads can't share a fault table
+            except FaultRejected as error:
+                return Result(Outcome.REFUSED, str(error))
             except ClusterError as error:  # it may have failed partway
                 return Result(Outcome.UNKNOWN, str(error))
 
@@ -207,11 +211,49 @@ def _change(server: ServerView, op: str) -> ApiRequest:
     return ApiRequest("PUT", "/v1/raftsim/members", {"changes": [{"op": op, **id_field, "address": plan.rpc_address}]})
 
 
+def _peer_to_remove(view: ClusterView) -> ServerView:
+    """Return the selected server, or else the first dead peer. Raises NotApplicable."""
+    if view.selected:
+        if not view.selected.membership.is_member:
+            raise NotApplicable(f"{view.cursor} isn't a peer, so there's nothing to remove.")
+        return view.selected
+    if view.dead_peers:
+        return view.dead_peers[0]
+    if removed := [server.name for server in view.servers if server.role == DOWN]:
+        raise NotApplicable(f"{removed[0]} has already been removed. Press r to restart it.")
+    raise NotApplicable("There's no dead peer to remove. Press k to kill the leader, or select a server.")
+
+
+def _server_to_add(view: ClusterView) -> ServerView:
+    """Return the selected server, or else the first responding server that isn't a voter. Raises NotApplicable."""
+    if view.selected:
+        if view.selected in view.voters:
+            raise NotApplicable(f"{view.cursor} is already a voter.")
+        _require_running(view, view.selected)
+        return view.selected
+    if view.waiting_to_vote:
+        return view.waiting_to_vote[0]
+    advice = f" {_bring_back(view)} first." if view.stopped else ""
+    raise NotApplicable(f"Every running server is already a voter.{advice}")
+
+
+def _require_running(view: ClusterView, server: ServerView) -> None:
+    if server in view.stopped:
+        raise NotApplicable(f"{server.name} is {server.role}. Press r to bring it back first.")
+
+
+def _bring_back(view: ClusterView) -> str:
+    """Return how to bring the first stopped server back, given that r acts on the selected server."""
+    name = view.stopped[0].name
+    keys = "r" if view.cursor in ("", name) else "Esc and then r"
+    return f"Press {keys} to bring {name} back"
+
+
 def _leader(view: ClusterView, problem: str) -> ServerView:
     """Return the leader, or raise NotApplicable with `problem` and a way to get a leader."""
     if view.leader is not None:
         return view.leader
     if view.voters_up < view.quorum and view.stopped:
-        raise NotApplicable(f"{problem} Press r to bring {view.stopped[0].name} back and restore quorum.")
+        raise NotApplicable(f"{problem} {_bring_back(view)} and restore quorum.")
     advice = "Wait for an election, or press h to heal the links." if view.link_faults else "Wait for the election."
     raise NotApplicable(f"{problem} {advice}")

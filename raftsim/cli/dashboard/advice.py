@@ -7,10 +7,11 @@ from typing import NamedTuple
 
 from raftsim.agent.process import PAUSED
 from raftsim.base.phrases import counted
-from raftsim.cli.dashboard.cluster_view import UNREACHABLE, ClusterView, Membership, ServerView
+from raftsim.cli.dashboard.cluster_view import DOWN, UNREACHABLE, ClusterView, ServerView
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.printing.terminal import Style
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.cluster_status import Membership
 
 
 class Health(NamedTuple):
@@ -44,9 +45,24 @@ def health(view: ClusterView) -> Health:
 
 def next_step(view: ClusterView, spec: ClusterSpec, succeeded: Collection[Key]) -> str:
     """Return a hint that fits the cluster's state. Keys appear in brackets."""
+    if view.selected:
+        return _selection_keys(view.selected, spec)
     if view.leader is None or view.voters_with_leader < view.quorum:
         return _restore_leader(view)
     return _repair(view, view.leader, spec) or _break_something(view, view.leader, spec, succeeded)
+
+
+def _selection_keys(server: ServerView, spec: ClusterSpec) -> str:
+    applies = {
+        "[k] kill": server.role != DOWN,
+        "[i] isolate": server.is_responding and not server.is_isolated and spec.nodes > 1,
+        "[r] resume" if server.role == PAUSED else "[r] restart": True,
+        "[d] remove": server.membership.is_member,
+        "[a] promote" if server.membership.is_member else "[a] add": (
+            server.is_responding and server.membership is not Membership.VOTER and not spec.program
+        ),
+    }
+    return f"{server.name}: {', '.join(key for key in applies if applies[key])}. Esc deselects."
 
 
 def _restore_leader(view: ClusterView) -> str:
@@ -75,7 +91,7 @@ def _repair(view: ClusterView, leader: ServerView, spec: ClusterSpec) -> str:
         return ""
     if view.waiting_to_vote:
         server = view.waiting_to_vote[0]
-        if server.membership is Membership.NONE:
+        if not server.membership.is_member:
             return f"{server.name} is up but isn't a peer. Press [a] to add it as a non-voter."
         return f"Press [a] to promote {server.name} to a voter."
     if view.stopped:

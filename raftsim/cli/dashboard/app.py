@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final, NoReturn
 
 from rich.console import Console
@@ -14,7 +15,7 @@ from raftsim.cli.dashboard.advice import next_step
 from raftsim.cli.dashboard.cluster_feed import ClusterFeed
 from raftsim.cli.dashboard.drawing import Canvas, terminal_symbols
 from raftsim.cli.dashboard.full_screen import FullScreen, Line, Size
-from raftsim.cli.dashboard.keyboard import Key
+from raftsim.cli.dashboard.keyboard import DOWN_ARROW, ESCAPE, UP_ARROW, Key
 from raftsim.cli.dashboard.layout import Frame, render, rows_of
 from raftsim.cli.dashboard.shell_commands import Command, api_url, cluster_command, program
 from raftsim.cli.printing.rich_console import rich_console
@@ -52,6 +53,7 @@ class _Dashboard:
         self._runner = ActionRunner(Actions(cluster), feed)
         self._description = _describe(cluster.plan.spec)
         self._help_commands: tuple[Command, ...] = ()  # empty unless the help is open
+        self._cursor = ""
 
     def press(self, character: str) -> None:
         was_help_open = bool(self._help_commands)
@@ -64,14 +66,26 @@ class _Dashboard:
         if key is Key.HELP:
             self._help_commands = _other_commands(self._cluster)
         elif key is not None:
-            self._runner.start(key)
+            self._runner.start(key, self._cursor)
+        elif character in (UP_ARROW, DOWN_ARROW):
+            self._move_cursor(character)
+        elif character == ESCAPE:
+            self._cursor = ""
         elif character.isprintable() and not character.isspace():
             self._runner.note(f"Unknown key '{character}'. Press ? for help.")
+
+    def _move_cursor(self, arrow: str) -> None:
+        """Select the next server in the arrow's direction, wrapping around at the end."""
+        names = [server.name for server in self._feed.view.servers]
+        if arrow == UP_ARROW:
+            names.reverse()
+        position = names.index(self._cursor) + 1 if self._cursor else 0
+        self._cursor = names[position % len(names)]
 
     def frame(self) -> Frame:
         # Read the report first. The view is refreshed before a report is published, so it can't be the older one.
         report, succeeded = self._runner.report, self._runner.succeeded
-        view = self._feed.view
+        view = replace(self._feed.view, cursor=self._cursor)
         return Frame(
             view=view,
             events=self._feed.events,

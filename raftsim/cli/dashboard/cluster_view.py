@@ -4,24 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from enum import Enum
 from typing import Final
 
 from raftsim.agent.process import DEAD, PAUSED
 from raftsim.local_cluster.cluster import leader_of
 from raftsim.local_cluster.cluster_spec import NodePlan
-from raftsim.local_cluster.cluster_status import NodeStatus
+from raftsim.local_cluster.cluster_status import Membership, NodeStatus
 from raftsim.local_cluster.link_fault_groups import LinkFaultGroup
 from raftsim.local_cluster.product_node import Member
 
 DOWN: Final = "down"  # DOWN, PAUSED, and UNREACHABLE stand in for the role of a server that can't report one
 UNREACHABLE: Final = "unreachable"
-
-
-class Membership(Enum):
-    VOTER = "voter"
-    NON_VOTER = "non-voter"
-    NONE = "not a peer"
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +55,11 @@ class ClusterView:
     unknown_peers: tuple[str, ...]  # the addresses of peers that aren't among the demo's servers
     link_faults: tuple[LinkFaultGroup, ...]
     other_faults: tuple[str, ...]  # descriptions of disk, clock, and message faults
+    cursor: str = ""  # the name of the selected server, if any
+
+    @property
+    def selected(self) -> ServerView | None:
+        return next((server for server in self.servers if server.name == self.cursor), None)
 
     @property
     def quorum(self) -> int:
@@ -81,31 +79,31 @@ class ClusterView:
 
     @property
     def dead_peers(self) -> list[ServerView]:
-        return [server for server in self.servers if server.role == DOWN and server.membership is not Membership.NONE]
+        return [server for server in self.servers if server.role == DOWN and server.membership.is_member]
 
     @property
     def stopped(self) -> list[ServerView]:
         """The servers that are down or paused, with peers first."""
         stopped = [server for server in self.servers if server.role in (DOWN, PAUSED)]
-        return sorted(stopped, key=lambda server: server.membership is Membership.NONE)
+        return sorted(stopped, key=lambda server: not server.membership.is_member)
 
     @property
     def waiting_to_vote(self) -> list[ServerView]:
         """The responding servers that aren't voters, with non-voting peers first."""
         waiting = [server for server in self.servers if server.is_responding and server not in self.voters]
-        return sorted(waiting, key=lambda server: server.membership is Membership.NONE)
+        return sorted(waiting, key=lambda server: not server.membership.is_member)
 
     @property
     def entry_point(self) -> ServerView:
         """The first server that can serve a client, or else the one that's most likely to."""
         return max(
             self.servers,
-            key=lambda server: (server.is_responding, server.membership is not Membership.NONE, not server.is_isolated),
+            key=lambda server: (server.is_responding, server.membership.is_member, not server.is_isolated),
         )
 
     def lag(self, server: ServerView) -> int | None:
         """Return how far a peer's commit index is behind the highest known one."""
-        if server.progress is None or server.membership is Membership.NONE:
+        if server.progress is None or not server.membership.is_member:
             return None
         highest = max(other.progress.commit_index for other in self.servers if other.progress)
         return highest - server.progress.commit_index
@@ -119,7 +117,10 @@ def build_view(
     other_faults: Sequence[str] = (),
     previous: ClusterView | None = None,
 ) -> ClusterView:
-    """Combine the observations of a cluster. `previous` supplies the progress of servers that no longer respond."""
+    """Combine the observations of a cluster.
+
+    `members` is the last known configuration. `previous` supplies what the servers can no longer report.
+    """
     plan_of = {plan.name: plan for plan in plans}
     last_progress = {server.name: server.progress for server in previous.servers} if previous else {}
     memberships = {member.id: Membership.VOTER if member.voter else Membership.NON_VOTER for member in members}
@@ -132,7 +133,7 @@ def build_view(
             pid=status.pid,
             role=status.role or {DEAD: DOWN, PAUSED: PAUSED}.get(status.process, UNREACHABLE),
             progress=_progress(status) or last_progress.get(status.name),
-            membership=memberships.get(plan_of[status.name].id, Membership.NONE),
+            membership=memberships.get(plan_of[status.name].id) or _non_membership(status, previous),
             is_isolated=status.name in isolated,
             is_with_leader=status.name in with_leader,
         )
@@ -147,6 +148,13 @@ def build_view(
         link_faults=tuple(link_faults),
         other_faults=tuple(other_faults),
     )
+
+
+def _non_membership(status: NodeStatus, previous: ClusterView | None) -> Membership:
+    """Return whether a server outside the last known configuration was removed, or isn't known to have joined."""
+    earlier = previous.servers if previous else ()
+    had_joined = any(server.name == status.name and server.membership is not Membership.NONE for server in earlier)
+    return Membership.REMOVED if had_joined or status.membership is Membership.REMOVED else Membership.NONE
 
 
 def _progress(status: NodeStatus) -> Progress | None:

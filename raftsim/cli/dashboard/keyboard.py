@@ -8,6 +8,11 @@ from typing import Final
 
 CTRL_L: Final = "\x0c"
 CTRL_Z: Final = "\x1a"
+ESCAPE: Final = "\x1b"
+UP_ARROW: Final = "\x1b[A"
+DOWN_ARROW: Final = "\x1b[B"
+# A terminal in application mode sends the second form of each arrow.
+_ARROWS: Final = {UP_ARROW: UP_ARROW, "\x1bOA": UP_ARROW, DOWN_ARROW: DOWN_ARROW, "\x1bOB": DOWN_ARROW}
 _PASTE_START: Final = "\x1b[200~"
 _PASTE_END: Final = "\x1b[201~"
 # A control sequence, a function key, Alt with another key, or a single character.
@@ -28,7 +33,10 @@ class Key(StrEnum):
 
 
 class KeyDecoder:
-    """Splits input into keys. Escape sequences and pasted text are dropped, so their letters can't trigger actions."""
+    """Splits input into keys, which are single characters and the up and down arrows.
+
+    Other escape sequences and pasted text are dropped, so their letters can't trigger actions.
+    """
 
     def __init__(self) -> None:
         self._unfinished = ""
@@ -43,6 +51,8 @@ class KeyDecoder:
         for token in _TOKEN.findall(text):
             if token in (_PASTE_START, _PASTE_END):
                 self._is_pasting = token == _PASTE_START
+            elif token in _ARROWS and not self._is_pasting:
+                keys.append(_ARROWS[token])
             elif len(token) == 1 and token.isascii() and not self._is_pasting:
                 keys.append(token)
         return keys

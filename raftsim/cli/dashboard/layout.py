@@ -69,7 +69,7 @@ def _boxed(frame: Frame, canvas: Canvas, height: int) -> list[Text]:
     if canvas.width < _BOXED_WIDTH or table_rows <= min(len(view.servers), _LEAST_SERVERS):
         return []
     table = server_table(canvas.narrowed(BOX_COLUMNS), view, table_rows)
-    servers = canvas.box("Servers", table, table_rows + BOX_ROWS)
+    servers = canvas.box("Servers (Up/Down to select)", table, table_rows + BOX_ROWS)
     return [*top, *servers, *_events_and_faults(frame, canvas, free_rows - len(servers)), *bottom]
 
 

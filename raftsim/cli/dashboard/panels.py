@@ -15,7 +15,7 @@ from raftsim.cli.dashboard.action_runner import Report
 from raftsim.cli.dashboard.actions import Outcome
 from raftsim.cli.dashboard.advice import health
 from raftsim.cli.dashboard.cluster_feed import Event
-from raftsim.cli.dashboard.cluster_view import ClusterView, Membership
+from raftsim.cli.dashboard.cluster_view import ClusterView
 from raftsim.cli.dashboard.drawing import KEY_STYLE, Canvas, highlight_keys
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import Command, wrap_command
@@ -34,6 +34,7 @@ KEY_HELP: Final = {
     Key.HELP: "Show or hide the help",
     Key.QUIT: "Stop the cluster and quit",
 }
+_CURSOR_HELP: Final = {"Up/Down": "Select the target", "Esc": "Clear the selection"}
 _COLUMN_HELP: Final = {
     "TERM": "Increases with every election",
     "COMMIT": "Last entry known to be committed",
@@ -84,7 +85,7 @@ def event_lines(canvas: Canvas, events: Sequence[Event], height: int) -> list[Te
 def faults(view: ClusterView) -> Iterator[tuple[str, Style]]:
     """Yield a description and a style for each fault in effect."""
     for server in view.servers:
-        if not server.is_responding and server.membership is not Membership.NONE:
+        if not server.is_responding and server.membership.is_member:
             yield f"{server.name} is {server.role}", role_style(server.role)
     for group in view.link_faults:
         links = describe_links(group)
@@ -146,7 +147,8 @@ def key_bar(canvas: Canvas) -> list[Text]:
 
 
 def key_help() -> list[Text]:
-    return [Text.assemble((key.value, KEY_STYLE), f"  {meaning}") for key, meaning in KEY_HELP.items()]
+    entries = [*KEY_HELP.items(), *_CURSOR_HELP.items()]
+    return [Text.assemble((str(key), KEY_STYLE), f"  {meaning}") for key, meaning in entries]
 
 
 def legend(canvas: Canvas) -> list[Text]:

@@ -6,9 +6,10 @@ from typing import Final
 
 from rich.text import Text
 
-from raftsim.cli.dashboard.cluster_view import DOWN, ClusterView, Membership, ServerView
-from raftsim.cli.dashboard.drawing import Canvas, Symbols
+from raftsim.cli.dashboard.cluster_view import DOWN, ClusterView, ServerView
+from raftsim.cli.dashboard.drawing import KEY_STYLE, Canvas, Symbols
 from raftsim.cli.printing.terminal import Style, role_style
+from raftsim.local_cluster.cluster_status import Membership
 from raftsim.raft.roles import FOLLOWER, LEADER, PRE_CANDIDATE
 
 _LOG_CELLS: Final = 8
@@ -23,7 +24,10 @@ def server_table(canvas: Canvas, view: ClusterView, height: int) -> list[Text]:
     """Return the headings and a row for each server. If they don't fit, ordinary followers are omitted first."""
     servers = list(view.servers)
     if len(servers) >= height:
-        notable = sorted(servers, key=lambda server: (server.role != LEADER, not _note(server, view).plain))
+        notable = sorted(
+            servers,
+            key=lambda server: (server.name != view.cursor, server.role != LEADER, not _note(server, view).plain),
+        )
         servers = [server for server in servers if server in notable[: max(1, height - 2)]]
     rows = [_cells(server, view, canvas.symbols) for server in servers]
     headings = {name: Text(name, Style.DIM) for name in rows[0]}
@@ -57,7 +61,7 @@ def _cells(server: ServerView, view: ClusterView, symbols: Symbols) -> dict[str,
     progress, lag = server.progress, view.lag(server)
     number_style = "" if server.is_responding else Style.DIM  # the numbers are out of date
     return {
-        "NAME": Text(server.name, Style.BOLD if server.is_responding else Style.DIM),
+        "NAME": _name(server, view),
         "ROLE": _role(server, view, symbols),
         "TERM": Text(str(progress.term if progress else "-"), number_style),
         "COMMIT": Text(str(progress.commit_index if progress else "-"), number_style),
@@ -70,12 +74,19 @@ def _cells(server: ServerView, view: ClusterView, symbols: Symbols) -> dict[str,
     }
 
 
+def _name(server: ServerView, view: ClusterView) -> Text:
+    if server.name == view.cursor:
+        return Text(f"> {server.name}", f"{KEY_STYLE} reverse")
+    margin = "  " if view.cursor else ""
+    return Text(margin + server.name, Style.BOLD if server.is_responding else Style.DIM)
+
+
 def _role(server: ServerView, view: ClusterView, symbols: Symbols) -> Text:
     symbol = {LEADER: symbols.leader, FOLLOWER: symbols.up, DOWN: symbols.down}.get(server.role, symbols.campaigning)
     style = role_style(server.role)
     if server.role == LEADER and (server != view.leader or view.voters_with_leader < view.quorum):
         style = Style.WARNING
-    elif server.membership is Membership.NONE:
+    elif not server.membership.is_member:
         style = Style.DIM
     return Text(f"{symbol} {server.role}", style)
 
@@ -83,7 +94,7 @@ def _role(server: ServerView, view: ClusterView, symbols: Symbols) -> Text:
 def _log(server: ServerView, view: ClusterView, symbols: Symbols) -> Text:
     """Return one cell for each of the cluster's latest entries."""
     cells = Text()
-    if server.progress is None or server.membership is Membership.NONE:
+    if server.progress is None or not server.membership.is_member:
         return cells
     newest = max(other.progress.last_log_index for other in view.servers if other.progress)
     for index in range(max(1, newest - _LOG_CELLS + 1), newest + 1):
@@ -101,8 +112,8 @@ def _note(server: ServerView, view: ClusterView) -> Text:
         return Text("isolated, acts as leader", Style.WARNING)
     if server.role == LEADER and view.leader and server != view.leader:
         return Text(f"stale, replaced by {view.leader.name}", Style.WARNING)
-    if server.membership is Membership.NONE:
-        return Text(server.membership.value, Style.DIM)
+    if not server.membership.is_member:
+        return Text("removed" if server.membership is Membership.REMOVED else "not a peer", Style.DIM)
     if server.is_isolated:
         return Text("isolated", Style.WARNING)
     if not server.is_responding:

@@ -6,6 +6,7 @@ import subprocess
 import sys
 from email.message import Message
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
@@ -15,6 +16,7 @@ from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import cluster_command, program, wrap_command
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.product_node import ApiRequest
 from tests.cli.dashboard.views import view_of
 
@@ -68,11 +70,39 @@ def test_outcome(
         (Key.REMOVE, view_of("dead dead follower"), "Only a leader can remove n1. Press r"),
         (Key.REMOVE, view_of("leader follower dead", removed="n3"), "n3 has already been removed"),
         (Key.ADD, HEALTHY, "already a voter"),
+        (Key.ADD, view_of("leader follower follower", removed="n3", cursor="n2"), "n2 is already a voter"),
+        (Key.ISOLATE, view_of("leader follower paused", cursor="n3"), "n3 is paused"),
+        (Key.REMOVE, view_of("leader dead follower", removed="n3", cursor="n3"), "n3 isn't a peer"),
+        (Key.REMOVE, view_of("dead dead follower", cursor="n3"), "Press Esc and then r to bring n1 back"),
     ],
 )
 def test_inapplicable_key_is_rejected(cluster: LocalCluster, key: Key, view: ClusterView, expected: str) -> None:
     with pytest.raises(NotApplicable, match=expected):
         Actions(cluster).prepare(key, view)
+
+
+@pytest.mark.parametrize(
+    ("key", "default"), [(Key.KILL, "n1"), (Key.ISOLATE, "n1"), (Key.RESTART, "n3"), (Key.REMOVE, "n3")]
+)
+@pytest.mark.parametrize("cursor", ["", "n2"])
+def test_selection_replaces_the_default_target(cluster: LocalCluster, key: Key, default: str, cursor: str) -> None:
+    action = Actions(cluster).prepare(key, view_of("leader follower dead", cursor=cursor))
+    assert action.title == f"{key.name.title()} {cursor or default}"
+
+
+def test_killing_a_dead_server_is_refused(cluster: LocalCluster) -> None:
+    action = Actions(cluster).prepare(Key.KILL, view_of("leader follower dead", cursor="n3"))
+    assert action.command[-1] == "n3"
+    assert action.perform() == (Outcome.REFUSED, "n3 is not running")
+
+
+@pytest.mark.parametrize(("cursor", "expected"), [("n2", Outcome.UNKNOWN), ("n3", Outcome.REFUSED)])
+def test_failed_restart_is_refused_only_if_the_server_was_down(
+    cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch, cursor: str, expected: Outcome
+) -> None:
+    monkeypatch.setattr(LocalCluster, "restart", Mock(side_effect=ClusterError("failed to start")))
+    action = Actions(cluster).prepare(Key.RESTART, view_of("leader follower dead", cursor=cursor))
+    assert action.perform().outcome is expected
 
 
 def test_write_key_is_rejected_with_a_custom_state_machine(tmp_path: Path) -> None:

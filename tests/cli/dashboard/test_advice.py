@@ -47,6 +47,8 @@ def test_status_line(view: ClusterView, expected: str) -> None:
         (view_of("dead dead follower"), "k", "Press [r] to bring n1 back"),
         (view_of("leader paused follower"), "", "Press [r] to resume n2"),
         (view_of(HEALTHY), "ki", "web UI"),
+        (view_of(HEALTHY, cursor="n2"), "w", "n2: [k] kill, [i] isolate, [r] restart, [d] remove."),
+        (view_of("leader follower dead", removed="n3", cursor="n3"), "", "n3: [r] restart."),
     ],
 )
 def test_next_step(view: ClusterView, succeeded: str, expected: str) -> None:

@@ -18,6 +18,7 @@ from typing import Any
 
 import pytest
 
+from raftsim.cli.dashboard.keyboard import DOWN_ARROW, ESCAPE, UP_ARROW
 from tests.agent.processes import alive, free_base_ports, raftsim, wait_until
 from tests.cli.pseudo_terminal import CTRL_C, CTRL_Z, SHELL, PseudoTerminal
 from tests.cli.terminal import COMMAND, TIMEOUT_S
@@ -119,6 +120,28 @@ def test_every_key(home: Path, columns: int, rows: int, protocol: int) -> None:
 
 
 @pytest.mark.integration
+def test_keys_act_on_the_selected_server(home: Path) -> None:
+    with start(home, *DEMO) as terminal:
+        leader = terminal.wait_for(r"Healthy: leader (n\d)")[1]
+        press(terminal, UP_ARROW, "> n3")
+        press(terminal, DOWN_ARROW, "> n1")
+        name = press(terminal, DOWN_ARROW, "> (n2)")[1] if leader == "n1" else "n1"
+        press(terminal, "k", f"✓ ok  Killed {name}")
+        press(terminal, "i", f"✗ refused  {name} is down")
+        press(terminal, "r", f"✓ ok  Restarted {name}")
+        press(terminal, "i", f"✓ ok  Isolated {name}")
+        press(terminal, "r", f"✓ ok  Restarted {name}")
+        terminal.wait_for("Healthy")  # the restart ended the isolation
+        press(terminal, "d", f"✓ ok  Removed {name}")
+        terminal.wait_for(f"> {name} .* removed")
+        press(terminal, ESCAPE, f"│ {name} .* removed")
+        assert press(terminal, "k", r"✓ ok  Killed (n\d)")[1] != name
+        terminal.wait_for(f"quorum lost(.*\n)+│ {name} .* removed")
+        terminal.type("q")
+        assert_stopped_cleanly(terminal, home)
+
+
+@pytest.mark.integration
 def test_dashboard_tracks_external_changes_and_resizes(home: Path) -> None:
     with start(home, *DEMO) as terminal:
         leader = terminal.wait_for(r"Healthy: leader (n\d)")[1]
@@ -131,7 +154,11 @@ def test_dashboard_tracks_external_changes_and_resizes(home: Path) -> None:
         assert raftsim("cluster", "node", "pause", follower).returncode == 0
         terminal.wait_for(f"● {follower} is paused")
 
-        for columns, rows, expected in ((120, 40, r"HTTP +RPC"), (30, 6, r"^ Degraded"), (80, 24, r"^╭─ Servers ─+╮$")):
+        for columns, rows, expected in (
+            (120, 40, r"HTTP +RPC"),
+            (30, 6, r"^ Degraded"),
+            (80, 24, r"^╭─ Servers .*─╮$"),
+        ):
             terminal.resize(columns, rows)
             terminal.wait_for(expected)
             terminal.wait_until(lambda: terminal.lines[-1].endswith("q quit"))
@@ -188,7 +215,7 @@ def test_shown_commands_work_when_pasted(home: Path, flags: tuple[str, ...]) -> 
         assert paste(shown_command(terminal)) == f"Restarted {killed}\n"
         press(terminal, "a", "✓ ok  Added")
         paste(remove)
-        terminal.wait_for(f"{killed} .* not a peer")
+        terminal.wait_for(f"{killed} .* removed")
         assert paste(kill).startswith("Killed n")
 
 
@@ -286,5 +313,7 @@ def test_dashboard_on_etcd(home: Path) -> None:
         killed = press(terminal, "k", r"✓ ok  Killed (n\d)")[1]
         terminal.wait_for(r"Press \[d\]")
         press(terminal, "d", f"✓ ok  Removed {killed}")
+        terminal.wait_for(f"{killed} .* removed")
+        wait_until(lambda: re.search(f"{killed} .* removed", raftsim("cluster", "status").stdout))
         terminal.type("q")
         assert_stopped_cleanly(terminal, home)

@@ -65,6 +65,17 @@ def test_large_cluster_keeps_leader_and_faulty_servers_visible() -> None:
     assert re.search(r"n23 +✗ down.*\n.*n24 +○ paused.*\n.*n25 +★ leader.*\n.*and \d+ more", text)
 
 
+@pytest.mark.parametrize(("columns", "rows"), [(80, 24), (40, 8)])
+def test_selected_server_stays_visible(columns: int, rows: int) -> None:
+    assert "> n17" in text_of(replace(FRAME, view=replace(CROWDED.view, cursor="n17")), columns, rows, ASCII)
+
+
+def test_only_a_former_member_is_shown_as_removed() -> None:
+    for previous, note in ((FRAME.view, "removed"), (None, "not a peer")):
+        view = view_of("leader follower follower", removed="n3", previous=previous)
+        assert re.search(f"n3 .* {note}", text_of(replace(FRAME, view=view), 80, 24))
+
+
 def test_server_text_is_escaped() -> None:
     text = text_of(CROWDED, 120, 60)
     assert "[bold]é?[2J?" in text

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +16,13 @@ from raftsim.local_cluster.product_node import Member
 
 
 def view_of(
-    roles: str, *, isolated: str = "", removed: str = "", other_faults: Sequence[str] = (), previous: Any = None
+    roles: str,
+    *,
+    isolated: str = "",
+    removed: str = "",
+    cursor: str = "",
+    other_faults: Sequence[str] = (),
+    previous: Any = None,
 ) -> ClusterView:
     """`roles` has a word for each server: a role, "stale" for the previous term's leader, or a process state."""
     words = roles.split()
@@ -32,4 +39,5 @@ def view_of(
     names = [plan.name for plan in plans]
     cuts = {(src, dst): "cut" for src in names for dst in names if src != dst and isolated in (src, dst)}
     members = [Member(plan.id, plan.rpc_address, voter=True) for plan in plans if plan.name != removed]
-    return build_view(plans, statuses, members, group_link_faults(cuts, names), other_faults, previous)
+    view = build_view(plans, statuses, members, group_link_faults(cuts, names), other_faults, previous)
+    return replace(view, cursor=cursor)
