@@ -9,6 +9,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.scenario import Cluster
+from raftsim.scenario.interactive.user_steps import InteractiveSteps
 from raftsim.scenario.language.load import load
 from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.runner import run_simulated
@@ -56,3 +57,9 @@ def test_run_that_is_too_long_is_not_truncated(tmp_path):
     with pytest.raises(ValueError, match="steps"):
         cluster.save_scenario(tmp_path / "saved.yaml")
     assert not list(tmp_path.iterdir())
+
+
+def test_manual_step_with_a_duration_in_seconds_is_saved_with_its_unit():
+    steps = InteractiveSteps(Cluster.simulated()._context.target, {})
+    steps.do({"disk": {"node": "n1", "stall": 2}})
+    assert "stall: 2s" in steps.script

@@ -13,7 +13,7 @@ from raftsim.base.errors import Refused
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.processes import Crash
 from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedSteps, transfer_steps
-from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.problems import BadScenario, FieldError
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import Document, Step, write
 from raftsim.scenario.model.operator_calls import Reply
@@ -137,6 +137,8 @@ class InteractiveSteps:
             reply, recorded_steps = await self._execute(step)
         except BadScenario as invalid:
             raise Refused(invalid.summary()) from None
+        except FieldError as error:
+            raise Refused(str(error)) from None
         except Ended as end:
             raise Refused(end.problem) from None
         except TargetError as error:
@@ -160,7 +162,8 @@ class InteractiveSteps:
             self._hold_arguments[hold] = document["hold"]
             document = {**document, "as": hold}
         context = self._context
-        step = self._cluster.read(document)
+        step, field = self._cluster._read(document)
+        document = field.plain()  # In a file, durations need units.
         if step.verb not in STEPS:
             raise Refused(f"{step.verb!r} can't be run manually. Available steps: {', '.join(STEPS)}")
         if isinstance(step.action, Operator):

@@ -170,7 +170,11 @@ async def _verify_commands(context: RunContext) -> None:
 
     within_s = context.default_within_s
     if not await context.wait(leader_has_applied_everything, within_s):
-        raise context.violated(f"verify: no leader applied its whole log within {context.limit(within_s)}", LIVENESS)
+        raise context.violated(
+            f"verify: no leader applied its whole log within {context.limit(within_s)}",
+            LIVENESS,
+            advice=context.advisor().on_quorum(),
+        )
     _check_nothing_lost(context, "verify")
 
 

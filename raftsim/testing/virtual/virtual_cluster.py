@@ -16,6 +16,7 @@ from raftsim.faults.kinds.processes import Crash, Outage, Pause, Stop, Wipe
 from raftsim.faults.partition_shapes import links_around
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.membership import selectable, with_membership
 from raftsim.raft.quorum import vote_result
 from raftsim.raft.roles import FOLLOWER
 from raftsim.server.faults.delays import Uniform
@@ -93,8 +94,9 @@ class VirtualCluster:
         return self._world.ids[self._select(name)]
 
     def status(self) -> list[NodeStatus]:
-        """Return each server's role, term, and indexes."""
-        return [self._status(name) for name in self.names]
+        """Return each server's role, term, indexes, and membership."""
+        statuses = [self._status(name) for name in self.names]
+        return with_membership(statuses, self._world.ids, was_member=lambda *_: True)  # all are initial servers
 
     @_recorded
     def kill(self, name: str) -> str:
@@ -260,7 +262,7 @@ class VirtualCluster:
         if name == "leader":
             chosen = self._world.leader()
         elif name == "follower":
-            chosen = next((status.name for status in self.status() if status.role == FOLLOWER), None)
+            chosen = next((status.name for status in selectable(self.status()) if status.role == FOLLOWER), None)
         else:
             raise ClusterError(
                 f"unknown server {name!r} (choose from {', '.join([*self.names, 'leader', 'follower', *others])})"
