@@ -9,6 +9,8 @@ from typing import Any
 from raftsim.agent import ConfigError
 from raftsim.agent.import_state_machine import name_of, relative_to
 from raftsim.scenario.language import python_values
+from raftsim.scenario.language.load import MAX_BYTES, parse
+from raftsim.scenario.language.problems import FieldError
 from raftsim.scenario.language.read_scenario import read_scenario
 from raftsim.scenario.language.read_steps import MAX_STEPS
 from raftsim.scenario.language.yaml_fields import Notes
@@ -21,23 +23,34 @@ class Recording:
     def __init__(self, head: Mapping[str, Any]) -> None:
         self._head = head
         self._steps: list[Callable[[], Step]] = []
+        self._replayable = MAX_STEPS  # how many steps a replay would run
 
-    def add(self, step: Callable[[], Step]) -> None:
+    def add(self, step: Callable[[], Step], *, failed: bool = False) -> None:
         """Record a step. It's only converted to plain data if the recording is saved."""
         if len(self._steps) <= MAX_STEPS:
             self._steps.append(step)
+        if failed:
+            self._replayable = min(self._replayable, len(self._steps))
 
     def text(self, directory: Path, comment: Iterable[str]) -> str:
         """Return the text of a scenario file in `directory`. Raises ValueError if a file can't express the run."""
         if not 0 < len(self._steps) <= MAX_STEPS:
             raise ValueError(f"a scenario must have 1 to {MAX_STEPS} steps")
+        if len(self._steps) > self._replayable:
+            raise ValueError(
+                f"the program continued after step {self._replayable} failed, but a replay would stop there"
+            )
         head = dict(self._head)
         try:
             if "machine" in head:
                 head["machine"] = relative_to(directory, name_of(head["machine"]))
             steps = [step() for step in self._steps]
-        except (ConfigError, TypeError) as error:
+        except (ConfigError, FieldError, OverflowError, TypeError) as error:
             raise ValueError(str(error)) from None
         root = python_values.field_of(head, Notes())
         read_scenario(root, "", "", lambda _: None)  # adds units to the durations
-        return write({**root.plain(), "steps": steps}, comment)
+        text = write({**root.plain(), "steps": steps}, comment)
+        if len(text.encode()) > MAX_BYTES:
+            raise ValueError(f"a scenario can't be larger than {MAX_BYTES >> 10} KiB")
+        parse(text, "")  # Requests aren't validated when they're sent.
+        return text

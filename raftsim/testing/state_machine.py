@@ -115,7 +115,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
             if sys.exception() is self._outer_error:
                 self.cluster.repair()
                 self.check_final_state()
-                self.cluster.verify()
+                self.cluster.fault({"verify": True})  # A custom state machine may not have received any command.
         finally:
             error = sys.exception()
             if error is not self._outer_error and not isinstance(error, _NOT_FAILURES):

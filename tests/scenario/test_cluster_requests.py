@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from raftsim.cli.main import main
 from raftsim.scenario import BadScenario, Cluster, Ended, TargetError
 from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
+from tests.machine.tickets import Tickets
 
 
 def cluster_with_leader(seed=1, **head):
@@ -122,9 +124,10 @@ def test_verify_finds_a_lost_write(monkeypatch):
         cluster.verify()
 
 
-def test_verify_needs_an_acknowledged_write():
+@pytest.mark.parametrize("head", [{}, {"machine": Tickets}])
+def test_verify_needs_an_acknowledged_write(head):
     with pytest.raises(Ended, match="nothing to verify"):
-        cluster_with_leader().verify()
+        cluster_with_leader(**head).verify()
 
 
 def test_verify_accepts_clients_and_a_restore():
@@ -162,3 +165,31 @@ def test_random_group_matches_nothing_while_every_server_is_down(selector):
     cluster.crash("all")
     with pytest.raises(Ended, match="doesn't match any server"):
         cluster.pick(selector, as_="group")
+
+
+def test_unknown_write_may_take_effect_after_a_later_step():
+    cluster = cluster_with_leader()
+    cluster.pause("follower", as_="slow")
+    cluster.put("x=1", via="slow", acked=0, within="50ms")
+    cluster.put("x=2", via="leader")
+    cluster.resume("slow")
+    cluster.run(1)
+    assert cluster.value("x") == "1"
+    cluster.check({"acked": "present"})
+    cluster.verify()
+
+
+def test_put_on_a_locked_variable_is_not_acknowledged():
+    cluster = cluster_with_leader()
+    cluster.operator({"put": "/v1/var/a?lock-acquire", "send": {"Items": {"value": "1"}, "Lock": {"TTL": "15s"}}})
+    cluster.put("a=2", acked=0)
+    cluster.verify()
+
+
+def test_plan_rejects_a_step_that_may_fail(capsys):
+    assert main(["plan", "leader-crash", "-do=attempt {remove: [n1, n2, n3]}"]) == 2
+    assert "can't contain 'attempt'" in capsys.readouterr().err
+
+
+def test_verify_is_still_a_valid_name():
+    assert main(["run", "-seed=1", "-do=until converged; pick follower as verify; reboot verify"]) == 0

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import timedelta
+from math import inf
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from raftsim.scenario import Cluster
+from raftsim.scenario import Cluster, Ended
 from raftsim.scenario.interactive.user_steps import InteractiveSteps
 from raftsim.scenario.language.load import load
 from raftsim.scenario.language.read_steps import MAX_STEPS
@@ -47,6 +49,7 @@ def test_python_durations_and_a_machine_without_samples(tmp_path):
     assert cluster.command(b"sell", within=timedelta(seconds=1)).value == 1
     cluster.query(("sold", b"\xff"), within="2x")
     cluster.verify()
+    cluster.check({"leader": "one"})
     assert_replays(cluster, output, tmp_path)
 
 
@@ -63,3 +66,21 @@ def test_manual_step_with_a_duration_in_seconds_is_saved_with_its_unit():
     steps = InteractiveSteps(Cluster.simulated()._context.target, {})
     steps.do({"disk": {"node": "n1", "stall": 2}})
     assert "stall: 2s" in steps.script
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda cluster: cluster.write("a", 5),
+        lambda cluster: cluster.write("a", "b", within=inf),
+        lambda cluster: cluster.check({"voters": 9}),
+        lambda cluster: (cluster.crash("all"), cluster.remove("n1")),
+    ],
+)
+def test_run_that_would_not_replay_is_not_saved(call, tmp_path):
+    cluster = Cluster.simulated()
+    with suppress(Ended):
+        call(cluster)
+    cluster.run(1)
+    with pytest.raises(ValueError, match=r"string|infinity|replay would stop"):
+        cluster.save_scenario(tmp_path / "saved.yaml")

@@ -11,6 +11,7 @@ from raftsim.products.registry import keys_of_twin
 from raftsim.scenario.language.inline_steps import scenario_of
 from raftsim.scenario.language.load import PROGRAM, parse, text_of
 from raftsim.scenario.language.problems import BadScenario, FieldError
+from raftsim.scenario.language.read_steps import ATTEMPT_VERBS
 from raftsim.scenario.language.yaml_output import Document, read
 from raftsim.scenario.library import find
 from raftsim.scenario.load_by_name import bad_input
@@ -24,7 +25,10 @@ def read_plan(file: str, do: str) -> Plan:
             raise Failure(f"{file}: a Python scenario has no steps to check", code=BAD_INPUT)
         text = text_of(str(path))
         plan = _typed_plan(text, name, do) if do else plan_of(_document(parse(text, name).text))
-        parse(plan.scenario(plan.steps), name)
+        for step in parse(plan.scenario(plan.steps), name).steps:
+            if step.verb in ATTEMPT_VERBS:
+                hint = "Every step in a plan must succeed, so use steps such as 'remove' and 'check'."
+                raise Failure(f"a plan can't contain {step.verb!r}", hint, code=BAD_INPUT)
         plan = expand_steps(plan)
         parse(plan.scenario(plan.steps), name)
     except BadScenario as bad:

@@ -23,7 +23,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.operator_shorthand import WORDS, Translator, safe_hint, with_patient_promotion
 from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.read_conditions import KEYS as CONDITION_KEYS
-from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.language.read_steps import ATTEMPT_VERBS, VERBS
 from raftsim.scenario.language.synonyms import SYNONYMS
 from raftsim.scenario.language.yaml_output import flow
 from raftsim.scenario.model.scenario_model import Scenario
@@ -140,4 +140,5 @@ def _has_multiple_steps(text: str) -> bool:
 
 def _other_verbs(verb: str) -> set[str]:
     """Return the verbs that would start a new step after `verb`, which excludes any that are also its keys."""
-    return {"add", *WORDS, *VERBS}.difference(VERBS[verb].keys if verb in VERBS else ())
+    verbs = {"add", *WORDS, *VERBS} - ATTEMPT_VERBS  # Commands written for 0.3.0 may use those words as names.
+    return verbs.difference(VERBS[verb].keys if verb in VERBS else ())

@@ -14,13 +14,15 @@ from raftsim.base.text_files import decode_text, normalize_newlines
 from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.python_scenario import program
 from raftsim.scenario.language.read_scenario import read_scenario
+from raftsim.scenario.language.read_steps import ATTEMPT_VERBS
 from raftsim.scenario.language.standard_verbs import standardize_verbs
 from raftsim.scenario.language.vary import Choice, draw_values, extremes, read_choices, substitute
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.steps.attempts import AttemptRequest
-from raftsim.scenario.steps.basic_actions import Check, Get, Put
+from raftsim.scenario.steps.basic_actions import Get, Put
+from raftsim.scenario.steps.scenario_parts import all_conditions
 from raftsim.server.requests import Command, Query
 
 PROGRAM = ".py"
@@ -54,11 +56,13 @@ def with_machine(scenario: Scenario) -> Scenario:
 def _sends_only_its_own_requests(scenario: Scenario) -> bool:
     """Return whether a scenario spells out its requests, so that its state machine needs no sample requests."""
     actions = [step.action for step in scenario.steps]
+    if scenario.clients or any(isinstance(action, Put | Get) for action in actions):
+        return False
+    if any(condition.final_checks for condition in all_conditions(scenario)):
+        return False
     requests = [action.request for action in actions if isinstance(action, AttemptRequest)]
-    uses_samples = (
-        scenario.clients or scenario.expect or any(isinstance(action, Put | Get | Check) for action in actions)
-    )
-    return bool(requests) and not uses_samples and all(isinstance(request, Command | Query) for request in requests)
+    has_attempts = any(step.verb in ATTEMPT_VERBS for step in scenario.steps)
+    return has_attempts and all(isinstance(request, Command | Query) for request in requests)
 
 
 def text_of(file: str) -> str:

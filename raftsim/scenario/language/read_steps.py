@@ -39,6 +39,7 @@ class ClusterSteps(BasicSteps, OperatorSteps, FaultSteps, AttemptSteps):
 
 add_catalog_steps(ClusterSteps)
 VERBS: Final = verbs_of(ClusterSteps)
+ATTEMPT_VERBS: Final = frozenset(verbs_of(AttemptSteps))
 
 
 def steps(field: Field, names: Names) -> tuple[Step, ...]:

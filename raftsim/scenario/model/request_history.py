@@ -11,8 +11,8 @@ from typing import Final
 from raftsim.check import Operation
 from raftsim.scenario.model.direct_writes import DirectWrite, value_of, write_in_request, write_outcome
 from raftsim.scenario.model.target import Ticket
-from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable
-from raftsim.server.requests import OK, UNKNOWN
+from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
+from raftsim.server.requests import OK, UNKNOWN, Command
 
 # How many pending requests are polled. An older one counts as finishing at the end, which only allows more orders.
 _MAX_POLLED: Final = 256
@@ -27,7 +27,7 @@ class _Request:
 
 
 class RequestHistory:
-    """The requests that steps have sent to the variable store. `now` returns the scenario time."""
+    """The requests that steps have sent. `now` returns the scenario time."""
 
     def __init__(self, now: Callable[[], float]) -> None:
         self._now = now
@@ -55,6 +55,12 @@ class RequestHistory:
         """Record a write through the operator API that has just finished."""
         name = f"operator write {len(self._http_writes) + 1}"
         self._http_writes += _write_operation(name, write, outcome, called, self.timestamp())
+
+    def has_acknowledged_write(self) -> bool:
+        """Return whether any write or command has succeeded."""
+        outcomes = (sent.ticket.outcome for sent in self._requests if isinstance(sent.request, WriteVariable | Command))
+        has_http_write = any(write.returned is not None for write in self._http_writes)
+        return has_http_write or any(outcome is not None and outcome.kind == OK for outcome in outcomes)
 
     def operations(self) -> list[Operation]:
         """Return the successful reads, and the writes that took effect or may have."""

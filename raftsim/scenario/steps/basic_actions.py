@@ -236,7 +236,8 @@ class Put:
         context.find(self.via)
         number = 1 + sum(not isinstance(batch, DirectWrites) for batch in context.batches)
         writes = [self.only] if self.only else numbered_writes(number, self.count, self.keys)
-        batch = Batch(writes, self.clients, _sender(context, self.via), context.batches)
+        has_variables = context.target.samples is None
+        batch = Batch(writes, self.clients, _sender(context, self.via), context.batches, has_variables=has_variables)
         context.batches.append(batch)
         if not self.wait:
             if self.only:

@@ -129,6 +129,10 @@ class Verify:
     """Check that no acknowledged write was lost, and that the requests from all steps and clients are linearizable."""
 
     async def execute(self, context: RunContext) -> None:
+        await _finish_batches(context)
+        clients = context.server_groups.history.client_results.values()
+        if not context.requests.has_acknowledged_write() and not any(results.acked(0.0) for results in clients):
+            raise Ended(INVALID, "'verify' has nothing to verify, because no write was acknowledged")
         if context.target.samples is None:
             await _verify_variables(context)
         else:
@@ -138,13 +142,10 @@ class Verify:
 
 
 async def _verify_variables(context: RunContext) -> None:
-    await _finish_batches(context)
     history = context.server_groups.history
     if context.expected_values() or history.client_results:
         await Durable().execute(context)  # A lost write isn't linearizable either, but this describes it better.
     writes = [operation for operation in context.requests.operations() if operation.function != "get"]
-    if not history.client_results and all(write.returned is None for write in writes):
-        raise Ended(INVALID, "'verify' has nothing to verify, because no write was acknowledged")
     for path in sorted({write.key for write in writes} - context.expected_values().keys()):
         await _read(context, path)
     operations = context.requests.operations()
@@ -159,7 +160,6 @@ async def _verify_variables(context: RunContext) -> None:
 
 async def _verify_commands(context: RunContext) -> None:
     """Verify a custom state machine without changing its state. The simulator has already checked its responses."""
-    await _finish_batches(context)
     await _drained_histories(context)
 
     def leader_has_applied_everything(view: ObservedState) -> bool:

@@ -10,11 +10,11 @@ because such a write may still take effect later. Several steps can write to the
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from math import inf
 
-from raftsim.scenario.model.direct_writes import DirectWrite, written_value
+from raftsim.scenario.model.direct_writes import DirectWrite, write_outcome, written_value
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
 from raftsim.scenario.steps.timed_actions import ROUNDING_S
@@ -46,10 +46,19 @@ class Batch:
     """The writes of one `put` step, spread across several clients.
 
     `before` holds the earlier batches. This batch overwrites any of their values that were acknowledged before it
-    started.
+    started. `has_variables` is false for a custom state machine, which receives sample commands instead.
     """
 
-    def __init__(self, writes: Sequence[WriteVariable], clients: int, send: Send, before: Iterable[Batch] = ()) -> None:
+    def __init__(
+        self,
+        writes: Sequence[WriteVariable],
+        clients: int,
+        send: Send,
+        before: Iterable[Batch] = (),
+        *,
+        has_variables: bool = True,
+    ) -> None:
+        self._has_variables = has_variables
         self._send = send
         self._clients = [Client(deque()) for _ in range(clients)]
         self._results: dict[str, list[tuple[str | None, str]]] = {}  # path -> (value, outcome), in order
@@ -121,6 +130,11 @@ class Batch:
             elif previous:
                 values[path] = [*previous, *unknown]
 
+    def unknown_writes(self) -> Iterator[tuple[str, str | None]]:
+        """Yield the path and value of each write that may still take effect."""
+        for path, results in self._results.items():
+            yield from ((path, value) for value, kind in results if kind == UNKNOWN)
+
     def completed_counts(self) -> dict[str, int]:
         """Return the number of completed writes for each path."""
         return {path: len(results) for path, results in self._results.items()}
@@ -151,9 +165,10 @@ class Batch:
         )
 
     def _record(self, write: WriteVariable, outcome: Outcome) -> None:
-        self._results.setdefault(write.path, []).append((write.value, outcome.kind))
-        if outcome.kind != OK:
-            self.failures[outcome.reason] += 1
+        kind = write_outcome(DirectWrite(write.path, write.value), outcome) if self._has_variables else outcome.kind
+        self._results.setdefault(write.path, []).append((write.value, kind))
+        if kind != OK:
+            self.failures["the variable is locked" if outcome.kind == OK else outcome.reason] += 1
 
 
 class DirectWrites(Batch):

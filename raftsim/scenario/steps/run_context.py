@@ -198,6 +198,10 @@ class RunContext:
         values = dict(self.restored)
         for batch in self.batches:
             batch.expect(values)
+        for batch in self.batches:  # An unknown write can take effect after the acknowledged writes of later steps.
+            for path, value in batch.unknown_writes():
+                if path in values:
+                    values[path] = [*values[path], value]
         return values
 
     def inject(self, fault: AnyFault, text: str = "") -> None:
