@@ -11,6 +11,15 @@ from raftsim.compiled.import_hook import use_compiled
 PURE_PYTHON_ONLY = {
     "they extend a compiled class, which Python code cannot": (
         *(f"tests/server/storage/test_{name}.py" for name in ("log_recovery", "snapshots", "wal", "wal_crashes")),
+        *(f"tests/server/storage/test_{name}.py" for name in ("durable_end", "injected_bugs", "segment")),
+        *(f"tests/server/storage/test_{name}.py" for name in ("snapshot_file", "snapshots_crashes")),
+        "tests/check/test_whole.py::test_both_checkers_accept_correct_runs",
+        "tests/machine/test_sessions.py::test_injected_bug_is_detected",
+        "tests/sim/test_chaos.py",
+        "tests/sim/test_clients.py::test_histories_under_faults_pass_all_checks",
+        "tests/sim/test_clients.py::test_fault_runs_cover_all_outcomes_and_operations",
+        "tests/sim/test_clients.py::test_duplicate_application_is_detected",
+        "tests/sim/test_clients.py::test_stale_reads_are_detected",
         "tests/sim/test_host.py::test_follower_responds_to_heartbeats_during_large_restore",
         "tests/sim/test_host.py::test_blocking_restore_causes_quorum_loss",
     ),
@@ -20,12 +29,14 @@ PURE_PYTHON_ONLY = {
         "tests/machine/test_acl_machine.py::test_token_and_policy_limits",
         "tests/machine/test_variable_table.py",
     ),
-    "it copies objects, which compiled classes do not allow": (
+    "they copy objects, which compiled classes do not allow": (
+        "tests/raft/test_raft.py::test_cluster_works_with_decoded_messages_and_large_terms",
         "tests/sim/test_disk_faults.py::test_a_server_on_an_older_copy_of_its_disk_is_stopped_by_the_leader[bytes]",
     ),
     "it looks for a Python generator": ("tests/server/test_snapshot_restore.py::test_stop_closes_snapshot_file",),
     "they replace a function or a method": (
         "tests/sim/test_world_stale_data.py::test_legacy_cluster_id_lets_stale_server_return_old_values",
+        "tests/sim/test_crash_points.py::test_injected_bug_is_detected",
         "tests/sim/test_host_ended_peers.py",
         "tests/sim/test_world.py::test_an_exception_in_a_server",
     ),
