@@ -55,6 +55,8 @@ def write_outcome(write: DirectWrite, outcome: Outcome) -> str:
     """Return the outcome of a command's write, or "" if the command succeeded without having to write."""
     if outcome.kind != OK:
         return outcome.kind
+    if not isinstance(outcome.value, dict) or "result" not in outcome.value:
+        return OK  # A server with an injected bug can acknowledge a write with the result of another entry.
     if outcome.value["result"] != "ok":
         return REFUSED  # A lock or a failed check-and-set leaves the variable unchanged, although it was applied.
     return "" if write.only_creates and not is_new(outcome.value["variable"]) else OK
