@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import socket
+from types import SimpleNamespace
 from typing import Self
 
 import pytest
@@ -135,7 +136,7 @@ def fake_host(monkeypatch: pytest.MonkeyPatch, tmp_path) -> None:
     monkeypatch.setattr(socket, "socket", Probe)
     monkeypatch.setattr(Probe, "own", "10.1.0.5")
     monkeypatch.setattr(socket, "if_nameindex", lambda: list(enumerate(interfaces)))
-    monkeypatch.setattr(system.fcntl, "ioctl", ioctl)
+    monkeypatch.setattr(system, "fcntl", SimpleNamespace(ioctl=ioctl))
     monkeypatch.setattr(address_templates, "_IPV6_TABLE", tmp_path / "missing")
 
 
