@@ -13,9 +13,8 @@ from raftsim.cli.main import main
 from raftsim.scenario import InvariantBroken
 from raftsim.scenario.language.load import load
 from raftsim.testing import ClusterStateMachine
+from tests.hypothesis_profiles import scaled_examples
 from tests.machine.tickets import Forgetful
-
-pytestmark = pytest.mark.hypothesis
 
 
 @pytest.fixture(autouse=True)
@@ -29,6 +28,7 @@ def replay(error):
     return main(shlex.split(note.removeprefix("To replay: raftsim ")))
 
 
+@pytest.mark.hypothesis
 def test_correct_servers_pass(tmp_path):
     reached = Counter()
 
@@ -49,17 +49,19 @@ def test_correct_servers_pass(tmp_path):
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.hypothesis
 def test_membership_bug_shrinks_to_a_short_scenario(tmp_path, capsys):
     class Buggy(ClusterStateMachine):
         mutant = "removed-leader-counts-itself"
 
     with pytest.raises(Exception, match="commit quorum") as raised:
-        run_state_machine_as_test(Buggy, settings=settings(Buggy.TestCase.settings, max_examples=500))
+        run_state_machine_as_test(Buggy, settings=settings(Buggy.TestCase.settings, max_examples=scaled_examples(500)))
     assert len(load(str(tmp_path / "Buggy.yaml")).steps) <= 6
     assert replay(raised.value) == 1
     assert "commit quorum" in capsys.readouterr().out
 
 
+@pytest.mark.hypothesis
 def test_bug_in_a_custom_machine_replays(capsys):
     class Sales(ClusterStateMachine):
         machine = Forgetful
@@ -70,12 +72,14 @@ def test_bug_in_a_custom_machine_replays(capsys):
 
     with pytest.raises(InvariantBroken, match="snapshot is missing") as raised:
         run_state_machine_as_test(
-            Sales, settings=settings(Sales.TestCase.settings, max_examples=500, phases=[Phase.generate])
+            Sales,
+            settings=settings(Sales.TestCase.settings, max_examples=scaled_examples(500), phases=[Phase.generate]),
         )
     assert replay(raised.value) == 1
     assert "snapshot is missing" in " ".join(capsys.readouterr().out.split())
 
 
+@pytest.mark.hypothesis
 def test_final_checks_run_inside_an_except_block(tmp_path):
     class Failing(ClusterStateMachine):
         def check_final_state(self):
