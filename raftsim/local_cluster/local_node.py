@@ -196,7 +196,7 @@ class ClusterNode:
         """
         process = self.process()
         was_running = process is not None and process.signal(system.SIGKILL)
-        if process is not None and not self.wait(KILL_WAIT_S):
+        if not self.wait(KILL_WAIT_S) and process is not None:
             raise ClusterError(f"{self.plan.name} (pid {process.pid}) didn't exit after SIGKILL")
         return was_running
 
@@ -208,8 +208,12 @@ class ClusterNode:
     def wait(self, timeout_s: float) -> bool:
         """Wait for the process to exit. Return False if it's still alive after `timeout_s`."""
         process = self.process()
-        exited = process is None or process.wait(timeout_s)
-        if exited and self._child is not None and process is not None and self._child.pid == process.pid:
+        if process is None:
+            if self._child is not None:  # It may have exited before its ID could be recorded.
+                self._child.poll()
+            return True
+        exited = process.wait(timeout_s)
+        if exited and self._child is not None and self._child.pid == process.pid:
             self._child.wait()
         return exited
 

@@ -10,10 +10,12 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.agent.process import DEAD, ProcessId
 from raftsim.cli.signals import interruptible
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
+from tests.agent.processes import wait_until
 
 pytestmark = pytest.mark.live
 
@@ -40,6 +42,23 @@ def test_ctrl_c_during_a_launch_kills_the_new_process(tmp_path: Path, monkeypatc
     with interruptible(), pytest.raises(KeyboardInterrupt):
         cluster.start()
     assert [child.returncode for child in children] == [-signal.SIGKILL]
+
+
+def test_process_that_exits_before_its_id_is_read_is_reaped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PYTHONHOME", "/nowhere")  # Python does not start
+    cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(1, http_port=0, rpc_port=0), tied=True)
+    children = []
+    popen = subprocess.Popen
+
+    def slow_popen(*args, **options):
+        children.append(popen(*args, **options))
+        wait_until(lambda: (process := ProcessId.of(children[-1].pid)) is None or process.state() == DEAD)
+        return children[-1]
+
+    monkeypatch.setattr(subprocess, "Popen", slow_popen)
+    with pytest.raises(ClusterError, match="failed to start"):
+        cluster.start()
+    assert [child.returncode for child in children] == [1]
 
 
 def test_early_exit_is_a_one_line_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
