@@ -37,3 +37,9 @@ def socket_directory() -> Iterator[Path]:
     """Return a directory for Unix sockets. Their paths must fit in 104 bytes on macOS, so `tmp_path` is too long."""
     with tempfile.TemporaryDirectory(prefix="raftsim-", dir="/tmp") as directory:
         yield Path(directory)
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _separate_nested_runs(tmp_path_factory: pytest.TempPathFactory) -> None:
+    """Keep a pytest that a test starts from deleting the files of earlier test runs, which can take minutes."""
+    os.environ["PYTEST_DEBUG_TEMPROOT"] = str(tmp_path_factory.mktemp("nested"))

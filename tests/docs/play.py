@@ -158,6 +158,8 @@ class Player:
             "HOME": self._home,
             "RAFTSIM_HOME": str(self._state),
             "NOMAD_ADDR": f"http://127.0.0.1:{self._base}",
+            # Otherwise, a page's pytest deletes the files of earlier test runs, which can take minutes.
+            "PYTEST_DEBUG_TEMPROOT": str(self._bin.parent),
             "LANG": "C.UTF-8",
             "TZ": "UTC",
         }
