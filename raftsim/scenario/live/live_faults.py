@@ -37,13 +37,15 @@ PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # adds no delay or fault
 class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
     """Implements `Faults` and the fault primitives.
 
-    On live servers, a scenario's `network` and `disks` sections are also injected as faults.
+    On live servers, a scenario's `network` and `disks` sections are also injected as faults. The scenario's
+    settings replace a server's own when it starts, unless `keeps_settings` is set.
     """
 
-    def __init__(self, cluster: LocalCluster, scenario: Scenario) -> None:
+    def __init__(self, cluster: LocalCluster, scenario: Scenario, *, keeps_settings: bool = False) -> None:
         super().__init__(cluster)
         servers = scenario.cluster
-        self.fault_state = LiveFaultState(cluster, _plain(servers.settings) | _plain(servers.node_settings))
+        settings = {} if keeps_settings else _plain(servers.settings) | _plain(servers.node_settings)
+        self.fault_state = LiveFaultState(cluster, settings)
         self._desired = self.fault_state.desired
         self.holds: list[LiveHold] = []
         self.zone_of = dict(servers.zone_of)

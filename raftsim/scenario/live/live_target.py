@@ -93,6 +93,10 @@ class LiveTarget:
     def close(self) -> None:
         """Kill the servers and cancel all in-flight requests immediately."""
         self._cluster.kill_all()
+        self.disconnect()
+
+    def disconnect(self) -> None:
+        """Close the connections and stop the threads. This waits for operator API requests that are in flight."""
         self._live_clients.close()
         for pool in (self._requests, self._polls):
             pool.shutdown(cancel_futures=True)
