@@ -191,15 +191,15 @@ class Relay(Thread):
 
     def _sender(self, source: tuple[str, int], target: tuple[str, int]) -> str:
         """Return the ID of the server that opened this connection, or "" if another program did. Raises OSError."""
-        socket_name = f"socket:[{_inode(source, target)}]"
+        socket_name = f"socket:[{socket_inode(source, target)}]"
         for node in self._nodes():
             if socket_name in node.sockets():
                 return node.plan.id
-        _inode(source, target)  # raises if a server closed the connection during the search
+        socket_inode(source, target)  # raises if a server closed the connection during the search
         return ""
 
 
-def _inode(source: tuple[str, int], target: tuple[str, int]) -> int:
+def socket_inode(source: tuple[str, int], target: tuple[str, int]) -> int:
     """Return a TCP socket's inode using sock_diag(7). Reading /proc/net/tcp would delay heartbeats by 20 ms.
 
     Raises OSError if the process has closed the socket. The sender is then unknown, so forwarding its data might bypass
