@@ -127,6 +127,8 @@ class NomadServers(_ProductServers):
 
 
 class _RelayedEtcd(Etcd):
+    snapshot_installed = rb"restored snapshot \[index"  # etcd serves the data before it logs that it has finished.
+
     @property
     def peer_host(self) -> str:
         return BACKEND_HOST
