@@ -7,6 +7,7 @@ The public API consists of `Cluster`, the results of its methods, and the except
 - `steps/`: executes steps and final checks
 - `simulated/`, `live/`: the two implementations of `Target`
 - `runner.py`, `record_replay.py`, `python_api.py`: run a scenario in full, with a trace, or step by step from Python
+- `step_parser.py`: parses single steps for Python programs and the web UI
 - `recording.py`: saves the calls of a Python program as a scenario file
 - `live_runner.py`: runs a scenario on live servers, which simulated runs must not import
 - `interactive/`: clusters that users control from the web UI

@@ -135,6 +135,8 @@ class SimulatedSteps:
                 reply = await (self._catch(step) if CATCH in step else self._steps.execute(step))
         except InvariantBroken as violation:
             raise Refused(f"this cluster violated an invariant: {violation}") from None
+        finally:
+            self._context.requests.end_guarantees(self._steps.guaranteed_until)
         entry.starts_action = not follows
         self._context.say(reply)
         self._after_step()

@@ -16,9 +16,11 @@ from raftsim.scenario.interactive.recorded_steps import ONE_LEADER, RecordedStep
 from raftsim.scenario.language.problems import BadScenario, FieldError
 from raftsim.scenario.language.read_scenario import scenario_from_head
 from raftsim.scenario.language.yaml_output import Document, Step, write
+from raftsim.scenario.model.direct_writes import VARIABLES
+from raftsim.scenario.model.history_check import checkable_history, outdated_read
 from raftsim.scenario.model.operator_calls import Reply
 from raftsim.scenario.model.target import Target, TargetError
-from raftsim.scenario.python_api import Cluster
+from raftsim.scenario.step_parser import StepParser
 from raftsim.scenario.steps import response_matching, run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.fault_actions import Release
@@ -61,7 +63,6 @@ COMMENT: Final = (
     "To replay them on live servers: raftsim run -live FILE",
 )
 FULL: Final = "The recording is full, so later actions are omitted."
-VARIABLES: Final = "/v1/var/"
 SECRET: Final = "(secret)"  # shown instead of a value
 FINAL_WAIT: Final[Step] = {"run": "1s"}  # gives the last fault time to take effect
 
@@ -94,7 +95,8 @@ class InteractiveSteps:
         self._lines: list[Line] = []
         self._context = RunContext(target, Report(NAME, NAME, 0), self._lines.append)
         self._context.waits_for_leader = False  # Waiting would hold up the user's next action.
-        self._cluster = Cluster(self._context, replace(scenario_from_head(self._head, NAME), on=on))
+        self._parser = StepParser(replace(scenario_from_head(self._head, NAME), on=on), target)
+        self._has_modify_indexes = not on and target.samples is None
         self._script = RecordedSteps([ONE_LEADER])
         self._hold_arguments: dict[str, Step] = {}  # for each hold that the user started, by name
 
@@ -118,6 +120,11 @@ class InteractiveSteps:
         ]
         return {name: arguments for name, arguments, held in holds if held is not None and not held.over}
 
+    @property
+    def guaranteed_until(self) -> float:
+        """The time of the first step that may have lost data on purpose, or infinity."""
+        return self._context.requests.guaranteed_until
+
     def do(self, step: Step) -> str:
         """Run a step. See `web.cluster_control.StepRunner.do`.
 
@@ -133,6 +140,7 @@ class InteractiveSteps:
         status = view.leader_status()
         leadership = 0 if status is None else status["term"]
         self._lines.clear()
+        started = self._context.requests.timestamp()
         try:
             reply, recorded_steps = await self._execute(step)
         except BadScenario as invalid:
@@ -144,6 +152,10 @@ class InteractiveSteps:
         except TargetError as error:
             raise Refused(str(error)) from None
         self._script.add(recorded_steps, now, leader, leadership, self._now())
+        # A session has no end, and other programs can write to its cluster, so check each read's version immediately.
+        may_read = self._has_modify_indexes and ("get" in step or "operator" in step)
+        if may_read and (problem := outdated_read(checkable_history(self._context.requests), started)):
+            return f"{reply}. Warning: {problem}"
         return reply
 
     def notice(self, step: Step) -> None:
@@ -162,7 +174,7 @@ class InteractiveSteps:
             self._hold_arguments[hold] = document["hold"]
             document = {**document, "as": hold}
         context = self._context
-        step, field = self._cluster._read(document)
+        step, field = self._parser.step(document)
         document = field.plain()  # In a file, durations need units.
         if step.verb not in STEPS:
             raise Refused(f"{step.verb!r} can't be run manually. Available steps: {', '.join(STEPS)}")
@@ -183,7 +195,7 @@ class InteractiveSteps:
         reply = STEPS[verb].format(announced.subject) or self._lines[-1].text
         if step.verb == "transfer":  # the API responds before the transfer is complete
             transfer, until_leader = transfer_steps(announced.servers[0])
-            await run_phases.execute(context, self._cluster.read(until_leader))
+            await run_phases.execute(context, self._parser.step(until_leader)[0])
             return reply, [transfer, until_leader]
         return reply, [*setup_steps, document]
 

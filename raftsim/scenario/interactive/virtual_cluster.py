@@ -76,6 +76,7 @@ class VirtualCluster:
         self.target = PacedTarget(scenario, seed, observers, start_incarnation, self.pace, self._serve_clients)
         self.input_log = InputLog(self.target, lambda: self.trace_buffer.count)
         self.context = RunContext(self.target, Report(scenario.name, scenario.file, seed), self._say)
+        self.context.has_outside_input = lambda: bool(self.input_log.entries or self.input_log.full)
         self.step_runner = SimulatedSteps(self.context, self.target, scenario, self.input_log, self._follow_servers)
         self.replay = Replay(self, past) if past else None
         self.target.driver = self.replay or self.pace

@@ -14,7 +14,7 @@ from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.model.variable_requests import ITEM, NAMESPACE, ClientRequest, WriteVariable
 from raftsim.server.requests import OK, REFUSED, Command, Outcome
 
-_VARIABLES: Final = "/v1/var/"
+VARIABLES: Final = "/v1/var/"
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,9 +82,9 @@ def write_in_call(call: Call) -> DirectWrite | None:
     """Return the write that an operator API request makes, or None if the request doesn't write a variable."""
     route, _, query_string = call.target.partition("?")
     query = parse_qs(query_string, keep_blank_values=True)
-    if not route.startswith(_VARIABLES) or query.keys() & {"lock-renew", "lock-release"}:
+    if not route.startswith(VARIABLES) or query.keys() & {"lock-renew", "lock-release"}:
         return None
-    path = unquote(route.removeprefix(_VARIABLES))
+    path = unquote(route.removeprefix(VARIABLES))
     namespace = query.get("namespace", [""])[0] or NAMESPACE
     if call.method == "DELETE":
         return DirectWrite(path, None) if namespace == NAMESPACE else None

@@ -25,14 +25,14 @@ def periods(history: list[Operation], restores: Iterable[Restore]) -> Iterator[l
     """
     past = [(0.0, history)]  # (start time of each period, its history including all later operations)
     for restore in restores:
-        yield _observable(past[-1][1], restore.began, restore.ended)
+        yield observable(past[-1][1], restore.began, restore.ended)
         saved = next(period_history for since, period_history in reversed(past) if since <= restore.save_began)
         # Operations that overlapped the restore may take effect after it.
         running = [
-            operation for operation in _observable(history, restore.began, restore.ended) if operation.returned is None
+            operation for operation in observable(history, restore.began, restore.ended) if operation.returned is None
         ]
-        preserved = [*running, *_observable(saved, restore.save_began, restore.save_ended)]
-        values = {(write.key, write.argument) for operation in preserved for write in _as_write(operation)}
+        preserved = [*running, *observable(saved, restore.save_began, restore.save_ended)]
+        values = {(write.key, write.argument) for operation in preserved for write in as_write(operation)}
         later = _after_restore(history, restore, values)
         unique = {(operation.process, operation.called): operation for operation in preserved}
         past.append((restore.ended, sorted([*unique.values(), *later], key=lambda operation: operation.called)))
@@ -56,7 +56,7 @@ def _after_restore(history: list[Operation], restore: Restore, restored: set[tup
     return later
 
 
-def _observable(history: list[Operation], began: float, ended: float) -> list[Operation]:
+def observable(history: list[Operation], began: float, ended: float) -> list[Operation]:
     """Return the operations that a request with these start and end times could have observed.
 
     Only operations that completed before the request are known to have taken effect. The rest are marked as pending.
@@ -77,13 +77,13 @@ def history_since(since: float, history: list[Operation], known_index: float = -
     recent = [operation for operation in history if operation.called >= since]
     seen = {(operation.key, operation.output) for operation in recent}
     seen |= {(operation.key, operation.argument[0]) for operation in recent if operation.function == "cas"}
-    writes = [write for operation in history if operation.called < since for write in _as_write(operation)]
+    writes = [write for operation in history if operation.called < since for write in as_write(operation)]
     durable = [write for write in writes if write.returned is not None and write.index <= known_index]
     uncertain = [as_open(write) for write in writes if write not in durable and (write.key, write.argument) in seen]
     return durable + uncertain + recent
 
 
-def _as_write(operation: Operation) -> Iterator[Operation]:
+def as_write(operation: Operation) -> Iterator[Operation]:
     """Yield the operation as an unconditional write if it may have written anything, ignoring the previous value."""
     if operation.function in ("put", "delete"):
         yield operation

@@ -12,6 +12,7 @@ from urllib.parse import quote
 from raftsim.faults.kinds.processes import Wipe
 from raftsim.products.facts import Membership
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
+from raftsim.scenario.model.direct_reads import read_in_call
 from raftsim.scenario.model.direct_writes import is_new, write_in_call
 from raftsim.scenario.model.history_periods import Restore
 from raftsim.scenario.model.observed_state import ObservedState
@@ -231,7 +232,13 @@ class RestoreSnapshot:
         saved = context.snapshots[self.name]
         completed_counts = [batch.completed_counts() for batch in context.batches]
         sent_s = context.requests.timestamp()
-        await _snapshot_request(context, "restore", self.name, self.retry_policy, "PUT", saved.archive)
+        try:
+            await _snapshot_request(context, "restore", self.name, self.retry_policy, "PUT", saved.archive)
+        except Ended:
+            context.requests.end_guarantees(sent_s)  # The restore may still take effect.
+            raise
+        if context.target.now() - sent_s > self.retry_policy.within_s * context.target.slack:
+            context.requests.end_guarantees(sent_s)  # An attempt that timed out may still take effect.
         for batch, completed in zip(context.batches, completed_counts, strict=True):
             batch.restored(completed)
         context.restored = saved.writes
@@ -398,7 +405,11 @@ async def send_request(context: RunContext, step: Operator) -> tuple[str, Reply]
         outcome = UNKNOWN if reply is None else reply.outcome
         if reply is None or not write.only_creates or outcome != OK or is_new(json.loads(reply.body)):
             context.record_write(write, outcome)
-            context.requests.add_http_write(write, called, outcome)
+            context.requests.add_http_write(write, called, outcome, reply.content if reply else b"")
+    elif reply is not None and (path := read_in_call(call)):
+        context.requests.add_http_read(path, called, reply)
+    elif context.runs_product and call.method != "GET":
+        context.requests.add_opaque_call()  # Each product has its own endpoints for writing keys.
     if reply is None:
         raise context.timed_out(
             f"operator {step.text}: no response within {context.limit(step.within_s)}",

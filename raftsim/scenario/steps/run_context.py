@@ -12,9 +12,11 @@ from typing import Final
 
 from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.clocks import ClockFault
+from raftsim.faults.kinds.disks import CorruptLog, MisdirectWrite, SkipSyncs
 from raftsim.faults.kinds.links import Cut
-from raftsim.faults.kinds.processes import Outage, Wipe
+from raftsim.faults.kinds.processes import Outage, Pause, Wipe
 from raftsim.products.facts import RAFTSIM
+from raftsim.products.needs import Need
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.roles import FOLLOWER, LEADER
 from raftsim.scenario.model.client_group import ClientGroup
@@ -68,6 +70,7 @@ class RunContext:
         self.server_groups.zone_of = {name: target.zone_of(name) for name in target.names}
         self.batches: list[Batch] = []
         self.requests = RequestHistory(target.now)
+        self.has_outside_input: Callable[[], bool] = lambda: False  # whether a user or another program has intervened
         self.vacuous: list[str] = []  # messages about faults that had no effect
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
@@ -88,6 +91,16 @@ class RunContext:
         self._role_lines = RoleLines()
         self._view = ObservedState({}, self._names_by_id, self.server_groups)  # the latest observation
         self._configured = 0, frozenset[str]()  # index and members of the latest committed configuration seen
+        self._wiped_ids: set[str] = set()
+
+    @property
+    def is_live(self) -> bool:
+        return self.target.events() is None
+
+    @property
+    def runs_product(self) -> bool:
+        """Whether the servers are a real product's."""
+        return self.is_live and self.product.title != PRODUCTS[RAFTSIM].title
 
     def random_for(self, purpose: str) -> Random:
         """Create a random generator dedicated to one purpose."""
@@ -216,6 +229,10 @@ class RunContext:
 
     def prepare_for(self, fault: AnyFault) -> None:
         """Record what can't be observed once the fault has been injected."""
+        if isinstance(fault, Wipe):
+            self._wiped_ids.add(self.target.ids[fault.server])
+        if self._ends_guarantees(fault):
+            self.requests.end_guarantees()
         if not isinstance(fault, Outage):
             return
         name = fault.server
@@ -310,6 +327,16 @@ class RunContext:
             return ""
         option = self.syntax.option("within", f"{2 * within_s:g}s")
         return f"If the step needs longer than the default timeout, add {option}"
+
+    def _ends_guarantees(self, fault: AnyFault) -> bool:
+        """Return whether correct servers may lose writes or return old values after this fault."""
+        if isinstance(fault, Pause):
+            return self.runs_product and Need.READS_CONFIRM_LEADERSHIP in self.product.differences
+        if isinstance(fault, Wipe):
+            newest = self.server_groups.configurations.newest()
+            voters = {server["id"] for server in newest["servers"] if server["voter"]} if newest else set()
+            return self.runs_product or 2 * len(voters & self._wiped_ids) >= len(voters)
+        return isinstance(fault, SkipSyncs | MisdirectWrite | CorruptLog)
 
     def _note_members(self, name: str, status: ServerStatus) -> None:
         """Record which servers were added or removed in this server's committed configuration.

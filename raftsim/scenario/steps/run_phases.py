@@ -12,6 +12,7 @@ from raftsim.scenario.steps.basic_actions import expect
 from raftsim.scenario.steps.final_checks import Linearizable
 from raftsim.scenario.steps.initial_roles import assign_initial_roles
 from raftsim.scenario.steps.model_notes import model_notes
+from raftsim.scenario.steps.request_check import check_requests
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import VACUOUS
 
@@ -69,11 +70,12 @@ class Repeat:
 
 
 async def finish(context: RunContext, scenario: Scenario) -> None:
-    """Check the final conditions, and check that every fault took effect. Raises Ended."""
+    """Check the final conditions and the requests, and check that every fault took effect. Raises Ended."""
     context.report.line = 0
     context.target.discard_statuses()
     await expect(context, final_conditions(scenario), "expect")
     context.report.line = 0
+    check_requests(context)
     context.effects.finish(context.effects.watches)
     for name, results in context.server_groups.history.client_results.items():
         if not results.acked(0.0):

@@ -1,0 +1,29 @@
+"""The check of the recorded requests that ends every run. It sends nothing, so it doesn't change the run."""
+
+from __future__ import annotations
+
+from raftsim.check import UNKNOWN, VIOLATED
+from raftsim.check.client_history.client_guarantees import LINEARIZABILITY
+from raftsim.scenario.model.history_check import check_periods, checkable_history, has_unexplained_value, outdated_read
+from raftsim.scenario.steps.run_context import RunContext
+
+
+def check_requests(context: RunContext) -> None:
+    """Raise Ended if the steps' reads contradict the writes."""
+    if context.target.samples is not None:
+        return  # The simulator has already compared a custom state machine's responses with a reference machine's.
+    run_history = context.server_groups.history
+    clients = run_history.client_results.values()
+    history = checkable_history(context.requests, (operation for group in clients for operation in group.history()))
+    # Any program can connect to live servers.
+    has_other_writer = context.has_outside_input() or (context.is_live and has_unexplained_value(history))
+    if has_other_writer or context.requests.may_lack_writes():
+        # A product's version numbers can start over.
+        if not context.runs_product and (problem := outdated_read(history)):
+            raise context.violated(problem, LINEARIZABILITY)
+        return
+    for result in check_periods(history, run_history.restores):
+        if result.verdict == VIOLATED:
+            raise context.violated(str(result), LINEARIZABILITY)
+        if result.verdict == UNKNOWN:
+            context.say(f"linearizability of the steps' requests is {result}")
