@@ -19,7 +19,7 @@ nox.options.default_venv_backend = "uv|venv"
 PYTHONS = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
 
 # Each of these markers has a session that runs its tests, even those that are also marked `integration` or `soak`.
-SPECIAL_NEEDS = "(browser or compiled or downloads or go or products or tlc or upgrade)"
+SPECIAL_NEEDS = "(browser or compiled or downloads or go or netns or products or tlc or upgrade)"
 UTILITIES = ("curl", "fish", "ip", "less", "npm", "openssl", "strace", "systemd-analyze")
 SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
 VIRTUAL_TIME_TESTS = ("tests/testing/virtual", "tests/test_pytest_virtual_time.py")
@@ -89,7 +89,7 @@ def products(session: nox.Session) -> None:
 
 @nox.session
 def upgrade(session: nox.Session) -> None:
-    """Upgrade a cluster from the previous release while clients write."""
+    """Upgrade a cluster from the previous release while clients write, and exchange snapshots with it."""
     install_project(session, "dev")
     run_pytest(session, "-m", "upgrade and not soak")
 
@@ -130,6 +130,14 @@ def upgrade_soak(session: nox.Session) -> None:
     """Upgrade a cluster from each of the older releases."""
     install_project(session, "dev")
     run_pytest(session, "-m", "upgrade and soak")
+
+
+@full_session
+def netns(session: nox.Session) -> None:
+    """Test live servers on slow and broken links, with a network namespace for each server."""
+    install_project(session, "test")
+    install_programs(session, "ip", "ss", "tc")
+    run_pytest(session, "-m", "netns", "-n2", SPLIT_FILES, wrapper=loopback_only())
 
 
 @full_session
@@ -246,10 +254,14 @@ def run_pytest(session: nox.Session, *arguments: str, wrapper: Sequence[str] = (
 def run_product_tests(session: nox.Session, markers: str, *arguments: str) -> None:
     """Run tests in a network namespace that has only loopback, so that real servers can't reach any other host."""
     install_project(session, "dev")
-    install_programs(session, *UTILITIES, "nomad", "consul", "vault", "etcd")
+    install_programs(session, *UTILITIES, "tc", "nomad", "consul", "vault", "etcd")
+    run_pytest(session, "-m", markers, *arguments, wrapper=loopback_only())
+
+
+def loopback_only() -> tuple[str, ...]:
+    """Return a command prefix that runs a program as root in a new network namespace."""
     user_namespace = () if os.geteuid() == 0 else ("--map-root-user",)
-    isolate = ("unshare", *user_namespace, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
-    run_pytest(session, "-m", markers, *arguments, wrapper=isolate)
+    return ("unshare", *user_namespace, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 
 
 def run_unprivileged(session: nox.Session, version: str, *arguments: str) -> None:

@@ -1,7 +1,7 @@
 """Run every benchmark for docs/benchmarks.md: python -m benchmarks.all -out=DIR
 
 Each benchmark writes its measurements to DIR/NAME.json and its tables to DIR/NAME.md. DIR/results.md collects all the
-tables under their headings. A full run takes about half an hour. If a benchmark fails, it's reported and skipped.
+tables under their headings. A full run takes about 50 minutes. If a benchmark fails, it's reported and skipped.
 
 With -page=docs/benchmarks.md, the new tables replace the corresponding sections of that page. The page has a separate
 section that describes the machine. If you later rerun some benchmarks on a different machine, their sections get their
@@ -18,6 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from benchmarks import failover, failover_delay, page, recovery, simulation, swarm_rate, throughput, user_raft
+from benchmarks.catch_up import matrix as catch_up
 from benchmarks.options import bare_parser, run, some_of
 from benchmarks.report import machine, progress
 from benchmarks.systems import BenchmarkError
@@ -53,6 +54,7 @@ PARTS = (
     Part("simulation", "Simulation", simulation.main, ("-seconds=20", "-rounds=3", "-seeds=16")),
     Part("user_raft", "Custom Raft implementations", user_raft.main, ("-seeds=60",)),
     Part("snapshot", "Snapshot install", recovery.main, ("-parts=snapshot", "-megabytes=100")),
+    Part("catch_up", "Catch-up", catch_up.main, ()),
     Part("page", "Web UI", page.main, ("-events=100000,1000000", "-trials=8")),
 )
 

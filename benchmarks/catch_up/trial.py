@@ -83,8 +83,8 @@ class Trial:
             share = self._relay.delivered_bytes / self._case.missing_bytes
             if wait_s is None and share >= _STARTED_SHARE:
                 wait_s = elapsed_s
-            # Earlier queries would only use the follower's CPU. Random Base64 can't be compressed below 75%.
-            if share >= 0.75 and self._servers.has_key(self._follower, "last"):
+            # Earlier queries would only use the follower's CPU, because no system compresses its peer traffic.
+            if share >= 1 and self._servers.has_key(self._follower, "last"):
                 return wait_s, time.monotonic() - started
             time.sleep(_POLL_S)
         return wait_s, None

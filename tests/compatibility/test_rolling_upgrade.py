@@ -80,9 +80,10 @@ class UpgradedServer:
             self.process.process.stdout.close()
             self.process = None
 
-    def request(self, method: str, path: str) -> Any:
+    def request(self, method: str, path: str, body: object = None) -> Any:
         """The JSON response; None if the server does not respond or refuses."""
-        request = urllib.request.Request(f"http://{self.http}{path}", method=method)
+        data = None if body is None else json.dumps(body).encode()
+        request = urllib.request.Request(f"http://{self.http}{path}", data, method=method)
         try:
             with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
                 return json.load(response)

@@ -1,0 +1,77 @@
+"""This version and the previous release send each other snapshots that need several chunks."""
+
+from __future__ import annotations
+
+import base64
+import signal
+from collections.abc import Iterator
+from pathlib import Path
+from random import Random
+
+import pytest
+
+from raftsim.agent.free_ports import free_ports
+from tests.agent.processes import wait_until
+from tests.compatibility.test_rolling_upgrade import PREVIOUS_RELEASE, REPOSITORY, UpgradedServer, source_of
+
+pytestmark = [pytest.mark.live, pytest.mark.upgrade]
+
+VARIABLES = 80  # 4.8 MB in total, and a chunk has at most 1 MiB
+COMPACTION = "/v1/raftsim/compaction"
+
+
+@pytest.fixture
+def servers(tmp_path: Path) -> Iterator[list[UpgradedServer]]:
+    ports = free_ports("127.0.0.1", 6)
+    rpcs = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(ports[:3], 1)}
+    servers = [UpgradedServer(tmp_path, name, http, rpcs) for name, http in zip(rpcs, ports[3:], strict=True)]
+    yield servers
+    for server in servers:
+        server.end(signal.SIGKILL)
+
+
+def items(key: str) -> dict[str, str]:
+    return {"value": base64.b64encode(Random(key).randbytes(45_000)).decode()}
+
+
+def put(server: UpgradedServer, key: str) -> None:
+    wait_until(lambda: server.request("PUT", f"/v1/var/{key}", {"Items": items(key)}))
+
+
+def has(server: UpgradedServer, key: str) -> bool:
+    """Return whether the server's own state has the right value for `key`."""
+    variable = server.request("GET", f"/v1/var/{key}?stale")
+    return variable is not None and variable["Items"] == items(key)
+
+
+def discard_log(server: UpgradedServer) -> None:
+    defaults = server.request("GET", COMPACTION)
+    assert server.request("PUT", COMPACTION, {"snapshot_threshold_entries": VARIABLES, "trailing_entries": 0})
+    put(server, "trigger")
+    wait_until(lambda: server.status().get("snapshot_index"))
+    assert server.request("PUT", COMPACTION, defaults)
+
+
+@pytest.mark.parametrize("direction", ["old to new", "new to old"])
+def test_snapshot_crosses_versions(direction: str, servers: list[UpgradedServer], tmp_path: Path) -> None:
+    old = source_of(PREVIOUS_RELEASE, tmp_path / "old")
+    sender_source, receiver_source = (old, REPOSITORY) if direction == "old to new" else (REPOSITORY, old)
+    *senders, receiver = servers  # Either sender may be the leader.
+    for sender in senders:
+        sender.start(sender_source)
+    receiver.start(receiver_source)
+    put(senders[0], "first")
+    wait_until(lambda: all(has(server, "first") for server in servers))
+
+    receiver.end(signal.SIGKILL)
+    keys = [f"missed/{number}" for number in range(VARIABLES)]
+    for key in keys:
+        put(senders[0], key)
+    for sender in senders:
+        discard_log(sender)
+
+    receiver.start(receiver_source)
+    put(senders[0], "last")
+    wait_until(lambda: has(receiver, "last"))
+    assert receiver.status()["snapshot_index"] >= VARIABLES
+    assert [key for key in keys if not has(receiver, key)] == []
