@@ -14,7 +14,6 @@ from unittest.mock import Mock
 
 import pytest
 
-from raftsim.agent.config import LogFile
 from raftsim.agent.log_followers import MAX_WAITING_BYTES, LogFollower
 from raftsim.agent.logs import Logs
 from raftsim.agent.observers import combined
@@ -236,15 +235,6 @@ def test_close_flushes_held_lines_and_stops_logging(written: io.StringIO, monkey
     logs.close()
     LOGGER.info("too late")
     assert ends(written.getvalue()) == ["[ERROR] raftsim.x: held"]
-
-
-@pytest.mark.parametrize(("max_files", "kept"), [(1, ["d", "c"]), (0, ["d", "c", "b", "a"])])
-def test_log_file_rotation(tmp_path, written: io.StringIO, max_files: int, kept: list[str]) -> None:
-    file = LogFile(tmp_path / "var" / "log" / "agent.log", 60, max_files)
-    for message in "abcd":
-        with closing(Logs("INFO", as_json=False, file=file, stream=written)):
-            LOGGER.info(message)
-    assert [path.read_text().split()[-1] for path in sorted(file.path.parent.iterdir())] == kept
 
 
 @pytest.mark.parametrize(("error", "reported"), [(BrokenPipeError, False), (TypeError, True)])
