@@ -12,12 +12,13 @@ from raftsim.client.channel import CLOSED
 from raftsim.client.client import Client
 from raftsim.client.session import ClientSession
 from raftsim.client.settings import ClientSettings
+from raftsim.machine.decoder import decode_trusted
 from raftsim.machine.sessions import close_command
 from raftsim.network.time_slices import TimeSlices
-from raftsim.network.wire.client_protocol import Answer, ClientRequest, decode_answer, encode_list, has_list
+from raftsim.network.wire.client_protocol import Answer, ClientRequest, encode_list, has_list
 from raftsim.network.wire.frames import HEADER_BYTES
-from raftsim.network.wire.message_codec import REQUESTS
-from raftsim.network.wire.packing import pack, unpack
+from raftsim.network.wire.message_codec import OUTCOMES, REQUESTS
+from raftsim.network.wire.packing import pack
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.requests import INVALID, REFUSED, Command, Outcome, Request
 
@@ -46,13 +47,14 @@ class LocalChannel:
         if self._closed or self._has_failed():
             return Outcome(REFUSED, reason=CLOSED, detail="the embedded server has stopped")
         try:
-            request = REQUESTS.from_plain(unpack(pack(REQUESTS.to_plain(request))))
-        except ProtocolViolation as error:
+            request = REQUESTS.from_plain(decode_trusted(pack(REQUESTS.to_plain(request))))
+        except (ValueError, ProtocolViolation) as error:
             return Outcome(REFUSED, reason=INVALID, detail=str(error))
         outcome = await self._submit(request)
         if has_list(outcome.value):
             frame = await self._time_slices.run(encode_list(Answer(0, outcome, "")))
-            return decode_answer(frame[HEADER_BYTES:]).outcome
+            _, plain_outcome, _ = decode_trusted(frame[HEADER_BYTES:])
+            return OUTCOMES.from_plain(plain_outcome)
         return outcome
 
     async def _submit(self, request: Request) -> Outcome:
@@ -63,8 +65,8 @@ class LocalChannel:
                 return
             try:
                 # Copy the value before the next command can change it. A lazy list never changes.
-                value = outcome.value if has_list(outcome.value) else unpack(pack(outcome.value))
-            except (TypeError, ValueError, OverflowError, ProtocolViolation) as error:
+                value = outcome.value if has_list(outcome.value) else decode_trusted(pack(outcome.value))
+            except (TypeError, ValueError, OverflowError) as error:
                 future.set_exception(TypeError(f"the state machine's result isn't plain data: {error}"))
             else:
                 future.set_result(replace(outcome, value=value))

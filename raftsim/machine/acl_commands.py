@@ -17,6 +17,7 @@ from typing import Any, Final
 
 import msgpack
 
+from raftsim.machine import decoder
 from raftsim.machine.acl_policy import MAX_RULES_BYTES, Rules, is_rules
 from raftsim.machine.acl_records import CLIENT, MANAGEMENT, PREFIX, Token, is_row
 from raftsim.machine.base import InvalidRequest
@@ -108,11 +109,15 @@ def if_unchanged_command(policies_index: int, command: bytes) -> bytes:
     return _command(IF_UNCHANGED, policies_index, change, tuple(fields))
 
 
-def decode(data: bytes) -> tuple[Any, ...]:
-    """Decode a command and run every check that doesn't depend on the state. Raises InvalidRequest."""
+def decode(data: bytes, *, committed: bool = False) -> tuple[Any, ...]:
+    """Decode a command and run every check that doesn't depend on the state. Raises InvalidRequest.
+
+    The decoder's memory limit doesn't apply to a `committed` command.
+    """
+    packed = data[len(PREFIX) :]
     try:
-        command = msgpack.unpackb(data[len(PREFIX) :], use_list=False)
-    except (ValueError, msgpack.UnpackException):
+        command = decoder.decode_committed(packed) if committed else decoder.decode(packed)
+    except ValueError:
         raise InvalidRequest("invalid ACL command: malformed MessagePack") from None
     is_known = type(command) is tuple and command and type(command[0]) is str and command[0] in _FIELDS
     if is_known and _is_valid(*command):
@@ -122,7 +127,7 @@ def decode(data: bytes) -> tuple[Any, ...]:
 
 def describe(data: bytes) -> dict[str, Any]:
     """Decode a command into a dict of named fields, omitting secrets. Raises InvalidRequest."""
-    kind, *fields = decode(data)
+    kind, *fields = decode(data, committed=True)
     named = dict(zip(_FIELDS[kind], fields, strict=True))
     return {"Kind": kind, **{name: value for name, value in named.items() if name != _SECRET}}
 

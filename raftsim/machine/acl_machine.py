@@ -90,7 +90,7 @@ class WithAcl:
     def apply(self, index: int, data: bytes) -> Any:
         if not data.startswith(PREFIX):
             return self._machine.apply(index, data)
-        kind, *fields = acl_commands.decode(data)
+        kind, *fields = acl_commands.decode(data, committed=True)
         return _APPLY[kind](self, index, *fields)
 
     def query(self, query: tuple[Any, ...]) -> Any:

@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 
 import msgpack
 
+from raftsim.machine import decoder
 from raftsim.machine.base import InvalidRequest, Machine, Slices
 from raftsim.machine.sessions import Sessions
 
@@ -151,8 +152,8 @@ def _row(plain: object) -> tuple[str, str, int]:
 def _decode(data: bytes) -> tuple[str, str, str]:
     """Decode a command. Raises InvalidRequest."""
     try:
-        command = msgpack.unpackb(data, use_list=False)
-    except (ValueError, msgpack.exceptions.UnpackException):
+        command = decoder.decode(data)
+    except ValueError:
         raise InvalidRequest("invalid command: malformed MessagePack") from None
     match command:
         case ("acquire" | "release" as kind, str(name), str(owner)):

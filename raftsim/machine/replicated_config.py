@@ -17,6 +17,7 @@ from typing import Any, Final, Generic, TypeVar
 
 import msgpack
 
+from raftsim.machine import decoder
 from raftsim.machine.acl_records import is_row
 from raftsim.machine.base import InvalidRequest, Machine, Slices, take_bytes
 from raftsim.machine.variable_records import MAX_INT64, MAX_UINT64, is_whole
@@ -117,10 +118,10 @@ class ConfigKind(Generic[C]):
     def decode(self, data: bytes) -> tuple[int | None, C]:
         """Decode the result of `command` back into its arguments. Raises InvalidRequest."""
         try:
-            match msgpack.unpackb(data[len(self.prefix) :], use_list=False):
+            match decoder.decode(data[len(self.prefix) :]):
                 case (cas, tuple(fields)) if cas is None or is_whole(cas, 0, MAX_UINT64):
                     return cas, self.read(fields)
-        except (ValueError, msgpack.UnpackException):
+        except ValueError:
             pass
         raise InvalidRequest(f"invalid command: malformed {self.name} configuration")
 
@@ -145,7 +146,7 @@ class ConfigKind(Generic[C]):
         end = header_size + int.from_bytes(buffer[len(self.prefix) : header_size], "big")
         buffer += b"".join(take_bytes(rest, end - len(buffer)))
         try:
-            config = self.read(msgpack.unpackb(buffer[header_size:end], use_list=False))
-        except (ValueError, msgpack.UnpackException):
+            config = self.read(decoder.decode(buffer[header_size:end]))
+        except ValueError:
             raise ValueError(f"invalid {self.name} configuration") from None
         return config, chain([buffer[end:]], rest)

@@ -22,9 +22,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Any, Final
 
-import msgpack
-
-from raftsim.machine import variable_records, variable_validation
+from raftsim.machine import decoder, variable_records, variable_validation
 from raftsim.machine.base import InvalidRequest, Lease
 from raftsim.machine.packing import pack
 from raftsim.machine.variable_records import MAX_INT64, MAX_UINT64, is_lock_id, is_whole
@@ -41,6 +39,7 @@ MIN_TTL_NS: Final = 10 * 10**9
 MAX_TTL_NS: Final = 24 * 3600 * 10**9
 
 _PARTS: Final = {"put": 6, "delete": 4, **PARTS}  # tuple length of every kind of command
+_TINY_BYTES: Final = 1024  # Decoding this much takes at most 3 MiB, and the result is under 100 KiB.
 
 
 def put_command(namespace: str, path: str, items: Mapping[str, str], cas: int | None, time_ns: int) -> bytes:
@@ -90,7 +89,7 @@ def check_command(data: bytes) -> int | None:
 
     This is cached like `decode_command`, because the leader validates a forwarded command a second time.
     """
-    command = decode_command(data)
+    command = decode_untrusted(data)
     if command[0] == "put":
         _, namespace, path, items, cas, time_ns = command
         if not (type(namespace) is type(path) is str and type(items) is dict and _is_cas(cas) and _is_time(time_ns)):
@@ -110,6 +109,11 @@ def check_command(data: bytes) -> int | None:
     return None
 
 
+def decode_untrusted(data: bytes) -> tuple[Any, ...]:
+    """Like `decode_command`, but limit the memory that an invalid command can take, or keep in the cache."""
+    return decode_command(data) if len(data) <= _TINY_BYTES else decode_uncached(data, limited=True)
+
+
 @lru_cache(maxsize=64)
 def decode_command(data: bytes) -> tuple[Any, ...]:
     """Decode a command, checking only its kind and its length. Raises InvalidRequest.
@@ -120,18 +124,19 @@ def decode_command(data: bytes) -> tuple[Any, ...]:
     return decode_uncached(data)
 
 
-def decode_uncached(data: bytes) -> tuple[Any, ...]:
-    """Like `decode_command`, but bypass the cache. Use this for commands that are only decoded once."""
+def decode_uncached(data: bytes, limited: bool = False) -> tuple[Any, ...]:
+    """Like `decode_command`, but bypass the cache. With `limited`, enforce the decoder's memory limit."""
     try:
-        command = msgpack.unpackb(data)  # Passing options would double the decoding time.
-        if type(command) is list and command and type(command[0]) is str and _PARTS.get(command[0]) == len(command):
+        command = decoder.decode(data) if limited else decoder.decode_committed(data)
+        if type(command) is tuple and command and type(command[0]) is str and _PARTS.get(command[0]) == len(command):
             items = command[3]
             if type(items) is dict and len(items) > 1:
-                command[3] = dict(sorted(items.items()))  # sorted as in snapshots, so results are deterministic
-            return tuple(command)
+                sorted_items = dict(sorted(items.items()))  # sorted as in snapshots, so results are deterministic
+                return (*command[:3], sorted_items, *command[4:])
+            return command
     except TypeError:  # keys of different types can't be sorted
         raise _wrong_items() from None
-    except (ValueError, msgpack.exceptions.UnpackException):
+    except ValueError:
         raise InvalidRequest("invalid command: malformed MessagePack") from None
     raise _not_a_command()
 

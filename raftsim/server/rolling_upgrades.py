@@ -17,7 +17,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from raftsim.machine import continuity
-from raftsim.machine.base import CONTINUITY_SINCE, Leasing, Machine, Slices, UnreadableState
+from raftsim.machine.base import CONTINUITY_SINCE, InvalidRequest, Leasing, Machine, Slices, UnreadableState
 from raftsim.machine.variable_commands import LOCKS_SINCE
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
@@ -96,7 +96,11 @@ class OldProtocolMachine:
         self.snapshot = machine.snapshot
 
     def apply(self, index: int, data: bytes) -> Any:
-        self._require(self._machine.check_command(data) or 0, f"the entry at index {index}")
+        try:
+            needed = self._machine.check_command(data) or 0
+        except InvalidRequest:  # An earlier release may have accepted a command that exceeds the decoder's limit.
+            needed = 0
+        self._require(needed, f"the entry at index {index}")
         return self._machine.apply(index, data)
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:

@@ -17,9 +17,11 @@ from typing import Any, Final
 
 import msgpack
 
+from raftsim.machine import decoder
 from raftsim.machine.acl_records import PREFIX
+from raftsim.machine.decoded_size import check_decoded_size
 from raftsim.machine.sessions import session_command
-from raftsim.machine.variable_commands import decode_command
+from raftsim.machine.variable_commands import decode_untrusted
 from raftsim.server.requests import INVALID
 from raftsim.trace.command_text import unwrap_command
 
@@ -76,12 +78,14 @@ class SecretFilter:
         if entry.startswith(PREFIX):
             return self._opaque(entry, PREFIX)
         try:
+            if entry.startswith(_SESSION):  # `unwrap_command` has no memory limit
+                check_decoded_size(entry[len(_SESSION) :], decoder.MAX_REQUEST_OBJECT_BYTES)
             command = unwrap_command(entry)
             if command is None:  # an autopilot, scheduler, or session command
                 return data
-            cleaned = self._variable_command(decode_command(command))
+            cleaned = self._variable_command(decode_untrusted(command))
             if entry.startswith(_SESSION):
-                _, session, sequence, _ = msgpack.unpackb(entry[len(_SESSION) :])
+                _, session, sequence, _ = decoder.decode(entry[len(_SESSION) :])
                 cleaned = session_command(session, sequence, cleaned)
         except (ValueError, msgpack.UnpackException):
             return self._opaque(entry)

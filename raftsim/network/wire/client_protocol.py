@@ -14,11 +14,13 @@ import msgpack
 
 from raftsim.machine.acl_records import Views
 from raftsim.machine.base import Slices
+from raftsim.machine.decoded_size import check_decoded_size
+from raftsim.machine.decoder import MAX_REQUEST_OBJECT_BYTES, SHORT_BYTES, leading_scalars
 from raftsim.machine.variable_table import VariableList
 from raftsim.network.wire import packing
-from raftsim.network.wire.frames import frame
-from raftsim.network.wire.message_codec import OUTCOMES, REQUESTS
-from raftsim.network.wire.packing import pack, unpack
+from raftsim.network.wire.frames import HEADER_BYTES, frame
+from raftsim.network.wire.message_codec import OUTCOMES, REQUESTS, undecodable_outcome
+from raftsim.network.wire.packing import TooManyValues, pack, unpack
 from raftsim.network.wire.records import ID, NUMBER, TEXT, Family, Form
 from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
@@ -107,9 +109,21 @@ def encode_request(number: int, request: ClientRequest) -> bytes:
     return frame(pack((number, REQUESTS.to_plain(request))))
 
 
+def oversize_reason(request_frame: bytes, max_frame_bytes: int) -> str:
+    """Return why a server would reject an encoded request as too large, or "" if it wouldn't."""
+    if len(request_frame) > max_frame_bytes:
+        return f"a request of {len(request_frame)} bytes exceeds the limit of {max_frame_bytes}"
+    if len(request_frame) > SHORT_BYTES:
+        try:
+            check_decoded_size(request_frame[HEADER_BYTES:], MAX_REQUEST_OBJECT_BYTES)
+        except ValueError as error:
+            return str(error)
+    return ""
+
+
 def decode_request(payload: bytes) -> tuple[int, ClientRequest]:
     """Decode a request from a frame's payload. Raises ProtocolViolation if it isn't one that clients may send."""
-    plain = unpack(payload)
+    plain = unpack(payload, from_server=False)
     if type(plain) is tuple and len(plain) == 2:
         request = REQUESTS.from_plain(plain[1])
         if type(request) is Command or type(request) is Query:
@@ -168,7 +182,13 @@ def _pack_list(plain: Any, pieces: list[bytes]) -> Slices[None]:
 
 def decode_answer(payload: bytes) -> Answer:
     """Decode a response from a frame's payload. Raises ProtocolViolation."""
-    plain = unpack(payload)
+    try:
+        plain = unpack(payload)
+    except TooManyValues:
+        match leading_scalars(payload):
+            case (number,):
+                return Answer(NUMBER.read(number), undecodable_outcome(payload), "")
+        raise
     if type(plain) is tuple and len(plain) == 3:
         number, outcome, leader_address = plain
         return Answer(NUMBER.read(number), OUTCOMES.from_plain(outcome), TEXT.read(leader_address))

@@ -37,19 +37,32 @@ class FrameDecoder:
 
     def feed(self, data: bytes) -> list[bytes]:
         """Buffer `data` and return completed payloads in order. Raises ProtocolViolation if a frame is too large."""
-        buffer = self._buffer
-        buffer += data
+        if self._buffer:
+            self._buffer += data
+            with memoryview(self._buffer) as view:  # Slicing the buffer itself would copy each payload twice.
+                payloads, end = self._split(view)
+            del self._buffer[:end]
+            return payloads
+        length = len(data) - HEADER_BYTES
+        if 0 <= length <= self.max_frame_bytes and _HEADER.unpack_from(data)[0] == length:  # the most common case
+            return [data[HEADER_BYTES:]]
+        payloads, end = self._split(data)
+        self._buffer += data[end:]
+        return payloads
+
+    def _split(self, data: bytes | memoryview) -> tuple[list[bytes], int]:
+        """Return the complete payloads in `data`, and the offset that follows them."""
         payloads: list[bytes] = []
+        size = len(data)
         start = 0
-        while len(buffer) - start >= HEADER_BYTES:
-            (length,) = _HEADER.unpack_from(buffer, start)
+        while size - start >= HEADER_BYTES:
+            (length,) = _HEADER.unpack_from(data, start)
             if length > self.max_frame_bytes:
                 too_long = f"a frame of {length} bytes exceeds the limit of {self.max_frame_bytes}"
                 raise foreign_protocol(_HEADER.pack(length)) or ProtocolViolation(too_long)
             end = start + HEADER_BYTES + length
-            if end > len(buffer):
+            if end > size:
                 break
-            payloads.append(bytes(buffer[start + HEADER_BYTES : end]))
+            payloads.append(bytes(data[start + HEADER_BYTES : end]))
             start = end
-        del buffer[:start]
-        return payloads
+        return payloads, start

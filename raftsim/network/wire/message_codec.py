@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+from raftsim.machine.decoder import leading_scalars
 from raftsim.network.addresses import endpoint
 from raftsim.network.wire.frames import frame
-from raftsim.network.wire.packing import pack, unpack
+from raftsim.network.wire.packing import TooManyValues, pack, unpack
 from raftsim.network.wire.records import (
     DATA,
     FLAG,
@@ -32,7 +33,7 @@ from raftsim.network.wire.records import (
 from raftsim.raft import messages
 from raftsim.raft.entry_serialization import entry_from_plain, entry_to_plain, meta_from_plain, meta_to_plain
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.raft.log import Entry, SnapshotMeta
+from raftsim.raft.log import COMMAND, Entry, SnapshotMeta
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server import requests
 from raftsim.server.history import History
@@ -67,7 +68,16 @@ KNOWN: Final = rows_of(Field(_KNOWN.from_plain, _KNOWN.to_plain), MAX_SEEN, f"mo
 def _read_entries(plain: Any) -> list[Entry]:
     if type(plain) is not tuple:
         raise ProtocolViolation("expected a list of entries")
-    return [entry_from_plain(entry) for entry in plain]
+    # Most batches have only commands, and checking them inline takes half the time.
+    try:
+        commands = [
+            Entry(term, kind, data)
+            for term, kind, data in plain
+            if type(term) is type(kind) is int and term >= 0 and kind == COMMAND and type(data) is bytes
+        ]
+    except (TypeError, ValueError):
+        commands = []
+    return commands if len(commands) == len(plain) else [entry_from_plain(entry) for entry in plain]
 
 
 def _read_meta(plain: Any) -> SnapshotMeta:
@@ -135,4 +145,18 @@ def encode(message: PeerMessage) -> bytes:
 
 def decode(payload: bytes) -> PeerMessage:
     """Decode a message from a frame's payload. Raises ProtocolViolation if the payload is malformed in any way."""
-    return MESSAGES.from_plain(unpack(payload))
+    try:
+        return MESSAGES.from_plain(unpack(payload))
+    except TooManyValues:
+        match leading_scalars(payload):
+            case (6, src, dst, id):  # a RelayReply
+                return requests.RelayReply(ID.read(src), ID.read(dst), NUMBER.read(id), undecodable_outcome(payload))
+        raise
+
+
+def undecodable_outcome(payload: bytes) -> Outcome:
+    """Return the replacement for an outcome with too many values.
+
+    A state machine can return such a result, so it fails only its own request and leaves the connection open.
+    """
+    return Outcome(UNKNOWN, reason=requests.TOO_LARGE, detail=len(payload))

@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Any, NoReturn
+from typing import Any
 
 import msgpack
 
+from raftsim.machine.decoded_size import TooManyObjects
+from raftsim.machine.decoder import decode
 from raftsim.raft.errors import ProtocolViolation
+
+
+class TooManyValues(ProtocolViolation):
+    """A payload exceeds the decoder's memory limit."""
 
 
 def pack(plain: Any) -> bytes:
@@ -22,21 +28,15 @@ def pack(plain: Any) -> bytes:
     return packed
 
 
-def unpack(payload: bytes) -> Any:
-    """Decode msgpack.
+def unpack(payload: bytes, from_server: bool = True) -> Any:
+    """Decode msgpack within a memory limit, which is lower unless the payload is `from_server`.
 
     Raises ProtocolViolation for anything other than None, booleans, numbers, strings, bytes, tuples, and dicts.
     """
     try:
-        # timestamp=1 decodes msgpack's only built-in extension as a float, so that the result is plain data.
-        return msgpack.unpackb(
-            payload,
-            use_list=False,
-            strict_map_key=True,
-            unicode_errors="surrogatepass",
-            timestamp=1,
-            ext_hook=_no_extension,
-        )
+        return decode(payload, is_frame=True, from_server=from_server)
+    except TooManyObjects as error:
+        raise TooManyValues(str(error)) from None
     except ValueError as error:  # includes msgpack's errors and UnicodeDecodeError
         raise ProtocolViolation(f"invalid msgpack: {str(error) or type(error).__name__}") from None
 
@@ -48,7 +48,3 @@ def after_magic(payload: bytes, magic: str) -> tuple[Any, ...] | None:
     except ProtocolViolation:
         return None
     return plain[1:] if type(plain) is tuple and plain[:1] == (magic,) else None
-
-
-def _no_extension(code: int, _data: bytes) -> NoReturn:
-    raise ValueError(f"unsupported extension type {code}")
