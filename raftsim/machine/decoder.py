@@ -1,7 +1,7 @@
 """The MessagePack decoder for network input: every frame, and the built-in commands inside frames.
 
-msgpack can turn each byte into a hundred bytes of objects, and it may allocate an array's declared length before it reads
-any items. So data is only decoded once it's known to fit a memory limit, for one of these reasons:
+msgpack can turn each byte into a hundred bytes of objects, and it may allocate an array's declared length before it
+reads any items. So data is only decoded once it's known to fit a memory limit, for one of these reasons:
 
 1. It's too short to exceed the limit, and has no long array. This covers nearly all traffic.
 2. It's a flat batch, such as a large Append.
