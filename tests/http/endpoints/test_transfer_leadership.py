@@ -42,7 +42,6 @@ FORMS = [
     ("?address=[::1:4647", "address must be in IP:port format: missing ]"),
     ("?address=::1:1", f'{BRACKETS} "::1:1", IPv6 addresses must be surrounded by square brackets'),
     ("?address=[1.2.3.4]:1", f'{BRACKETS} "[1.2.3.4]:1", square brackets can only be used with IPv6 addresses'),
-    ("?address=foo:1", 'address must be in IP:port format: ParseAddr("foo"): unable to parse IP'),
     ("", "must specify id or address"),
     ("?id=a&address=b", "must specify either id or address"),
     ("?id=", "id must be non-empty"),
@@ -61,6 +60,22 @@ FORMS = [
 ]
 TRANSFERS = [
     *(Case(f"PUT {TRANSFER}{query}", 400, text, TEXT, dialect=3) for query, text in FORMS),
+    Case(
+        f"PUT {TRANSFER}?address=n2:1",
+        200,
+        transferred(OTHER, "false"),
+        JSON,
+        TransferLeadership(address="n2:1"),
+        GIVEN,
+    ),
+    Case(
+        f"PUT {TRANSFER}?address=foo:1",
+        400,
+        'address must be in IP:port format: ParseAddr("foo"): unable to parse IP',
+        TEXT,
+        TransferLeadership(address="foo:1"),
+        refused(NOT_FOUND),
+    ),
     Case(f"GET {TRANSFER}?address=nope", 405, "Invalid method", TEXT),
     Case(f"PUT {TRANSFER}?id=foo&region=x", 500, "No path to region", TEXT),
     Case(f"PUT {TRANSFER}?id=id-5", 200, transferred(OTHER, "false"), JSON, TWO_ID, GIVEN),
