@@ -8,7 +8,9 @@ from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, Final
 
 from raftsim.network.addresses import RPC_PORT, join_address, split_address
+from raftsim.network.dialer import Dialer
 from raftsim.network.discovery_request import addresses_of
+from raftsim.network.resolver import Resolver
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import describe_unresolved
 from raftsim.server.result_types import (
@@ -23,7 +25,8 @@ _logger: Final = logging.getLogger("raftsim.agent")
 class Contacts:
     """Contact other servers on behalf of an operator (`PUT /v1/agent/join`). Subclasses implement `contact`."""
 
-    def __init__(self) -> None:
+    def __init__(self, dialer: Dialer) -> None:
+        self._dialer = dialer
         self._tasks: set[asyncio.Task[None]] = set()
         self._pending: dict[Callable[[ContactResult], None], tuple[str, ...]] = {}  # addresses by callback
 
@@ -54,7 +57,9 @@ class Contacts:
 
     async def contact_each(self, contact: Callable[[str], Awaitable[str]], addresses: tuple[str, ...]) -> list[str]:
         """Call `contact` for every resolved address, and return an error message for each ("" on success)."""
-        outcomes = await asyncio.gather(*(contact_all(contact, target, {}) for target in addresses))
+        outcomes = await asyncio.gather(
+            *(contact_all(contact, target, {}, self._dialer.resolver) for target in addresses)
+        )
         return [error for errors in outcomes for error in errors.values()]
 
     def run(self, coroutine: Coroutine[Any, Any, None]) -> None:
@@ -70,25 +75,26 @@ class Contacts:
 
 
 async def contact_all(
-    contact: Callable[[str], Awaitable[str]], target: str, resolve_errors: dict[str, str]
+    contact: Callable[[str], Awaitable[str]], target: str, resolve_errors: dict[str, str], resolver: Resolver
 ) -> dict[str, str]:
     """Resolve `target` and contact each of its addresses. Return a map from address to error message ("" on success).
 
     While `target` doesn't resolve, the reason is recorded in `resolve_errors`.
     """
     try:
-        addresses = await addresses_of(join_address(*split_address(target, RPC_PORT)))
+        addresses = await addresses_of(join_address(*split_address(target, RPC_PORT)), resolver)
     except ValueError as error:
         return {target: f"failed to join {target}: {error}"}
     except OSError as error:
         resolve_errors[target] = _reason(error)
         return {target: describe_unresolved({target: resolve_errors[target]})[0]}
     resolve_errors.pop(target, None)
-    errors = await asyncio.gather(*(_try_contact(contact, target, address) for address in addresses))
+    errors = await asyncio.gather(*(try_contact(contact, target, address) for address in addresses))
     return dict(zip(addresses, errors, strict=True))
 
 
-async def _try_contact(contact: Callable[[str], Awaitable[str]], target: str, address: str) -> str:
+async def try_contact(contact: Callable[[str], Awaitable[str]], target: str, address: str) -> str:
+    """Contact one address of `target`, and return an error message ("" on success)."""
     try:
         refusal = await contact(address)
     except ConnectionRefusedError:

@@ -13,7 +13,9 @@ from raftsim.agent.config import AgentConfig
 from raftsim.agent.contacts import Contacts, log_progress
 from raftsim.agent.startup import Action, BootstrapSettings, Startup
 from raftsim.machine.base import Machine
+from raftsim.network.acceptor import Acceptor
 from raftsim.network.clock import LoopClock
+from raftsim.network.dialer import Dialer
 from raftsim.network.discovery_port import DiscoveryPort
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.raft.config import Config
@@ -81,8 +83,10 @@ class WaitingServer(Contacts):
         tls: TlsPorts | None,
         settings: BootstrapSettings,
         startup: Startup,
+        dialer: Dialer,
+        acceptor: Acceptor,
     ) -> None:
-        super().__init__()
+        super().__init__(dialer)
         self.met: list[str] = []
         self._config = config
         self._contacts = startup.contacts
@@ -108,7 +112,9 @@ class WaitingServer(Contacts):
         self._max_tries = _max_discovery_tries(config, info, settings.plan)
         # With a plan, `log_progress` reports every change, so the periodic reports would only repeat it.
         self._on_progress: Callable[[str], None] = _logger.debug if self._has_plan else _logger.info
-        self._port = DiscoveryPort(self._discovery, config.retry_interval_s, self._report, tls, regions, config.key)
+        self._port = DiscoveryPort(
+            self._discovery, config.retry_interval_s, self._report, tls, regions, config.key, dialer, acceptor
+        )
 
     @property
     def members_to_join(self) -> list[str]:

@@ -12,6 +12,8 @@ from raftsim.client.session import ClientSession
 from raftsim.client.settings import ClientSettings
 from raftsim.machine import sessions
 from raftsim.network.addresses import endpoint, is_address
+from raftsim.network.dialer import Dialer
+from raftsim.network.resolver import Resolver
 from raftsim.network.tls.connections import ClientTls
 from raftsim.network.wire.client_protocol import ClientRequest
 from raftsim.raft.errors import ProtocolViolation
@@ -42,7 +44,13 @@ class Connections:
     """
 
     def __init__(
-        self, addresses: Iterable[str], cluster_id: str, settings: ClientSettings, rng: Random, tls: ClientTls | None
+        self,
+        addresses: Iterable[str],
+        cluster_id: str,
+        settings: ClientSettings,
+        rng: Random,
+        tls: ClientTls | None,
+        dialer: Dialer | None = None,
     ) -> None:
         self._addresses = list(dict.fromkeys(addresses))
         if not 0 < len(self._addresses) <= settings.max_addresses:
@@ -53,9 +61,11 @@ class Connections:
         self._cluster_id = cluster_id
         self._settings = settings
         self._tls = tls
+        # While one server's lookup is slow, the client tries the others. A later attempt uses the lookup's result.
+        self._dialer = dialer or Dialer(Resolver(wait_s=settings.connect_timeout_s, quiet=True))
         self._link: Link | None = None
         # All open links: `_link`, plus retired links that are still waiting for responses.
-        self._links: set[Link] = set()
+        self._links: list[Link] = []
         self._dialing: asyncio.Task[Link | str] | None = None
         self._following: asyncio.Task[None] | None = None
         self._probing: asyncio.Task[None] | None = None
@@ -99,6 +109,7 @@ class Connections:
             link.abort()
         if tasks:
             await asyncio.wait(tasks)
+        await self._dialer.resolver.close()
         for link in links:
             await link.wait_closed()
 
@@ -178,10 +189,10 @@ class Connections:
             await asyncio.sleep(self._settings.follow_pause_s)
 
     async def _open(self, address: str) -> Link:
-        link = await Link.open(address, self._cluster_id, self._settings, self._tls)
+        link = await Link.open(address, self._cluster_id, self._settings, self._tls, self._dialer)
         if self._link is not None:
             self._link.retire()
-        self._links = {other for other in self._links if not other.gone} | {link}
+        self._links = [other for other in self._links if not other.gone] + [link]
         self._link = link
         self._remember(address)
         self._remember(link.leader_address)  # a read-only client has no other way to learn this address

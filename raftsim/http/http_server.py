@@ -16,9 +16,9 @@ from raftsim.http.log_filter import is_own_error
 from raftsim.http.origin_check import foreign_header
 from raftsim.http.responder import LOGGER, Responder
 from raftsim.http.server_interface import AgentView
+from raftsim.network.acceptor import Acceptor, ListeningPort
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.limits import HttpLimits
-from raftsim.network.listening import stop_listening
 from raftsim.network.tls.handshake_errors import TLS_REQUIRED
 from raftsim.network.tls.ports import TlsPorts
 
@@ -58,9 +58,12 @@ class HttpServer:
         tls: TlsPorts | None = None,
         names: Collection[str] | None = None,
         bursts: bool = True,
+        acceptor: Acceptor | None = None,
     ) -> None:
         self.port = port  # if 0, start() replaces it with the actual port
-        self._hosts = hosts
+        self._hosts = [hosts] if isinstance(hosts, str) else hosts
+        self._acceptor = acceptor or Acceptor()
+        self._files = self._acceptor.budget.http
         self._limits = limits or HttpLimits()
         self._names = names if names is None else tuple(names)
         self._open: dict[asyncio.BaseProtocol, ClientConnection] = {}
@@ -71,7 +74,7 @@ class HttpServer:
         self._per_client: Counter[str] = Counter()
         self._runner: web.ServerRunner | None = None
         self._aiohttp: web.Server | None = None
-        self._listener: asyncio.Server | None = None
+        self._listener: ListeningPort | None = None
         self._timer: asyncio.TimerHandle | None = None
 
     async def start(self) -> None:
@@ -93,11 +96,11 @@ class HttpServer:
         self._runner = web.ServerRunner(self._aiohttp, shutdown_timeout=STOP_TIMEOUT_S / 2)
         await self._runner.setup()
         try:
-            self._listener = await loop.create_server(self.connect, self._hosts, self.port, backlog=BACKLOG)
+            self._listener = await self._acceptor.listen(self.connect, self._hosts, self.port, self._files, BACKLOG)
         except OSError:
             await self._runner.cleanup()
             raise
-        self.port = self._listener.sockets[0].getsockname()[1]
+        self.port = self._listener.number
         self._timer = loop.call_later(_TICK_S, self._tick_and_reschedule)
 
     @property
@@ -142,7 +145,7 @@ class HttpServer:
         """Stop listening. Returns False if the server wasn't listening."""
         if self._listener is None or self._timer is None:
             return False
-        stop_listening(self._listener)
+        self._listener.close()
         self._timer.cancel()
         self._listener = self._timer = None
         return True
@@ -151,11 +154,12 @@ class HttpServer:
         """Accept a new connection and return None, or return the response to reject it with."""
         if self._listener is None:  # the event loop accepted the connection just before the server stopped
             return b""
+        max_conns = min(self._limits.max_conns, self._files.limit)
         per_client_limit = self._limits.max_conns_per_client
         if per_client_limit and self._per_client[connection.address] >= per_client_limit:
             if not _close_one_lingering(other for other in self._open.values() if other.address == connection.address):
                 return TOO_MANY_FROM_CLIENT
-        elif len(self._open) >= self._limits.max_conns and not _close_one_lingering(self._open.values()):
+        elif len(self._open) >= max_conns and not _close_one_lingering(self._open.values()):
             idlest = max(self._open.values(), key=lambda other: other.idle_s)
             if not idlest.idle_s:
                 return TOO_MANY

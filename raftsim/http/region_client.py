@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import socket
 from collections.abc import AsyncGenerator
+from contextlib import AsyncExitStack
 from typing import Final
 
 from aiohttp import (
@@ -12,13 +14,16 @@ from aiohttp import (
     ClientSession,
     ClientTimeout,
     ConnectionTimeoutError,
+    TCPConnector,
 )
+from aiohttp.abc import AbstractResolver, ResolveResult
 from yarl import URL
 
 from raftsim.http.errors import HttpError
 from raftsim.http.outcome_errors import failure_response
 from raftsim.http.request_response import HttpRequest, HttpResponse, ResponseHead
 from raftsim.http.server_interface import OtherRegion
+from raftsim.network.resolver import Resolver
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, Outcome
 
 CONNECT_S: Final = 5.0
@@ -46,12 +51,41 @@ _DROPPED_RESPONSE_HEADERS: Final = {
 }
 
 
+class _SharedResolver(AbstractResolver):
+    """Adapts the server's resolver to aiohttp."""
+
+    def __init__(self, resolver: Resolver) -> None:
+        self._resolver = resolver
+
+    async def resolve(self, host: str, port: int = 0, family: int = socket.AF_UNSPEC) -> list[ResolveResult]:  # noqa: ARG002
+        return [
+            ResolveResult(
+                hostname=host,
+                host=ip,
+                port=port,
+                family=socket.AF_INET6 if ":" in ip else socket.AF_INET,
+                proto=socket.IPPROTO_TCP,
+                flags=socket.AI_NUMERICHOST,
+            )
+            for ip in await self._resolver.resolve(host)
+        ]
+
+    async def close(self) -> None:
+        """Do nothing, because the server's resolver outlives the request."""
+
+
 async def forward(
     request: HttpRequest, region: OtherRegion, via: str
 ) -> AsyncGenerator[HttpResponse | ResponseHead | bytes, None]:
     """Yield the response in the form of `BackgroundResponse.run`. `via` is appended to the request's Via header."""
     timeout = ClientTimeout(total=None, sock_connect=CONNECT_S)
-    async with ClientSession(timeout=timeout) as session:
+    async with AsyncExitStack() as stack:
+        try:
+            stack.enter_context(region.files.use())
+        except OSError as error:
+            raise HttpError(500, f"rpc error: failed to get conn: {error.strerror}") from error
+        connector = TCPConnector(resolver=_SharedResolver(region.resolver), use_dns_cache=False)
+        session = await stack.enter_async_context(ClientSession(connector=connector, timeout=timeout))
         try:
             response = await _first_response(session, request, region, via)
             is_buffered = response.status != 200 or "Content-Length" in response.headers

@@ -7,7 +7,9 @@ from dataclasses import dataclass
 from ssl import SSLContext
 from typing import TYPE_CHECKING, Any, Protocol
 
+from raftsim.network.file_budget import Share
 from raftsim.network.remote_log import LogTap
+from raftsim.network.resolver import Resolver
 from raftsim.server.change_events import Events
 from raftsim.server.node_view import NodeView
 from raftsim.server.requests import Outcome, Request
@@ -46,12 +48,14 @@ class OtherRegion:
     """The information needed to reach another region.
 
     `urls` lists the operator APIs of its running servers, and `server_name` is the name in their certificates. `tls`
-    creates the SSL context for connecting to them.
+    creates the SSL context for connecting to them. Each connection counts toward `files`.
     """
 
     urls: tuple[str, ...]
     server_name: str
     tls: Callable[[], SSLContext]
+    resolver: Resolver
+    files: Share
 
 
 class ServerInfo(Protocol):

@@ -15,8 +15,10 @@ from math import inf
 from typing import Final
 
 from raftsim.network import listening
+from raftsim.network.acceptor import Acceptor, ListeningPort
 from raftsim.network.addresses import has_name
 from raftsim.network.connection_warnings import ConnectionWarnings
+from raftsim.network.dialer import Dialer
 from raftsim.network.discovery_request import addresses_of, request_discovery
 from raftsim.network.peer_streams import FrameReader, NoResponse, require_certificate
 from raftsim.network.tls import TlsError
@@ -38,7 +40,7 @@ from raftsim.server.discovery_view import Decision, DiscoveryView
 from raftsim.server.regions import Regions
 
 ROUND_S: Final = 1.0  # interval between queries to known servers (updates are sent immediately)
-MAX_QUESTIONS: Final = 64  # maximum concurrent incoming requests, beyond which connections are dropped
+MAX_QUESTIONS: Final = 64  # maximum concurrent incoming requests, beyond which the oldest is dropped
 _REQUEST_TIMEOUT_S: Final = 5.0  # time allowed for a whole request and its response
 _logger: Final = logging.getLogger("raftsim.rpc")
 
@@ -58,6 +60,8 @@ class DiscoveryPort:
         tls: TlsPorts | None = None,
         regions: Regions | None = None,
         key: ClusterKey = NO_KEY,
+        dialer: Dialer | None = None,
+        acceptor: Acceptor | None = None,
     ) -> None:
         self._discovery = discovery
         self._regions = regions
@@ -66,6 +70,8 @@ class DiscoveryPort:
         self._on_progress = on_progress
         self._tls = tls
         self._key = key
+        self._dialer = dialer or Dialer()
+        self._acceptor = acceptor or Acceptor()
         self._warnings = ConnectionWarnings(_logger)
         self._next_try = -inf
         self._tries = 0
@@ -75,12 +81,14 @@ class DiscoveryPort:
         self._view_changed = asyncio.Event()
         self._decided = asyncio.Event()
         self._answering: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
-        self._server: asyncio.Server | None = None
+        self._server: ListeningPort | None = None
 
     async def listen(self, bind_address: tuple[str, int]) -> None:
         """Start responding to other servers. Raises OSError with a user-facing message."""
         warn = self._warnings.warn
-        self._server = await listening.listen(self._connect, *bind_address, self._tls, warn, self._api_url)
+        self._server = await listening.listen(
+            self._connect, *bind_address, self._tls, warn, self._api_url, self._acceptor
+        )
 
     async def run(self, max_tries: int) -> Decision | None:
         """Query other servers until discovery reaches a decision, then close the port and return the decision.
@@ -89,7 +97,7 @@ class DiscoveryPort:
         """
         try:
             while self._discovery.decision is None and not self._should_give_up(max_tries):
-                await self._round_until_decided()
+                await self._round_until_decided(max_tries)
             return self._discovery.decision
         finally:
             await self.close()
@@ -98,7 +106,7 @@ class DiscoveryPort:
         server, self._server = self._server, None
         if server is None:
             return
-        listening.stop_listening(server)
+        server.close()
         for task, writer in self._answering.items():
             task.cancel()
             writer.transport.abort()
@@ -112,9 +120,9 @@ class DiscoveryPort:
         self._out_of_tries_at = min(self._out_of_tries_at, now)
         return now >= self._out_of_tries_at + self._discovery.grace_s
 
-    async def _round_until_decided(self) -> None:
+    async def _round_until_decided(self, max_tries: int) -> None:
         """Run one round of queries, without waiting for slow or paused servers once a decision is reached."""
-        round_task = asyncio.create_task(self._round())
+        round_task = asyncio.create_task(self._round(max_tries))
         decided = asyncio.create_task(self._decided.wait())
         try:
             await asyncio.wait((round_task, decided), return_when=asyncio.FIRST_COMPLETED)
@@ -125,7 +133,7 @@ class DiscoveryPort:
             decided.cancel()
             await asyncio.gather(round_task, decided, return_exceptions=True)
 
-    async def _round(self) -> None:
+    async def _round(self, max_tries: int) -> None:
         discovery = self._discovery
         loop = asyncio.get_running_loop()
         self._view_changed.clear()
@@ -146,6 +154,8 @@ class DiscoveryPort:
         if retry_due or has_found_cluster:
             for message in (*filter(None, problems), discovery.waits_for):
                 self._on_progress(message)
+        if not discovery.others and self._should_give_up(max_tries):
+            return  # there's no next attempt to wait for
         wait_s = ROUND_S if discovery.others else self._next_try - loop.time()
         with suppress(TimeoutError):
             async with asyncio.timeout(max(wait_s, 0)):
@@ -154,7 +164,7 @@ class DiscoveryPort:
     async def _resolve(self, address: str) -> list[str]:
         """Resolve a configured address to the addresses that should be queried."""
         try:
-            addresses = await addresses_of(address)
+            addresses = await addresses_of(address, self._dialer.resolver)
         except (OSError, ValueError) as error:
             self._discovery.unresolved[address] = getattr(error, "strerror", None) or str(error)
             return []
@@ -170,16 +180,17 @@ class DiscoveryPort:
         """
         request = DiscoveryRequest(self._discovery.view)
         try:
-            response = await request_discovery(address, request, self._tls, self._key)
+            response = await request_discovery(address, request, self._tls, self._key, self._dialer)
         except NoResponse:
             # A server drops its pending queries when it finishes discovery, so one drop isn't a rejection.
-            response = await request_discovery(address, request, self._tls, self._key)
+            response = await request_discovery(address, request, self._tls, self._key, self._dialer)
         self._record_view(response.view, address)
         return self._discovery.ineligible_reason_for(response.view.info.name)
 
     async def _try_query(self, address: str) -> str:
         """Query a server. Return an error message if either server rejects the other, and "" otherwise."""
         try:
+            await self._dialer.prepare(address)
             async with asyncio.timeout(_REQUEST_TIMEOUT_S):  # a paused server must not hold up the decision
                 await self.query(address)
         except (ProtocolViolation, TlsError) as error:  # the operator needs to fix the address or a configuration
@@ -210,9 +221,13 @@ class DiscoveryPort:
         return asyncio.StreamReaderProtocol(asyncio.StreamReader(), self._admit)
 
     def _admit(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if self._server is None or len(self._answering) >= MAX_QUESTIONS:
+        if self._server is None:
             writer.transport.abort()
             return
+        # A request takes only a moment, so dropping the oldest keeps silent connections from locking out a server.
+        transports = [other.transport for other in self._answering.values() if not other.transport.is_closing()]
+        if len(transports) >= min(MAX_QUESTIONS, self._acceptor.budget.peer_connections):
+            transports[0].abort()
         task = asyncio.get_running_loop().create_task(self._serve(reader, writer))
         self._answering[task] = writer
         task.add_done_callback(lambda _: self._answering.pop(task))

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-import socket
 from dataclasses import replace
 from typing import Final
 
 from raftsim.network import peer_streams
-from raftsim.network.addresses import GOSSIP_PORT, RPC_PORT, endpoint, has_name
+from raftsim.network.addresses import GOSSIP_PORT, RPC_PORT, endpoint, has_name, join_address
+from raftsim.network.dialer import Dialer
 from raftsim.network.peer_streams import FrameReader, require_certificate
+from raftsim.network.resolver import Resolver
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest, decode_answer, encode_discovery
@@ -20,20 +21,21 @@ CONNECT_S: Final = 5.0
 ANSWER_S: Final = 25.0  # Long enough for a membership change to wait for a leader and for earlier changes.
 
 
-async def addresses_of(address: str) -> list[str]:
+async def addresses_of(address: str, resolver: Resolver) -> list[str]:
     """Resolve `host:port` to its current IP addresses. Raises socket.gaierror, or ValueError if it's invalid."""
     if not has_name(address):
         return [address]
     host, port = endpoint(address)
-    addr_infos = await asyncio.to_thread(socket.getaddrinfo, host, port, type=socket.SOCK_STREAM)
-    hosts = {
-        f"[{sockaddr[0]}]" if family == socket.AF_INET6 else sockaddr[0] for family, _, _, _, sockaddr in addr_infos
-    }
-    return sorted(f"{host}:{port}" for host in hosts)[: 2 * MAX_INITIAL_SERVERS]
+    ips = await resolver.resolve(host, fresh=True)
+    return sorted(join_address(ip, port) for ip in ips)[: 2 * MAX_INITIAL_SERVERS]
 
 
 async def request_discovery(
-    address: str, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY
+    address: str,
+    request: DiscoveryRequest,
+    tls: TlsPorts | None,
+    key: ClusterKey = NO_KEY,
+    dialer: Dialer | None = None,
 ) -> Answer:
     """Send `request` to the server at `address` (`host:port`), over TLS if `tls` is set.
 
@@ -44,17 +46,19 @@ async def request_discovery(
     and ValueError if the address is invalid.
     """
     host, port = endpoint(address)
+    dialer = dialer or Dialer()
     try:
-        return await _request(host, port, request, tls, key)
+        return await _request(host, port, request, tls, key, dialer)
     except ConnectionRefusedError:
         if port != GOSSIP_PORT:
             raise
-        return await _request(host, RPC_PORT, request, tls, key)
+        return await _request(host, RPC_PORT, request, tls, key, dialer)
 
 
-async def _request(host: str, port: int, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey) -> Answer:
-    async with asyncio.timeout(CONNECT_S):
-        reader, writer = await peer_streams.dial(host, port, tls, any_region=True)
+async def _request(
+    host: str, port: int, request: DiscoveryRequest, tls: TlsPorts | None, key: ClusterKey, dialer: Dialer
+) -> Answer:
+    reader, writer = await peer_streams.dial(host, port, tls, dialer, CONNECT_S, any_region=True)
     try:
         request_frame = encode_discovery(replace(request, nonce=key.nonce()))
         async with asyncio.timeout(ANSWER_S):

@@ -13,6 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
+from raftsim.network.dialer import Dialer
 from raftsim.network.discovery_request import request_discovery
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import ClusterKey
@@ -35,7 +36,7 @@ class _Claim:
 class IdentityClaims:
     """Tracks the last known process for each server ID."""
 
-    def __init__(self, own_hello: Hello, tls: TlsPorts | None, key: ClusterKey) -> None:
+    def __init__(self, own_hello: Hello, tls: TlsPorts | None, key: ClusterKey, dialer: Dialer) -> None:
         own_view = DiscoveryView(
             own_hello.info,
             own_hello.cluster_id,
@@ -47,6 +48,7 @@ class IdentityClaims:
         self._request = DiscoveryRequest(own_view)
         self._tls = tls
         self._key = key
+        self._dialer = dialer
         self._claims: dict[str, _Claim] = {}  # keyed by server ID
         self._tasks: set[asyncio.Task[None]] = set()
 
@@ -96,8 +98,9 @@ class IdentityClaims:
     async def _is_alive(self, id: str, claim: _Claim) -> bool:
         """Return whether the process still responds at its address."""
         try:
+            await self._dialer.prepare(claim.address)
             async with asyncio.timeout(ANSWER_S):
-                view = (await request_discovery(claim.address, self._request, self._tls, self._key)).view
+                view = (await request_discovery(claim.address, self._request, self._tls, self._key, self._dialer)).view
         except (OSError, ProtocolViolation):
             return False
         return (view.info.id, view.process) == (id, claim.process)

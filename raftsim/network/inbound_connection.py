@@ -13,10 +13,10 @@ from collections.abc import Callable
 from functools import partial
 
 from raftsim.network import listening
+from raftsim.network.acceptor import ListeningPort
 from raftsim.network.client_link import ClientLink
 from raftsim.network.connection import Connection
 from raftsim.network.limits import NO_CLIENTS
-from raftsim.network.listening import stop_listening
 from raftsim.network.peer_streams import require_certificate
 from raftsim.network.remote_log import STREAM_START, LogLink, LogRequest, decode_log_request
 from raftsim.network.rpc_port import RpcPort
@@ -47,19 +47,22 @@ class Listener:
 
     def __init__(self, port: RpcPort) -> None:
         self.port = port
+        self._budget = port.acceptor.budget
         self.unidentified: dict[Inbound, None] = {}  # connections that haven't sent a Hello, oldest first
         self.clients: dict[Inbound, None] = {}  # least recently active first
         self._peers: dict[str, Inbound] = {}
         self._addresses: Counter[str] = Counter()  # number of open connections per remote address
-        self._open: set[Inbound] = set()  # all connections, including those that are closing
+        self._open: dict[Inbound, None] = {}  # all connections, including those that are closing
         self._stopping = False
-        self._server: asyncio.Server | None = None
+        self._server: ListeningPort | None = None
 
     async def start(self, host: str, port: int) -> None:
         """Start listening. Raises OSError with a user-facing message if the port can't be opened."""
         rpc = self.port
         connect = partial(Inbound, self)
-        self._server = await listening.listen(connect, host, port, rpc.tls, rpc.warnings.warn, rpc.api_url)
+        self._server = await listening.listen(
+            connect, host, port, rpc.tls, rpc.warnings.warn, rpc.api_url, rpc.acceptor
+        )
 
     async def stop(self) -> None:
         self.abort()
@@ -74,23 +77,24 @@ class Listener:
         Peers that dial in get "connection refused", which tells them that this server has stopped.
         """
         if self._server is not None:
-            stop_listening(self._server)
+            self._server.close()
         self._stopping = True
         for connection in self._open:
             connection.drop()
 
     def made(self, connection: Inbound) -> None:
-        self._open.add(connection)
+        self._open[connection] = None
         self.unidentified[connection] = None
         self._addresses[connection.remote] += 1
         limits = connection.limits
         limit = limits.max_inbound_per_address
+        max_inbound = min(limits.max_inbound, self._budget.peer_connections)
         if self._stopping:
             connection.drop()
         elif limit and self._addresses[connection.remote] > limit:
             connection.refuse(f"too many connections from this address (the limit is {limit})")
-        elif len(self.unidentified) + len(self._peers) > limits.max_inbound:
-            next(iter(self.unidentified)).refuse(f"too many connections (the limit is {limits.max_inbound})")
+        elif len(self.unidentified) + len(self._peers) > max_inbound:
+            next(iter(self.unidentified)).refuse(f"too many connections (the limit is {max_inbound})")
 
     def greeted_peer(self, connection: Inbound, peer: PeerInfo) -> None:
         previous = self._peers.get(peer.id)
@@ -100,10 +104,11 @@ class Listener:
         self._peers[peer.id] = connection
 
     def evict_idle_client(self, limit: int) -> None:
-        """If `limit` clients are connected, disconnect the one that has been idle the longest.
+        """Disconnect the longest idle client if `limit` clients are connected, or if there's no file for another.
 
         Raises ProtocolViolation if none of them is idle.
         """
+        limit = min(limit, self._budget.rpc.limit - self._budget.peer_connections)
         if len(self.clients) >= limit:
             idle = next((other for other in self.clients if other.client and other.client.idle), None)
             if idle is None:
@@ -113,6 +118,11 @@ class Listener:
     def greeted_client(self, connection: Inbound) -> None:
         del self.unidentified[connection]
         self.clients[connection] = None
+        self._reserve_files()
+
+    def _reserve_files(self) -> None:
+        """Keep the other ports from using the files that peers need."""
+        self._budget.rpc.reserve(len(self.clients) + self._budget.peer_connections)
 
     def mark_active(self, connection: Inbound) -> None:
         """Mark a client as recently active, so that it's the last idle client to be disconnected."""
@@ -124,12 +134,13 @@ class Listener:
         """Exclude this connection from the limits, even if it hasn't finished closing."""
         self.unidentified.pop(connection, None)
         self.clients.pop(connection, None)
+        self._reserve_files()
         if connection.peer is not None and self._peers.get(connection.peer.id) is connection:
             del self._peers[connection.peer.id]
 
     def lost(self, connection: Inbound) -> None:
         self.leaving(connection)
-        self._open.discard(connection)
+        self._open.pop(connection, None)
         self._addresses[connection.remote] -= 1
         if not self._addresses[connection.remote]:
             del self._addresses[connection.remote]

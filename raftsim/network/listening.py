@@ -1,33 +1,20 @@
-"""Opens and closes listening ports, with TLS if the RPC port uses it."""
+"""Opens the RPC port, with TLS if it's enabled, and explains why a port can't be opened."""
 
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import os
 from collections.abc import Callable
 from functools import partial
 from typing import Final
 
+from raftsim.network.acceptor import Acceptor, ListeningPort
 from raftsim.network.tls.handshake_errors import TLS_REQUIRED
 from raftsim.network.tls.ports import ErrorCallback, TlsPorts
 from raftsim.network.wire import refusal
 from raftsim.network.wire.foreign_protocols import foreign_protocol
 
 BACKLOG: Final = 512  # number of connections that the kernel queues until they're accepted
-
-
-def stop_listening(server: asyncio.Server) -> None:
-    """Stop accepting connections, and close `server` on the next event loop iteration.
-
-    If the server were closed in the same iteration that asyncio accepts a connection, asyncio would lose track of that
-    connection. It would stay open with no response until it was garbage collected.
-    """
-    loop = server.get_loop()
-    with contextlib.suppress(NotImplementedError):  # Windows, which accepts one connection at a time
-        for sock in server.sockets:
-            loop.remove_reader(sock)
-    loop.call_soon(server.close)
 
 
 def cannot_listen(error: OSError, audience: str, address: str) -> OSError:
@@ -43,7 +30,8 @@ async def listen(
     tls: TlsPorts | None,
     on_error: ErrorCallback,
     api_url: str,
-) -> asyncio.Server:
+    acceptor: Acceptor,
+) -> ListeningPort:
     """Start listening, and call `connect` for each new connection before its TLS handshake.
 
     `api_url` is the URL of this server's HTTP API, which is shown to clients that connect to the RPC port by mistake.
@@ -55,18 +43,10 @@ async def listen(
             return connect()
         return tls.accept_peer(connect(), on_cleartext=partial(refuse_cleartext, api_url), on_error=on_error)
 
-    loop = asyncio.get_running_loop()
     try:
-        # asyncio leaves the port open if `create_server` is canceled while it starts serving.
-        server = await loop.create_server(accepted, host, port, backlog=BACKLOG, start_serving=False)
-        try:
-            await server.start_serving()
-        except BaseException:
-            server.close()
-            raise
+        return await acceptor.listen(accepted, [host], port, acceptor.budget.rpc, BACKLOG)
     except OSError as error:
         raise cannot_listen(error, "peers", f"{host}:{port}") from error
-    return server
 
 
 def refuse_cleartext(api_url: str, data: bytes) -> tuple[bytes, str]:

@@ -149,9 +149,9 @@ class Link:
     async def _dial(self) -> Outbound:
         host, port = endpoint(self.address)
         connection = Outbound(self._port, self.peer_id)
+        timeout_s = min(self._limits.handshake_timeout_s, _DIAL_S)
         try:
-            async with asyncio.timeout(min(self._limits.handshake_timeout_s, _DIAL_S)):
-                await self._loop.create_connection(lambda: self._wrap_tls(connection), host, port)
+            async with self._port.dialer.dial(self._wrap_tls(connection), host, port, timeout_s):
                 await connection.greeted
         except BaseException:
             connection.greeted.cancel()

@@ -7,6 +7,7 @@ from collections import deque
 from collections.abc import Callable
 from typing import Final
 
+from raftsim.network.dialer import Dialer
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire import cluster_key
 from raftsim.network.wire.cluster_key import ClusterKey, is_challenge
@@ -22,7 +23,7 @@ class NoResponse(ProtocolViolation):
 
 
 async def dial(
-    host: str, port: int, tls: TlsPorts | None, *, any_region: bool = False
+    host: str, port: int, tls: TlsPorts | None, dialer: Dialer, timeout_s: float, *, any_region: bool = False
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
     """Open a connection. Raises OSError, but a failed TLS handshake raises TlsError on the first read instead.
 
@@ -31,12 +32,9 @@ async def dial(
     loop = asyncio.get_running_loop()
     reader = asyncio.StreamReader(loop=loop)
     protocol = asyncio.StreamReaderProtocol(reader, loop=loop)
-    if tls is None:
-        transport, _ = await loop.create_connection(lambda: protocol, host, port)
-        return reader, asyncio.StreamWriter(transport, protocol, reader, loop)
-    tls_layer = tls.dial_peer(protocol, refusal=encode_refusal, any_region=any_region)
-    await loop.create_connection(lambda: tls_layer, host, port)
-    return reader, asyncio.StreamWriter(tls_layer, protocol, reader, loop)
+    tls_layer = None if tls is None else tls.dial_peer(protocol, refusal=encode_refusal, any_region=any_region)
+    async with dialer.dial(tls_layer or protocol, host, port, timeout_s) as transport:
+        return reader, asyncio.StreamWriter(tls_layer or transport, protocol, reader, loop)
 
 
 class FrameReader:

@@ -12,6 +12,7 @@ from dataclasses import dataclass, replace
 from typing import Final, Protocol
 
 from raftsim.network.addresses import endpoint
+from raftsim.network.dialer import Dialer
 from raftsim.network.discovery_request import CONNECT_S
 from raftsim.network.peer_streams import FrameReader, dial, exchange
 from raftsim.network.tls.ports import TlsPorts
@@ -105,15 +106,14 @@ class LogLink:
 
 
 async def follow_log(
-    address: str, request: LogRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY
+    address: str, request: LogRequest, tls: TlsPorts | None, key: ClusterKey = NO_KEY, dialer: Dialer | None = None
 ) -> AsyncGenerator[bytes, None]:
     """Yield log lines from the server at `address` until the stream ends.
 
     The first item is b"", which signals that the server accepted the request. Raises OSError if the server is
     unreachable or stops sending, and ProtocolViolation if it rejects the request.
     """
-    async with asyncio.timeout(CONNECT_S):
-        reader, writer = await dial(*endpoint(address), tls)
+    reader, writer = await dial(*endpoint(address), tls, dialer or Dialer(), CONNECT_S)
     try:
         frames = FrameReader(reader, MAX_LINES_BYTES, SILENT_S)
         check_stream_start(await exchange(frames, writer, encode_log_request(replace(request, nonce=key.nonce())), key))

@@ -6,7 +6,9 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from raftsim.network.acceptor import Acceptor
 from raftsim.network.connection_warnings import ConnectionWarnings
+from raftsim.network.dialer import Dialer
 from raftsim.network.limits import RpcLimits
 from raftsim.network.remote_log import LogRequest, LogTap
 from raftsim.network.time_slices import TimeSlices
@@ -55,3 +57,5 @@ class RpcPort:
     deliver: Callable[[PeerInfo, bytes], None]
     service: Service = field(init=False)  # handles client requests, and is set before the port opens
     time_slices: TimeSlices = field(default_factory=TimeSlices)  # used to encode large client responses
+    dialer: Dialer = field(default_factory=Dialer)
+    acceptor: Acceptor = field(default_factory=Acceptor)

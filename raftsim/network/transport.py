@@ -14,7 +14,9 @@ from dataclasses import replace
 from random import Random
 from typing import Protocol
 
+from raftsim.network.acceptor import Acceptor
 from raftsim.network.connection_warnings import ConnectionWarnings
+from raftsim.network.dialer import Dialer
 from raftsim.network.identity_claims import IdentityClaims
 from raftsim.network.inbound_connection import Listener
 from raftsim.network.limits import RpcLimits
@@ -62,6 +64,8 @@ class TcpNetwork:
         observer: Observer | None = None,
         tls: TlsPorts | None = None,
         key: ClusterKey = NO_KEY,
+        dialer: Dialer | None = None,
+        acceptor: Acceptor | None = None,
     ) -> None:
         self.dropped = 0
         self.process = secrets.token_hex(8)
@@ -72,7 +76,8 @@ class TcpNetwork:
         if faults is not None:
             faults.observer = observer
         self._observer = observer
-        self._claims = IdentityClaims(self._own_hello, tls, key)
+        dialer = dialer or Dialer()
+        self._claims = IdentityClaims(self._own_hello, tls, key, dialer)
         self._port = RpcPort(
             self._own_hello,
             self._limits,
@@ -83,6 +88,8 @@ class TcpNetwork:
             check_identity=self.check_identity,
             greeted=self._greeted,
             deliver=self._deliver,
+            dialer=dialer,
+            acceptor=acceptor or Acceptor(),
         )
         self._listener = Listener(self._port)
         self._node: Receiver | None = None
@@ -119,6 +126,11 @@ class TcpNetwork:
         """Send the queued messages now, instead of in the next event loop iteration."""
         for link in self._links.values():
             link.flush()
+
+    def reachable_peers(self) -> list[str]:
+        """Return the addresses of the peers whose links are up."""
+        links = (self._links[peer_id] for peer_id in self._peers if peer_id in self._links)
+        return [link.address for link in links if link.up and not self.silences(link.peer_id)]
 
     # The Network interface
 

@@ -6,7 +6,7 @@ simulated servers.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Final, Protocol
 
 from raftsim.machine.continuity import WithContinuity
@@ -25,6 +25,7 @@ from raftsim.server.ports import Clock
 from raftsim.server.raft_status import reasons, status
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.status_types import (
+    LookupProblem,
     MemberStatus,
     MemoryStatus,
     ServerStatus,
@@ -42,6 +43,7 @@ class NodeView:
         self._node = node
         # Hostnames in `retry_join` that failed to resolve, with the reason. The agent sets this.
         self.unresolved: dict[str, str] = {}
+        self.lookup_problems: Callable[[], list[LookupProblem]] | None = None  # also set by the agent
 
     @property
     def id(self) -> str:
@@ -103,13 +105,15 @@ class NodeView:
             server["alive"] = node.failure_detector.is_alive(server["id"], now)
         raft_reasons = reasons(node.raft, now)
         why: WhyStatus = {
-            **raft_reasons,
+            **raft_reasons,  # type: ignore[typeddict-item]  # mypy expects the optional keys to come from here
             "rejected": node.failure_detector.rejected(now),
             "waits_for": self._waits_for(raft_reasons["memory"], servers),
             # The agent sets these while the server has no cluster.
             "waits_for_join": False,
             "waits_for_leader": False,
         }
+        if self.lookup_problems is not None and (lookups := self.lookup_problems()):
+            why["lookups"] = lookups
         server_status: ServerStatus = {
             **raft_status,  # type: ignore[typeddict-item]  # mypy expects the optional keys to come from here
             "why": why,

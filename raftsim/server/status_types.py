@@ -73,6 +73,16 @@ class RaftReasons(TypedDict):
     memory: MemoryStatus | None
 
 
+class LookupProblem(TypedDict):
+    """A hostname whose DNS lookup is slow or failing."""
+
+    host: str
+    slow: bool
+    duration_s: float  # of the last lookup, or of the pending one if that has already taken longer
+    error: str | None  # why the last lookup failed
+    addresses: list[str]  # the last good addresses, which the server keeps using
+
+
 class WhyStatus(RaftReasons):
     """Explanations of the current state. Servers of earlier releases omit the optional keys."""
 
@@ -82,6 +92,7 @@ class WhyStatus(RaftReasons):
     waits_for_join: NotRequired[bool]
     # Whether the server has no data, and has found a cluster that it can't join until that cluster has a leader.
     waits_for_leader: NotRequired[bool]
+    lookups: NotRequired[list[LookupProblem]]  # omitted if there are none
 
 
 class LatencySummary(TypedDict):

@@ -260,7 +260,7 @@ def test_reload_applies_only_live_keys(tmp_path: Path) -> None:
 
 def test_clients_get_half_of_the_open_file_limit(tmp_path: Path) -> None:
     config = load_one(tmp_path, SERVER)
-    assert with_open_file_limit(config, 10_000) == config
+    assert with_open_file_limit(config, 10_000) == replace(config, max_open_files=10_000)
     assert with_open_file_limit(config, 1001).http_limits == replace(config.http_limits, max_conns=500)
 
 

@@ -3,12 +3,14 @@
 import asyncio
 import logging
 import socket
-from unittest.mock import AsyncMock, Mock
+from unittest.mock import ANY, AsyncMock, Mock
 
 import pytest
 
 from raftsim.agent import contacts
 from raftsim.agent.contacts import Contacts, contact_all, log_progress
+from raftsim.network.dialer import Dialer
+from raftsim.network.resolver import Resolver
 from raftsim.raft.errors import ProtocolViolation
 from tests.network.helpers import eventually
 
@@ -30,11 +32,11 @@ A, B, C = (f"127.0.0.{number}:4647" for number in (1, 2, 3))
     ],
 )
 async def test_contact_errors(result, message):
-    assert await contact_all(AsyncMock(side_effect=[result]), A, {}) == {A: message}
+    assert await contact_all(AsyncMock(side_effect=[result]), A, {}, Resolver()) == {A: message}
 
 
 async def test_invalid_address_is_reported():
-    errors = await contact_all(AsyncMock(), "127.0.0.1:port", {})
+    errors = await contact_all(AsyncMock(), "127.0.0.1:port", {}, Resolver())
     assert errors["127.0.0.1:port"].startswith("failed to join")
 
 
@@ -42,18 +44,18 @@ async def test_resolution_error_is_kept_until_the_name_resolves(monkeypatch):
     resolve = AsyncMock(side_effect=[socket.gaierror(-2, "unknown name"), [A, B]])
     monkeypatch.setattr(contacts, "addresses_of", resolve)
     contact, unresolved = AsyncMock(return_value=""), {}
-    assert "unknown name" in (await contact_all(contact, "servers", unresolved))["servers"]
+    assert "unknown name" in (await contact_all(contact, "servers", unresolved, Resolver()))["servers"]
     assert unresolved == {"servers": "unknown name"}
-    assert await contact_all(contact, "servers", unresolved) == {A: "", B: ""}
+    assert await contact_all(contact, "servers", unresolved, Resolver()) == {A: "", B: ""}
     assert unresolved == {}
-    resolve.assert_called_with("servers:4647")
+    resolve.assert_called_with("servers:4647", ANY)
 
 
 async def test_successor_completes_only_the_pending_requests():
     async def contact(address):
         return "" if address == A else await asyncio.Future()
 
-    first, successor = Contacts(), Contacts()
+    first, successor = Contacts(Dialer()), Contacts(Dialer())
     first.contact = contact
     successor.contact = AsyncMock(side_effect=["", "rejected", ""])
     completed, pending = Mock(), Mock()

@@ -10,6 +10,8 @@ import pytest
 from raftsim.agent import gossip_port
 from raftsim.agent.free_ports import free_ports
 from raftsim.agent.gossip_port import GossipPort
+from raftsim.network.acceptor import Acceptor
+from raftsim.network.dialer import Dialer
 from tests.network.helpers import eventually
 
 HOST = "127.0.0.1"
@@ -39,7 +41,7 @@ async def proxy():
 
     address, rpc_address = ((HOST, port) for port in free_ports(HOST, 2))
     rpc = await asyncio.get_running_loop().create_server(accept, *rpc_address)
-    port = GossipPort(address, rpc_address)
+    port = GossipPort(address, rpc_address, Dialer(), Acceptor())
     await port.start()
     with ExitStack() as stack:
         yield SimpleNamespace(port=port, rpc=rpc, connect=connect)
@@ -54,11 +56,11 @@ async def assert_echoes(reader, writer):
         assert await reader.readline() == message
 
 
-async def test_connections_over_the_limit_are_closed(proxy, monkeypatch):
+async def test_oldest_connection_is_closed_at_the_limit(proxy, monkeypatch):
     monkeypatch.setattr(gossip_port, "MAX_CONNECTIONS", 2)
+    reader, _ = await proxy.connect()
     for _ in range(2):
         await assert_echoes(*await proxy.connect())
-    reader, _ = await proxy.connect()
     await eventually(reader.at_eof)
 
 
@@ -80,7 +82,7 @@ async def test_connection_is_closed_if_the_rpc_port_is_closed(proxy, caplog):
 
 async def test_port_in_use_is_only_a_warning(caplog):
     with socket.create_server((HOST, 0)) as other:
-        port = GossipPort(other.getsockname(), other.getsockname())
+        port = GossipPort(other.getsockname(), other.getsockname(), Dialer(), Acceptor())
         await port.start()
         port.stop()
     assert "ports.serf" in caplog.text

@@ -10,6 +10,7 @@ import pytest
 from raftsim.agent import contacts, joining
 from raftsim.agent.config import load
 from raftsim.agent.joining import Joining
+from raftsim.network.dialer import Dialer
 from raftsim.network.wire.discovery_messages import Answer
 from raftsim.server.discovery_view import DiscoveryView
 from raftsim.server.history import History
@@ -33,7 +34,7 @@ class Member:
         self.now = START
         self.responses, self.hostnames = {}, {}
         self.joins, self.pings, self.failures = [], [], []
-        self.live = Mock(view=view_of(OWN), call=AsyncMock())
+        self.live = Mock(view=view_of(OWN), call=AsyncMock(), reachable_peers=list)
         self.live.node = SimpleNamespace(
             id=view_of(OWN).info.id,
             unresolved={},
@@ -43,9 +44,11 @@ class Member:
         )
         self.regions = Regions(view_of(OWN).regional[0])
 
-    def create(self, *retry_join, retry_max=0):
-        config = replace(load([], {}, dev=True), retry_join=retry_join, retry_max=retry_max, retry_interval_s=2)
-        self.joining = Joining(config, self.live, self.regions, None, self.failures.append)
+    def create(self, *retry_join, retry_max=0, interval_s=2):
+        config = replace(
+            load([], {}, dev=True), retry_join=retry_join, retry_max=retry_max, retry_interval_s=interval_s
+        )
+        self.joining = Joining(config, self.live, self.regions, None, self.failures.append, Dialer())
         return self.joining
 
     async def request_discovery(self, address, request, *_):
@@ -54,7 +57,7 @@ class Member:
             raise ConnectionRefusedError
         return self.responses[address]
 
-    async def addresses_of(self, address):
+    async def addresses_of(self, address, _):
         if addresses := self.hostnames.get(address, [address]):
             return addresses
         raise OSError("unknown name")
@@ -121,6 +124,25 @@ async def test_server_rejoins_after_a_pause_long_enough_to_look_like_a_failure(m
     member.now += pause_s
     await member.run(2)
     assert len(member.joins) == joins
+
+
+@pytest.mark.parametrize("starts_isolated", [False, True])
+async def test_server_rejoins_as_soon_as_any_peer_can_add_it(member, starts_isolated):
+    if not starts_isolated:
+        member.responses[A] = Answer(view_of(A))
+    member.create(A, retry_max=2, interval_s=30).start()
+    await member.run(2)
+    member.responses = {B: Answer(view_of(B), "no leader")}
+    member.live.node.lacks_leader = True
+    await member.run(5)
+    member.joins.clear()
+    member.live.reachable_peers = lambda: [B]
+    await member.run(1)
+    member.responses[B] = Answer(view_of(B))
+    await member.run(1)
+    member.live.node.lacks_leader = False
+    await member.run(5)
+    assert (member.joins, member.failures) == ([(8, B), (9, B)], [])
 
 
 async def test_join_once_retries_but_never_rejoins(member):

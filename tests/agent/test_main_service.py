@@ -124,7 +124,7 @@ def test_unwritable_log_file_is_a_one_line_error(tmp_path: Path) -> None:
 
 
 def test_clients_cannot_exhaust_the_file_descriptors_that_the_log_needs(tmp_path: Path) -> None:
-    """With a limit of 64 open files, 32 of 60 clients are accepted, and writes still succeed."""
+    """With a limit of 64 open files, only some of 60 clients are accepted, and writes still succeed."""
 
     def few_files() -> None:
         resource.setrlimit(resource.RLIMIT_NOFILE, (64, 64))

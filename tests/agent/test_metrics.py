@@ -39,7 +39,7 @@ class MeteredServer:
         self.observe(kind, subject)
 
     def view(self, **status: Any) -> dict[str, Any]:
-        return self.metrics.view(status_of(**status), connections=2)
+        return self.metrics.view({"why": {}, **status_of(**status)}, connections=2)
 
 
 @pytest.fixture

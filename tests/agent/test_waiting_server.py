@@ -11,6 +11,8 @@ from raftsim.agent.config import load
 from raftsim.agent.startup import Action, BootstrapSettings, Startup
 from raftsim.agent.waiting_server import WaitingServer
 from raftsim.machine.standard import standard_machine
+from raftsim.network.acceptor import Acceptor
+from raftsim.network.dialer import Dialer
 from raftsim.raft.config import of
 from raftsim.server.discovery_view import Decision, DiscoveryView
 from raftsim.server.history import History
@@ -26,7 +28,7 @@ async def test_pending_requests_are_handed_over_after_joining() -> None:
     regions = Regions(RegionServer("global", "a", "http://a"))
     info = PeerInfo("a", "a.global", "a", 3)
     settings, startup = BootstrapSettings("a"), Startup(Action.SEARCH)
-    waiting = WaitingServer(config, info, standard_machine(), regions, None, settings, startup)
+    waiting = WaitingServer(config, info, standard_machine(), regions, None, settings, startup, Dialer(), Acceptor())
     await waiting.start()
     outcomes: list[Outcome] = []
     taken: list[Request] = []
@@ -61,7 +63,17 @@ def create_server(plan=None, action=Action.SEARCH, contacts=(), **changes):
     settings = BootstrapSettings(A, plan, config.bootstrap_expect, config.retry_join)
     regions = Regions(RegionServer("global", A, "http://a"))
     startup = Startup(action, (*config.retry_join, *contacts))
-    return WaitingServer(config, PeerInfo(A, "a.global", A, 2), standard_machine(), regions, None, settings, startup)
+    return WaitingServer(
+        config,
+        PeerInfo(A, "a.global", A, 2),
+        standard_machine(),
+        regions,
+        None,
+        settings,
+        startup,
+        Dialer(),
+        Acceptor(),
+    )
 
 
 @pytest.mark.parametrize(

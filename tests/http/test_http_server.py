@@ -129,7 +129,7 @@ async def test_disconnect_while_waiting_is_harmless(
 
 async def test_port_in_use_raises_os_error(server: HttpServer, agent: FakeAgent) -> None:
     second = HttpServer(agent, "127.0.0.1", server.port)
-    with pytest.raises(OSError, match="address already in use"):
+    with pytest.raises(OSError, match="Address already in use"):
         await second.start()
     await second.stop()
 

@@ -13,9 +13,12 @@ import pytest
 from raftsim.agent.free_ports import free_ports
 from raftsim.http.http_server import HttpServer
 from raftsim.http.server_interface import OtherRegion
+from raftsim.network.file_budget import FileBudget
+from raftsim.network.resolver import Resolver
 from raftsim.network.tls.contexts import client_context
 from raftsim.server.requests import OK, Command, Outcome
 from tests.http.fakes import FakeAgent
+from tests.network.fake_dns import FakeDns
 
 HOST = "127.0.0.1"
 
@@ -48,8 +51,13 @@ def closed() -> str:
     return f"http://{HOST}:{free_ports(HOST, 1)[0]}"
 
 
+def region(name: str, urls: tuple[str, ...]) -> OtherRegion:
+    resolver = Resolver(FakeDns(remote=[HOST]).lookup)
+    return OtherRegion(urls, f"server.{name}.nomad", client_context, resolver, FileBudget().forwarding)
+
+
 def agent_with_region_b(*urls: str) -> FakeAgent:
-    return FakeAgent(region="a", regions={"b": OtherRegion(urls, "server.b.nomad", client_context)})
+    return FakeAgent(region="a", regions={"b": region("b", urls)})
 
 
 async def test_request_is_forwarded_to_remote_region(there: tuple[FakeAgent, str]) -> None:
@@ -85,6 +93,19 @@ async def test_agent_local_endpoints_are_not_forwarded(there: tuple[FakeAgent, s
     assert json.loads((await send(here, "/v1/agent/members?region=b"))[1])["ServerRegion"] == "a"
 
 
+async def test_forwarding_uses_the_servers_resolver_and_file_budget(there: tuple[FakeAgent, str]) -> None:
+    agent, url = there
+    agent.outcome = Outcome(OK, {"leader": "x:1", "servers": []})
+    here = agent_with_region_b(url.replace(HOST, "typo"), url.replace(HOST, "remote"))
+    assert (await send(here, "/v1/status/leader?region=b"))[0] == 200
+    files = here.regions["b"].files
+    assert files.open == 0
+    files.open = files.limit
+    status, text, _ = await send(here, "/v1/status/leader?region=b")
+    assert status == 500
+    assert "too many open connections" in text
+
+
 async def test_unreachable_region() -> None:
     here = agent_with_region_b(closed())
     assert (await send(here, "/v1/status/leader?region=c"))[:2] == (500, "No path to region")
@@ -96,10 +117,10 @@ async def test_unreachable_region() -> None:
 async def test_forwarded_request_is_not_forwarded_again(there: tuple[FakeAgent, str]) -> None:
     """The two servers disagree on their regions: each knows the other one as a server of region c."""
     agent, url = there
-    here = FakeAgent(region="a", regions={"c": OtherRegion((url,), "server.c.nomad", client_context)})
+    here = FakeAgent(region="a", regions={"c": region("c", (url,))})
     server = HttpServer(here, HOST, 0)
     await server.start()
-    agent.regions = {"c": OtherRegion((f"http://{HOST}:{server.port}",), "server.c.nomad", client_context)}
+    agent.regions = {"c": region("c", (f"http://{HOST}:{server.port}",))}
     target = f"http://{HOST}:{server.port}/v1/status/leader?region=c"
     async with aiohttp.ClientSession() as session, session.get(target, headers={"Via": "1.1 proxy"}) as response:
         assert (response.status, await response.text()) == (500, "No path to region")

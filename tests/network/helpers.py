@@ -122,3 +122,11 @@ async def discovering(port: DiscoveryPort, number: int) -> asyncio.Task[Decision
     """Open the discovery port on the given port number, and return the task that waits for its decision."""
     await port.listen(("127.0.0.1", number))
     return asyncio.create_task(port.run(0))
+
+
+def stop_listening(server: asyncio.Server) -> None:
+    """Close a stub server in the next loop iteration, or asyncio would leak a connection accepted in this one."""
+    loop = server.get_loop()
+    for sock in server.sockets:
+        loop.remove_reader(sock)
+    loop.call_soon(server.close)

@@ -39,7 +39,7 @@ class Search:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self._now = use_virtual_time(monkeypatch, discovery_port)
-        self._listen = AsyncMock(return_value=Mock(sockets=[], wait_closed=AsyncMock()))
+        self._listen = AsyncMock(return_value=Mock(wait_closed=AsyncMock()))
         self.responses: dict[str, DiscoveryView | Exception | None] = {}
         self.queries: dict[str, list[float]] = {}
         self.progress: dict[float, list[str]] = {}
@@ -92,6 +92,12 @@ async def test_unreachable_address_is_retried_up_to_the_limit(search: Search, ma
     assert search.queries == {LISTED: times}
     assert list(search.progress) == times
     assert search.task.done() == bool(max_tries)
+
+
+async def test_server_gives_up_right_after_its_last_attempt(search: Search) -> None:
+    await search.start(max_tries=2)
+    assert await search.task is None
+    assert search.elapsed_s == 30
 
 
 async def test_retry_stays_on_schedule_after_an_early_round(search: Search) -> None:
@@ -214,7 +220,7 @@ async def test_idle_connections_are_limited_and_time_out(search: Search) -> None
     await search.start()
     connections = [search.connect() for _ in range(65)]
     await asyncio.sleep(4.9)
-    assert [connection.closed for connection in connections] == [False] * 64 + [True]
+    assert [connection.closed for connection in connections] == [True] + [False] * 64
     await asyncio.sleep(0.2)
     assert all(connection.closed for connection in connections)
     assert not search.connect().closed

@@ -13,7 +13,7 @@ import pytest
 from raftsim.network import discovery_request, peer_streams
 from raftsim.network.discovery_port import DiscoveryPort
 from raftsim.network.discovery_request import addresses_of, request_discovery
-from raftsim.network.listening import stop_listening
+from raftsim.network.resolver import Resolver
 from raftsim.network.wire.discovery_messages import (
     Answer,
     DiscoveryRequest,
@@ -27,7 +27,7 @@ from raftsim.server.discovery import Discovery
 from raftsim.server.discovery_view import Decision, DiscoveryView
 from raftsim.server.history import History
 from raftsim.server.regions import MAX_SERVERS, RegionServer
-from tests.network.helpers import discovering, info_of, vote
+from tests.network.helpers import discovering, info_of, stop_listening, vote
 from tests.network.peers import Peers, connected, received
 
 
@@ -164,6 +164,6 @@ async def test_resolved_addresses_are_sorted_deduplicated_and_limited(monkeypatc
     ipv4 = [(socket.AF_INET, 0, 0, "", (f"127.0.0.{number}", 80)) for number in range(1, 100)]
     ipv6 = (socket.AF_INET6, 0, 0, "", ("::1", 80, 0, 0))
     monkeypatch.setattr(socket, "getaddrinfo", Mock(side_effect=[[ipv6, ipv4[1], ipv4[0], ipv4[0]], ipv4]))
-    assert await addresses_of("127.0.0.9:80") == ["127.0.0.9:80"]
-    assert await addresses_of("few.test:80") == ["127.0.0.1:80", "127.0.0.2:80", "[::1]:80"]
-    assert len(await addresses_of("many.test:80")) == 50  # 25 servers with two address families
+    assert await addresses_of("127.0.0.9:80", Resolver()) == ["127.0.0.9:80"]
+    assert await addresses_of("few.test:80", Resolver()) == ["127.0.0.1:80", "127.0.0.2:80", "[::1]:80"]
+    assert len(await addresses_of("many.test:80", Resolver())) == 50  # 25 servers with two address families

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Callable
+from dataclasses import replace
 from unittest.mock import AsyncMock
 
 import pytest
 
 from raftsim.network import identity_claims
+from raftsim.network.dialer import Dialer
 from raftsim.network.identity_claims import IdentityClaims
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.transport import TcpNetwork
@@ -18,6 +20,7 @@ from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery_view import LEADERLESS, DiscoveryView
 from raftsim.server.roster import MAX_SEEN
+from tests.network.fake_dns import FakeDns
 from tests.network.helpers import FakeNode, eventually, info_of, vote
 from tests.network.peers import LIMITS
 from tests.network.test_clock import use_virtual_time
@@ -116,7 +119,7 @@ def claimed_by_p2(monkeypatch: pytest.MonkeyPatch, query: Callable[..., object])
     """Return claims in which process p2 at port 5 is server n2. `query` replaces the query, in virtual time."""
     use_virtual_time(monkeypatch)
     monkeypatch.setattr(identity_claims, "request_discovery", query)
-    claims = IdentityClaims(Hello("c", info_of("n1", 1)), None, NO_KEY)
+    claims = IdentityClaims(Hello("c", info_of("n1", 1)), None, NO_KEY, Dialer())
     claims.check(info_of("n2", 5), "p2", lambda _: None)
     return claims
 
@@ -179,3 +182,19 @@ async def test_stop_cancels_pending_checks(monkeypatch: pytest.MonkeyPatch) -> N
     await claims.stop()
     await asyncio.sleep(100)
     assert results == []
+
+
+async def test_slow_lookup_does_not_hide_a_duplicate(monkeypatch) -> None:
+    async def query(address, _request, _tls, _key, dialer):
+        await dialer.prepare(address)
+        return response_from("n2", "p2")
+
+    use_virtual_time(monkeypatch)
+    monkeypatch.setattr(identity_claims, "request_discovery", query)
+    dns, results = FakeDns(n2=["127.0.0.1"]), list[str]()
+    dns.delays_s["n2"] = 6
+    claims = IdentityClaims(Hello("c", info_of("n1", 1)), None, NO_KEY, dns.dialer())
+    for process in ("p2", "p3"):
+        claims.check(replace(info_of("n2", 5), address="n2:5"), process, results.append)
+    await asyncio.sleep(20)
+    assert "two servers" in results[1]

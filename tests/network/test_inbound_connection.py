@@ -15,7 +15,6 @@ import pytest
 from raftsim.network.connection_warnings import MAX_LINES
 from raftsim.network.inbound_connection import Inbound, Listener
 from raftsim.network.limits import NO_CLIENTS, RpcLimits
-from raftsim.network.listening import stop_listening
 from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire import client_protocol
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
@@ -25,7 +24,7 @@ from raftsim.network.wire.handshake import Hello, encode_hello
 from raftsim.network.wire.message_codec import encode
 from raftsim.server.discovery_view import DiscoveryView
 from raftsim.server.requests import Command
-from tests.network.helpers import BOUND_S, FakeNode, eventually, info_of, vote
+from tests.network.helpers import BOUND_S, FakeNode, eventually, info_of, stop_listening, vote
 from tests.network.test_clock import use_virtual_time
 from tests.network.test_connection import FakeTransport, rpc_port
 

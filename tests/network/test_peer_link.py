@@ -11,10 +11,10 @@ from unittest.mock import Mock
 import pytest
 
 from raftsim.network.limits import RpcLimits
-from raftsim.network.listening import stop_listening
 from raftsim.network.peer_link import Link
 from raftsim.network.wire.handshake import Hello, encode_hello
-from tests.network.helpers import eventually, info_of
+from tests.network.fake_dns import FakeDns
+from tests.network.helpers import eventually, info_of, stop_listening
 from tests.network.peers import Peers, connected
 from tests.network.test_clock import use_virtual_time
 from tests.network.test_connection import FakeTransport, rpc_port
@@ -123,12 +123,13 @@ class FakeDialer:
     def open_ports(self) -> set[int]:
         return {port for port, connection in self.connections.items() if not connection.closed}
 
-    async def _connect(self, factory: Callable[[], asyncio.Protocol], host: str, port: int) -> None:
+    async def _connect(self, factory: Callable[[], asyncio.Protocol], host: str, port: int) -> tuple[object, object]:
         self.attempts.append(self.now())
         if port not in self.greetings:
             raise ConnectionRefusedError
         self.connections[port] = FakeTransport(factory(), host)
         self.connections[port].receive(self.greetings[port])
+        return self.connections[port], self.connections[port].protocol
 
 
 @asynccontextmanager
@@ -216,3 +217,15 @@ async def test_error_without_a_message_is_logged_by_type(
     async with link_to_n2():
         await asyncio.sleep(1)
     assert "ConnectionRefusedError" in caplog.text
+
+
+async def test_link_connects_when_a_lookup_outlasts_the_handshake_timeout(monkeypatch) -> None:
+    FakeDialer(monkeypatch).serve("n2", 2)
+    dns, port = FakeDns(n2=["127.0.0.1"]), rpc_port(handshake_timeout_s=5)
+    dns.delays_s["n2"] = 6
+    port.dialer = dns.dialer()
+    link = Link(port, "n2", "n2:2", Mock(uniform=max), up=Mock(), lost=Mock(), refused=Mock(), rejected=Mock())
+    await asyncio.sleep(7)
+    assert (link.up, dns.queries) == (True, ["n2"])
+    link.abort()
+    await asyncio.wait([link.task])

@@ -8,7 +8,6 @@ from contextlib import aclosing, closing
 import pytest
 
 from raftsim.network import remote_log
-from raftsim.network.listening import stop_listening
 from raftsim.network.remote_log import (
     LOG_MAGIC,
     STREAM_START,
@@ -23,7 +22,7 @@ from raftsim.network.wire.frames import FrameDecoder, frame
 from raftsim.network.wire.packing import pack
 from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
-from tests.network.helpers import FakeTap, eventually
+from tests.network.helpers import FakeTap, eventually, stop_listening
 from tests.network.peers import Peers
 from tests.network.test_clock import use_virtual_time
 from tests.network.test_connection import FakeTransport

@@ -10,7 +10,6 @@ import pytest
 
 from raftsim.network.discovery_port import DiscoveryPort
 from raftsim.network.discovery_request import request_discovery
-from raftsim.network.listening import stop_listening
 from raftsim.network.remote_log import LogRequest, follow_log
 from raftsim.network.wire.cluster_key import (
     ACCEPTOR,
@@ -33,7 +32,7 @@ from raftsim.network.wire.refusal import encode_refusal
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery import Discovery
 from raftsim.server.discovery_view import DiscoveryView
-from tests.network.helpers import discovering, eventually, info_of, vote
+from tests.network.helpers import discovering, eventually, info_of, stop_listening, vote
 from tests.network.peers import Peers, connected, received
 
 KEY = ClusterKey(b"k" * 32)

@@ -1,0 +1,54 @@
+"""Opens the outbound TCP connections of a server or client."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+
+from raftsim.network.addresses import endpoint
+from raftsim.network.resolver import Resolver
+
+
+class Dialer:
+    """Connects to hosts by name or IP address. The time that a lookup takes never counts toward a connect timeout."""
+
+    def __init__(self, resolver: Resolver | None = None) -> None:
+        self.resolver = resolver or Resolver()
+
+    @asynccontextmanager
+    async def dial(
+        self, protocol: asyncio.Protocol, host: str, port: int, timeout_s: float
+    ) -> AsyncIterator[asyncio.Transport]:
+        """Connect `protocol` to the first of the host's addresses that accepts, and yield the transport.
+
+        Each address gets `timeout_s`, which also covers the handshake in the `async with` block. The caller closes the
+        connection. Raises OSError, which is a ConnectionRefusedError only if every address refused.
+        """
+        transport, deadline = await self._connect(protocol, host, port, timeout_s)
+        async with asyncio.timeout_at(deadline):
+            yield transport
+
+    async def prepare(self, address: str) -> None:
+        """Resolve `host:port` in advance, so that a slow lookup can't use up a timeout around a whole request.
+
+        Raises OSError, or ValueError if the address is invalid.
+        """
+        host, _ = endpoint(address)
+        await self.resolver.resolve(host)
+
+    async def _connect(
+        self, protocol: asyncio.Protocol, host: str, port: int, timeout_s: float
+    ) -> tuple[asyncio.Transport, float]:
+        """Return the transport and the deadline for its handshake."""
+        loop = asyncio.get_running_loop()
+        errors = []
+        for ip in await self.resolver.resolve(host):
+            deadline = loop.time() + timeout_s
+            try:
+                async with asyncio.timeout_at(deadline):
+                    transport, _ = await loop.create_connection(lambda: protocol, ip, port)
+                return transport, deadline
+            except OSError as error:
+                errors.append(error)
+        raise next((error for error in errors if not isinstance(error, ConnectionRefusedError)), errors[0])
