@@ -51,6 +51,9 @@ class _NullPorts:
     def send(self, _: PeerMessage) -> bool:
         return False
 
+    def can_overtake(self, _: str) -> bool:
+        return False
+
     def silences(self, _: str) -> bool:
         return False
 

@@ -18,7 +18,7 @@ from typing import Final, Protocol
 
 from raftsim.network.worker_thread import Worker
 from raftsim.raft.log import SnapshotMeta
-from raftsim.raft.output import ChunkRequest, Write
+from raftsim.raft.output import ChunkRequest, StoredChunk, Write
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import NoSpace
 
@@ -30,7 +30,7 @@ class Completions(Protocol):
 
     def synced(self, seq: int) -> None: ...
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None: ...
-    def chunk_read(self, request: ChunkRequest, data: bytes | None, last: bool) -> None: ...
+    def chunk_read(self, request: ChunkRequest, chunk: StoredChunk | None) -> None: ...
 
 
 class _Stopped(Exception):
@@ -104,8 +104,8 @@ class DiskThreads:
             yield part
 
     def _read(self, request: ChunkRequest, max_bytes: int) -> None:
-        data, last = self._data.read_chunk(request.index, request.offset, max_bytes) or (None, False)
-        self._loop.call_soon_threadsafe(self._node.chunk_read, request, data, last)
+        chunk = self._data.read_chunk(request.index, request.offset, max_bytes)
+        self._loop.call_soon_threadsafe(self._node.chunk_read, request, chunk)
 
 
 def _do_each(jobs: list[Callable[[], None]]) -> None:

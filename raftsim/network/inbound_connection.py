@@ -103,6 +103,10 @@ class Listener:
         del self.unidentified[connection]
         self._peers[peer.id] = connection
 
+    def connection_from(self, peer_id: str) -> Inbound | None:
+        """Return the accepted connection that this peer dialed, if any."""
+        return self._peers.get(peer_id)
+
     def evict_idle_client(self, limit: int) -> None:
         """Disconnect the longest idle client if `limit` clients are connected, or if there's no file for another.
 
@@ -156,6 +160,9 @@ class Inbound(Connection):
     def __init__(self, listener: Listener) -> None:
         super().__init__(listener.port)
         self.peer: PeerInfo | None = None
+        self.peer_hello: Hello  # set together with `peer`
+        self._loop = asyncio.get_running_loop()
+        self._received_at = self._loop.time()
         self.client: ClientLink | None = None
         self.remote = ""  # the IP address, without the port
         # Set if the other end made a one-off request. The connection still counts as unidentified.
@@ -174,12 +181,16 @@ class Inbound(Connection):
         super().connection_made(transport)
         self.remote = str((transport.get_extra_info("peername") or ("",))[0])
         timeout_s = self.limits.handshake_timeout_s
-        self._deadline = asyncio.get_running_loop().call_later(
-            timeout_s, self.refuse, f"no hello received within {timeout_s:g} s"
-        )
+        self._deadline = self._loop.call_later(timeout_s, self.refuse, f"no hello received within {timeout_s:g} s")
         self._listener.made(self)
 
+    @property
+    def silence_s(self) -> float:
+        """The time since any bytes arrived, even if they were only part of a frame."""
+        return self._loop.time() - self._received_at
+
     def data_received(self, data: bytes) -> None:
+        self._received_at = self._loop.time()
         if self._held is not None:
             self._held += data
             return
@@ -291,12 +302,12 @@ class Inbound(Connection):
         self._cancel_deadline()
         self._take = self._reject_payload
         self._held = bytearray()
-        self._port.check_identity(hello.info, hello.process, partial(self._identified, hello.info))
+        self._port.check_identity(hello.info, hello.process, partial(self._identified, hello))
         if self._held is not None:  # the previous process is still being queried
             self._paused = True
             self.transport.pause_reading()
 
-    def _identified(self, peer: PeerInfo, conflict: str) -> None:
+    def _identified(self, hello: Hello, conflict: str) -> None:
         """Accept the peer, or reject it if another process is running as the same server."""
         held, self._held = self._held, None
         if self._closing or self.transport.is_closing():
@@ -305,7 +316,8 @@ class Inbound(Connection):
             self.transport.write(encode_refusal(conflict, identity_taken=True))
             self.refuse(conflict)
             return
-        self.peer = peer
+        self.peer_hello = hello
+        peer = self.peer = hello.info
         self._take = partial(self._port.deliver, peer)
         self.frames.max_frame_bytes = self.limits.max_frame_bytes
         self._listener.greeted_peer(self, peer)

@@ -1,7 +1,7 @@
 """The dialing end of a connection between two servers.
 
-The dialer sends a Hello and the acceptor responds with its own. After that, messages flow only from the dialer to the
-acceptor.
+The dialer sends a Hello and the acceptor responds with its own. After that, the acceptor sends only urgent messages
+(transport.py).
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from raftsim.network.connection import Connection
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire import cluster_key, refusal
 from raftsim.network.wire.frames import HEADER_BYTES
-from raftsim.network.wire.handshake import accept_hello, encode_hello
+from raftsim.network.wire.handshake import Hello, accept_hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.peer_messages import PeerInfo
 
@@ -22,7 +22,9 @@ class Outbound(Connection):
 
     def __init__(self, port: RpcPort, peer_id: str) -> None:
         super().__init__(port)
-        self._peer: PeerInfo  # set once the peer's Hello is accepted
+        self._peer_hello: Hello  # set once it's accepted
+        self._deliver_urgent = port.deliver_urgent
+        self._is_accepted = False
         self.peer_id = peer_id
         self.greeted: asyncio.Future[PeerInfo] = asyncio.get_running_loop().create_future()
         self.violation: ProtocolViolation | None = None
@@ -34,10 +36,13 @@ class Outbound(Connection):
     def data_received(self, data: bytes) -> None:
         try:
             for payload in self.frames.feed(data):
-                if self.greeted.done():
-                    refusal.unpack_unless_refused(payload)
+                if not self.greeted.done():
+                    self._take(payload)
+                    continue
+                refusal.unpack_unless_refused(payload)
+                if not (self._is_accepted and self._peer_hello.reads_urgent):
                     raise ProtocolViolation("the peer sent unexpected data after its hello on a one-way link")
-                self._take(payload)
+                self._deliver_urgent(self._peer_hello, payload)
         except ProtocolViolation as violation:
             self.violation = violation
             if not self.greeted.done():
@@ -55,11 +60,12 @@ class Outbound(Connection):
         else:
             hello = accept_hello(payload, self.own_hello, expected=self.peer_id)
             self.key.demand(hello.nonce)
-            self._peer = hello.info
+            self._peer_hello = hello
             if self.key.secret and hello.nonce:
                 self.hellos = encode_hello(self.own_hello)[HEADER_BYTES:], payload
                 return
-        self.greeted.set_result(self._peer)
+        self._is_accepted = True
+        self.greeted.set_result(self._peer_hello.info)
 
     def connection_lost(self, error: Exception | None) -> None:
         if not self.greeted.done():

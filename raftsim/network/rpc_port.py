@@ -55,6 +55,7 @@ class RpcPort:
     check_identity: CheckIdentity
     greeted: Callable[[PeerInfo], None]
     deliver: Callable[[PeerInfo, bytes], None]
+    deliver_urgent: Callable[[Hello, bytes], None]  # for payloads on a connection that this server dialed
     service: Service = field(init=False)  # handles client requests, and is set before the port opens
     time_slices: TimeSlices = field(default_factory=TimeSlices)  # used to encode large client responses
     dialer: Dialer = field(default_factory=Dialer)

@@ -3,6 +3,9 @@
 Servers outside the configuration are allowed to connect, because this server's configuration may be out of date.
 They're called guests. The address in a guest's Hello is saved for replies, and the link to a guest is closed when it
 goes idle.
+
+A server sends its messages on the connection that it dialed. Urgent messages (see `is_urgent`) instead use the reverse
+direction of the connection that the peer dialed. It carries nothing else, so they never wait behind buffered data.
 """
 
 from __future__ import annotations
@@ -29,8 +32,10 @@ from raftsim.network.wire.handshake import Hello
 from raftsim.network.wire.message_codec import decode, encode
 from raftsim.network.wire.refusal import IdentityTaken
 from raftsim.raft.errors import ProtocolViolation
+from raftsim.raft.messages import Append, AppendReply
+from raftsim.server.failure_detector import SILENCE_S
 from raftsim.server.history import History
-from raftsim.server.peer_messages import PeerInfo, PeerMessage
+from raftsim.server.peer_messages import PeerInfo, PeerMessage, is_urgent
 from raftsim.server.ports import Observer
 from raftsim.server.requests import TOO_LARGE, UNKNOWN, Outcome, RelayReply
 from raftsim.trace.events import DELIVER
@@ -69,7 +74,7 @@ class TcpNetwork:
     ) -> None:
         self.dropped = 0
         self.process = secrets.token_hex(8)
-        self._own_hello = Hello(cluster_id, info, region, self.process, history=history)
+        self._own_hello = Hello(cluster_id, info, region, self.process, history=history, reads_urgent=True)
         self._limits = limits or RpcLimits()
         self._rng = rng or Random()
         self._faults = faults
@@ -90,6 +95,7 @@ class TcpNetwork:
             deliver=self._deliver,
             dialer=dialer,
             acceptor=acceptor or Acceptor(),
+            deliver_urgent=self._deliver_urgent,
         )
         self._listener = Listener(self._port)
         self._node: Receiver | None = None
@@ -142,6 +148,13 @@ class TcpNetwork:
         if link is None or not link.up:
             return False
         frame = encode(message)
+        if is_urgent(message):
+            if (transport := self._urgent_transport(message.dst)) is not None:
+                link.used = True
+                transport.write(frame)
+                return True
+            if isinstance(message, Append):
+                return False  # The peer may run an earlier release, which would answer it like an ordinary heartbeat.
         size = len(frame)
         limit = self._limits.max_frame_bytes
         if size > limit and isinstance(message, RelayReply):
@@ -153,6 +166,17 @@ class TcpNetwork:
             return True
         self.dropped += 1
         return False
+
+    def can_overtake(self, peer: str) -> bool:
+        return self._urgent_transport(peer) is not None and not self.silences(peer)
+
+    def _urgent_transport(self, peer_id: str) -> asyncio.Transport | None:
+        """Return the transport for urgent messages to this peer, or None if they wouldn't be sent immediately."""
+        connection = self._listener.connection_from(peer_id)
+        if connection is None or not connection.peer_hello.reads_urgent:
+            return None
+        transport = connection.transport
+        return None if transport.is_closing() or transport.get_write_buffer_size() else transport
 
     def set_peers(self, addresses: Mapping[str, str]) -> None:
         for peer_id in sorted(self._peers.keys() - addresses.keys()):
@@ -269,7 +293,23 @@ class TcpNetwork:
         link.redial()
 
     def _deliver(self, peer: PeerInfo, payload: bytes) -> None:
+        self._receive(peer, decode(payload))
+
+    def _deliver_urgent(self, hello: Hello, payload: bytes) -> None:
         message = decode(payload)
+        if not is_urgent(message):
+            raise ProtocolViolation("the peer sent an ordinary message on a connection that it didn't dial")
+        # A process only passes the identity check by dialing in.
+        connection = self._listener.connection_from(hello.info.id)
+        if connection is None or connection.peer_hello.process != hello.process:
+            return
+        # If nothing else gets through, perhaps because the path drops large packets, the leader can't commit. Its
+        # heartbeats mustn't prevent an election then.
+        if isinstance(message, (Append, AppendReply)) and connection.silence_s > SILENCE_S:
+            return
+        self._receive(hello.info, message)
+
+    def _receive(self, peer: PeerInfo, message: PeerMessage) -> None:
         if message.src != peer.id or message.dst != self._own_hello.info.id:
             raise ProtocolViolation(f"received a misaddressed message from {message.src!r} to {message.dst!r}")
         if self._faults is None:

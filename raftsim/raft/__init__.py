@@ -8,10 +8,11 @@ by topic:
 
 - `election.py`, `vote_refusals.py`, `fast_failover.py`: leader election (paper 5.2)
 - `replication.py`, `progress.py`, `commitment.py`: log replication and the commit index (5.3 and 5.4)
+- `window.py`: flow control for entries and snapshots
 - `quorum.py`: counting votes and acknowledgments
 - `membership.py`, `config.py`: membership changes (section 6)
 - `leadership_transfer.py`: transferring leadership to another server
-- `snapshots.py`: sending and installing snapshots (section 7)
+- `snapshot_transfer.py`, `snapshots.py`: sending and installing snapshots (section 7)
 - `reads.py`, `leases.py`: linearizable reads (section 8)
 - `disk_incarnation.py`: handling servers that have lost their disks
 

@@ -51,6 +51,8 @@ class Append:
 
     `lost_by` is set when the follower rejects prev_index after having acknowledged it. It holds the incarnation of the
     disk that sent the acknowledgment. Otherwise, it's None.
+
+    An `urgent` heartbeat and its reply may overtake other messages, so they say nothing about the follower's log.
     """
 
     term: int
@@ -62,6 +64,7 @@ class Append:
     commit: int = 0
     round: int = 0
     lost_by: int | None = None
+    urgent: bool = False
 
 
 @dataclass(slots=True)
@@ -84,11 +87,15 @@ class AppendReply:
     hint_term: int = 0
     round: int = 0
     incarnation: int = 0
+    urgent: bool = False
 
 
 @dataclass(slots=True)
 class Install:
-    """InstallSnapshot: a chunk of the snapshot `meta`, starting at `offset`. `last` marks the final chunk."""
+    """InstallSnapshot: a chunk of the snapshot `meta`, starting at `offset`. `last` marks the final chunk.
+
+    `digest` identifies the bytes of the whole snapshot. It's empty if the leader runs 0.3.0 or earlier.
+    """
 
     term: int
     src: str
@@ -98,6 +105,7 @@ class Install:
     data: bytes
     last: bool
     round: int = 0
+    digest: bytes = b""
 
 
 @dataclass(slots=True)
@@ -105,7 +113,7 @@ class InstallReply:
     """The reply to an Install.
 
     The follower has every byte before `offset` of the snapshot at `index`. If `done` is true, it doesn't need any more
-    chunks.
+    chunks. `chunk_offset` is the offset in the Install, or None if the follower runs 0.3.0 or earlier.
     """
 
     term: int
@@ -116,6 +124,7 @@ class InstallReply:
     done: bool
     round: int = 0
     incarnation: int = 0
+    chunk_offset: int | None = None
 
 
 @dataclass(slots=True)

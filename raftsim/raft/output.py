@@ -48,11 +48,21 @@ class Chunk:
 
 @dataclass(slots=True)
 class ChunkRequest:
-    """A request to read the snapshot at `index`, starting at `offset`, and pass the bytes to `Raft.chunk`."""
+    """A request to read up to `max_bytes` at `offset` of the snapshot at `index`, and pass them to `Raft.chunk`."""
 
     follower: str
     index: int
     offset: int
+    max_bytes: int
+
+
+@dataclass(slots=True)
+class StoredChunk:
+    """The answer to a ChunkRequest. `snapshot_size` and `digest` describe the snapshot's entire state."""
+
+    data: bytes
+    snapshot_size: int
+    digest: bytes
 
 
 @dataclass(slots=True)

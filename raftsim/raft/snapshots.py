@@ -1,11 +1,12 @@
-"""Send snapshots to followers, install them, and compact the log (paper section 7).
+"""Receive and install snapshots, and compact the log (paper section 7).
 
-Snapshots are sent in chunks, as in Figure 13.
+Snapshots arrive in chunks, as in Figure 13. snapshot_transfer.py has the leader's side.
 
 Invariants:
 
 - A server only removes log entries that are covered by a durable snapshot.
-- A follower only accepts chunks in order, and they must all belong to one snapshot from one leader (B51).
+- A follower only accepts chunks in order, and they must all belong to the same sequence of bytes (B51). Two servers
+  may encode the same state differently, so a transfer only continues in a new term if the digests match.
 - Installing a snapshot never lowers the commit index (B46).
 - Entries after the snapshot are only kept if the log has the same term at the snapshot's index. Otherwise, they might
   contradict the snapshot (B47).
@@ -16,59 +17,9 @@ from __future__ import annotations
 from raftsim.raft import election
 from raftsim.raft.log import Log, SnapshotMeta
 from raftsim.raft.messages import Install, InstallReply
-from raftsim.raft.output import Chunk, ChunkRequest, Committed, ConfigChanged
-from raftsim.raft.progress import SNAPSHOT, Progress
+from raftsim.raft.output import Chunk, Committed, ConfigChanged
 from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
-
-# Leader side
-
-
-def send_snapshot(raft: RaftState, follower: str, progress: Progress, now: float) -> None:
-    """Send the latest snapshot, one chunk at a time, to a follower that needs compacted entries."""
-    assert raft.snapshot is not None, "a compacted log must have a snapshot"
-    lost = now - progress.chunk_asked > raft.settings.election_timeout_min_s  # The chunk or its reply was lost.
-    # If the follower hasn't received any data yet, start over with the latest snapshot.
-    if progress.state != SNAPSHOT or (lost and progress.offset == 0):
-        progress.begin_snapshot(raft.snapshot)
-        _request_chunk(raft, follower, progress, now)
-    elif lost:
-        _request_chunk(raft, follower, progress, now)
-
-
-def _request_chunk(raft: RaftState, follower: str, progress: Progress, now: float) -> None:
-    progress.chunk_asked = now
-    raft.chunks.append(ChunkRequest(follower, progress.snapshot_index, progress.offset))
-
-
-def send_chunk(raft: RaftState, request: ChunkRequest, data: bytes | None, *, last: bool, now: float) -> None:
-    """Send a chunk that has been read from disk.
-
-    If `data` is None, the snapshot has been deleted, so start over with the latest snapshot.
-    """
-    progress = raft.progress.get(request.follower)
-    if progress is None or progress.state != SNAPSHOT or raft.snapshot is None:
-        return
-    if (progress.snapshot_index, progress.offset) != (request.index, request.offset):
-        return
-    if data is None:
-        progress.begin_snapshot(raft.snapshot)
-        _request_chunk(raft, request.follower, progress, now)
-    else:
-        # Don't switch to a newer snapshot partway through, or a slow follower might never finish one (B52).
-        assert progress.snapshot is not None
-        install = Install(
-            raft.term, raft.id, request.follower, progress.snapshot, request.offset, data, last, raft.round
-        )
-        raft.send(install)
-
-
-def send_next_chunk(raft: RaftState, message: InstallReply, progress: Progress, now: float) -> None:
-    """Request the next chunk for a follower that has acknowledged the bytes before `message.offset`."""
-    if progress.state == SNAPSHOT and progress.snapshot_index == message.index and progress.offset != message.offset:
-        progress.offset = message.offset
-        _request_chunk(raft, message.src, progress, now)
-
 
 # Follower side
 
@@ -88,19 +39,30 @@ def on_install(raft: RaftState, message: Install, now: float) -> None:
 
 
 def _install_reply(raft: RaftState, message: Install, offset: int, *, done: bool, round: int) -> InstallReply:
+    incarnation = raft.bootstrap.incarnation
     return InstallReply(
-        raft.term, raft.id, message.src, message.meta.index, offset, done, round, raft.bootstrap.incarnation
+        raft.term, raft.id, message.src, message.meta.index, offset, done, round, incarnation, message.offset
     )
 
 
 def _accept_chunk(raft: RaftState, message: Install) -> None:
-    source = (message.term, message.meta)
+    source = (message.digest or message.term, message.meta)  # earlier releases send no digest
     if raft.incoming is None or raft.incoming[0] != source:
         raft.incoming = (source, 0)
-    if message.offset != raft.incoming[1] or raft.chunk_received or raft.installing:
-        return  # this isn't the next chunk; the reply reports the expected offset
-    raft.incoming = (source, message.offset + len(message.data))
-    raft.chunk_received = Chunk(message.meta, message.offset, message.data, message.last)
+    received = raft.incoming[1]
+    end = message.offset + len(message.data)
+    # A chunk that was resent may have a different size, and then overlaps the bytes that have already arrived.
+    if message.offset != received and not message.offset < received < end:
+        return  # the reply reports the expected offset
+    unwritten = raft.chunk_received
+    if raft.installing or (unwritten is not None and (unwritten.last or received == 0)):
+        return  # an earlier transfer must reach the disk first
+    raft.incoming = (source, end)
+    data = message.data[received - message.offset :]
+    if unwritten is None:
+        raft.chunk_received = Chunk(message.meta, received, data, message.last)
+    else:
+        raft.chunk_received = Chunk(message.meta, unwritten.offset, unwritten.data + data, message.last)
 
 
 def _has_all_chunks(raft: RaftState, meta: SnapshotMeta) -> bool:

@@ -13,6 +13,7 @@ is covered by the commit index in its next Append.
 from __future__ import annotations
 
 from raftsim.raft.log import COMMAND, RESTORE_STEP
+from raftsim.raft.messages import Append
 from raftsim.raft.raft import Raft
 
 
@@ -28,6 +29,12 @@ class CatchUp:
         self._stored_end = (raft.log.last_term, raft.log.last_index)
         self._last_stored_write = _last_write(raft)
         self._started_empty = raft.log.last_term == 0
+
+    def on_append(self, message: Append) -> None:
+        """Learn the leader's commit index, unless the message is a heartbeat that leaves it out."""
+        has_commit_index = message.prev_index > 0 or bool(message.entries)
+        if has_commit_index and message.term == self._raft.term:
+            self.leader_found(message.commit)
 
     def leader_found(self, commit: int) -> None:
         """Record the commit index of the current term's leader, which may be this server."""

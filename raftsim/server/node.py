@@ -21,7 +21,16 @@ from raftsim.machine.sessions import Sessions
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Message, VoteReply
-from raftsim.raft.output import ChunkRequest, Committed, ConfigChanged, DiskLost, Output, RoleChanged, RolledBack
+from raftsim.raft.output import (
+    ChunkRequest,
+    Committed,
+    ConfigChanged,
+    DiskLost,
+    Output,
+    RoleChanged,
+    RolledBack,
+    StoredChunk,
+)
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
@@ -50,6 +59,7 @@ from raftsim.server.roster import Roster
 from raftsim.server.session_binding import SessionBinding
 from raftsim.server.snapshot_restore import SnapshotRestore
 from raftsim.server.token_expiry import TokenExpiry
+from raftsim.server.urgent_heartbeats import UrgentHeartbeats
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, MEMORY, READ, RESTORE, ROLE, ROLLBACK, SEND, SYNCED, WRITE
 
 KINDS: Final = {RoleChanged: ROLE, ConfigChanged: CONFIG, Committed: COMMIT, DiskLost: MEMORY, RolledBack: ROLLBACK}
@@ -98,6 +108,7 @@ class Node:
         # Each list is paired with the sequence number of the write that it's waiting for.
         self.messages_after_sync: deque[tuple[int, list[Message]]] = deque()
         self.links = PeerLinks(self.raft, network)
+        self.urgent_heartbeats = UrgentHeartbeats(self.raft, network)
         locks = leasing(machine)
         lease_keeper = lease_keeping(machine)
         self.replay = machine.replay if isinstance(machine, Sessions) else None
@@ -175,8 +186,8 @@ class Node:
             self.latencies.record_reply(message.src, now)
         elif type(message) is VoteReply:
             self.clock.schedule_turn()  # a rejected vote may move the next election earlier
-        elif self.catch_up.target is None and type(message) is Append and message.term == self.raft.term:
-            self.catch_up.leader_found(message.commit)
+        elif self.catch_up.target is None and type(message) is Append:
+            self.catch_up.on_append(message)
         self._turn_if_due()
 
     def _receive_for_server(self, message: Relay | RelayReply | MemberInfo | Ping) -> None:
@@ -237,9 +248,9 @@ class Node:
         self.compaction.saved(meta)
         self.clock.schedule_turn()
 
-    def chunk_read(self, request: ChunkRequest, data: bytes | None, last: bool) -> None:
-        """Pass on a snapshot chunk that was read for a follower. `data` is None if the snapshot has been deleted."""
-        self.raft.chunk(request, data, last=last, now=self.clock.now())
+    def chunk_read(self, request: ChunkRequest, chunk: StoredChunk | None) -> None:
+        """Pass on a snapshot chunk that was read for a follower. `chunk` is None if the snapshot has been deleted."""
+        self.raft.chunk(request, chunk, self.clock.now())
         self.clock.schedule_turn()
 
     def ping(self) -> None:
@@ -272,6 +283,8 @@ class Node:
         router = self.router
         now = clock.now()
         raft.tick(now)
+        if raft.role == LEADER:
+            self.urgent_heartbeats.tick(now)
         if raft.role == LEADER and raft.ready:
             self.initial_config.tick(raft.term)
             self.autopilot.tick(now)

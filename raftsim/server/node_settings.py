@@ -20,7 +20,7 @@ class NodeSettings:
     snapshot_threshold_bytes: int = 64 << 20  # total size of applied entries that triggers a snapshot
     trailing_entries: int = 10_240  # entries kept behind a snapshot, so that a slow follower can catch up from the log
     trailing_bytes: int = 64 << 20  # upper limit on the total size of those entries
-    snapshot_chunk_bytes: int = 1 << 20  # snapshot data per message
+    snapshot_chunk_bytes: int = 1 << 20  # maximum snapshot data per message
     # A message that carries a command must fit in one frame (network/wire/frames.py).
     max_command_bytes: int = (32 << 20) - (16 << 10)
     max_pending_requests: int = 10_000  # Maximum number of pending requests. Further requests are refused as busy.

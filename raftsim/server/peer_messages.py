@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.raft.messages import Message
+from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 from raftsim.server.requests import Relay, RelayReply
 
 PEER_PROTOCOL: Final = 9  # the peer protocol version of this release (see rolling_upgrades.py)
@@ -56,6 +56,13 @@ class MemberInfo:
 
 
 PeerMessage = Message | Relay | RelayReply | Ping | MemberInfo
+
+
+def is_urgent(message: object) -> bool:
+    """Return whether the network should deliver `message` ahead of queued data, because a timeout depends on it."""
+    if isinstance(message, (Append, AppendReply)):
+        return message.urgent
+    return isinstance(message, (Vote, VoteReply))
 
 
 @dataclass(frozen=True, slots=True)

@@ -29,9 +29,9 @@ class Disk(Protocol):
         """
 
     def read_chunk(self, wanted: ChunkRequest, max_bytes: int) -> None:
-        """Read a snapshot chunk for a follower, then call `Node.chunk_read(wanted, data, last)`.
+        """Read a snapshot chunk for a follower, then call `Node.chunk_read(wanted, chunk)`.
 
-        `data` is at most `max_bytes` of the state, or None if the snapshot has been deleted.
+        `chunk` has at most `max_bytes` of the state, or is None if the snapshot has been deleted.
         """
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
@@ -50,6 +50,9 @@ class Network(Protocol):
 
     def set_peers(self, addresses: Mapping[str, str]) -> None:
         """Set the members to stay connected to. `addresses` maps IDs to addresses and excludes this server."""
+
+    def can_overtake(self, peer: str) -> bool:
+        """Return whether urgent messages to and from `peer` can overtake queued data (see `is_urgent`)."""
 
     def silences(self, peer: str) -> bool:
         """Return whether an injected fault is delaying all messages from `peer`.

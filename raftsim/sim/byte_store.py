@@ -12,7 +12,7 @@ from random import Random
 from typing import Final, Literal
 
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.raft.output import Write
+from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL, open_wal
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.identity import Identity
@@ -83,9 +83,9 @@ class ByteStore(Store):
             self._wal.snapshots.save(meta, [state])
         self._report_durable(meta)
 
-    def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
+    def read(self, index: int, offset: int, max_bytes: int) -> StoredChunk | None:
         with as_storage_error(self._snapshot_files.path):
-            return self._wal.snapshots.read_chunk(index, offset, max_bytes) or (None, False)
+            return self._wal.snapshots.read_chunk(index, offset, max_bytes)
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
         with as_storage_error(self._snapshot_files.path):

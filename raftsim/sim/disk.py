@@ -21,7 +21,7 @@ from typing import Final, Literal, Protocol
 
 from raftsim.raft.config import Config
 from raftsim.raft.log import HardState, Restored, SnapshotMeta
-from raftsim.raft.output import ChunkRequest, Write
+from raftsim.raft.output import ChunkRequest, StoredChunk, Write
 from raftsim.server.ports import Disk
 from raftsim.server.storage.errors import NoSpace, StorageError
 from raftsim.sim.byte_store import ByteStore
@@ -72,7 +72,7 @@ class Owner(Protocol):
 
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None: ...
 
-    def chunk_read(self, request: ChunkRequest, data: bytes | None, last: bool) -> None: ...
+    def chunk_read(self, request: ChunkRequest, chunk: StoredChunk | None) -> None: ...
 
     def snapshot_durable(self, meta: SnapshotMeta, digest: str) -> None:
         """Record that a snapshot is durable, whether it was taken locally or received from the leader."""
@@ -231,11 +231,11 @@ class SimDisk(Disk):
 
     def _end_read(self, request: ChunkRequest, max_bytes: int) -> None:
         try:
-            data, last = self.store.read(request.index, request.offset, max_bytes)
+            chunk = self.store.read(request.index, request.offset, max_bytes)
         except StorageError as error:
             self._fail(str(error))
         else:
-            self._owner.chunk_read(request, data, last)
+            self._owner.chunk_read(request, chunk)
 
     def _end_stall(self, _: None) -> None:
         if self._timeline.now >= self._stalled_until:

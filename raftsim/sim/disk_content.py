@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Protocol
 
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.raft.output import Write
+from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.storage.errors import StorageError
 
 OnDurable = Callable[[SnapshotMeta, bytes], None]  # called with a snapshot and its state once they're durable
@@ -44,10 +44,10 @@ class Store(Protocol):
     def save(self, meta: SnapshotMeta, state: bytes) -> None:
         """Save a snapshot that the server took itself."""
 
-    def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
+    def read(self, index: int, offset: int, max_bytes: int) -> StoredChunk | None:
         """Read a chunk of the snapshot at `index`, starting at `offset`.
 
-        Returns the data and whether it's the last chunk, or (None, False) if the snapshot is no longer stored.
+        Returns None if the snapshot is no longer stored.
         """
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:

@@ -9,8 +9,9 @@ from typing import Final
 
 from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.output import Chunk, Write
+from raftsim.raft.output import Chunk, StoredChunk, Write
 from raftsim.server.storage.errors import LogRefused, StorageError
+from raftsim.server.storage.snapshots import state_digest
 from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
 
 RETAINED_SNAPSHOTS: Final = 2
@@ -82,7 +83,7 @@ class RecordStore(Store):
         self._snapshots.keep(meta, state)
         self._report_durable(meta, state)
 
-    def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
+    def read(self, index: int, offset: int, max_bytes: int) -> StoredChunk | None:
         return self._snapshots.read(index, offset, max_bytes)
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
@@ -179,10 +180,11 @@ class RecordStore(Store):
 class SimSnapshots:
     """The two newest durable snapshots, plus any partially received snapshot, which is lost in a crash."""
 
-    __slots__ = ("_kept", "_received", "_receiving")
+    __slots__ = ("_digests", "_kept", "_received", "_receiving")
 
     def __init__(self) -> None:
         self._kept: list[tuple[SnapshotMeta, bytes]] = []  # sorted by index
+        self._digests: dict[int, bytes] = {}  # by index
         self._receiving: SnapshotMeta | None = None
         self._received = bytearray()
 
@@ -191,6 +193,7 @@ class SimSnapshots:
         return self._kept[-1][0] if self._kept else None
 
     def keep(self, meta: SnapshotMeta, state: bytes) -> None:
+        self._digests.clear()
         others = [snapshot for snapshot in self._kept if snapshot[0].index != meta.index]
         self._kept = sorted([*others, (meta, state)], key=lambda snapshot: snapshot[0].index)[-RETAINED_SNAPSHOTS:]
 
@@ -220,12 +223,14 @@ class SimSnapshots:
         self._receiving = None
         self._received.clear()
 
-    def read(self, index: int, offset: int, max_bytes: int) -> tuple[bytes | None, bool]:
+    def read(self, index: int, offset: int, max_bytes: int) -> StoredChunk | None:
         """Read a chunk of the snapshot at `index`. See `Store.read`."""
         for meta, state in self._kept:
             if meta.index == index:
-                return state[offset : offset + max_bytes], offset + max_bytes >= len(state)
-        return None, False
+                if index not in self._digests:
+                    self._digests[index] = state_digest([state])
+                return StoredChunk(state[offset : offset + max_bytes], len(state), self._digests[index])
+        return None
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
         state = dict(self._kept)[meta]

@@ -27,9 +27,8 @@ RECORDED_NAMES: Final[Mapping[str, str]] = {
 }
 
 
-# These fields were added after a release and are None in almost every message. They're recorded only when set, so that
-# digests don't change.
-RARE_FIELDS: Final[Mapping[str, str]] = {"Append": "lost_by"}
+# These fields are None or False in almost every message, so they're recorded only when set.
+RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {"Append": ("lost_by", "urgent"), "AppendReply": ("urgent",)}
 
 
 def recorded_name(cls: type) -> str:
@@ -54,11 +53,15 @@ def plain(value: object) -> Any:
     if is_dataclass(value) and not isinstance(value, type):
         cls = type(value)
         record = {"type": recorded_name(cls)} | {name: plain(getattr(value, name)) for name in _field_names(cls)}
-        rare = RARE_FIELDS.get(cls.__name__)
-        if rare is not None and getattr(value, rare) is not None:
-            record[rare] = plain(getattr(value, rare))
+        for name in RARE_FIELDS.get(cls.__name__, ()):
+            if _is_set(getattr(value, name)):
+                record[name] = plain(getattr(value, name))
         return record
     raise TypeError(f"can't record a value of type {type(value).__name__}")
+
+
+def _is_set(value: object) -> bool:
+    return value is not None and value is not False
 
 
 _encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode
@@ -105,12 +108,13 @@ _WRITERS: Final[Mapping[type, Callable[[Any], str]]] = {
 def _writer(cls: type) -> Callable[[Any], str]:
     if not is_dataclass(cls) or issubclass(cls, (*PLAIN, dict, Sequence)):
         return _WRITERS.get(cls, _encode_via_plain)
-    names, rare = _field_names(cls), RARE_FIELDS.get(cls.__name__)
+    names, rare = _field_names(cls), RARE_FIELDS.get(cls.__name__, ())
     template = f'{{"type":{_encode(recorded_name(cls))}' + "".join([f',"{name}":%s' for name in names]) + "}"
 
     def write(value: Any) -> str:
-        if rare is not None and getattr(value, rare) is not None:
-            return _encode_via_plain(value)
+        for name in rare:
+            if _is_set(getattr(value, name)):
+                return _encode_via_plain(value)
         texts = []
         for name in names:
             field = getattr(value, name)
@@ -123,4 +127,4 @@ def _writer(cls: type) -> Callable[[Any], str]:
 
 @cache
 def _field_names(cls: type) -> tuple[str, ...]:
-    return tuple(field.name for field in fields(cls) if field.name != RARE_FIELDS.get(cls.__name__))
+    return tuple(field.name for field in fields(cls) if field.name not in RARE_FIELDS.get(cls.__name__, ()))

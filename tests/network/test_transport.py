@@ -39,7 +39,7 @@ async def test_three_servers_exchange_messages(peers: Peers) -> None:
 async def test_flush_sends_queued_messages_immediately_and_once(peers: Peers) -> None:
     a, b = await peers.start("n1", knows="n2"), await peers.start("n2", knows="n1")
     await connected(a, b)
-    first, second = vote("n1", "n2", 1), vote("n1", "n2", 2)
+    first, second = Append(1, "n1", "n2", 0, 0), Append(2, "n1", "n2", 0, 0)
     assert a.network.send(first)
     a.network.flush()
     assert not a.network._links["n2"]._queue
@@ -165,7 +165,7 @@ async def test_nothing_is_sent_after_abort(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     b = await peers.start("n2", knows="n1")
     await connected(a, b)
-    assert a.network.send(vote("n1", "n2"))
+    assert a.network.send(Append(1, "n1", "n2", 0, 0))
     a.network.abort()
     assert not a.network.send(vote("n1", "n2"))
     await eventually(lambda: b.node.lost == b.node.refused == ["n1"])

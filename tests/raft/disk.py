@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
+from hashlib import sha256
 
 from raftsim.raft.log import Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.output import Chunk, ChunkRequest, Write
+from raftsim.raft.output import Chunk, ChunkRequest, StoredChunk, Write
 
 KEPT = 2  # snapshots
 
@@ -65,12 +66,12 @@ class HandDisk:
             del self.entries[: index - self.base_index]
             self.base_index, self.base_term = index, term
 
-    def read(self, wanted: ChunkRequest, max_bytes: int) -> tuple[bytes | None, bool]:
-        """The requested bytes, and whether they end the snapshot. None if the snapshot was deleted."""
+    def read(self, wanted: ChunkRequest, max_bytes: int) -> StoredChunk | None:
+        """The requested bytes, or None if the snapshot was deleted."""
         for meta, state in self.snapshots:
             if meta.index == wanted.index:
-                return state[wanted.offset : wanted.offset + max_bytes], wanted.offset + max_bytes >= len(state)
-        return None, False
+                return StoredChunk(state[wanted.offset : wanted.offset + max_bytes], len(state), sha256(state).digest())
+        return None
 
     def _receive(self, chunk: Chunk) -> None:
         if chunk.offset == 0:

@@ -139,8 +139,7 @@ class Host:
         """Read the chunks that followers need from the snapshots of this server."""
         while self.wanted:
             wanted = self.wanted.pop(0)
-            data, last = self.disk.read(wanted, self.chunk_bytes)
-            self.raft.chunk(wanted, data, last=last, now=self.time.now)
+            self.raft.chunk(wanted, self.disk.read(wanted, self.chunk_bytes), self.time.now)
         self.turn()
 
     # the turn and the disk

@@ -159,6 +159,9 @@ class Station:
         self.used.append("set_peers")
         self.peers = dict(addresses)
 
+    def can_overtake(self, _peer: str) -> bool:
+        return False
+
     def silences(self, peer: str) -> bool:
         return peer in self.silenced
 

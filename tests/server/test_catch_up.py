@@ -170,3 +170,11 @@ def test_old_state_is_readable_during_a_snapshot_restore_only_if_past_the_target
     station.sync()
     assert [station.node.catch_up.lacks_writes(applied) for applied in (3, 4, 5)] == [True, True, False]
     assert not station.node.catch_up.is_complete(5)
+
+
+@pytest.mark.parametrize("urgent", [False, True])
+def test_heartbeat_without_a_commit_index_sets_no_target(urgent: bool) -> None:
+    station = restarted()
+    station.receive(Append(1, "b", "a", 0, 0, urgent=urgent))
+    station.receive(Append(1, "b", "a", LAST, 1, commit=LAST + 5))
+    assert outcome_of(station, SAVE) == BEHIND

@@ -170,8 +170,7 @@ def test_snapshot_transfer_defers_new_snapshots() -> None:
     do(station, *[b"x"] * 30)
     assert station.saving == []
     station.receive(InstallReply(1, "c", "a", 5, 13, done=True))
-    do(station, b"y")
-    assert station.save().index == 36
+    assert station.save().index == 35
 
 
 @pytest.mark.parametrize(("threshold", "value", "size"), [("entries", 5, 1), ("bytes", 3000, 1000)])

@@ -6,6 +6,7 @@ from random import Random
 from typing import Any, Final
 
 from raftsim.raft.messages import Message
+from raftsim.raft.progress import PROBE
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import CANDIDATE, LEADER
 
@@ -29,7 +30,7 @@ def reset_time_fields(raft: Raft) -> None:
     raft.old_rounds.clear()
     raft.election_deadline = raft.timeout_deadline = raft.heartbeat_deadline = raft.timeout_s = DUE_S
     for progress in raft.progress.values():
-        progress.answered_round = progress.probe_round = 0
+        progress.answered_round = progress.ordered_round = progress.probe_round = 0
 
 
 def reset_unread_fields(raft: Raft) -> None:
@@ -45,6 +46,8 @@ def reset_unread_fields(raft: Raft) -> None:
         raft.term_start_index = 0
     for progress in raft.progress.values():
         progress.incarnation = 0
+        if progress.state == PROBE:
+            progress.window.clear()  # it only times the probe
 
 
 def erase_round(message: Message) -> None:

@@ -40,9 +40,17 @@ IGNORED: Final = frozenset(
         "events",
         # Follower progress fields
         "contact",
-        "chunk_asked",
+        "heartbeat_sent",
         "catch_up",
+        # Window fields. The commands are too small to fill a window, so its estimates have no effect.
         "inflight_bytes",
+        "limit_bytes",
+        "acknowledged_bytes",
+        "acknowledged_at",
+        "idle_trip_s",
+        "fastest_trip_s",
+        "sent_at",
+        "bytes_ahead",
         # Message fields
         "reason",
         # The disk's write counter

@@ -11,7 +11,7 @@ from raftsim.bughunt.mutants.reproducer_functions.snapshots import (
     no_space_for_a_snapshot,
     power_loss_after_snapshot_install,
 )
-from raftsim.raft import replication, snapshots
+from raftsim.raft import replication, snapshot_transfer, snapshots
 from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, Install
 from raftsim.raft.output import Chunk
@@ -169,7 +169,7 @@ def transfer_never_finished() -> None:
 
     Source: Raft section 7; hashicorp/raft#212, camunda#4451
     """
-    edit(snapshots, "send_chunk", ("if data is None:", "if data is None or progress.snapshot != raft.snapshot:"))
+    edit(snapshot_transfer, "send_chunk", ("if chunk is None:", "if chunk is None or transfer.meta != raft.snapshot:"))
     replace(Compaction, "_sending", lambda *_: False)
 
 
@@ -181,7 +181,7 @@ def chunk_never_sent_again() -> None:
 
     Source: etcd, testdata/snapshot_succeed_via_app_resp.txt and slow_follower_after_compaction.txt
     """
-    edit(snapshots, "send_snapshot", ("lost = now", "lost = False and now"))
+    replace(snapshot_transfer, "_lost_chunk", lambda _: False)
 
 
 @with_reproducer(power_loss_after_snapshot_install)

@@ -18,7 +18,7 @@ from typing import Final
 from raftsim.network.wire.frames import frame
 from raftsim.network.wire.message_codec import HISTORY, INFO
 from raftsim.network.wire.packing import pack
-from raftsim.network.wire.records import DATA, TEXT, Family, Form
+from raftsim.network.wire.records import DATA, FLAG, TEXT, Family, Form
 from raftsim.network.wire.refusal import OtherCluster, unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.history import History, peer_conflict
@@ -32,8 +32,9 @@ MAGIC: Final = "raftsim"
 class Hello:
     """The first message on a link.
 
-    `process` is a random string that's unique to each process, and `nonce` is used to prove the shared key. Earlier
-    releases don't send these fields, `region`, or `history`.
+    `process` is a random string that's unique to each process, and `nonce` is used to prove the shared key.
+    `reads_urgent` means that the sender accepts urgent messages on the connections that it dials (transport.py).
+    Earlier releases don't send these fields, `region`, or `history`.
     """
 
     cluster_id: str
@@ -42,10 +43,11 @@ class Hello:
     process: str = ""
     nonce: bytes = b""
     history: History | None = None
+    reads_urgent: bool = False
 
 
 HELLOS: Final = Family[Hello](
-    "a hello", Form(1, Hello, TEXT, INFO, TEXT, TEXT, DATA, HISTORY, later=("", "", b"", None))
+    "a hello", Form(1, Hello, TEXT, INFO, TEXT, TEXT, DATA, HISTORY, FLAG, later=("", "", b"", None, False))
 )
 
 

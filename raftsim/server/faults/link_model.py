@@ -13,7 +13,7 @@ from raftsim.raft.messages import (
     Install,
 )
 from raftsim.server.faults.delays import Delay, Uniform
-from raftsim.server.peer_messages import MemberInfo, Packet, PeerMessage
+from raftsim.server.peer_messages import MemberInfo, Packet, PeerMessage, is_urgent
 from raftsim.server.requests import Relay, RelayReply
 from raftsim.trace.events import DUPLICATE
 
@@ -45,7 +45,7 @@ class NetworkModel:
     `loss` and `duplicate` are probabilities. If `fifo` is set, messages are never reordered.
 
     Raft messages share the bandwidth of `bytes_per_s`. Each message waits for the ones ahead of it, and is dropped if
-    the queue would exceed `queue_bytes`.
+    the queue would exceed `queue_bytes`. As on live servers, votes and urgent heartbeats have their own queue.
     """
 
     delay: Delay = DELAY
@@ -72,6 +72,7 @@ class LinkModel:
         self._rng = rng
         self._last_arrival: dict[Link, float] = {}
         self._free_at: dict[Link, float] = {}  # when each bandwidth-limited link will have drained its queue
+        self._urgent_free_at: dict[Link, float] = {}  # the same for its queue of urgent messages
 
     def send(
         self, link: Link, model: NetworkModel, message: PeerMessage | Packet, now: float
@@ -89,18 +90,22 @@ class LinkModel:
         return self._after_earlier(link, now + model.delay.draw(self._rng))
 
     def _travel(self, link: Link, model: NetworkModel, message: PeerMessage | Packet, now: float) -> float | LossReason:
+        overtakes = False
         if model.bytes_per_s < inf:
-            start = max(now, self._free_at.get(link, now))
+            overtakes = is_urgent(message)
+            free_at = self._urgent_free_at if overtakes else self._free_at
+            start = max(now, free_at.get(link, now))
             size = size_of(message)
             queued_bytes = (start - now) * model.bytes_per_s
-            if (
-                queued_bytes > 0 and queued_bytes + size > model.queue_bytes
-            ):  # an empty queue accepts a message of any size
+            # An empty queue accepts a message of any size.
+            if queued_bytes > 0 and queued_bytes + size > model.queue_bytes:
                 return QUEUE
-            now = start + size / model.bytes_per_s  # when the last byte has been sent
-            self._free_at[link] = now
+            sending_s = size / model.bytes_per_s
+            if overtakes:  # both queues share the bandwidth
+                self._free_at[link] = max(now, self._free_at.get(link, now)) + sending_s
+            now = free_at[link] = start + sending_s  # when the last byte has been sent
         time = now + model.delay.draw(self._rng)
-        return self._after_earlier(link, time) if model.fifo else time
+        return self._after_earlier(link, time) if model.fifo and not overtakes else time
 
     def _after_earlier(self, link: Link, time: float) -> float:
         time = max(time, self._last_arrival.get(link, -inf))

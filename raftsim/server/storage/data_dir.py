@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Final
 
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.raft.output import Write
+from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.history import History
 from raftsim.server.storage import errors
 from raftsim.server.storage.directory_lock import Lock
@@ -116,11 +116,10 @@ class DataDir:
         with as_storage_error(self._snapshots.path):
             self._snapshots.save(meta, state)
 
-    def read_chunk(self, index: int, offset: int, max_bytes: int) -> tuple[bytes, bool] | None:
+    def read_chunk(self, index: int, offset: int, max_bytes: int) -> StoredChunk | None:
         """Read up to `max_bytes` of state from the snapshot at `index`, starting at `offset`.
 
-        Return the data and whether it reaches the end of the state, or None if the snapshot no longer exists. Raises
-        StorageError.
+        Return None if the snapshot no longer exists. Raises StorageError.
         """
         with as_storage_error(self._snapshots.path):
             return self._snapshots.read_chunk(index, offset, max_bytes)

@@ -9,16 +9,18 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
+from hashlib import sha256
 from threading import Lock
 from typing import Final
 
 from raftsim.raft.log import SnapshotMeta
-from raftsim.raft.output import Chunk
+from raftsim.raft.output import Chunk, StoredChunk
 from raftsim.server.storage.errors import CorruptSnapshot, StorageError
 from raftsim.server.storage.files import TEMPORARY, Directory
 from raftsim.server.storage.snapshot_file import BLOCK_BYTES, Reader, Writer, name_of, parse_name
 
 KEPT: Final = 2
+_DIGEST_BYTES: Final = 16
 RECEIVING: Final = ".receiving"
 
 
@@ -37,6 +39,7 @@ class Snapshots:
         self._directory = directory
         self._block_bytes = block_bytes
         self._receiving: Writer | None = None
+        self._digests: dict[int, bytes] = {}  # by index, for the snapshots that were last sent to followers
         self._lock = Lock()
         self._kept = _stored(directory)  # (term, index), oldest first
         while self._kept and self.newest is None:
@@ -134,8 +137,8 @@ class Snapshots:
 
     # Reading
 
-    def read_chunk(self, index: int, offset: int, max_bytes: int) -> tuple[bytes, bool] | None:
-        """Return state data starting at `offset` and whether it reaches the end, or None if the snapshot is gone."""
+    def read_chunk(self, index: int, offset: int, max_bytes: int) -> StoredChunk | None:
+        """Return state data starting at `offset`, or None if the snapshot is gone."""
         with self._lock:
             position = next((position for position in self._kept if position[1] == index), None)
         if position is None:
@@ -144,16 +147,24 @@ class Snapshots:
             reader = Reader(self._directory, *position)
         except FileNotFoundError:  # newer snapshots have just replaced it
             return None
-        try:
-            data = reader.read(offset, max_bytes)
-        finally:
-            reader.close()
-        return data, offset + len(data) >= reader.length
+        with closing(reader):
+            if index not in self._digests:
+                recent = list(self._digests.items())[1 - KEPT :]
+                self._digests = dict([*recent, (index, state_digest(reader.blocks()))])
+            return StoredChunk(reader.read(offset, max_bytes), reader.length, self._digests[index])
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
         """Yield the state stored in the snapshot `meta`."""
         with closing(Reader(self._directory, meta.term, meta.index)) as reader:
             yield from reader.blocks()
+
+
+def state_digest(state: Iterable[bytes]) -> bytes:
+    """Return a value that identifies a snapshot's bytes, so that another leader can continue to send them."""
+    digest = sha256()
+    for block in state:
+        digest.update(block)
+    return digest.digest()[:_DIGEST_BYTES]
 
 
 def _stored(directory: Directory) -> list[tuple[int, int]]:
