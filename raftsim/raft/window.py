@@ -16,7 +16,11 @@ from typing import Final
 
 from raftsim.raft.settings import Settings
 
-MIN_WINDOW_BYTES: Final = 32 << 10
+INITIAL_WINDOW_BYTES: Final = 32 << 10
+MIN_MESSAGE_BYTES: Final = 8 << 10
+# A window this small holds one message, which then measures the idle link. That corrects the estimate if the window
+# shrank because of latency, such as a disk that has slowed down, and not because of a queue.
+MIN_WINDOW_BYTES: Final = MIN_MESSAGE_BYTES // 2
 # With several messages in a window, the link stays busy while the first acknowledgment returns.
 MESSAGES_PER_WINDOW: Final = 4
 
@@ -38,7 +42,7 @@ class Window:
 
     inflight: deque[InFlight] = field(default_factory=deque)
     inflight_bytes: int = 0
-    limit_bytes: int = MIN_WINDOW_BYTES
+    limit_bytes: int = INITIAL_WINDOW_BYTES
     acknowledged_bytes: int = 0  # the total in this term
     acknowledged_at: float = -inf
     idle_trip_s: float = 0.0  # the current round trip without a queue, including the follower's sync
@@ -51,16 +55,16 @@ class Window:
     @property
     def message_bytes(self) -> int:
         """The preferred size of the next message."""
-        return self.limit_bytes // MESSAGES_PER_WINDOW
+        return max(MIN_MESSAGE_BYTES, self.limit_bytes // MESSAGES_PER_WINDOW)
 
     def has_room(self, max_messages: int, max_bytes: int) -> bool:
         return len(self.inflight) < max_messages and self.inflight_bytes < min(self.limit_bytes, max_bytes)
 
     def expire_estimate(self, now: float, settings: Settings) -> None:
-        """Return to the minimum size if nothing was measured recently, because the link may have changed."""
+        """Return to the initial size if nothing was measured recently, because the link may have changed."""
         lifetime_s = settings.election_timeout_max_s + 4 * self.idle_trip_s
         if not self.inflight and now - self.acknowledged_at > lifetime_s:
-            self.limit_bytes = MIN_WINDOW_BYTES
+            self.limit_bytes = INITIAL_WINDOW_BYTES
             self.fastest_trip_s = inf
 
     def add(self, end: int, size: int, round: int, now: float) -> None:
@@ -87,9 +91,7 @@ class Window:
     def _resize(self, message: InFlight, trip_s: float, settings: Settings) -> None:
         was_alone = message.bytes_ahead == 0
         delivered = message.bytes_ahead + message.size
-        # If even the smallest window is slow, the cause is latency, such as a disk that has slowed down.
-        was_smallest = self.limit_bytes == MIN_WINDOW_BYTES and message.bytes_ahead < MIN_WINDOW_BYTES
-        if was_alone or was_smallest or trip_s < self.idle_trip_s:
+        if was_alone or trip_s < self.idle_trip_s:
             self.idle_trip_s = trip_s
         # Allow a longer queue on a distant link, so that its window can double in each round trip.
         queue_s = max(settings.heartbeat_interval_s, min(self.idle_trip_s, settings.election_timeout_min_s / 2))
@@ -101,7 +103,7 @@ class Window:
             limit = max(self.limit_bytes, int(factor * delivered))
         # Frequent losses, or a follower on an earlier release, keep the window from filling. Messages must still grow
         # for as long as their size adds little delay.
-        if was_alone and abs(trip_s - self.fastest_trip_s) <= settings.heartbeat_interval_s / 2:
+        if was_alone and not self.inflight and abs(trip_s - self.fastest_trip_s) <= settings.heartbeat_interval_s / 2:
             limit = max(limit, 2 * min(self.limit_bytes, MESSAGES_PER_WINDOW * message.size))
         self.fastest_trip_s = min(self.fastest_trip_s, trip_s)
         self.limit_bytes = max(MIN_WINDOW_BYTES, min(limit, settings.max_inflight_bytes))

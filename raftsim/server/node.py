@@ -304,6 +304,8 @@ class Node:
             output = raft.drain(clock.now())
             if output is None:
                 break
+        if self.compaction.is_postponed and self.applied_index == raft.commit:
+            self.compaction.consider(self.applied_index, now, far_behind=False)
         deadline = raft.deadline
         if router.jobs.next_deadline < deadline:
             deadline = router.jobs.next_deadline

@@ -77,6 +77,7 @@ def rpc_port(**limits: Any) -> RpcPort:
         check_identity=lambda _peer, _process, on_result: on_result(""),
         greeted=Mock(),
         deliver=Mock(),
+        deliver_urgent=Mock(),
     )
     port.service = FakeNode()
     return port

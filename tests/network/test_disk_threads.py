@@ -9,12 +9,12 @@ import pytest
 from raftsim.network.disk_threads import DiskThreads
 from raftsim.raft.config import of
 from raftsim.raft.log import HardState, SnapshotMeta
-from raftsim.raft.output import ChunkRequest, Write
+from raftsim.raft.output import ChunkRequest, StoredChunk, Write
 from raftsim.server.storage.errors import CorruptSnapshot, NoSpace, StorageError
 from tests.network.helpers import BOUND_S, eventually
 
 META = SnapshotMeta(5, 2, of("n1"), 1)
-WANTED = ChunkRequest("n2", 5, 3)
+WANTED = ChunkRequest("n2", 5, 3, 10)
 
 
 class FakeData:
@@ -43,9 +43,9 @@ class FakeData:
             self.parts.append(part)
             assert self.may_keep.acquire(timeout=BOUND_S)
 
-    def read_chunk(self, index: int, offset: int, max_bytes: int) -> tuple[bytes, bool] | None:
+    def read_chunk(self, index: int, offset: int, max_bytes: int) -> StoredChunk | None:
         self._check()
-        return (b"0123456789"[offset:][:max_bytes], offset + max_bytes >= 10) if index == META.index else None
+        return StoredChunk(b"0123456789"[offset:][:max_bytes], 10, b"") if index == META.index else None
 
     def load_snapshot(self, meta: SnapshotMeta) -> Iterator[bytes]:
         yield from (b"a", str(meta.index).encode())
@@ -66,7 +66,7 @@ class Bench:
         self.data = FakeData()
         self.done: list[int] = []
         self.saved: list[SnapshotMeta | None] = []
-        self.chunks: list[tuple[ChunkRequest, bytes | None, bool]] = []
+        self.chunks: list[tuple[ChunkRequest, bytes | None]] = []
         self.failures: list[str] = []
         self.threads: set[int] = set()
         self.disk = DiskThreads(self.data, self, self._failed)
@@ -84,9 +84,9 @@ class Bench:
         self.threads.add(threading.get_ident())
         self.saved.append(meta)
 
-    def chunk_read(self, wanted: ChunkRequest, data: bytes | None, last: bool) -> None:
+    def chunk_read(self, wanted: ChunkRequest, chunk: StoredChunk | None) -> None:
         self.threads.add(threading.get_ident())
-        self.chunks.append((wanted, data, last))
+        self.chunks.append((wanted, chunk and chunk.data))
 
     def _failed(self, message: str) -> None:
         self.threads.add(threading.get_ident())
@@ -143,7 +143,7 @@ async def test_long_save_delays_neither_writes_nor_chunks(bench: Bench) -> None:
     bench.submit(1)
     bench.data.may_finish.release()
     bench.disk.read_chunk(WANTED, 4)
-    await eventually(lambda: bench.done == [1] and bench.chunks == [(WANTED, b"3456", False)])
+    await eventually(lambda: bench.done == [1] and bench.chunks == [(WANTED, b"3456")])
     assert bench.saved == []
     bench.data.may_keep.release(2)
     await eventually(lambda: bench.saved == [META])
@@ -151,12 +151,12 @@ async def test_long_save_delays_neither_writes_nor_chunks(bench: Bench) -> None:
 
 
 async def test_chunks_are_read_in_request_order(bench: Bench) -> None:
-    gone = ChunkRequest("n3", 4, 0)
+    gone = ChunkRequest("n3", 4, 0, 10)
     bench.disk.read_chunk(WANTED, 7)
     bench.disk.read_chunk(gone, 7)
     bench.disk.compact(3)
     bench.disk.read_chunk(WANTED, 1)
-    await eventually(lambda: bench.chunks == [(WANTED, b"3456789", True), (gone, None, False), (WANTED, b"3", False)])
+    await eventually(lambda: bench.chunks == [(WANTED, b"3456789"), (gone, None), (WANTED, b"3")])
     assert bench.data.compacted == [3]
 
 

@@ -8,7 +8,7 @@ from raftsim.raft.config import of
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply
-from raftsim.raft.progress import PROBE, REPLICATE, SNAPSHOT, CatchUp, Progress
+from raftsim.raft.progress import PROBE, REPLICATE, SNAPSHOT, CatchUp, Progress, Transfer
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import Cluster, Host, terms_of
@@ -66,7 +66,7 @@ def test_match_index_never_decreases() -> None:
 
 def test_stale_rejection_is_ignored_while_probing() -> None:
     progress = Progress(10, 0.0)
-    progress.sent(10, 1)
+    progress.sent(10, 1, 0, 0.0)
     progress.refused(7, 3, 0, 1)
     assert (progress.next, progress.probing) == (10, True)
     progress.refused(9, 3, 0, 1)
@@ -116,7 +116,7 @@ def test_appends_are_pipelined_up_to_the_window(window: dict[str, int]) -> None:
     host.receive(ok(3))
     assert to("b", host) == [(4, 2)]
     host.receive(ok(6))
-    assert not host.raft.progress["b"].inflight
+    assert not host.raft.progress["b"].window.inflight
 
 
 def test_full_window_produces_no_output_until_acknowledged() -> None:
@@ -253,7 +253,7 @@ def test_discarded_window_frees_its_whole_capacity() -> None:
     progress = Progress(1, 0.0)
     for round in (1, 2):
         progress.matched(0, round)
-        progress.sent(1, 10)
+        progress.sent(1, 10, 0, 0.0)
         assert [progress.may_send(9, max_bytes) for max_bytes in (9, 10, 11)] == [False, False, True]
         assert progress.refused(1, 0, round, round + 1)
 
@@ -261,7 +261,7 @@ def test_discarded_window_frees_its_whole_capacity() -> None:
 @pytest.mark.parametrize(("index", "state"), [(4, SNAPSHOT), (5, REPLICATE), (6, REPLICATE)])
 def test_snapshot_state_lasts_until_follower_reaches_its_index(index: int, state: str) -> None:
     progress = Progress(4, 0.0)
-    progress.begin_snapshot(SnapshotMeta(5, 1, of("a"), 1))
+    progress.begin_snapshot(Transfer(SnapshotMeta(5, 1, of("a"), 1)))
     assert not progress.refused(3, 0, 0, 1)
     assert (progress.state, progress.next) == (SNAPSHOT, 4)
     progress.matched(index, 0)
@@ -361,5 +361,5 @@ def test_data_loss_requires_second_rejection_of_acknowledged_index(index: int, l
     for round in (3, 3, 2):
         assert not progress.has_lost_entries(index, round, next_round=4)
     assert progress.has_lost_entries(index, 6, next_round=7) is lost
-    progress.begin_snapshot(SnapshotMeta(9, 1, of("a"), 1))
+    progress.begin_snapshot(Transfer(SnapshotMeta(9, 1, of("a"), 1)))
     assert not progress.has_lost_entries(index, 7, next_round=8)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from raftsim.raft.config import Config, of, simple
@@ -88,14 +90,37 @@ def test_only_next_chunk_of_same_snapshot_is_accepted(
     assert host.state in ([], STATE.split(b"|"))
 
 
-def test_one_chunk_is_accepted_per_turn() -> None:
-    host = follower()
-    host.receive(chunk(0), chunk(4), chunk(8))
-    assert answers(host) == [(4, False)] * 3
-    host.receive(chunk(4), chunk(4))
-    host.receive(chunk(8), chunk(8))
-    assert answers(host) == [(8, False), (8, False), (9, True), (9, True)]
+def test_chunks_of_one_turn_share_a_write() -> None:
+    host = follower(slow_disk=True)
+    host.receive(chunk(0), chunk(4), chunk(4), chunk(8), chunk(8))
+    assert [write.chunk.data for write in host.unsynced] == [STATE]
+    host.sync()
+    assert answers(host) == [(4, False), (8, False), (8, False), (9, True), (9, True)]
     assert host.state == STATE.split(b"|")
+
+
+def test_overlapping_chunk_adds_only_its_new_bytes() -> None:
+    host = follower()
+    host.receive(chunk(0))
+    host.receive(chunk(2, size=7))
+    assert answers(host) == [(4, False), (9, True)]
+    assert host.state == STATE.split(b"|")
+
+
+@pytest.mark.parametrize(("old", "new", "offset"), [(b"x", b"x", 8), (b"x", b"y", 0), (b"", b"", 0), (b"x", b"", 0)])
+def test_transfer_continues_in_a_new_term_only_with_the_same_digest(old, new, offset) -> None:
+    host = follower()
+    host.receive(replace(chunk(0), digest=old))
+    host.receive(replace(chunk(4, term=3, src="c"), digest=new))
+    assert answers(host) == [(4, False), (offset, False)]
+
+
+def test_chunks_of_two_transfers_in_one_turn_are_not_joined() -> None:
+    host = follower(slow_disk=True)
+    host.receive(chunk(0), chunk(0, term=3, src="c"))
+    assert [write.chunk.data for write in host.unsynced] == [STATE[:4]]
+    host.sync()
+    assert answers(host) == [(4, False), (0, False)]
 
 
 def test_empty_snapshot_is_installed() -> None:

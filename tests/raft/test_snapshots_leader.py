@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply
-from raftsim.raft.output import ChunkRequest
+from raftsim.raft.output import ChunkRequest, StoredChunk
 from raftsim.raft.progress import REPLICATE, SNAPSHOT
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
@@ -92,33 +92,48 @@ def test_empty_follower_receives_snapshot() -> None:
 # lost, late and repeated messages
 
 
-def test_a_lost_chunk_is_sent_again_after_an_election_timeout() -> None:
-    cluster, leader = compacted()
-    start_transfer(cluster, leader)
-    leader.read_chunks()
-    assert offsets(leader) == [0]
-    pass_time(cluster, SETTINGS.election_timeout_min_s * 0.7)
-    assert not any(isinstance(message, Install) for message in cluster.net)
-    pass_time(cluster, SETTINGS.election_timeout_min_s * 0.7)
-    assert [message.offset for message in cluster.net if isinstance(message, Install)] == [0]
-    assert_converges(cluster, leader)
-
-
-def test_lost_chunk_is_resent_from_its_offset_without_waiting_for_a_heartbeat() -> None:
+def test_chunk_is_resent_once_the_follower_has_answered_later_heartbeats() -> None:
     leader = in_transfer()
-    leader.receive(InstallReply(1, "c", "a", 6, 4, done=False))
-    assert offsets(leader) == [4]
-    leader.time.now += SETTINGS.election_timeout_min_s - 0.01
-    leader.turn()
-    assert leader.take() == []
-    leader.time.now += 0.02
-    leader.turn()
-    assert offsets(leader) == [4]
+    leader.receive(reply_to(leader, 0, has=4))
+    assert offsets(leader) == [4, 8]
+    for resent in ([], [4]):
+        leader.time_out()
+        leader.receive(AppendReply(1, "c", "a", ok=True, index=0, round=leader.raft.round))
+        assert offsets(leader) == resent
+
+
+def test_chunk_is_not_resent_while_only_urgent_heartbeats_are_answered() -> None:
+    leader = in_transfer()
+    for _ in range(100):
+        leader.time_out()
+        leader.receive(AppendReply(1, "c", "a", ok=True, index=0, round=leader.raft.round, urgent=True))
+    assert (leader.raft.role, offsets(leader)) == (LEADER, [])
+
+
+def test_rejections_after_a_lost_chunk_cause_one_resend() -> None:
+    leader = in_transfer()
+    leader.receive(reply_to(leader, 0, has=4))
+    leader.receive(reply_to(leader, 4, has=8))
+    assert offsets(leader) == [4, 8, 12, 16]
+    for rejection in [reply_to(leader, 12, has=8), reply_to(leader, 16, has=8)]:
+        leader.receive(rejection)
+    assert offsets(leader) == [8]
+
+
+def test_follower_on_an_earlier_release_gets_one_chunk_at_a_time() -> None:
+    leader = in_transfer()
+    for offset in (4, 8, 0):  # it restarts before the last reply
+        leader.receive(reply_to(leader, None, has=offset))
+        assert offsets(leader) == [offset]
+
+
+def reply_to(leader: Host, chunk_offset: int | None, *, has: int) -> InstallReply:
+    return InstallReply(1, "c", "a", 6, has, done=False, round=leader.raft.round, chunk_offset=chunk_offset)
 
 
 def test_chunk_read_before_transfer_restarted_is_dropped() -> None:
     leader = in_transfer()
-    leader.raft.chunk(ChunkRequest("c", 6, 4), b"two|", last=False, now=leader.time.now)
+    leader.raft.chunk(ChunkRequest("c", 6, 4, 4), StoredChunk(b"two|", 18, b""), leader.time.now)
     leader.turn()
     assert offsets(leader) == []
 
@@ -151,7 +166,7 @@ def test_lost_reply_resends_one_chunk() -> None:
     leader.read_chunks()
     cluster["c"].receive(leader.only(Install))
     assert cluster["c"].only(InstallReply).offset == 4
-    pass_time(cluster, SETTINGS.election_timeout_min_s * 1.4)
+    pass_time(cluster, SETTINGS.heartbeat_interval_s * 2.5)
     sent = []
     while cluster.collect():
         sent += [message.offset for message in cluster.net if isinstance(message, Install)]
@@ -160,22 +175,18 @@ def test_lost_reply_resends_one_chunk() -> None:
     assert_converges(cluster, leader)
 
 
-def test_transfer_recovers_from_stale_reply() -> None:
+def test_stale_acknowledgments_are_ignored() -> None:
     cluster, leader = compacted()
     start_transfer(cluster, leader)
     leader.read_chunks()
     cluster["c"].receive(leader.only(Install))
     first = cluster["c"].only(InstallReply)
     leader.receive(first)
-    cluster["c"].receive(leader.only(Install))
-    second = cluster["c"].only(InstallReply)
-    leader.receive(second)
-    leader.receive(first)
-    assert offsets(leader) == [8, 4]
-    leader.receive(second)
-    assert offsets(leader) == [8]
-    leader.receive(second)
-    assert offsets(leader) == []  # it is under way
+    cluster["c"].receive(*leader.took(Install))
+    second, third = cluster["c"].took(InstallReply)
+    for reply in (third, first, second, third):
+        leader.receive(reply)
+    assert offsets(leader) == [12, 16]
     assert_converges(cluster, leader)
 
 
@@ -263,7 +274,7 @@ def test_failed_chunk_read_restarts_transfer() -> None:
     (wanted,) = leader.wanted
     leader.wanted.clear()
     leader.slow_reads = True
-    leader.raft.chunk(wanted, None, last=False, now=cluster.time.now)
+    leader.raft.chunk(wanted, None, cluster.time.now)
     leader.turn()
     assert offsets(leader) == []
     assert leader.wanted == [wanted]
@@ -272,8 +283,7 @@ def test_failed_chunk_read_restarts_transfer() -> None:
     assert_converges(cluster, leader)
 
 
-def test_new_leader_restarts_transfer() -> None:
-    """Chunks from two leaders' snapshots must not be combined."""
+def test_new_leader_finishes_transfer_with_another_chunk_size() -> None:
     cluster, leader = compacted()
     cluster["b"].receive(Append(1, "a", "b", 6, 1, [], 6, 1))
     cluster["b"].snapshot(trailing=1)
@@ -311,22 +321,6 @@ def test_chunk_is_not_sent_after_transfer_completes() -> None:
     leader.read_chunks()
     assert offsets(leader) == []
     assert leader.raft.progress["c"].state == REPLICATE
-
-
-def test_a_chunk_that_was_read_twice_is_sent_once() -> None:
-    """The leader asks a slow disk again, so one chunk can come from it twice."""
-    cluster, leader = compacted()
-    start_transfer(cluster, leader)
-    (first,) = leader.wanted
-    leader.read_chunks()
-    cluster["c"].receive(leader.only(Install))
-    leader.slow_reads = True
-    leader.receive(cluster["c"].only(InstallReply))
-    leader.raft.chunk(first, b"one|", last=False, now=cluster.time.now)
-    leader.turn()
-    assert offsets(leader) == []
-    leader.read_chunks()
-    assert offsets(leader) == [4]
 
 
 def test_transfer_is_abandoned_when_follower_catches_up_from_log() -> None:
@@ -370,7 +364,7 @@ def test_heartbeats_continue_during_transfer() -> None:
         cluster["c"].wake()
     assert (leader.raft.role, leader.raft.term, cluster.raft("c").leader) == (LEADER, 1, "a")
     assert (leader.raft.progress["c"].match, leader.raft.progress["c"].state) == (2, SNAPSHOT)
-    assert len(leader.wanted) > 1  # the leader asks its disk again if there is no answer
+    assert len(leader.wanted) == 1
     leader.slow_reads = False
     leader.read_chunks()
     cluster.down.clear()
@@ -423,7 +417,7 @@ def test_invalid_reply_is_a_violation_or_harmless(answer: tuple[int, int, bool, 
     else:
         leader.receive(reply)
     progress = leader.raft.progress["c"]
-    assert (progress.match, progress.offset) == (2, wanted or 0)
+    assert (progress.match, progress.transfer.acknowledged) == (2, wanted or 0)
     assert len(offsets(leader)) == bool(wanted)
     leader.time_out()
     assert leader.raft.role == LEADER

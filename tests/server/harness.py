@@ -234,7 +234,7 @@ class Station:
         """The disk reads the requested parts of snapshots."""
         reading, self.reading = self.reading, []
         for wanted, max_bytes in reading:
-            self.node.chunk_read(wanted, *self.disk.read(wanted, max_bytes))
+            self.node.chunk_read(wanted, self.disk.read(wanted, max_bytes))
         self.turn()
 
     def work(self) -> None:

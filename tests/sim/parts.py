@@ -6,7 +6,7 @@ from random import Random
 
 from raftsim.raft.config import of
 from raftsim.raft.log import NOOP, Entry, HardState, Restored, SnapshotMeta
-from raftsim.raft.output import Chunk, ChunkRequest, Write
+from raftsim.raft.output import Chunk, ChunkRequest, StoredChunk, Write
 from raftsim.sim.disk import DiskModel, SimDisk
 from raftsim.sim.virtual_time import Timeline
 
@@ -43,9 +43,9 @@ class DiskRecorder:
     def snapshot_durable(self, meta: SnapshotMeta, digest: str) -> None:
         self.kept.append((meta, digest))
 
-    def chunk_read(self, request: ChunkRequest, data: bytes | None, last: bool) -> None:
-        del request
-        self.chunks.append((data, last))
+    def chunk_read(self, request: ChunkRequest, chunk: StoredChunk | None) -> None:
+        last = chunk is not None and request.offset + len(chunk.data) >= chunk.snapshot_size
+        self.chunks.append((chunk and chunk.data, last))
 
     def disk_failed(self, reason: str) -> None:
         raise AssertionError(reason)

@@ -109,7 +109,7 @@ def test_the_two_newest_snapshots_are_kept_and_can_be_read_in_chunks() -> None:
         server.save(meta(index, 1), f"state {index}".encode())
     for index in (1, 2, 4, 3):
         for offset in (0, 4):
-            server.disk.read_chunk(ChunkRequest("n2", index, offset), 4)
+            server.disk.read_chunk(ChunkRequest("n2", index, offset, 4), 4)
     server.play()
     gone, two, four = [(None, False)] * 2, [(b"stat", False), (b"e 2", True)], [(b"stat", False), (b"e 4", True)]
     assert server.chunks == gone + two + four + gone

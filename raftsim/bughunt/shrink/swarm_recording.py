@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
+from math import inf
 from typing import Any
 
 from raftsim.agent.import_state_machine import NamedMachine
@@ -136,6 +137,9 @@ def _network(model: NetworkModel) -> Document:
     network = {"delay": _delay(model.delay), **{key: rate for key, rate in rates.items() if rate}}
     if model.fifo:
         network["reorder"] = False
+    if model.bytes_per_s < inf:
+        network["bandwidth"] = f"{model.bytes_per_s * 8 / 1000:g}kbit"
+        network["queue_bytes"] = model.queue_bytes
     return network
 
 

@@ -11,6 +11,7 @@
 - `blocks.py`: whether a membership change has blocked the cluster, and whether the leader could have avoided that
 - `final_repair.py`: the state that the cluster must reach after the faults
 - `slow_network.py`: a failover on a slow network
+- `slow_catch_up.py`: a follower that fetches a large state over a slow link
 - `stale_data.py`: a restart with data from an earlier cluster
 - `cluster_queries.py` and `client_requests.py`: the queries and requests that the other modules share
 - `coverage.py`: counts the rare events in a run

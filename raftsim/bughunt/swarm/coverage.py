@@ -35,6 +35,7 @@ LOST_DISK_DETECTED: Final = "lost disk recognised"
 STALE_DATA: Final = "restarted with data from an earlier cluster"
 KILLED_PERMANENTLY: Final = "server killed for good"
 SLOW_FAILOVER: Final = "failover on a slow network"
+SLOW_CATCH_UP: Final = "catch-up on a slow link"
 VOTE_RESTORED: Final = "vote given back"
 UNKNOWN_OUTCOME: Final = "outcome unknown to a client"
 
@@ -56,6 +57,7 @@ FACTS: Final = (
     STALE_DATA,
     KILLED_PERMANENTLY,
     SLOW_FAILOVER,
+    SLOW_CATCH_UP,
 )
 LABELS: Final = {
     DEPOSED: "leader deposed",
@@ -81,13 +83,15 @@ LABELS: Final = {
     STALE_DATA: "server restarted with data from a previous cluster",
     KILLED_PERMANENTLY: "server killed permanently",
     SLOW_FAILOVER: "failover on a slow network",
+    SLOW_CATCH_UP: "catch-up on a slow link",
 }
 
 
 class Coverage:
     """Counts how often each of the FACTS occurs, in `seen`. Pass every event to `observe`.
 
-    TORN, CORRUPT_LOG, KILLED_PERMANENTLY, and SLOW_FAILOVER have no trace event, so the swarm counts them itself.
+    TORN, CORRUPT_LOG, KILLED_PERMANENTLY, SLOW_FAILOVER, and SLOW_CATCH_UP have no trace event, so the swarm counts
+    them itself.
     """
 
     def __init__(self) -> None:

@@ -13,6 +13,7 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.disk import DiskModel
 
 LOW_UNCOMMITTED_BYTES: Final = 600  # about a dozen writes
+_QUEUED_HEARTBEATS: Final = 20  # the longest queue on a limited link, in heartbeat intervals
 
 
 @dataclass(frozen=True)
@@ -51,6 +52,12 @@ class FaultMix:
             self.node_settings, apply_batch_entries=apply_batch_entries, max_command_bytes=max_command_bytes
         )
         return replace(self, node_settings=settings)
+
+    def with_bandwidth(self, bytes_per_heartbeat: int) -> FaultMix:
+        """Return a copy in which every link carries at most this many bytes per heartbeat interval."""
+        bytes_per_s = bytes_per_heartbeat / self.settings.heartbeat_interval_s
+        network = replace(self.network, bytes_per_s=bytes_per_s, queue_bytes=_QUEUED_HEARTBEATS * bytes_per_heartbeat)
+        return replace(self, network=network)
 
     @staticmethod
     def draw(rng: Random) -> FaultMix:

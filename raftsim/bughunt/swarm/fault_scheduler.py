@@ -15,6 +15,7 @@ from raftsim.bughunt.swarm.fault_menu import RefuseConnections, draw_server_faul
 from raftsim.bughunt.swarm.fault_mix import FaultMix
 from raftsim.bughunt.swarm.leader_faults import LeaderFaults
 from raftsim.bughunt.swarm.losses import Losses
+from raftsim.bughunt.swarm.slow_catch_up import allows_large_values
 from raftsim.faults.kinds.clocks import SkewClock
 from raftsim.faults.kinds.links import Cut, CutLinks, Isolate
 from raftsim.faults.kinds.processes import Crash, Outage, Pause
@@ -34,6 +35,7 @@ SIZES: Final = (3, 4, 5)
 # Size of a burst of requests to one server, which makes an isolated leader append entries that never commit.
 BURST: Final = 25
 COMMAND_LIMIT_BYTES: Final = 2_000  # the maximum command size; servers must reject anything larger
+LOW_BANDWIDTH_SHARE: Final = 0.15  # the fraction of runs in which every link has a bandwidth limit
 LOW_LIMIT_SHARE: Final = 0.2  # the fraction of runs in which leaders have a low limit on uncommitted bytes
 CHANGING_SHARE: Final = 0.25  # the fraction of runs with leases, frequent membership changes, and frequent disk loss
 DEATHS: Final = (0, 1, 1, 2)  # how many servers crash permanently in a run with membership changes
@@ -87,8 +89,12 @@ class FaultScheduler:
             fault_mix = fault_mix.with_leases(self.drift)
         if Random(f"{seed}/limits").random() < LOW_LIMIT_SHARE:
             fault_mix = fault_mix.with_low_uncommitted_limit()
+        bandwidth_rng = Random(f"{seed}/bandwidth")
+        if bandwidth_rng.random() < LOW_BANDWIDTH_SHARE:
+            fault_mix = fault_mix.with_bandwidth(bandwidth_rng.choice([500, 2_000]))
         self._sizes = Random(f"{seed}/sizes")
-        max_command_bytes = COMMAND_LIMIT_BYTES if machine is None else NodeSettings().max_command_bytes
+        has_large_values = machine is not None or allows_large_values(fault_mix)
+        max_command_bytes = NodeSettings().max_command_bytes if has_large_values else COMMAND_LIMIT_BYTES
         fault_mix = fault_mix.with_sizes(
             apply_batch_entries=self._sizes.choice([1, 1000]), max_command_bytes=max_command_bytes
         )

@@ -20,9 +20,10 @@ from raftsim.bughunt.swarm import client_requests, final_repair
 from raftsim.bughunt.swarm.blocks import Block, find_block, holds_committed_log
 from raftsim.bughunt.swarm.change_faults import ChangeFaults
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
-from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_FAILOVER
+from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_CATCH_UP, SLOW_FAILOVER
 from raftsim.bughunt.swarm.fault_scheduler import FaultScheduler, MinDurations
 from raftsim.bughunt.swarm.final_repair import require
+from raftsim.bughunt.swarm.slow_catch_up import allows_large_values, catch_up_on_slow_link
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.bughunt.swarm.stale_data import maybe_restart_with_stale_data
 from raftsim.check import UNKNOWN, Map, linearizable
@@ -238,6 +239,10 @@ class Run:
             scheduler.seen[SLOW_FAILOVER] += 1
             final_repair.converge(world, self._unavailable)
             fail_over_on_slow_network(world, scheduler.fault_mix.settings, self._rng, self._unavailable)
+        if world.samples is None and allows_large_values(scheduler.fault_mix):
+            rng = Random(f"{self._seed}/slow catch-up")
+            if catch_up_on_slow_link(world, scheduler.fault_mix, rng, self._unavailable):
+                scheduler.seen[SLOW_CATCH_UP] += 1
         if not self.broken:
             maybe_restart_with_stale_data(world, scheduler.losses, self._servers, self._seed)
             faults.reject_all_appends()

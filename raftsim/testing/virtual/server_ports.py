@@ -120,6 +120,7 @@ class ServerPorts:
             check_identity=lambda _, __, done: done(_NO_PEERS),
             greeted=lambda _: None,
             deliver=_reject,
+            deliver_urgent=lambda hello, payload: _reject(hello.info, payload),
         )
         port.service = agent
         rpc = Listener(port)

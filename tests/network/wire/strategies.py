@@ -108,10 +108,15 @@ messages_by_type: dict[type, st.SearchStrategy[PeerMessage]] = {
         numbers,
         numbers,
         st.none() | numbers,
+        st.booleans(),
     ),
-    AppendReply: st.builds(AppendReply, numbers, ids, ids, st.booleans(), numbers, numbers, numbers, numbers, numbers),
-    Install: st.builds(Install, numbers, ids, ids, metas, numbers, datas, st.booleans(), numbers),
-    InstallReply: st.builds(InstallReply, numbers, ids, ids, numbers, numbers, st.booleans(), numbers, numbers),
+    AppendReply: st.builds(
+        AppendReply, numbers, ids, ids, st.booleans(), numbers, numbers, numbers, numbers, numbers, st.booleans()
+    ),
+    Install: st.builds(Install, numbers, ids, ids, metas, numbers, datas, st.booleans(), numbers, datas),
+    InstallReply: st.builds(
+        InstallReply, numbers, ids, ids, numbers, numbers, st.booleans(), numbers, numbers, st.none() | numbers
+    ),
     TimeoutNow: st.builds(TimeoutNow, numbers, ids, ids),
     IncarnationCheck: st.builds(IncarnationCheck, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans()),
     Ping: st.builds(Ping, ids, ids),

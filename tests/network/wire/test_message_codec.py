@@ -24,11 +24,11 @@ from tests.network.wire import strategies
 from tests.network.wire.corruption import with_each_field_replaced
 
 VOTE = (1, 7, "n1", "n2", 10, 6, False, False)
-APPEND = (3, 7, "n1", "n2", 10, 6, ((7, 1, b"x"),), 9, 2, None)
-REPLY = (4, 7, "n2", "n1", True, 11, 0, 0, 2, 0)
+APPEND = (3, 7, "n1", "n2", 10, 6, ((7, 1, b"x"),), 9, 2, None, True)
+REPLY = (4, 7, "n2", "n1", True, 11, 0, 0, 2, 0, True)
 CONFIG = (("n1",), (), ("n2",), (), False, (("n1", "127.0.0.1:4647", 7), ("n2", "127.0.0.1:4657")), ("n2",))
-INSTALL = (7, 7, "n1", "n2", (10, 6, CONFIG, 1), 4096, b"x", True, 2)
-INSTALL_REPLY = (8, 7, "n2", "n1", 10, 4097, True, 2, 9)
+INSTALL = (7, 7, "n1", "n2", (10, 6, CONFIG, 1), 4096, b"x", True, 2, b"digest")
+INSTALL_REPLY = (8, 7, "n2", "n1", 10, 4097, True, 2, 9, 4096)
 TIMEOUT_NOW = (9, 7, "n1", "n2")
 INCARNATION_CHECK = (10, 0, "n1", "n2", 5, 0, False, True)
 RELAY = (5, "n1", "n2", 1, (2, ("get", "default", "a"), False, None, 0.0))
@@ -49,6 +49,8 @@ REMOVE_PEER = (5, "n1", "n2", 1, (4, "n3", None))
 REMOVE_BY_ADDRESS = (5, "n1", "n2", 1, (5, (("remove", "", "127.0.0.1:4667"),)))
 JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667"))
 RENEW_LOCK = (5, "n1", "n2", 1, (11, "default", "a", "lock"))
+# The values of the trailing fields that earlier releases omit, by tag.
+DEFAULTS = {3: (None, False), 4: (False,), 7: (b"",), 8: (None,)}
 PEER_MESSAGES = [
     VOTE,
     VOTE_REPLY,
@@ -177,7 +179,7 @@ def test_malformed_field_is_rejected(plain: tuple[Any, ...], place: int, wrong: 
         decode(msgpack.packb(replaced(plain, place, wrong)))
 
 
-@pytest.mark.parametrize("plain", [plain[:-1] if plain is APPEND else plain for plain in LAYOUTS])
+@pytest.mark.parametrize("plain", [plain[: -len(DEFAULTS.get(plain[0], ())) or None] for plain in LAYOUTS])
 def test_missing_field_is_rejected(plain: tuple[Any, ...]) -> None:
     for other in (plain[:-1], ()):
         with pytest.raises(ProtocolViolation):
@@ -195,7 +197,10 @@ def test_fields_omitted_by_older_servers_get_defaults() -> None:
     assert INFOS.from_plain(plain[:-1]).peer_protocol == OLDEST_PROTOCOL
     with pytest.raises(ProtocolViolation):
         INFOS.from_plain(plain[:-2])
-    assert decode(msgpack.packb(APPEND[:-1])) == decode(msgpack.packb(APPEND))
+    for layout in (APPEND, REPLY, INSTALL, INSTALL_REPLY):
+        defaults = DEFAULTS[layout[0]]
+        oldest = layout[: -len(defaults)]
+        assert decode(msgpack.packb(oldest)) == decode(msgpack.packb(oldest + defaults))
 
 
 @given(st.binary(max_size=200))

@@ -11,11 +11,11 @@ from threading import Thread
 import pytest
 
 from raftsim.raft.log import HardState, Restored
-from raftsim.raft.output import Chunk, Write
+from raftsim.raft.output import Chunk, StoredChunk, Write
 from raftsim.server.storage.errors import CorruptSnapshot, StorageError
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.snapshot_file import Writer, name_of
-from raftsim.server.storage.snapshots import Snapshots
+from raftsim.server.storage.snapshots import Snapshots, state_digest
 from tests.server.storage.helpers import (
     BLOCK_BYTES,
     SMALL,
@@ -72,11 +72,13 @@ def test_snapshot_is_read_in_parts_of_any_size(length: int) -> None:
         while not last:
             chunk = snapshots.read_chunk(7, len(read), size)
             assert chunk is not None
-            data, last = chunk
+            data = chunk.data
+            last = len(read) + len(data) == chunk.snapshot_size
+            assert chunk.digest == state_digest([STATE[:length]])
             assert len(data) == min(size, length - len(read))
             read += data
         assert read == STATE[:length]
-    assert snapshots.read_chunk(7, length + 40, 10) == (b"", True)
+    assert snapshots.read_chunk(7, length + 40, 10).data == b""
     assert snapshots.read_chunk(8, 0, 10) is None
 
 
@@ -150,7 +152,6 @@ def test_corruption_is_detected_on_every_read() -> None:
     snapshots.save(meta_of(30, 1), [STATE])
     (file,) = disk.snapshots.inodes.values()
     file.cached[file.cached.index(STATE[BLOCK_BYTES : BLOCK_BYTES + 9])] ^= 1
-    assert snapshots.read_chunk(30, 0, BLOCK_BYTES) == (STATE[:BLOCK_BYTES], False)
     with pytest.raises(CorruptSnapshot, match="invalid data block"):
         snapshots.read_chunk(30, 0, BLOCK_BYTES + 1)
     with pytest.raises(CorruptSnapshot, match="invalid data block"):
@@ -183,7 +184,7 @@ def test_received_snapshot_is_complete_when_append_returns(tmp_path: Path) -> No
     assert data.read_chunk(20, 0, 10) is None
     data.append([third])
     assert names(tmp_path) == ["0000000003-0000000000000020.snap"]
-    assert data.read_chunk(20, 95, 10) == (STATE[95:], True)
+    assert data.read_chunk(20, 95, 10).data == STATE[95:]
     data.close()
     data = open_dir(tmp_path)
     data.close()
@@ -298,7 +299,7 @@ def test_startup_retains_two_newest_snapshots() -> None:
     snapshots = Snapshots(disk.snapshots)
     assert (snapshots.newest, snapshots.covered) == (meta_of(5, 1), 4)
     assert snapshots.list_with_sizes() == [(meta_of(4, 1), 0), (meta_of(5, 1), 0)]
-    assert [snapshots.read_chunk(index, 0, 10) for index in (3, 4)] == [None, (b"", True)]
+    assert [snapshots.read_chunk(index, 0, 10) for index in (3, 4)] == [None, StoredChunk(b"", 0, state_digest([]))]
     assert disk.open_files == 0
 
 
@@ -317,7 +318,7 @@ def test_local_snapshot_does_not_interrupt_transfer() -> None:
     assert not snapshots.receive(Chunk(meta_of(9, 1), 0, b"a", last=False))
     snapshots.save(meta_of(2, 1), [STATE])
     assert snapshots.receive(Chunk(meta_of(9, 1), 1, b"b", last=True))
-    assert snapshots.read_chunk(9, 0, 10) == (b"ab", True)
+    assert snapshots.read_chunk(9, 0, 10).data == b"ab"
     assert disk.open_files == 0
 
 
