@@ -49,6 +49,7 @@ class Link:
         self.peer_id = peer_id
         self.address = address
         self.used = False  # set by `send`
+        self.sent_bytes = 0  # on the current connection
         self._port = port
         self._limits = port.limits
         self._rng = rng
@@ -82,6 +83,7 @@ class Link:
         if not self._queue:
             self._loop.call_soon(self.flush)
         self._queue.append(frame)
+        self.sent_bytes += len(frame)
         self._queued_bytes += len(frame)
         return True
 
@@ -167,6 +169,7 @@ class Link:
         logger.info("connected to %r at %s", self.peer_id, self.address)
         self._was_up = False
         self._connection = connection
+        self.sent_bytes = 0
         try:
             self._on_up(connection.greeted.result())
             await connection.ended.wait()

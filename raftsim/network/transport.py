@@ -15,7 +15,7 @@ import secrets
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from random import Random
-from typing import Protocol
+from typing import Final, Protocol
 
 from raftsim.network.acceptor import Acceptor
 from raftsim.network.connection_warnings import ConnectionWarnings
@@ -32,13 +32,15 @@ from raftsim.network.wire.handshake import Hello
 from raftsim.network.wire.message_codec import decode, encode
 from raftsim.network.wire.refusal import IdentityTaken
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.raft.messages import Append, AppendReply
+from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.server.failure_detector import SILENCE_S
 from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo, PeerMessage, is_urgent
 from raftsim.server.ports import Observer
 from raftsim.server.requests import TOO_LARGE, UNKNOWN, Outcome, RelayReply
 from raftsim.trace.events import DELIVER
+
+_NEW_LINK_BYTES: Final = 4 << 10
 
 
 class Receiver(Service, Protocol):
@@ -148,7 +150,10 @@ class TcpNetwork:
         if link is None or not link.up:
             return False
         frame = encode(message)
-        if is_urgent(message):
+        # The peer discards urgent messages until it has verified this process. That would lose a vote on a new link,
+        # where there's nothing to overtake anyway.
+        is_new_link = link.sent_bytes < _NEW_LINK_BYTES
+        if is_urgent(message) and not (is_new_link and isinstance(message, (Vote, VoteReply))):
             if (transport := self._urgent_transport(message.dst)) is not None:
                 link.used = True
                 transport.write(frame)

@@ -156,7 +156,7 @@ async def test_stop_flushes_queued_messages(peers: Peers) -> None:
     b = await peers.start("n2")
     await connected(a)
     for term in range(1, 1001):
-        assert a.network.send(vote("n1", "n2", term))
+        assert a.network.send(Append(term, "n1", "n2", 0, 0))
     await peers.stop("n1")
     await eventually(lambda: len(b.node.received) == 1000)
 

@@ -44,8 +44,9 @@ async def test_urgent_messages_overtake_a_large_append(pair):
 async def test_heartbeats_do_not_hide_a_link_that_delivers_nothing_else(pair, monkeypatch):
     a, b = pair
     monkeypatch.setattr(transport, "SILENCE_S", -1.0)
-    assert a.network.send(HEARTBEAT)
-    assert a.network.send(VOTE)
+    accepted(b, "n1").transport.pause_reading()
+    for message in (LARGE, HEARTBEAT, VOTE):
+        assert a.network.send(message)
     await received(b, VOTE)
 
 
@@ -62,7 +63,7 @@ async def test_only_urgent_messages_from_the_verified_process_are_delivered(pair
     a, b = pair
     connection = accepted(b, "n1")
     connection.peer_hello = replace(connection.peer_hello, process="another")
-    assert a.network.send(VOTE)
+    assert a.network.send(HEARTBEAT)
     accepted(a, "n2").transport.write(encode(replace(HEARTBEAT, urgent=False)))
     await eventually(lambda: b.node.lost == ["n1"])
     assert b.events == []
