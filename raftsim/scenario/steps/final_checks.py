@@ -324,13 +324,16 @@ async def _submit_with_retries(context: RunContext, request: WriteVariable | Rea
         servers = context.view().members_in_service()
         if not servers:
             break
-        ticket = context.submit(context.server_groups.rng.choice(servers), request)
-        await context.spend(lambda _, ticket=ticket: ticket.outcome is not None, remaining_s)  # type: ignore[misc]
-        if ticket.outcome is None:
+        name = context.server_groups.rng.choice(servers)
+        outcome = await _submit_to_member(context, name, request, remaining_s)
+        if outcome is None:
+            reason = f"no response from {name}"
+            if name in context.server_groups.removed:
+                continue
             break
-        if ticket.outcome.kind == OK:
-            return ticket.outcome
-        reason = ticket.outcome.reason
+        if outcome.kind == OK:
+            return outcome
+        reason = outcome.reason
         await context.spend(lambda _: False, min(remaining_s, RETRY_DELAY_S))
     verb = "read" if isinstance(request, ReadVariable) else "write"
     raise context.violated(
@@ -338,6 +341,15 @@ async def _submit_with_retries(context: RunContext, request: WriteVariable | Rea
         LIVENESS,
         advice=context.advisor().on_quorum(),
     )
+
+
+async def _submit_to_member(
+    context: RunContext, name: str, request: WriteVariable | ReadVariable, limit_s: float
+) -> Outcome | None:
+    """Return a request's outcome, or None if it times out or the server is removed, which may leave it waiting."""
+    ticket = context.submit(name, request)
+    await context.spend(lambda view: ticket.outcome is not None or name in view.server_groups.removed, limit_s)
+    return ticket.outcome
 
 
 async def _read(context: RunContext, path: str) -> str | None:
