@@ -1,6 +1,6 @@
 """The scenario language for testing Raft clusters, and its runner for simulated and live clusters.
 
-The public API consists of `Cluster`, the results of its methods, and the exceptions that they raise.
+The public API consists of `Cluster`, the types of its arguments and results, and the exceptions that it raises.
 
 - `model/`: the scenario data model, and `Target`, the interface to the cluster under test
 - `language/`: reads and writes scenario files
@@ -21,8 +21,11 @@ from typing import TYPE_CHECKING, Final
 __all__ = [
     "BadScenario",
     "Cluster",
+    "Condition",
     "Configuration",
     "Ended",
+    "FinalCondition",
+    "Head",
     "InvariantBroken",
     "Outcome",
     "PeerChange",
@@ -32,8 +35,11 @@ __all__ = [
 _MODULES: Final = {
     "BadScenario": ".language.problems",
     "Cluster": ".python_api",
+    "Condition": ".language.condition_types",
     "Configuration": ".model.membership",
     "Ended": ".steps.run_context",
+    "FinalCondition": ".language.condition_types",
+    "Head": ".language.head_types",
     "InvariantBroken": ".model.target",
     "PeerChange": ".model.membership",
     "TargetError": ".model.target",
@@ -41,6 +47,8 @@ _MODULES: Final = {
 }
 
 if TYPE_CHECKING:
+    from raftsim.scenario.language.condition_types import Condition, FinalCondition
+    from raftsim.scenario.language.head_types import Head
     from raftsim.scenario.language.problems import BadScenario
     from raftsim.scenario.model.membership import Configuration, PeerChange
     from raftsim.scenario.model.target import InvariantBroken, TargetError

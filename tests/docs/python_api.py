@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from functools import cached_property
 from importlib import import_module
 from textwrap import fill
-from typing import Any, Protocol
+from typing import Any, Protocol, is_typeddict
 
 from tests.docs.tables import REFERENCE
 
@@ -112,6 +112,9 @@ def _class_section(cls: type) -> Iterator[str]:
     public_bases = [base for base in cls.__mro__[1:] if _is_public(base)]
     if issubclass(cls, BaseException):
         yield f"A subclass of `{cls.__bases__[0].__name__}`."
+    elif is_typeddict(cls):
+        keys = ", ".join(f"`{key}`" for key in sorted(cls.__annotations__))
+        yield fill(f"A `TypedDict` with the keys {keys}.", 120)
     elif public_bases:
         yield f"A subclass of `{public_bases[0].__name__}`."
     elif cls.__name__ not in PRIVATE_CONSTRUCTORS and Protocol not in cls.__bases__:

@@ -193,3 +193,19 @@ def test_plan_rejects_a_step_that_may_fail(capsys):
 
 def test_verify_is_still_a_valid_name():
     assert main(["run", "-seed=1", "-do=until converged; pick follower as verify; reboot verify"]) == 0
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_verify_retries_a_read_whose_server_is_removed(seed):
+    cluster = cluster_with_leader(seed, cluster={"nodes": 2})
+    cluster.write("x", "1")
+    cluster.attempt({"demote": "follower"})
+    cluster.attempt({"remove": "follower"}, wait=False)
+    cluster.verify()
+
+
+def test_repair_waits_for_a_pending_membership_change():
+    cluster = cluster_with_leader()
+    cluster.attempt({"remove": "follower"}, wait=False)
+    cluster.repair()
+    assert len(cluster.configuration().voters) == 2

@@ -116,6 +116,7 @@ class AttemptChange:
         else:
             call = change_members((op, target.ids[name], target.address(name)) for name in servers)
         ticket = target.call(via, call)
+        context.attempted_changes = [other for other in (*context.attempted_changes, ticket) if other.reply is None]
         if not self.wait:
             return _no_reply(UNKNOWN, "not waiting for the response")
         await _wait_until(context, lambda _: ticket.reply is not None, deadline)

@@ -28,7 +28,7 @@ from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
 from raftsim.scenario.model.request_history import RequestHistory
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 from raftsim.scenario.model.selectors import Selector
-from raftsim.scenario.model.target import Held, Target, Ticket
+from raftsim.scenario.model.target import CallTicket, Held, Target, Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.scenario.steps.advice import Advisor
 from raftsim.scenario.steps.put_and_get import Batch, DirectWrites, Expected, Reads
@@ -71,6 +71,7 @@ class RunContext:
         self.batches: list[Batch] = []
         self.requests = RequestHistory(target.now)
         self.has_outside_input: Callable[[], bool] = lambda: False  # whether a user or another program has intervened
+        self.attempted_changes: list[CallTicket] = []  # the membership requests that may still be pending
         self.vacuous: list[str] = []  # messages about faults that had no effect
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
