@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import shlex
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, ClassVar, Final
+from typing import ClassVar, Final
 
 from hypothesis import Phase, note, settings
 from hypothesis import strategies as st
@@ -15,9 +15,12 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 
 from raftsim.bughunt.mutants.mutant import flag
 from raftsim.machine.base import Machine
+from raftsim.scenario import Head
+from raftsim.testing.command_coverage import CommandCoverage
 from raftsim.testing.strategies import Step, TestedCluster, clusters, fault_steps, membership_changes
 
 _KEYS: Final = st.sampled_from("abc")
+_SERVER_NUMBERS: Final = st.integers(0, 8)
 _CLUSTERS: Final = st.runner().flatmap(lambda test: type(test)._clusters())
 _NOT_FAILURES: Final = (HypothesisException, StopTest, KeyboardInterrupt)
 
@@ -31,12 +34,15 @@ class ClusterStateMachine(RuleBasedStateMachine):
     """
 
     machine: ClassVar[str | Callable[[], Machine]] = ""
-    """A custom state machine's class or name. Setting it disables the rules that write and read variables."""
+    """A custom state machine's class or name. Setting it disables the rules that write and read variables.
+
+    Add a rule that sends commands. The test fails if no example has an acknowledged command.
+    """
 
     nodes: ClassVar[int | None] = None
     """The initial number of servers. By default, each example has three or five."""
 
-    head: ClassVar[Mapping[str, Any]] = {}
+    head: ClassVar[Head] = {}
     """Other top-level scenario keys, such as `network` or `clients`."""
 
     mutant: ClassVar[str] = ""
@@ -48,6 +54,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
     cluster: TestedCluster
     """The current example's cluster."""
 
+    _coverage: ClassVar[CommandCoverage] = CommandCoverage("ClusterStateMachine")
+
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
         inherited = cls.TestCase.settings
@@ -57,6 +65,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
             phases=[phase for phase in inherited.phases if phase is not Phase.explain],
             report_multiple_bugs=False,
         )
+        cls._coverage = CommandCoverage(cls.__name__)
+        cls.TestCase.runTest = cls._coverage.checking(cls.TestCase.runTest)  # type: ignore[assignment]
 
     def __init__(self) -> None:
         super().__init__()
@@ -81,25 +91,32 @@ class ClusterStateMachine(RuleBasedStateMachine):
         """Inject or clear a fault, or let time pass."""
         self.cluster.fault(step)
 
+    @rule()
+    def recover(self) -> None:
+        """Clear all faults and wait for the servers to converge, so that an example isn't spent without a quorum."""
+        self.cluster.repair()
+
     @rule(step=membership_changes())
     def change_membership(self, step: Step) -> None:
         """Try to add, promote, demote, or remove servers."""
         self.cluster.fault(step)
 
     @precondition(lambda self: not type(self).machine)
-    @rule(key=_KEYS)
-    def write_variable(self, key: str) -> None:
+    @rule(key=_KEYS, server=_SERVER_NUMBERS)
+    def write_variable(self, key: str, server: int) -> None:
         """Try to write a value that no other write has."""
         self._write_count += 1
-        self.cluster.write(f"property-test/{key}", f"v{self._write_count}")
+        self._send({"write": {f"property-test/{key}": f"v{self._write_count}"}}, server)
 
     @precondition(lambda self: not type(self).machine)
-    @rule(key=_KEYS)
-    def read_variable(self, key: str) -> None:
+    @rule(key=_KEYS, server=_SERVER_NUMBERS)
+    def read_variable(self, key: str, server: int) -> None:
         """Try to read a variable."""
-        self.cluster.attempt(
-            {"read": f"property-test/{key}"}, via=self.cluster.rng.choice(self.cluster.names), within="1s"
-        )
+        self._send({"read": f"property-test/{key}"}, server)
+
+    def _send(self, request: Step, server: int) -> None:
+        names = self.cluster.names
+        self.cluster.attempt(request, via=names[server % len(names)], within="1s")
 
     def set_up(self) -> None:
         """Override this to prepare an example. The cluster has a leader, and no rule has run yet."""
@@ -115,10 +132,12 @@ class ClusterStateMachine(RuleBasedStateMachine):
             if sys.exception() is self._outer_error:
                 self.cluster.repair()
                 self.check_final_state()
-                self.cluster.fault({"verify": True})  # A custom state machine may not have received any command.
+                # The step is impossible if no command was acknowledged.
+                self._coverage.add_example(is_idle=not self.cluster.try_step({"verify": True}))
         finally:
             error = sys.exception()
             if error is not self._outer_error and not isinstance(error, _NOT_FAILURES):
+                self._coverage.add_example(is_idle=False)
                 self._save()
 
     def _save(self) -> None:

@@ -6,7 +6,7 @@ Hypothesis prints the run's full output for the smallest failing example.
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any, Final, Unpack
 
 from hypothesis import note
 from hypothesis import strategies as st
@@ -17,6 +17,7 @@ from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.machine.base import Machine
 from raftsim.scenario import Cluster
+from raftsim.scenario.language.head_types import ClusterSection, Head
 from raftsim.scenario.language.read_steps import VERBS
 from raftsim.scenario.steps.run_context import Ended, Line
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
@@ -35,15 +36,26 @@ _FAULTS: Final[list[Step]] = [
     *({"disk": {"node": server, "stall": time}} for server in ("leader", "follower") for time in _TIMES),
     {"clock": {"node": "follower", "rate": 1.5}},
 ]
-# `minority` can select servers that are down, and it selects several in a large cluster, which takes joint consensus.
+# These selectors aren't random, so that deleting a step while shrinking doesn't change the later steps' servers.
+_TARGETS: Final = ("leader", "follower:1", "follower:2", ["follower:1", "follower:2"], ["leader", "follower:1"])
+_SINGLE_FAULTS: Final[list[Step]] = [
+    *({"run": time} for time in ("1s", "100ms", "5ms", "1ms")),
+    *({verb: "all"} for verb in ("restart", "heal", "resume")),
+    *({kind.name: servers} for kind in (Crash, Isolate, Pause) for servers in _TARGETS),
+    *({"disk": {"node": servers, "stall": "1s"}} for servers in _TARGETS),
+    {"partition": [["leader", "follower:1"], {"others": ["leader", "follower:1"]}]},
+    {"clock": {"node": "follower:1", "rate": 1.5}},
+]
+# Changing several voters takes joint consensus. Only `minority` can select servers that are down.
 _CHANGES: Final[list[Step]] = [
     {"attempt": request, **options}
     for options in ({"within": "2s"}, {"wait": False})
     for request in (
-        *({"remove": server} for server in ("leader", "follower", "minority")),
+        *({change: servers} for change in ("remove", "demote") for servers in _TARGETS),
         {"add": 1},
+        {"add": 2},
         {"promote": "all"},
-        {"demote": "follower"},
+        {"remove": "minority"},
     )
 ]
 
@@ -58,6 +70,10 @@ class TestedCluster(Cluster):
 
     def fault(self, step: Step) -> None:
         """Run a step, or do nothing if the step is currently impossible, such as killing a server that's down."""
+        self.try_step(step)
+
+    def try_step(self, step: Step) -> bool:
+        """Run a step like `fault`, and return whether it was possible."""
         verb = next((key for key in step if key in VERBS), next(iter(step), ""))
         options = {key: value for key, value in step.items() if key != verb}
         try:
@@ -65,16 +81,18 @@ class TestedCluster(Cluster):
         except Ended as end:
             if end.verdict not in (INVALID, VACUOUS):
                 raise
+            return False
+        return True
 
     def repair(self) -> None:
         """Clear all faults except `slow`, and wait for the servers to converge."""
         self.calm()
-        self.until({"converged": True}, within="60s")
+        self._converge()
 
 
 def fault_steps() -> st.SearchStrategy[Step]:
-    """Generate one of the steps that `faults` generates by default. Pass it to `TestedCluster.fault`."""
-    return st.sampled_from(_FAULTS)
+    """Generate a step that injects or clears a fault, or lets time pass. Pass it to `TestedCluster.fault`."""
+    return st.sampled_from(_SINGLE_FAULTS)
 
 
 def membership_changes() -> st.SearchStrategy[Step]:
@@ -106,7 +124,7 @@ def clusters(
     nodes: int | None = None,
     *,
     mutant: str = "",
-    **head: Any,
+    **head: Unpack[Head],
 ) -> TestedCluster:
     """Generate simulated clusters that take snapshots very frequently.
 
@@ -116,11 +134,10 @@ def clusters(
     """
     seed = draw(st.integers(0, 1000))
     size = draw(st.sampled_from((3, 5))) if nodes is None else nodes
-    cluster = {"nodes": size, "snapshot": {"threshold": draw(st.integers(2, 10)), "trailing": 0}}
-    machine_setting = {"machine": machine} if machine else {}
-    return _cluster_class(mutant).simulated(
-        seed, _note_line, **{**head, "cluster": cluster | head.get("cluster", {}), **machine_setting}
-    )
+    cluster: ClusterSection = {"nodes": size, "snapshot": {"threshold": draw(st.integers(2, 10)), "trailing": 0}}
+    head["cluster"] = cluster | head.get("cluster", {})
+    simulated = _cluster_class(mutant).simulated
+    return simulated(seed, _note_line, **head, machine=machine) if machine else simulated(seed, _note_line, **head)
 
 
 def _cluster_class(mutant: str) -> type[TestedCluster]:

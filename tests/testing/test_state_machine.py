@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import shlex
 from collections import Counter
+from itertools import count
+from runpy import run_path
 
 import pytest
 from hypothesis import Phase, settings
+from hypothesis.errors import FailedHealthCheck
 from hypothesis.stateful import rule, run_state_machine_as_test
 
 from raftsim.cli.main import main
 from raftsim.scenario import InvariantBroken
 from raftsim.scenario.language.load import load
 from raftsim.testing import ClusterStateMachine
+from tests.docs.pages import REPOSITORY, blocks
 from tests.hypothesis_profiles import scaled_examples
-from tests.machine.tickets import Forgetful
+from tests.machine.tickets import Forgetful, Tickets
 
 
 @pytest.fixture(autouse=True)
@@ -91,3 +95,42 @@ def test_final_checks_run_inside_an_except_block(tmp_path):
         with pytest.raises(AssertionError, match="final check"):
             run_state_machine_as_test(Failing, settings=settings(Failing.TestCase.settings, phases=[Phase.generate]))
     assert (tmp_path / "Failing.yaml").exists()
+
+
+@pytest.mark.hypothesis
+@pytest.mark.parametrize(
+    ("examples", "run"), [(3, lambda test: test.TestCase().runTest()), (100, run_state_machine_as_test)]
+)
+def test_custom_machine_without_an_acknowledged_command_fails(examples, run, tmp_path):
+    class Idle(ClusterStateMachine):
+        machine = Tickets
+
+    Idle.TestCase.settings = settings(Idle.TestCase.settings, max_examples=examples, stateful_step_count=2)
+    with pytest.raises(FailedHealthCheck, match="no command was acknowledged"):
+        run(Idle)
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.hypothesis
+def test_one_example_with_an_acknowledged_command_is_enough():
+    examples = count()
+
+    class Rare(ClusterStateMachine):
+        machine = Tickets
+
+        def check_final_state(self):  # Unlike `set_up`, this never runs in an example that Hypothesis abandons.
+            if next(examples) == 2:
+                assert self.cluster.command(b"sell").kind == "ok"
+
+    Rare.TestCase.settings = settings(Rare.TestCase.settings, max_examples=scaled_examples(60), stateful_step_count=2)
+    Rare.TestCase().runTest()
+
+
+@pytest.mark.hypothesis
+def test_readme_example_passes(tmp_path):
+    (example,) = (block for block in blocks(REPOSITORY / "README.md") if "ClusterStateMachine" in "".join(block.body))
+    file = tmp_path / "example.py"
+    file.write_text("\n".join(example.body), encoding="utf-8")
+    test = run_path(str(file))["TestLossyCluster"]
+    test.settings = settings(test.settings, max_examples=scaled_examples(10))
+    test().runTest()

@@ -1,0 +1,72 @@
+"""A stateful test that uses only public names passes on correct servers, and finds membership bugs."""
+
+from __future__ import annotations
+
+import shlex
+
+import pytest
+from hypothesis import settings
+from hypothesis.stateful import rule, run_state_machine_as_test
+
+from raftsim.cli.main import main
+from raftsim.scenario.language.load import load
+from raftsim.testing import ClusterStateMachine
+from tests.hypothesis_profiles import scaled_examples
+
+pytestmark = pytest.mark.hypothesis
+
+
+class Orders(ClusterStateMachine):
+    def set_up(self) -> None:
+        self.outcomes: dict[str, str] = {}
+
+    @rule()
+    def place_order(self) -> None:
+        key = f"orders/{len(self.outcomes)}"
+        self.outcomes[key] = self.cluster.write(key, "placed").kind
+
+    def check_final_state(self) -> None:
+        for key, outcome in self.outcomes.items():
+            if outcome != "unknown":
+                assert (self.cluster.value(key) == "placed") == (outcome == "ok")
+
+
+@pytest.fixture(autouse=True)
+def save_failures_in_tmp_path(tmp_path, monkeypatch):
+    monkeypatch.setattr(Orders, "failure_directory", tmp_path)
+
+
+def run_examples(count):
+    run_state_machine_as_test(Orders, settings=settings(Orders.TestCase.settings, max_examples=count))
+
+
+def test_correct_servers_pass():
+    run_examples(scaled_examples(10))
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(1800)
+def test_correct_servers_pass_1000_examples():
+    run_examples(1000)
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize(
+    ("mutant", "invariant"),
+    [
+        ("removed-leader-counts-itself", "commit quorum"),
+        ("two-changes", "configuration safety"),
+        ("joint-commit-by-one-half", "commit quorum"),
+        ("learners-count", "commit quorum"),
+        ("early-change", "configuration safety"),
+    ],
+)
+def test_mutant_shrinks_to_a_scenario_that_replays(mutant, invariant, tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(Orders, "mutant", mutant)
+    with pytest.raises(Exception, match=invariant) as raised:
+        run_examples(1000)
+    assert len(load(str(tmp_path / "Orders.yaml")).steps) <= 12
+    (note,) = (note for note in raised.value.__notes__ if note.startswith("To replay: "))
+    assert main(shlex.split(note.removeprefix("To replay: raftsim "))) == 1
+    assert invariant in capsys.readouterr().out
