@@ -308,7 +308,7 @@ def test_one_hostname_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
     assert "failed to resolve servers" in diagnosis
     assert "missing" not in diagnosis
     named.name(servers="1")
-    wait_until(lambda: first.lines[-1].strip() == "found 1 of 2 servers")
+    wait_until(lambda: [line for line in first.lines if line.startswith(" ")][-1].strip() == "found 1 of 2 servers")
     second = named.start(2, 2)  # it has no list: the first one must find it
     second.wait_for(STARTED)
     named.name(servers="129")  # no server is at the last address

@@ -332,7 +332,7 @@ def test_force_leave_and_graceful_leader_leave(home: Path) -> None:
     wait_until(lambda: set(configured(other)) == {f"{staying['name']}.global"})
     wait_until(lambda: statuses(other)[f"{leaving['name']}.global"] == "left")
     assert get_json(other, "/v1/status/leader") == staying["rpc_address"]
-    assert "raftsim.agent: left the cluster" in (config.parent / "agent.log").read_text()
+    wait_until(lambda: "raftsim.agent: left the cluster" in (config.parent / "agent.log").read_text())
 
 
 def test_readdressed_server_keeps_its_identity() -> None:
