@@ -14,6 +14,7 @@ from raftsim.agent.process import DEAD, PAUSED
 from raftsim.cli.dashboard.cluster_view import DOWN, ClusterView, ServerView
 from raftsim.cli.dashboard.keyboard import Key
 from raftsim.cli.dashboard.shell_commands import Command, cluster_command, curl_command, encode_body
+from raftsim.cli.dashboard.write_check import WriteCheck
 from raftsim.faults.kinds.processes import Crash
 from raftsim.local_cluster.cluster import LEADER, LocalCluster
 from raftsim.local_cluster.errors import ClusterError, FaultRejected
@@ -23,6 +24,7 @@ from raftsim.local_cluster.product_node import FAILURES, ApiRequest, ProductNode
 from raftsim.products.programs import adapter_of
 
 WRITTEN_KEY: Final = "demo"
+_WRITTEN_ROUTE: Final = f"/v1/var/{WRITTEN_KEY}"
 _REQUEST_TIMEOUT_S: Final = 20.0  # longer than a server waits for the leader, so the server's verdict arrives first
 _REASON_BYTES: Final = 400
 
@@ -56,6 +58,7 @@ class Actions:
     def __init__(self, cluster: LocalCluster) -> None:
         self._cluster = cluster
         self._values = count(1)
+        self._write_check = WriteCheck(_WRITTEN_ROUTE)
 
     def prepare(self, key: Key, view: ClusterView) -> Action:
         """Return the action for a key without running it. Raises NotApplicable."""
@@ -131,12 +134,20 @@ class Actions:
             raise NotApplicable("No server is responding. Press r to restart one.")
         node = self._cluster.nodes[server.name]
         value = str(next(self._values))
-        if isinstance(node, ProductNode):
-            request = node.write_request(WRITTEN_KEY, value)
-        else:
-            request = ApiRequest("PUT", f"/v1/var/{WRITTEN_KEY}", {"Items": {"value": value}})
         target = f"{WRITTEN_KEY}={value} via {server.name}"
-        return self._over_http(f"Write {target}", node, request, f"Wrote {target}")
+        if isinstance(node, ProductNode):
+            return self._over_http(f"Write {target}", node, node.write_request(WRITTEN_KEY, value), f"Wrote {target}")
+        request = ApiRequest("PUT", _WRITTEN_ROUTE, {"Items": {"value": value}})
+
+        def check_and_write() -> Result:
+            can_read = view.voters_with_leader >= view.quorum
+            lost = self._write_check.lost_value(node, self._cluster.credentials) if can_read else None
+            outcome, message = send(self._cluster, node, request, f"Wrote {target}", self._write_check.note)
+            if lost is not None:
+                message += f". The earlier write {WRITTEN_KEY}={lost} was lost"
+            return Result(outcome, message)
+
+        return Action(f"Write {target}", curl_command(self._cluster, node, request), check_and_write)
 
     def _remove(self, view: ClusterView) -> Action:
         peer = _peer_to_remove(view).plan
@@ -177,7 +188,13 @@ class Actions:
         return Action(title, command, lambda: send(self._cluster, node, request, success))
 
 
-def send(cluster: LocalCluster, node: ClusterNode, request: ApiRequest, success: str) -> Result:
+def send(
+    cluster: LocalCluster,
+    node: ClusterNode,
+    request: ApiRequest,
+    success: str,
+    on_success: Callable[[bytes], None] = lambda _: None,
+) -> Result:
     """Send a request once. A failure is reported as refused only if the request provably had no effect."""
     body = None if request.body is None else encode_body(request)
     name = node.plan.name
@@ -192,6 +209,7 @@ def send(cluster: LocalCluster, node: ClusterNode, request: ApiRequest, success:
     except (OSError, HTTPException, ValueError):
         return Result(Outcome.UNKNOWN, f"lost the connection to {name}")
     if status < 300:
+        on_success(content)
         return Result(Outcome.OK, success)
     stated = headers.get("X-Raft-Outcome")
     is_refused = stated == Outcome.REFUSED if stated else status < 500 and status != 408

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import subprocess
 import sys
 from email.message import Message
@@ -127,3 +128,25 @@ def test_command_selects_this_installation_and_cluster(tmp_path: Path, monkeypat
 def test_wrapping_keeps_the_arguments(width: int) -> None:
     script = "\n".join(wrap_command(("printf", "'%s|'", "-d 'a b'", "c"), width))
     assert subprocess.check_output(["sh", "-c", script], text=True) == "-d|a b|c|"
+
+
+@pytest.mark.parametrize(
+    ("status", "index", "value", "is_lost"),
+    [
+        (200, 7, "1", False),
+        (200, 8, "overwritten", False),
+        (404, 8, "", False),
+        (500, 0, "", False),
+        (200, 6, "older", True),
+        (404, 1, "", True),
+    ],
+)
+def test_write_checks_the_previous_write(
+    cluster: LocalCluster, monkeypatch: pytest.MonkeyPatch, status: int, index: int, value: str, is_lost: bool
+) -> None:
+    written = 200, json.dumps({"ModifyIndex": 7, "Items": {"value": "1"}}), {}
+    read = status, json.dumps({"Items": {"value": value}}), {"X-Nomad-Index": str(index)}
+    monkeypatch.setattr(cluster.nodes["n1"], "send", Mock(side_effect=[written, read, written]))
+    actions = Actions(cluster)
+    actions.prepare(Key.WRITE, HEALTHY).perform()
+    assert ("demo=1 was lost" in actions.prepare(Key.WRITE, HEALTHY).perform().message) == is_lost
