@@ -43,6 +43,10 @@ def cluster_for_test(
             yield cluster, report
     with suppress(ClusterError):  # If a server is broken, the next test gets a new cluster anyway.
         cluster.heal()
+    try:
+        cluster._finish()
+    finally:
+        pool.release()
 
 
 def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:

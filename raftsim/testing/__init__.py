@@ -5,6 +5,9 @@
 - `clusters` and `faults` are Hypothesis strategies for property tests.
 - `ClusterStateMachine` is a base class for stateful property tests.
 
+Both fixtures send requests and change the membership through `controller.py`, which runs scenario steps and checks
+the history in `partial_history.py`. `fixture_faults.py` and `durations.py` translate their arguments.
+
 pytest discovers the plugin automatically once raftsim is installed.
 """
 

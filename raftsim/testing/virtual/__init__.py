@@ -2,6 +2,7 @@
 
 - `simulate.py`: the function that tests call
 - `virtual_cluster.py`: the interface that tests use to inspect servers and inject faults
+- `virtual_target.py`: runs the scenario steps behind its requests and membership changes
 - `server_ports.py`: the servers' HTTP and RPC ports
 
 Only those modules import the simulator. The rest use the `Simulation`, `Connections`, and `End` protocols.

@@ -55,11 +55,12 @@ class _Agent(VirtualAgent):
 class ServerPorts:
     """Opens each server's ports when it starts, and aborts its connections when it goes down.
 
-    `ips` maps each server's name to its IP address.
+    `ips` maps each possible server's name to its IP address. `servers_by_ip` has the servers that exist so far.
     """
 
     def __init__(self, ips: Mapping[str, str]) -> None:
         self._ips = ips
+        self.servers_by_ip: dict[str, str] = {}
         self._telemetry: dict[str, AgentTelemetry] = {}
         self._open: dict[str, tuple[HttpServer, Listener]] = {}
         self._now_s = 0.0
@@ -80,14 +81,14 @@ class ServerPorts:
 
     def start_incarnation(self, name: str) -> Events:
         """Start a new incarnation of a server."""
+        self.servers_by_ip[self._ips[name]] = name
         telemetry = self._telemetry[name] = AgentTelemetry(name, lambda: EPOCH_NS / 1e9 + self._now_s)
         return telemetry.events
 
     def observe(self, event: Event) -> None:
         self._now_s = event.time
-        if event.kind == FAULT or event.node not in self._telemetry:
-            return
-        self._telemetry[event.node].observe(event.kind, event.subject)
+        if event.kind != FAULT and event.node in self._telemetry:  # A server has none when it first starts.
+            self._telemetry[event.node].observe(event.kind, event.subject)
         if event.kind == CRASH:
             self._loop.call_soon(self._abort, event.node)
         elif event.kind == START and event.time > 0:

@@ -4,29 +4,35 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Sequence
 from functools import partial, wraps
 from itertools import permutations
 from typing import Any, Final, TypeVar, Unpack, cast
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.faults.kinds.clocks import SkewClock
-from raftsim.faults.kinds.links import ChangeLinks, Cut, CutLinks
+from raftsim.faults.kinds.links import ChangeLinks, Cut, CutLinks, Isolate
 from raftsim.faults.kinds.processes import Crash, Outage, Pause, Stop, Wipe
-from raftsim.faults.partition_shapes import links_around
+from raftsim.faults.partition_shapes import Link, links_around
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.membership import selectable, with_membership
 from raftsim.raft.quorum import vote_result
 from raftsim.raft.roles import FOLLOWER
+from raftsim.scenario.language.argument_types import Duration
+from raftsim.scenario.model.membership import Configuration, PeerChange
 from raftsim.server.faults.delays import Uniform
+from raftsim.server.requests import Outcome
 from raftsim.sim.world import World
-from raftsim.testing.cluster import DiskOptions, change_disk
+from raftsim.testing.controller import Controller
+from raftsim.testing.durations import to_seconds
+from raftsim.testing.fixture_faults import DiskOptions, change_disk
 from raftsim.testing.virtual.isolation import note_leak
 from raftsim.testing.virtual.repairs import repaired_faults
 from raftsim.testing.virtual.schedule import Schedule
 from raftsim.testing.virtual.server_ports import HTTP_PORT
 from raftsim.testing.virtual.sockets import CLIENT
+from raftsim.testing.virtual.virtual_target import SCENARIO, VirtualTarget
 
 _Method = TypeVar("_Method", bound=Callable[..., object])
 
@@ -45,6 +51,13 @@ def _recorded(method: _Method) -> _Method:
     return cast("_Method", inject)
 
 
+class _IsolateHost(Isolate):
+    """Isolate a server or the program's host, which isn't one of the world's names."""
+
+    def links(self, names: Sequence[str], /) -> Collection[Link]:
+        return frozenset(links_around([self.server], {self.server, *names}))
+
+
 class VirtualCluster:
     """A cluster of simulated servers, with the same interface as `RaftsimCluster`.
 
@@ -54,12 +67,16 @@ class VirtualCluster:
     The servers are named `n1`, `n2`, and so on. You can also pass `leader` for the current leader, `follower` for the
     first running follower, or `client` for the host that the program runs on. Methods that change a server return its
     name. On failure, methods raise ClusterError with a one-sentence message.
+
+    A duration is a number of seconds, a `timedelta`, or a string such as `"1m30s"`. `within` overrides `timeout_s`.
     """
 
     def __init__(self, world: World, schedule: Schedule) -> None:
         self._world = world
         self._faults = world.faults
         self._schedule = schedule
+        self._initial_names = world.names
+        self._controller = Controller(VirtualTarget(world), SCENARIO)
 
     @property
     def names(self) -> list[str]:
@@ -96,7 +113,7 @@ class VirtualCluster:
     def status(self) -> list[NodeStatus]:
         """Return each server's role, term, indexes, and membership."""
         statuses = [self._status(name) for name in self.names]
-        return with_membership(statuses, self._world.ids, was_member=lambda *_: True)  # all are initial servers
+        return with_membership(statuses, self._world.ids, self._was_member)
 
     @_recorded
     def kill(self, name: str) -> str:
@@ -134,6 +151,7 @@ class VirtualCluster:
         """Kill a server and delete its log and snapshots. It stays down until you restart it."""
         name = self._select(name)
         self._faults.inject(Wipe(name))
+        self._controller.note_wipe(name)
         return name
 
     @_recorded
@@ -149,14 +167,14 @@ class VirtualCluster:
         - `repair=True`, or its alias `mend=True`, clears all of these faults.
         """
         name = self._select(name)
-        change_disk(self._faults, name, fault)
+        change_disk(self._faults, name, fault, self._seconds)
         return name
 
     @_recorded
-    def clock(self, name: str, *, rate: float = 1.0, jump_s: float = 0.0) -> str:
-        """Move a server's clock forward by `jump_s` seconds, then run it at `rate` times normal speed."""
+    def clock(self, name: str, *, rate: float = 1.0, jump_s: Duration = 0.0) -> str:
+        """Move a server's clock forward by `jump_s`, then run it at `rate` times normal speed."""
         name = self._select(name)
-        self._faults.inject_untracked(SkewClock(name, rate, jump_s))
+        self._faults.inject_untracked(SkewClock(name, rate, self._seconds(jump_s)))
         return name
 
     @_recorded
@@ -178,7 +196,7 @@ class VirtualCluster:
     def isolate(self, name: str) -> str:
         """Isolate a host from all the others, and return its name. Earlier partitions stay in place."""
         name = self._select(name, CLIENT)
-        self._faults.inject(CutLinks(frozenset(links_around([name], {name, *self.names}))))
+        self._faults.inject(_IsolateHost(name))
         return name
 
     @_recorded
@@ -188,14 +206,14 @@ class VirtualCluster:
 
     @_recorded
     def link(
-        self, a: str, b: str, *, delay_s: float | tuple[float, float] = (0.0005, 0.002), loss: float = 0.0
+        self, a: str, b: str, *, delay_s: Duration | tuple[Duration, Duration] = (0.0005, 0.002), loss: float = 0.0
     ) -> None:
         """Set the delay and packet loss between two hosts, in both directions.
 
         `delay_s` is either a fixed delay or a (minimum, maximum) pair. `loss` is the probability that a packet is lost.
         As on Linux, a connection retransmits lost data after 0.2 s.
         """
-        shortest, longest = delay_s if isinstance(delay_s, tuple) else (delay_s, delay_s)
+        shortest, longest = map(self._seconds, delay_s if isinstance(delay_s, tuple) else (delay_s, delay_s))
         ends = [self._select(name, CLIENT) for name in (a, b)]
         links = frozenset(permutations(ends, 2))
         replaced = [
@@ -204,7 +222,7 @@ class VirtualCluster:
         self._faults.inject(ChangeLinks(links, {"delay": Uniform(shortest, longest), "loss": loss}))
         self._faults.forget(replaced)
 
-    def after(self, seconds: float, action: Callable[..., object], *args: Any) -> None:
+    def after(self, seconds: Duration, action: Callable[..., object], *args: Any) -> None:
         """Call `action(*args)` after `seconds` of virtual time, even if the program is in a blocking call.
 
         An async action runs as a task. The whole run fails if the action raises an exception or can't run on time.
@@ -212,9 +230,50 @@ class VirtualCluster:
         function, options = (action.func, action.keywords) if isinstance(action, partial) else (action, {})
         is_own_method = getattr(function, "__self__", None) is self
         repaired = repaired_faults(function.__name__, options) if is_own_method else ()
-        self._schedule.actions.add(seconds, action, args, repaired)
+        self._schedule.actions.add(self._seconds(seconds), action, args, repaired)
 
-    async def wait_for_leader(self, other_than: str = "", timeout_s: float = LEADER_S) -> str:
+    async def add_peer(self, *, within: Duration = LEADER_S) -> PeerChange:
+        """Start a new server and request that it's added as a non-voter. The result has the server's name."""
+        self._schedule.actions.note_call("add_peer", ())
+        return await self._controller.add_peer(self._seconds(within))
+
+    async def promote_peer(self, server: str, *, within: Duration = LEADER_S) -> PeerChange:
+        """Wait for a non-voter to catch up, and request that it becomes a voter."""
+        self._schedule.actions.note_call("promote_peer", ())
+        return await self._controller.change_peer("promote", server, self._seconds(within))
+
+    async def remove_peer(self, server: str, *, within: Duration = LEADER_S) -> PeerChange:
+        """Request that a server is removed, without stopping it."""
+        self._schedule.actions.note_call("remove_peer", ())
+        return await self._controller.change_peer("remove", server, self._seconds(within))
+
+    def configuration(self) -> Configuration:
+        """Return the newest committed configuration that any server has reported."""
+        return self._controller.configuration()
+
+    def commit_index(self) -> int:
+        """Return the highest commit index of the servers that respond."""
+        return self._controller.commit_index()
+
+    async def write(self, path: str, value: str, within: Duration = LEADER_S) -> Outcome:
+        """Write a Nomad variable whose only item is `value`. The outcome's `kind` is "ok", "refused", or "unknown"."""
+        return await self._controller.write(path, value, self._seconds(within))
+
+    async def value(self, path: str, within: Duration = LEADER_S) -> str | None:
+        """Return the value stored by `write`, or None if there isn't one. Raises TimeoutError if the read fails."""
+        return await self._controller.value(path, self._seconds(within))
+
+    async def verify(self, *, within: Duration = LEADER_S) -> None:
+        """Check that no acknowledged `write` was lost, and that the calls to `write` and `value` are linearizable.
+
+        Other clients may overwrite these variables with new values. If one deletes a variable or brings back an earlier
+        value, the check fails. `within` limits the time to read back each variable.
+        """
+        await self._controller.verify(self._seconds(within))
+
+    async def wait_for_leader(
+        self, other_than: str = "", timeout_s: Duration = LEADER_S, *, within: Duration | None = None
+    ) -> str:
         """Wait for a leader that isn't `other_than` and can reach a majority, and return its name."""
         timeout_message = "there is no leader" + (f" other than {other_than}" if other_than else "")
 
@@ -222,19 +281,38 @@ class VirtualCluster:
             leader = self._world.leader()
             return leader is not None and leader != other_than and self._has_quorum(leader)
 
-        await self.wait_until(elected, timeout_s, timeout_message)
+        await self.wait_until(elected, timeout_s, timeout_message, within=within)
         return self.leader
 
-    async def wait_until(self, condition: Callable[[], object], timeout_s: float = LEADER_S, what: str = "") -> None:
+    async def wait_until(
+        self,
+        condition: Callable[[], object],
+        timeout_s: Duration = LEADER_S,
+        what: str = "",
+        *,
+        within: Duration | None = None,
+    ) -> None:
         """Wait until `condition`, which may be an async function, returns true.
 
-        Raises ClusterError after `timeout_s` seconds, with a message that starts with `what`.
+        Raises ClusterError after `timeout_s`, with a message that starts with `what`.
         """
+        timeout_s = self._seconds(timeout_s if within is None else within)
         deadline = self._world.now + timeout_s
         while not await _is_met(condition, max(deadline - self._world.now, _POLL_S)):
             if self._world.now > deadline:
                 raise ClusterError(f"{what or 'the condition is still false'} after {timeout_s:g} s")
             await asyncio.sleep(_POLL_S)
+
+    async def _finish(self) -> None:
+        """Check the test's requests, if it made any."""
+        self._schedule.actions.finish()  # Reading variables back takes time, in which no more actions may start.
+        await self._controller.finish()
+
+    def _seconds(self, duration: Duration) -> float:
+        return to_seconds(duration, SCENARIO.cluster.settings.election_timeout_min_s)
+
+    def _was_member(self, name: str, _index: int) -> bool:
+        return name in self._initial_names or self._controller.was_removed(name)
 
     def _has_quorum(self, leader: str) -> bool:
         """Return whether a majority can currently follow this leader.
@@ -261,6 +339,8 @@ class VirtualCluster:
             return name
         if name == "leader":
             chosen = self._world.leader()
+            if chosen is not None and self._world.hosts[chosen].paused and self._controller.was_removed(chosen):
+                chosen = None  # It can't step down until it resumes.
         elif name == "follower":
             chosen = next((status.name for status in selectable(self.status()) if status.role == FOLLOWER), None)
         else:

@@ -1,0 +1,144 @@
+"""Runs both fixtures' requests and membership changes as scenario steps, and checks their history."""
+
+from __future__ import annotations
+
+from math import inf
+from typing import Final
+
+from raftsim import check
+from raftsim.agent.config_values import MAX_SERVERS
+from raftsim.faults.kinds.processes import Wipe
+from raftsim.local_cluster.cluster import SELECTORS
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.scenario.model.direct_writes import written_value
+from raftsim.scenario.model.membership import Configuration, PeerChange
+from raftsim.scenario.model.observed_state import ObservedState
+from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.model.selectors import LEADER, named, numbered_follower
+from raftsim.scenario.model.target import Target
+from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
+from raftsim.scenario.steps.attempts import AttemptChange, AttemptRequest
+from raftsim.scenario.steps.final_checks import RETRY_DELAY_S
+from raftsim.scenario.steps.run_context import RunContext
+from raftsim.scenario.steps.run_report import Report
+from raftsim.server.requests import OK, REFUSED, Outcome
+from raftsim.testing.partial_history import PartialHistory
+
+_FINAL_READ_S: Final = 1.0  # A test may end without a quorum, which shouldn't hold up the next test.
+_ROLES: Final = {"leader": LEADER, "follower": numbered_follower("follower", 1)}
+
+
+class Controller:
+    """Implements the fixtures' methods of the same names. The coroutines only suspend if `target` does."""
+
+    def __init__(self, target: Target, scenario: Scenario) -> None:
+        self._target = target
+        self._context = RunContext(target, Report(scenario.name, scenario.file, 0), lambda _: None)
+        self._context.product = scenario.cluster.product
+        self._history = PartialHistory(target.now)
+        self._context.requests = self._history
+        self._has_log_indexes = not scenario.on
+
+    # Membership
+
+    async def add_peer(self, within_s: float) -> PeerChange:
+        if len(self._target.names) >= MAX_SERVERS:
+            raise ClusterError(f"a cluster can have at most {MAX_SERVERS} servers")
+        name = f"n{len(self._target.names) + 1}"
+        return await self._attempt(AttemptChange("add", named(name), LEADER, within_s, new_servers=(name,)))
+
+    async def change_peer(self, change: str, server: str, within_s: float) -> PeerChange:
+        """Promote or remove a server. A role is resolved once there's a leader."""
+        if server not in (choices := (*self._target.names, *SELECTORS)):
+            raise ClusterError(f"unknown server {server!r} (choose from {', '.join(choices)})")
+        return await self._attempt(AttemptChange(change, _ROLES.get(server, named(server)), LEADER, within_s))
+
+    def configuration(self) -> Configuration:
+        newest = self._observe().server_groups.configurations.newest()
+        if newest is None:
+            raise ClusterError("no server has reported a committed configuration yet")
+        return Configuration.from_status(newest, self._target.ids)
+
+    def commit_index(self) -> int:
+        indexes = [status["commit_index"] for status in self._observe().statuses.values() if status is not None]
+        if not indexes:
+            raise ClusterError("no server is responding")
+        return max(indexes)
+
+    def was_removed(self, name: str) -> bool:
+        """Return whether a server was seen as a member, and no longer is one."""
+        return name in self._observe().server_groups.removed
+
+    def note_wipe(self, name: str) -> None:
+        """Record that a server lost its data. If half of the voters do, the cluster may lose writes."""
+        self._observe()
+        self._context.prepare_for(Wipe(name))
+
+    async def _attempt(self, attempt: AttemptChange) -> PeerChange:
+        self._observe()
+        result = await attempt.send(self._context)
+        self._observe()  # The test may kill the only server that knows that the change is committed.
+        return result
+
+    def _observe(self) -> ObservedState:
+        self._target.discard_statuses()
+        return self._context.view()
+
+    # Requests
+
+    async def write(self, path: str, value: str, within_s: float) -> Outcome:
+        return await self._send(WriteVariable(path, value), within_s)
+
+    async def value(self, path: str, within_s: float) -> str | None:
+        outcome = await self._read(path, within_s)
+        if outcome.kind != OK:
+            raise TimeoutError(f"can't read {path}: {outcome.reason}")
+        return written_value(outcome.value["variable"])
+
+    async def verify(self, within_s: float) -> None:
+        paths = self._history.written_paths()
+        if not paths:
+            raise ClusterError("nothing to verify, because no write() was acknowledged")
+        for path in paths:
+            outcome = await self._read(path, within_s)
+            if outcome.kind != OK:
+                raise ClusterError(f"can't read {path} to verify it: {outcome.reason}")
+        result = check.linearizable(self._history.without_foreign_values(), check.Map())
+        if result.verdict != check.OK:
+            raise ClusterError(f"verification failed: {result}")
+
+    async def finish(self) -> None:
+        """Check the history after a test. Raises ClusterError only for a result that the test can't have caused."""
+        if not self._has_log_indexes or self._history.guaranteed_until < inf:
+            return
+        for path in self._history.written_paths():
+            if self._observe().leader() is None or (await self._read(path, _FINAL_READ_S)).kind != OK:
+                break
+        result = check.linearizable(self._history.without_newer_versions(), check.Map())
+        if result.verdict == check.VIOLATED:
+            raise ClusterError(f"the cluster lost a write or served a stale read: {result}")
+
+    async def _read(self, path: str, within_s: float) -> Outcome:
+        """Read a variable, retrying until the time is up."""
+        deadline = self._target.now() + within_s
+        while True:
+            outcome = await self._send(ReadVariable(path), max(0.0, deadline - self._target.now()))
+            if outcome.kind == OK or self._target.now() + RETRY_DELAY_S >= deadline:
+                return outcome
+            await self._context.spend(lambda _: False, RETRY_DELAY_S)
+
+    async def _send(self, request: WriteVariable | ReadVariable, within_s: float) -> Outcome:
+        """Send a request once, preferably to a member that's neither paused nor isolated."""
+        if self._target.samples is not None:
+            raise ClusterError("a custom state machine has no variables, so use raftsim.client to send it requests")
+        view = self._observe()
+        groups = view.server_groups
+        running = [name for name in self._target.names if self._target.is_up(name)]
+        if not running:
+            return Outcome(REFUSED, reason="no servers are running")
+
+        def suitability(name: str) -> tuple[bool, ...]:
+            is_member = not groups.configurations.excludes(self._target.ids[name])
+            return is_member, view.statuses[name] is not None, name not in groups.isolated, name == view.leader()
+
+        return await AttemptRequest(request, named(max(running, key=suitability)), within_s).send(self._context)

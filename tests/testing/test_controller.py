@@ -1,0 +1,152 @@
+"""The fixtures' requests are checked without false alarms, and added servers work like the initial ones."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+from datetime import timedelta
+
+import aiohttp
+import pytest
+
+from raftsim.testing import ClusterError, simulate
+from raftsim.testing.virtual.virtual_target import VirtualTarget
+from raftsim.trace.server_names import Names
+from tests.testing.stale_reads import repeat_first_read
+
+
+async def http(method, url, **options):
+    async with aiohttp.request(method, url, raise_for_status=True, **options) as response:
+        return await response.read()
+
+
+@pytest.mark.parametrize("has_old_value", [False, True])
+@pytest.mark.parametrize(("is_explicit", "message"), [(True, "verification failed"), (False, "lost a write")])
+def test_lost_write_fails_the_test(monkeypatch, has_old_value, is_explicit, message):
+    repeat_first_read(monkeypatch, VirtualTarget)
+
+    async def main(cluster):
+        if has_old_value:
+            await cluster.write("a", "old")
+        await cluster.value("a")
+        await cluster.write("a", "new")
+        cluster.wipe("follower")  # This doesn't excuse the loss.
+        if is_explicit:
+            await cluster.verify()
+
+    with pytest.raises(ClusterError, match=message):
+        simulate(main)
+
+
+@pytest.mark.parametrize("change", ["delete", "rewrite", "restore", "restore empty", "wipe"])
+async def test_undoing_a_write_only_fails_an_explicit_check(virtual_cluster, change):
+    variable, snapshot = (f"{virtual_cluster.address}/v1/{route}" for route in ("var/a", "operator/snapshot"))
+    archives = {"restore empty": await http("GET", snapshot)}
+    await virtual_cluster.write("a", "old")
+    archives["restore"] = await http("GET", snapshot)
+    await virtual_cluster.write("a", "new")
+    if change == "delete":
+        await http("DELETE", variable)
+    elif change == "rewrite":
+        await http("PUT", variable, json={"Items": {"value": "old"}})
+    elif change == "wipe":
+        for name in [virtual_cluster.wipe(name) for name in virtual_cluster.names]:
+            virtual_cluster.restart(name)
+    else:
+        await http("PUT", snapshot, data=archives[change])
+    with pytest.raises(ClusterError, match="verification failed"):
+        await virtual_cluster.verify()
+
+
+async def test_restoring_the_latest_value_passes(virtual_cluster):
+    url = f"{virtual_cluster.address}/v1/operator/snapshot"
+    await virtual_cluster.write("a", "b")
+    await http("PUT", url, data=await http("GET", url))
+    await virtual_cluster.verify()
+
+
+async def test_program_may_write_the_same_variable(virtual_cluster):
+    for value in ("first", "second"):
+        await http("PUT", f"{virtual_cluster.address}/v1/var/a", json={"Items": {"value": value}})
+        assert await virtual_cluster.value("a") == value
+        await virtual_cluster.write("a", value)
+    await http("PUT", f"{virtual_cluster.address}/v1/var/a", json={"Items": {"other": "item"}})
+    await virtual_cluster.verify()
+
+
+@pytest.mark.virtual(seeds=5)
+async def test_concurrent_requests_during_a_failover(virtual_cluster):
+    async def client(name):
+        for number in range(5):
+            await virtual_cluster.write("a", f"{name}{number}")
+            await virtual_cluster.value("a")
+
+    virtual_cluster.after("17ms", virtual_cluster.kill, "leader")
+    await asyncio.gather(*map(client, "xyz"))
+    await virtual_cluster.verify()
+
+
+async def test_verify_needs_a_write_and_a_quorum(virtual_cluster):
+    with pytest.raises(ClusterError, match="nothing to verify"):
+        await virtual_cluster.verify()
+    await virtual_cluster.write("a", "b")
+    virtual_cluster.kill("follower")
+    virtual_cluster.kill("follower")
+    assert (await virtual_cluster.write("a", "c")).kind == "unknown"
+    with pytest.raises(ClusterError, match="can't read a"):
+        await virtual_cluster.verify(within=1)
+    with pytest.raises(TimeoutError):
+        await virtual_cluster.value("a", 1)
+
+
+def test_added_server_is_reachable_and_reproducible(tmp_path):
+    async def main(cluster):
+        name = (await cluster.add_peer()).server
+        assert await http("GET", f"{cluster.http_address(name)}/v1/status/leader")
+        assert (await cluster.remove_peer(name)).kind == "ok"
+        assert cluster.status()[-1].membership == "removed"
+
+    first, second = tmp_path / "first.jsonl", tmp_path / "second.jsonl"
+    simulate(main, trace=first)
+    simulate(main, trace=second)
+    assert first.read_bytes() == second.read_bytes()
+    assert Names.of(str(first))("127.0.1.4:24647") == "n4"
+
+
+def test_added_server_bypasses_the_proxy(monkeypatch):
+    async def main(_):
+        return os.environ["no_proxy"].split(",")
+
+    monkeypatch.setenv("http_proxy", "http://127.0.0.1:1")
+    monkeypatch.setenv("no_proxy", "localhost")
+    assert "127.0.1.4" in simulate(main)
+
+
+async def test_isolation_covers_added_servers(virtual_cluster):
+    virtual_cluster.isolate("client")
+    name = (await virtual_cluster.add_peer()).server
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(http("GET", f"{virtual_cluster.http_address(name)}/v1/status/leader"), 2)
+
+
+async def test_removed_leader_is_not_selected_while_paused(virtual_cluster):
+    old = virtual_cluster.pause("leader")
+    await virtual_cluster.wait_for_leader(other_than=old)
+    assert (await virtual_cluster.remove_peer(old)).kind == "ok"
+    virtual_cluster.kill("leader")
+    with pytest.raises(ClusterError, match="no leader"):
+        virtual_cluster.kill("leader")
+
+
+async def test_unknown_peer_is_rejected(virtual_cluster):
+    with pytest.raises(ClusterError, match="unknown server 'n9'"):
+        await virtual_cluster.remove_peer("n9")
+
+
+@pytest.mark.parametrize("duration", [1.5, "1s500ms", "3x", timedelta(seconds=1.5)])
+async def test_durations(virtual_cluster, duration):
+    virtual_cluster.disk("n1", stall=duration)
+    virtual_cluster.clock("n1", jump_s=duration)
+    virtual_cluster.link("n1", "n2", delay_s=(0, duration))
+    with pytest.raises(ClusterError, match=r"after 1\.5 s"):
+        await virtual_cluster.wait_until(lambda: False, duration)
