@@ -14,6 +14,7 @@ NOTHING_TO_RUN = {
     "README.md",
     "how-to/test-an-mit-lab-solution.md",
     "reference/compatibility.md",
+    "reference/interfaces.md",
     "reference/limits.md",
     "reference/python-api.md",
     "reference/repairs.md",

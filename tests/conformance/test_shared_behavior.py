@@ -1,0 +1,76 @@
+"""Every interface behaves the same in these tests. Each covers a lot, because live clusters are slow to start.
+
+A busy machine can cause an election at any time, so requests that should succeed are retried.
+"""
+
+from __future__ import annotations
+
+from itertools import count
+
+SERVERS = {"n1", "n2", "n3"}
+
+
+def write_next(cluster, numbers):
+    """Write the next number until a write is acknowledged, and return that number as a string."""
+    values = []
+
+    def is_acknowledged():
+        values.append(str(next(numbers)))
+        return cluster.write(values[-1]) == "ok"
+
+    cluster.until(is_acknowledged)
+    return values[-1]
+
+
+def test_failover_and_quorum_loss(run):
+    def body(cluster):
+        numbers = count(1)
+        cluster.leader()
+        before = cluster.commit_index()
+        value = write_next(cluster, numbers)
+        assert cluster.commit_index() > before
+
+        old = cluster.leader()
+        cluster.kill(old)
+        assert cluster.leader(other_than=old) != old
+        cluster.until(lambda: cluster.roles().keys() == SERVERS - {old})
+        cluster.until(lambda: cluster.read() == value)
+        cluster.restart(old)
+        cluster.until(lambda: cluster.roles().keys() == SERVERS)
+        value = write_next(cluster, numbers)
+
+        # If the second isolation replaced the first, the removal would have a quorum.
+        first, second = sorted(SERVERS - {cluster.leader()})
+        cluster.isolate(first)
+        cluster.isolate(second)
+        assert cluster.remove(second, within="1s") != "ok"
+        cluster.until(lambda: cluster.configuration() == (SERVERS, set()))
+        cluster.heal()
+        cluster.until(lambda: cluster.read() == value)
+        if hasattr(cluster, "verify"):
+            cluster.verify()
+
+    run(body)
+
+
+def test_replacing_a_peer(run):
+    def body(cluster):
+        def change(request, voters, non_voters):
+            cluster.until(lambda: request() == "ok" or cluster.configuration() == (voters, non_voters))
+            cluster.until(lambda: cluster.configuration() == (voters, non_voters))
+
+        cluster.leader()
+        assert cluster.add() == "ok"
+        cluster.until(lambda: cluster.configuration() == (SERVERS, {"n4"}))
+        change(lambda: cluster.promote("n4"), SERVERS | {"n4"}, set())
+        removed = min(SERVERS - {cluster.leader()})  # the first server that `follower` would otherwise select
+        change(lambda: cluster.remove(removed), (SERVERS | {"n4"}) - {removed}, set())
+
+        cluster.leader()
+        cluster.kill("follower")
+        cluster.until(lambda: len(cluster.roles()) == 3)
+        cluster.until(lambda: removed in cluster.roles())
+        value = write_next(cluster, count(1))
+        cluster.until(lambda: cluster.read() == value)
+
+    run(body)
