@@ -25,6 +25,11 @@ from tests.agent.processes import PATIENCE_S, REAL, get, running, wait_until
 Pipe = tuple[BinaryIO, TextIO]
 
 
+def dropped_lines(address: str) -> float:
+    gauges = json.loads(get(address, "/v1/metrics")[1])["Gauges"]
+    return next(gauge["Value"] for gauge in gauges if gauge["Name"] == "nomad.runtime.dropped_log_lines")
+
+
 @pytest.fixture
 def full_pipe() -> Iterator[Pipe]:
     """A pipe that's filled with blank lines."""
@@ -108,7 +113,12 @@ def test_agent_serves_and_stops_while_its_output_is_stalled(full_pipe: Pipe, tmp
             os.close(write_fd)
             with open(read_fd, "rb") as ready:
                 address = json.load(ready)["http"]
-            assert get(address, "/v1/metrics")[0] == 200
+            assert dropped_lines(address) == 0
+            for _ in range(10_000):
+                get(address, "/v1/" + "x" * 8000)  # logs the path
+                if dropped_lines(address):
+                    break
+            assert dropped_lines(address) > 0
             agent.terminate()
             assert agent.wait(PATIENCE_S) == 1
         finally:
