@@ -6,12 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from random import Random
 from typing import Final
+from zlib import crc32
 
 from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, Entry, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import Chunk, StoredChunk, Write
 from raftsim.server.storage.errors import LogRefused, StorageError
-from raftsim.server.storage.snapshots import state_digest
 from raftsim.sim.disk_content import InFlightWork, OnDurable, Store
 
 RETAINED_SNAPSHOTS: Final = 2
@@ -228,7 +228,7 @@ class SimSnapshots:
         for meta, state in self._kept:
             if meta.index == index:
                 if index not in self._digests:
-                    self._digests[index] = state_digest([state])
+                    self._digests[index] = crc32(state).to_bytes(4)
                 return StoredChunk(state[offset : offset + max_bytes], len(state), self._digests[index])
         return None
 

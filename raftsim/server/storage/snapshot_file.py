@@ -123,6 +123,11 @@ class Reader:
             self._file.close()
             raise
 
+    @property
+    def digest(self) -> bytes:
+        """The length and checksum, which tell this snapshot from another server's encoding of the same state."""
+        return _TRAILER.pack(self.length, self._crc)
+
     def read(self, offset: int, max_bytes: int) -> bytes:
         """Return up to `max_bytes` of the state, starting at `offset`."""
         first = offset // self._block_bytes

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import closing, suppress
-from hashlib import sha256
 from threading import Lock
 from typing import Final
 
@@ -20,7 +19,6 @@ from raftsim.server.storage.files import TEMPORARY, Directory
 from raftsim.server.storage.snapshot_file import BLOCK_BYTES, Reader, Writer, name_of, parse_name
 
 KEPT: Final = 2
-_DIGEST_BYTES: Final = 16
 RECEIVING: Final = ".receiving"
 
 
@@ -39,7 +37,6 @@ class Snapshots:
         self._directory = directory
         self._block_bytes = block_bytes
         self._receiving: Writer | None = None
-        self._digests: dict[int, bytes] = {}  # by index, for the snapshots that were last sent to followers
         self._lock = Lock()
         self._kept = _stored(directory)  # (term, index), oldest first
         while self._kept and self.newest is None:
@@ -148,23 +145,12 @@ class Snapshots:
         except FileNotFoundError:  # newer snapshots have just replaced it
             return None
         with closing(reader):
-            if index not in self._digests:
-                recent = list(self._digests.items())[1 - KEPT :]
-                self._digests = dict([*recent, (index, state_digest(reader.blocks()))])
-            return StoredChunk(reader.read(offset, max_bytes), reader.length, self._digests[index])
+            return StoredChunk(reader.read(offset, max_bytes), reader.length, reader.digest)
 
     def load(self, meta: SnapshotMeta) -> Iterator[bytes]:
         """Yield the state stored in the snapshot `meta`."""
         with closing(Reader(self._directory, meta.term, meta.index)) as reader:
             yield from reader.blocks()
-
-
-def state_digest(state: Iterable[bytes]) -> bytes:
-    """Return a value that identifies a snapshot's bytes, so that another leader can continue to send them."""
-    digest = sha256()
-    for block in state:
-        digest.update(block)
-    return digest.digest()[:_DIGEST_BYTES]
 
 
 def _stored(directory: Directory) -> list[tuple[int, int]]:

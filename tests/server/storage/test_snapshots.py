@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 from threading import Thread
+from unittest.mock import ANY
 
 import pytest
 
@@ -15,7 +16,7 @@ from raftsim.raft.output import Chunk, StoredChunk, Write
 from raftsim.server.storage.errors import CorruptSnapshot, StorageError
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.snapshot_file import Writer, name_of
-from raftsim.server.storage.snapshots import Snapshots, state_digest
+from raftsim.server.storage.snapshots import Snapshots
 from tests.server.storage.helpers import (
     BLOCK_BYTES,
     SMALL,
@@ -74,7 +75,6 @@ def test_snapshot_is_read_in_parts_of_any_size(length: int) -> None:
             assert chunk is not None
             data = chunk.data
             last = len(read) + len(data) == chunk.snapshot_size
-            assert chunk.digest == state_digest([STATE[:length]])
             assert len(data) == min(size, length - len(read))
             read += data
         assert read == STATE[:length]
@@ -152,6 +152,7 @@ def test_corruption_is_detected_on_every_read() -> None:
     snapshots.save(meta_of(30, 1), [STATE])
     (file,) = disk.snapshots.inodes.values()
     file.cached[file.cached.index(STATE[BLOCK_BYTES : BLOCK_BYTES + 9])] ^= 1
+    assert snapshots.read_chunk(30, 0, BLOCK_BYTES).data == STATE[:BLOCK_BYTES]
     with pytest.raises(CorruptSnapshot, match="invalid data block"):
         snapshots.read_chunk(30, 0, BLOCK_BYTES + 1)
     with pytest.raises(CorruptSnapshot, match="invalid data block"):
@@ -299,7 +300,7 @@ def test_startup_retains_two_newest_snapshots() -> None:
     snapshots = Snapshots(disk.snapshots)
     assert (snapshots.newest, snapshots.covered) == (meta_of(5, 1), 4)
     assert snapshots.list_with_sizes() == [(meta_of(4, 1), 0), (meta_of(5, 1), 0)]
-    assert [snapshots.read_chunk(index, 0, 10) for index in (3, 4)] == [None, StoredChunk(b"", 0, state_digest([]))]
+    assert [snapshots.read_chunk(index, 0, 10) for index in (3, 4)] == [None, StoredChunk(b"", 0, ANY)]
     assert disk.open_files == 0
 
 
@@ -328,3 +329,14 @@ def test_abandoned_transfers_leave_no_open_files() -> None:
         for index in (8, 9):
             wal.append(chunks(meta_of(index, 1), b"a", b"b")[:1])
     assert disk.open_files == 0
+
+
+def test_digest_depends_only_on_the_stored_bytes() -> None:
+    def digest(*parts: bytes) -> bytes:
+        snapshots = Snapshots(CrashDisk().snapshots, BLOCK_BYTES)
+        snapshots.save(meta_of(7, 1), parts)
+        return snapshots.read_chunk(7, 0, 1).digest
+
+    assert digest(STATE) == digest(STATE[:5], STATE[5:])
+    states = {STATE[cut:] + STATE[:cut] for cut in range(len(STATE))}
+    assert len({digest(state) for state in states}) == len(states) > 1
