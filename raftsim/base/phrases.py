@@ -1,4 +1,4 @@
-"""Formats counts, lists, and durations for messages."""
+"""Formats counts, lists, durations, and sizes for messages."""
 
 from __future__ import annotations
 
@@ -22,3 +22,11 @@ def plain_duration(duration_s: float) -> str:
     if duration_s >= 1:
         return f"{duration_s:,.{1 if duration_s >= 10 else 2}f} s"
     return f"{duration_s * 1000:.{0 if duration_s >= 0.01 else 1}f} ms"
+
+
+def plain_size(size_bytes: int) -> str:
+    """Format a size in decimal units, such as `12 B` or `3.4 MB`."""
+    for unit, unit_bytes in (("GB", 10**9), ("MB", 10**6), ("kB", 10**3)):
+        if size_bytes >= unit_bytes:
+            return f"{size_bytes / unit_bytes:,.1f} {unit}"
+    return f"{size_bytes} B"

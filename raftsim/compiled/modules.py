@@ -77,6 +77,8 @@ _RARELY_USED: Final = {
     "server/planned_discovery.py",
     "server/regions.py",
     "server/secret_filter.py",
+    "server/transfer_meter.py",
+    "server/transfer_text.py",
     "sim/joining.py",
     "sim/server_identities.py",
 }

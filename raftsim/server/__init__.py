@@ -14,7 +14,7 @@ Its limits are in `node_settings.py`. The other modules are grouped by subject:
   `token_expiry.py`, `root_key_activation.py`, `initial_config.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`
 - observability: `node_view.py`, `status_types.py`, `raft_status.py`, `latency_samples.py`, `change_events.py`,
-  `secret_filter.py`, `committed_configurations.py`
+  `secret_filter.py`, `committed_configurations.py`, `transfer_meter.py`, `transfer_text.py`
 - `storage`: on-disk data
 - `faults`: fault models for links, disks, and clocks
 """

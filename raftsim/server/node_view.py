@@ -29,8 +29,10 @@ from raftsim.server.status_types import (
     MemberStatus,
     MemoryStatus,
     ServerStatus,
+    SlowDiskStatus,
     WhyStatus,
 )
+from raftsim.server.transfer_meter import TransferMeter
 from raftsim.trace.events import APPLY, COMMIT, CONFIG, ROLE, START, SYNCED
 
 START_EVENT_ENTRIES: Final = 100  # maximum number of log entries in the START event
@@ -44,6 +46,8 @@ class NodeView:
         # Hostnames in `retry_join` that failed to resolve, with the reason. The agent sets this.
         self.unresolved: dict[str, str] = {}
         self.lookup_problems: Callable[[], list[LookupProblem]] | None = None  # also set by the agent
+        self.disk_problem: Callable[[], SlowDiskStatus | None] | None = None  # also set by the agent
+        self._transfers = TransferMeter()
 
     @property
     def id(self) -> str:
@@ -90,6 +94,10 @@ class NodeView:
         """Return events that reconstruct the current state. Their subjects are objects from raft/, not plain data."""
         return state_as_events(self._node.raft, self._node.durable_seq, self._node.applied_index)
 
+    def sample_transfers(self) -> None:
+        """Update `why.transfers` in the status. The agent calls this once per second."""
+        self._transfers.sample(self._node.raft, self._node.failure_detector, self._node.clock.now())
+
     def status(self, *, measured: bool = True) -> ServerStatus:
         """Return the body of /v1/raftsim/status.
 
@@ -114,6 +122,10 @@ class NodeView:
         }
         if self.lookup_problems is not None and (lookups := self.lookup_problems()):
             why["lookups"] = lookups
+        if transfers := self._transfers.view(node.raft):
+            why["transfers"] = transfers
+        if self.disk_problem is not None and (slow_disk := self.disk_problem()):
+            why["slow_disk"] = slow_disk
         server_status: ServerStatus = {
             **raft_status,  # type: ignore[typeddict-item]  # mypy expects the optional keys to come from here
             "why": why,

@@ -83,6 +83,28 @@ class LookupProblem(TypedDict):
     addresses: list[str]  # the last good addresses, which the server keeps using
 
 
+class SlowDiskStatus(TypedDict):
+    """A disk whose syncs are consistently too slow for the election timeout."""
+
+    sync_s: float  # the duration of the last sync, or of the pending one if `stuck` is set
+    limit_s: float
+    stuck: bool
+
+
+class TransferStatus(TypedDict):
+    """The leader's transfer to a follower that is catching up."""
+
+    id: str
+    kind: str  # "snapshot" or "log"
+    target_index: int  # the end of the leader's log
+    done_bytes: int
+    total_bytes: int | None  # an estimate for the log, and None until the leader has read a snapshot's first chunk
+    bytes_per_s: int
+    elapsed_s: float
+    remaining_s: float | None  # None unless the missing data is known to be shrinking
+    stalled: bool  # the follower is running, but hasn't acknowledged data for several seconds
+
+
 class WhyStatus(RaftReasons):
     """Explanations of the current state. Servers of earlier releases omit the optional keys."""
 
@@ -93,6 +115,8 @@ class WhyStatus(RaftReasons):
     # Whether the server has no data, and has found a cluster that it can't join until that cluster has a leader.
     waits_for_leader: NotRequired[bool]
     lookups: NotRequired[list[LookupProblem]]  # omitted if there are none
+    transfers: NotRequired[list[TransferStatus]]  # omitted if there are none
+    slow_disk: NotRequired[SlowDiskStatus]  # omitted unless the disk is slow
 
 
 class LatencySummary(TypedDict):

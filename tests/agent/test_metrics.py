@@ -227,3 +227,14 @@ def test_commit_time_needs_the_whole_write_to_commit_under_one_leader(leader: Me
     assert view["sampled"] == {}
     assert view["counters"]["raft.apply"]["Count"] == 0
     assert view["gauges"]["raft.leader.dispatchNumLogs"] == 3
+
+
+def test_transfers_and_a_slow_disk_have_gauges() -> None:
+    transfers = [
+        {"done_bytes": 100, "total_bytes": 400, "bytes_per_s": 50, "stalled": False},
+        {"done_bytes": 0, "total_bytes": None, "bytes_per_s": 0, "stalled": True},
+    ]
+    names = [f"raft.transfers.{name}" for name in ("active", "stalled", "remaining_bytes", "bytes_per_second")]
+    gauges = MeteredServer().view(why={"transfers": transfers, "slow_disk": {"stuck": True}})["gauges"]
+    assert [gauges[name] for name in (*names, "disk.slow")] == [2, 1, 300, 50, 1]
+    assert not any(MeteredServer().view()["gauges"][name] for name in (*names, "disk.slow"))

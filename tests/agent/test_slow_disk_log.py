@@ -5,7 +5,7 @@ import re
 import pytest
 
 from raftsim.agent import slow_disk_log
-from raftsim.agent.slow_disk_log import REPEAT_S, SlowDiskLog
+from raftsim.agent.slow_disk_log import REPEAT_S, REPORT_S, SlowDiskLog
 from raftsim.raft.output import Write
 from raftsim.raft.settings import Settings
 from raftsim.trace.events import SYNCED, WRITE
@@ -66,3 +66,31 @@ def test_sync_without_a_write_is_not_slow(warnings_for):
 @pytest.mark.parametrize(("gap_s", "count"), [(9.9, 1), (10.1, 2)])
 def test_warning_repeats_after_ten_seconds(warnings_for, gap_s, count):
     assert len(warnings_for((50, WRITE, 1), (51, SYNCED, 1), (52, WRITE, 2), (51 + gap_s, SYNCED, 2))) == count
+
+
+@pytest.mark.parametrize(
+    ("syncs_s", "idle_s", "is_slow"),
+    [([1, 1, 1], 1, True), ([9, 0.1, 1, 1], 0, False), ([1, 1, 1, 0.1], 0, False), ([1, 1, 1], REPORT_S, False)],
+)
+def test_status_needs_several_recent_slow_syncs_in_a_row(syncs_s, idle_s, is_slow):
+    clock = [0.0]
+    log = SlowDiskLog(Settings(), 1, lambda: clock[0])
+    for seq, sync_s in enumerate(syncs_s):
+        log.acts[WRITE](Write(seq, None))
+        clock[0] += sync_s
+        log.acts[SYNCED](seq)
+    clock[0] += idle_s
+    assert log.problem() == ({"sync_s": 1, "limit_s": 0.5, "stuck": False} if is_slow else None)
+
+
+def test_stuck_sync_is_reported_until_it_finishes(caplog):
+    clock = [0.0]
+    log = SlowDiskLog(Settings(), 1, lambda: clock[0])
+    log.acts[WRITE](Write(1, None))
+    for _ in range(15):
+        clock[0] += 1
+        log.warn_if_stuck()
+    assert caplog.messages == [f"slow disk: a sync hasn't finished after {seconds} s" for seconds in (4, 14)]
+    assert log.problem() == {"sync_s": 15, "limit_s": 0.5, "stuck": True}
+    log.acts[SYNCED](1)
+    assert log.problem() is None

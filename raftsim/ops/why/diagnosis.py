@@ -17,7 +17,8 @@ from raftsim.ops.why.names import display_names
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_rules import server_findings
 from raftsim.ops.why.server_state import WORKING, State
-from raftsim.ops.why.status_rules import commit_is_stuck, promotion_advice, status_findings
+from raftsim.ops.why.status_rules import commit_is_stuck, lookup_advice, promotion_advice, status_findings
+from raftsim.ops.why.transfer_rules import transfer_blocks_writes, transfer_findings
 from raftsim.products.facts import release
 from raftsim.products.observation import Observation, Source, Survey
 from raftsim.products.observer import observer_of
@@ -100,7 +101,7 @@ def diagnose(survey: Survey) -> Diagnosis:
         observations=observations,
         writable=_writable(case, other_cases),
         findings=gravest_first(findings),
-        advice=(*promotion_advice(case), *membership_advice(case)),
+        advice=(*lookup_advice(case), *promotion_advice(case), *membership_advice(case)),
     )
 
 
@@ -120,7 +121,7 @@ def _case(survey: Survey, group: Group) -> Case:
 
 
 def _findings(case: Case) -> list[Finding]:
-    return [*status_findings(case), *cluster_findings(case), *server_findings(case)]
+    return [*status_findings(case), *cluster_findings(case), *server_findings(case), *transfer_findings(case)]
 
 
 def _still_applies(finding: Finding, other: Case, main: Case) -> bool:
@@ -135,7 +136,7 @@ def _still_applies(finding: Finding, other: Case, main: Case) -> bool:
 
 def _writable(case: Case, other_cases: Sequence[Case]) -> bool | None:
     cluster = case.cluster
-    if cluster.writable and commit_is_stuck(case):
+    if cluster.writable and (commit_is_stuck(case) or transfer_blocks_writes(case)):
         return False
     # Unless most of the servers are in this cluster, it may not be the one that the user means.
     outsiders = [server for server in cluster.servers if not server.listed]

@@ -12,7 +12,7 @@ from raftsim.ops.why.case import Case
 from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.findings import Step, finding_json
 from raftsim.ops.why.roster import Server
-from raftsim.ops.why.server_state import WORKING, State
+from raftsim.ops.why.server_state import WORKING, State, transfer_to
 from raftsim.ops.why.status_rules import commit_is_stuck, statuses
 from raftsim.products.observation import Observation, Reachability, Source
 from raftsim.server.status_types import ServerStatus
@@ -74,7 +74,7 @@ def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str
     for other in diagnosis.other_cases:
         outsiders = [server for server in other.cluster.servers if server.api_address not in known_addresses]
         servers += (_server_json(server, State.FOREIGN) | {"Voter": None} for server in outsiders if server.response)
-    return {
+    document = {
         "Server": status_reasons.label(status, status["id"]) if status else address,
         "Subject": subject,
         "Verdict": " ".join([f"{headline(diagnosis)}.", *summaries]),
@@ -87,6 +87,8 @@ def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str
         "Servers": servers,
         "Findings": [finding_json(finding) for finding in diagnosis.findings],
     }
+    transfers = _transfers_json(diagnosis.case)
+    return {**document, "Transfers": transfers} if transfers else document
 
 
 def unreachable_error(observations: Sequence[Observation]) -> ApiError:
@@ -108,6 +110,23 @@ def _server_json(server: Server, state: State) -> dict[str, Any]:
         "Voter": member.voter,
         "State": state.value,
     }
+
+
+def _transfers_json(case: Case) -> list[dict[str, Any]]:
+    transfers = (transfer_to(server, case.cluster.claim) for server in case.cluster.in_state([State.LAGGING]))
+    return [
+        {
+            "ID": transfer["id"],
+            "Kind": transfer["kind"],
+            "DoneBytes": transfer["done_bytes"],
+            "TotalBytes": transfer["total_bytes"],
+            "BytesPerSecond": transfer["bytes_per_s"],
+            "RemainingSeconds": transfer["remaining_s"],
+            "Stalled": transfer["stalled"],
+        }
+        for transfer in transfers
+        if transfer
+    ]
 
 
 def _count(case: Case) -> str:

@@ -12,7 +12,7 @@ from raftsim.ops.why.case import Case
 from raftsim.ops.why.evidence import evidence_about
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
 from raftsim.ops.why.roster import Server
-from raftsim.ops.why.server_state import MISCONFIGURED, State
+from raftsim.ops.why.server_state import MISCONFIGURED, State, transfer_to
 from raftsim.products.observation import Reachability, Source
 
 
@@ -87,7 +87,9 @@ def _stalled(server: Server, case: Case) -> _Problem:
     return _Problem(Cause.DISK, Confidence.SYMPTOM, predicate, (_show_details(server, case),))
 
 
-def _lagging(server: Server, case: Case) -> _Problem:
+def _lagging(server: Server, case: Case) -> _Problem | None:
+    if transfer_to(server, case.cluster.claim):
+        return None  # transfer_rules.py reports it
     predicate = "is more than a second behind the leader"
     return _Problem(Cause.LAGGING, Confidence.SYMPTOM, predicate, (_show_details(server, case),))
 

@@ -13,6 +13,7 @@ from typing import Final
 from raftsim.ops.why.leadership import Claim
 from raftsim.ops.why.roster import Server
 from raftsim.products.observation import FollowerReport, Observation, Reachability, Source
+from raftsim.server.status_types import TransferStatus
 
 
 class State(StrEnum):
@@ -42,6 +43,8 @@ MISCONFIGURED: Final = (
     Reachability.TLS,
     Reachability.INVALID,
 )  # something responded, so this says nothing against the server
+# How a follower can appear during a transfer. A new server has no configuration until its first snapshot is complete.
+_EXPLAINED_BY_TRANSFER: Final = (State.FOLLOWER, State.UNKNOWN, State.STALLED, State.UNINITIALIZED)
 _MANY_HEARTBEATS: Final = 5  # with fewer, the leader may have been elected at the very end of the interval
 _STATE_BY_REACH: Final = {Reachability.REFUSED: State.DOWN, Reachability.SILENT: State.PAUSED}
 
@@ -59,6 +62,11 @@ class Context:
 
 
 def state_of(server: Server, context: Context) -> State:
+    state = _apparent_state(server, context)
+    return State.LAGGING if state in _EXPLAINED_BY_TRANSFER and transfer_to(server, context.claim) else state
+
+
+def _apparent_state(server: Server, context: Context) -> State:
     if server.just_timed_out and not server.process:
         return State.UNKNOWN
     if server.response:
@@ -73,6 +81,13 @@ def follower_report(server: Server, claim: Claim | None) -> FollowerReport | Non
     """Return the leader's current report on this server."""
     followers = claim.report.followers if claim and claim.report else ()
     return next((follower for follower in followers if follower.id == server.member.id), None)
+
+
+def transfer_to(server: Server, claim: Claim | None) -> TransferStatus | None:
+    """Return the leader's transfer to this server. Other products and earlier releases don't report transfers."""
+    status = claim.report.status if claim and claim.report else None
+    transfers = status["why"].get("transfers", []) if status else []
+    return next((transfer for transfer in transfers if transfer["id"] == server.member.id), None)
 
 
 def misses_heartbeats(server: Server, claim: Claim | None) -> bool:

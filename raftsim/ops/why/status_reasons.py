@@ -10,6 +10,7 @@ from typing import Final
 
 from raftsim.raft import vote_refusals
 from raftsim.server.status_types import MemberStatus, PlannedChangeStatus, ServerStatus
+from raftsim.server.transfer_text import describe_transfer
 
 _REJECTIONS: Final = {
     vote_refusals.HEARS_LEADER: "is in contact with a leader",
@@ -106,7 +107,9 @@ def node(status: ServerStatus, name: str) -> list[str] | None:
     exact = [server["id"] for server in _servers(status) if name in (server["id"], server["address"], server["name"])]
     short = [server["id"] for server in _servers(status) if (server["name"] or "").rpartition(".")[0] == name]
     ids = exact or short
-    return _rejected_connections(status, *ids) + _electability(status, ids[0]) if len(ids) == 1 else None
+    if len(ids) != 1:
+        return None
+    return _rejected_connections(status, ids[0]) + _electability(status, ids[0]) + _transfer(status, ids[0])
 
 
 def label(status: ServerStatus, id: str) -> str:
@@ -123,6 +126,14 @@ def _rejected_connections(status: ServerStatus, *ids: str) -> list[str]:
         f"{own_name} rejects connections with {label(status, id)}: {reason}."
         for id, reason in sorted(rejected.items())
         if not ids or id in ids
+    ]
+
+
+def _transfer(status: ServerStatus, id: str) -> list[str]:
+    return [
+        f"Transfer to {label(status, id)}: {describe_transfer(transfer)}."
+        for transfer in status["why"].get("transfers", [])
+        if transfer["id"] == id
     ]
 
 

@@ -11,6 +11,7 @@ from raftsim.ops.why.case import Case, keys_of
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import CANNOT_VOTE, WORKING, State
+from raftsim.ops.why.transfer_rules import awaited_voters
 from raftsim.raft.vote_refusals import HAS_NEWER_LOG, HEARS_LEADER, LOST_DISK
 from raftsim.server.status_types import ServerStatus
 
@@ -25,6 +26,7 @@ def status_findings(case: Case) -> Iterator[Finding]:
         _lost_data,
         _missing_initial_servers,
         _failed_elections,
+        _slow_disks,
         _unanswered_votes,
         _stuck_commit,
     ):
@@ -87,6 +89,17 @@ def promotion_advice(case: Case) -> Iterator[Step]:
         elif member.id in delays:
             delay = f" later: {delays[member.id]}" if delays[member.id] else ""
             yield Step(f"{name} is a non-voter. Autopilot will promote it{delay}")
+
+
+def lookup_advice(case: Case) -> Iterator[Step]:
+    """Report slow and failed DNS lookups. They aren't findings, because open connections don't depend on them."""
+    for status in statuses(case):
+        problems = []
+        for lookup in status["why"].get("lookups", []):
+            result = f"failed ({lookup['error']})" if lookup["error"] else f"is slow ({lookup['duration_s']:.1f} s)"
+            problems.append(f"The lookup of {lookup['host']} {result}")
+        if problems:
+            yield Step(". ".join([f"Check DNS on {case.name_of(status['id'])}", *problems]))
 
 
 def _rejected_connections(case: Case) -> Iterator[Finding]:
@@ -180,6 +193,30 @@ def _failed_elections(case: Case) -> Iterator[Finding]:
             )
 
 
+def _slow_disks(case: Case) -> Iterator[Finding]:
+    for status in statuses(case):
+        disk = status["why"].get("slow_disk")
+        if not disk:
+            continue
+        name = case.name_of(status["id"])
+        if disk["stuck"]:
+            summary = f"{name}'s disk is stuck."
+            evidence = f"A sync hasn't finished after {disk['sync_s']:.1f} s."
+            step = Step(f"Check {name}'s disk")
+        else:
+            summary = f"{name}'s disk is slow."
+            evidence = f"Several syncs in a row took over {disk['limit_s']:g} s, most recently {disk['sync_s']:.2f} s."
+            step = Step("Use a faster disk, or increase server.raft_multiplier on every server")
+        yield Finding(
+            cause=Cause.DISK,
+            servers=keys_of(_servers(case, [status["id"]])),
+            summary=summary,
+            evidence=(evidence,),
+            confidence=Confidence.PROVEN,
+            steps=(step,),
+        )
+
+
 def _unanswered_votes(case: Case) -> Iterator[Finding]:
     """Report vote requests that connected servers ignore. Either side's disk can cause that, so no server is listed."""
     for status in statuses(case):
@@ -200,7 +237,7 @@ def _unanswered_votes(case: Case) -> Iterator[Finding]:
 
 def _stuck_commit(case: Case) -> Iterator[Finding]:
     status = leader_status(case)
-    if not status or not commit_is_stuck(case):
+    if not status or not commit_is_stuck(case) or awaited_voters(case):
         return
     uncommitted = status["why"]["uncommitted"]
     servers = _servers(case, (uncommitted and uncommitted["missing"]) or [status["id"]])
