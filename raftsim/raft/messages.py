@@ -2,7 +2,8 @@
 
 `round` is a counter that the leader increments and followers echo back. It's used for check-quorum and read index. A
 reply only confirms reads up to the round that it carries, so a delayed reply can never confirm a newer read.
-`incarnation` identifies the sender's disk (disk_incarnation.py).
+`incarnation` identifies the sender's disk (disk_incarnation.py). `sync_ms` is how long a reply waited for that disk, if
+the wait was long enough to matter for flow control (window.py).
 """
 
 from __future__ import annotations
@@ -88,6 +89,7 @@ class AppendReply:
     round: int = 0
     incarnation: int = 0
     urgent: bool = False
+    sync_ms: int | None = None
 
 
 @dataclass(slots=True)
@@ -125,6 +127,7 @@ class InstallReply:
     round: int = 0
     incarnation: int = 0
     chunk_offset: int | None = None
+    sync_ms: int | None = None
 
 
 @dataclass(slots=True)

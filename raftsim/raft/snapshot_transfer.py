@@ -96,7 +96,7 @@ def on_chunk_reply(raft: RaftState, message: InstallReply, progress: Progress, n
         return
     if message.offset > transfer.acknowledged:
         transfer.advance(message.offset)
-        progress.window.acknowledge(message.offset, message.round, now, raft.settings)
+        progress.window.acknowledge(message.offset, message, now, raft.settings)
         if message.chunk_offset is not None:  # earlier releases discard a chunk that arrives together with another
             transfer.max_chunks = min(transfer.max_chunks + 1, MAX_INFLIGHT_CHUNKS)
     chunk_offset = transfer.acknowledged if message.chunk_offset is None else message.chunk_offset

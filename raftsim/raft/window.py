@@ -2,7 +2,8 @@
 
 Too few bytes leave a link idle, and too many wait in a queue that delays every other message. Like TCP Vegas, the
 window tells the two apart by their delay. It holds what the follower acknowledges in one *target time*, which is the
-round trip of an idle link plus a short queue. It doesn't matter whether the network or the follower is the bottleneck.
+round trip of an idle link plus a short queue. Round trips exclude the time that a reply waits for the follower's disk,
+because a slow disk needs larger batches, not smaller ones.
 
 Only speed depends on the window. A wrong estimate can't affect safety, and an empty window accepts any message.
 """
@@ -14,12 +15,13 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import Final
 
+from raftsim.raft.messages import AppendReply, InstallReply, Message
 from raftsim.raft.settings import Settings
 
 INITIAL_WINDOW_BYTES: Final = 32 << 10
 MIN_MESSAGE_BYTES: Final = 8 << 10
 # A window this small holds one message, which then measures the idle link. That corrects the estimate if the window
-# shrank because of latency, such as a disk that has slowed down, and not because of a queue.
+# shrank because the link's latency increased, and not because of a queue.
 MIN_WINDOW_BYTES: Final = MIN_MESSAGE_BYTES // 2
 # With several messages in a window, the link stays busy while the first acknowledgment returns.
 MESSAGES_PER_WINDOW: Final = 4
@@ -45,7 +47,7 @@ class Window:
     limit_bytes: int = INITIAL_WINDOW_BYTES
     acknowledged_bytes: int = 0  # the total in this term
     acknowledged_at: float = -inf
-    idle_trip_s: float = 0.0  # the current round trip without a queue, including the follower's sync
+    idle_trip_s: float = 0.0  # the current round trip without a queue
     fastest_trip_s: float = inf
 
     @property
@@ -61,7 +63,7 @@ class Window:
         return len(self.inflight) < max_messages and self.inflight_bytes < min(self.limit_bytes, max_bytes)
 
     def expire_estimate(self, now: float, settings: Settings) -> None:
-        """Return to the initial size if nothing was measured recently, because the link may have changed."""
+        """Return to the initial size if nothing was measured recently. A follower may return on a slower link."""
         lifetime_s = settings.election_timeout_max_s + 4 * self.idle_trip_s
         if not self.inflight and now - self.acknowledged_at > lifetime_s:
             self.limit_bytes = INITIAL_WINDOW_BYTES
@@ -77,16 +79,17 @@ class Window:
         self.inflight.clear()
         self.inflight_bytes = 0
 
-    def acknowledge(self, end: int, round: int, now: float, settings: Settings) -> None:
-        """Release the messages up to `end`, and resize the window. `round` is the round in the follower's reply."""
+    def acknowledge(self, end: int, reply: AppendReply | InstallReply, now: float, settings: Settings) -> None:
+        """Release the messages up to `end`, and resize the window."""
+        sync_s = (reply.sync_ms or 0) / 1000
         while self.inflight and self.inflight[0].end <= end:
             message = self.inflight.popleft()
             self.inflight_bytes -= message.size
             self.acknowledged_bytes += message.size
             self.acknowledged_at = now
             # A reply from an earlier round answers an earlier copy of the data, so it doesn't time this message.
-            if round >= message.round:
-                self._resize(message, now - message.sent_at, settings)
+            if reply.round >= message.round:
+                self._resize(message, max(0.0, now - message.sent_at - sync_s), settings)
 
     def _resize(self, message: InFlight, trip_s: float, settings: Settings) -> None:
         was_alone = message.bytes_ahead == 0
@@ -107,3 +110,11 @@ class Window:
             limit = max(limit, 2 * min(self.limit_bytes, MESSAGES_PER_WINDOW * message.size))
         self.fastest_trip_s = min(self.fastest_trip_s, trip_s)
         self.limit_bytes = max(MIN_WINDOW_BYTES, min(limit, settings.max_inflight_bytes))
+
+
+def report_sync_time(messages: list[Message], sync_s: float, settings: Settings) -> None:
+    """Record in each reply how long it waited for the disk, if the leader could take that for a queue."""
+    if sync_s > settings.heartbeat_interval_s / 4:
+        for message in messages:
+            if isinstance(message, (AppendReply, InstallReply)):
+                message.sync_ms = round(1000 * sync_s)

@@ -34,6 +34,7 @@ from raftsim.raft.output import (
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
+from raftsim.raft.window import report_sync_time
 from raftsim.server import peer_messages, requests
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.catch_up import CatchUp
@@ -105,8 +106,8 @@ class Node:
         # settings keep after a snapshot and the capacity of the event stream.
         self.far_behind = 16_384
         self.durable_seq = 0
-        # Each list is paired with the sequence number of the write that it's waiting for.
-        self.messages_after_sync: deque[tuple[int, list[Message]]] = deque()
+        # Each list comes with the sequence number of the write that it's waiting for, and when the wait began.
+        self.messages_after_sync: deque[tuple[int, float, list[Message]]] = deque()
         self.links = PeerLinks(self.raft, network)
         self.urgent_heartbeats = UrgentHeartbeats(self.raft, network)
         locks = leasing(machine)
@@ -208,7 +209,9 @@ class Node:
         self.latencies.record_sync(now)
         self.raft.persisted(seq, now)
         while self.messages_after_sync and self.messages_after_sync[0][0] <= seq:
-            self._send(self.messages_after_sync.popleft()[1])
+            _, since, messages = self.messages_after_sync.popleft()
+            report_sync_time(messages, now - since, self.raft.settings)
+            self._send(messages)
         self._turn_if_due()
 
     def request(self, request: Request, done: Callable[[Outcome], None]) -> None:
@@ -330,7 +333,7 @@ class Node:
             if output.sync_seq <= self.durable_seq:
                 self._send(output.send_after_sync)
             else:
-                self.messages_after_sync.append((output.sync_seq, output.send_after_sync))
+                self.messages_after_sync.append((output.sync_seq, self.clock.now(), output.send_after_sync))
         for chunk_request in output.chunks:
             self.compaction.read(chunk_request)
         if output.restore is not None:

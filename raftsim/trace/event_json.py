@@ -28,7 +28,11 @@ RECORDED_NAMES: Final[Mapping[str, str]] = {
 
 
 # These fields are None or False in almost every message, so they're recorded only when set.
-RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {"Append": ("lost_by", "urgent"), "AppendReply": ("urgent",)}
+RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
+    "Append": ("lost_by", "urgent"),
+    "AppendReply": ("urgent", "sync_ms"),
+    "InstallReply": ("sync_ms",),
+}
 
 
 def recorded_name(cls: type) -> str:

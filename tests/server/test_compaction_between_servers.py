@@ -195,7 +195,7 @@ def test_transfer_defers_a_snapshot_until_eight_times_the_threshold(policy: SetC
     assert station.save().index == 5 + 16
 
 
-@pytest.mark.parametrize(("silence_s", "snapshots"), [(0.9, 0), (1.1, 1)])
+@pytest.mark.parametrize(("silence_s", "snapshots"), [(29.9, 0), (30.1, 1)])
 def test_transfer_defers_snapshots_until_the_follower_times_out(silence_s: float, snapshots: int) -> None:
     station = sending(snapshot_threshold_entries=5, snapshot_chunk_bytes=1)
     station.read()

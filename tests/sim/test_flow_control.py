@@ -14,6 +14,7 @@ from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel, size_of
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, TransferLeadership
+from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
 from raftsim.trace.events import SEND
 
@@ -176,3 +177,41 @@ def test_window_recovers_after_the_latency_increases():
     assert not cluster.catches_up(1)
     cluster.limit(4, 0.3)
     assert cluster.catches_up(15)
+
+
+def test_short_outage_does_not_waste_a_transfer():
+    cluster = Lagging(50, 20_000, snapshot=True)
+    cluster.limit(1)
+    cluster.repeat(0.1, lambda _: put("busy", "x" * 1_000))
+    assert not cluster.catches_up(6)
+    cluster.limit(1, loss=1.0)
+    assert not cluster.catches_up(3)
+    cluster.limit(1)
+    assert cluster.catches_up(5)
+
+
+def latencies(world, requests, interval_s):
+    """Send the requests to the leader, and return their sorted latencies in virtual seconds."""
+    assert world.run_until(lambda: converged(world), 20)
+    results = []
+    for request in requests:
+        world.submit(
+            world.leader(), request, lambda outcome, sent=world.now: results.append((world.now - sent, outcome.kind))
+        )
+        world.run(interval_s)
+    world.run(5)
+    assert [kind for _, kind in results] == [OK] * len(requests)
+    return sorted(latency for latency, _ in results)
+
+
+@pytest.mark.parametrize("sync_s", [(0.01, 0.3), (0.3, 0.35)])
+def test_slow_disks_do_not_shrink_the_window(sync_s):
+    world = World(3, seed=1, network=NetworkModel(fifo=True), disk=DiskModel(*sync_s))
+    assert latencies(world, [put("k", "x" * 20_000)] * 400, 0.025)[200] < 1
+
+
+def test_distant_link_delays_neither_frequent_reads_nor_repeated_bursts():
+    world = World(3, seed=1, network=NetworkModel(Uniform(0.049, 0.051), fifo=True))
+    assert latencies(world, [get("k")] * 1500, 0.00025)[-1] < 0.11
+    slowest = [latencies(world, [put("k", "x" * 20_000)] * 50, 0)[-1] for _ in range(3)]
+    assert slowest[-1] < 0.11

@@ -181,7 +181,7 @@ def stale_write_completion() -> None:
 
     def acknowledge(node: Node, seq: int) -> None:
         synced(node, seq)
-        for _, promised in node.messages_after_sync:
+        for _, _, promised in node.messages_after_sync:
             due: list[Message] = [
                 message
                 for message in promised

@@ -25,10 +25,10 @@ from tests.network.wire.corruption import with_each_field_replaced
 
 VOTE = (1, 7, "n1", "n2", 10, 6, False, False)
 APPEND = (3, 7, "n1", "n2", 10, 6, ((7, 1, b"x"),), 9, 2, None, True)
-REPLY = (4, 7, "n2", "n1", True, 11, 0, 0, 2, 0, True)
+REPLY = (4, 7, "n2", "n1", True, 11, 0, 0, 2, 0, True, 30)
 CONFIG = (("n1",), (), ("n2",), (), False, (("n1", "127.0.0.1:4647", 7), ("n2", "127.0.0.1:4657")), ("n2",))
 INSTALL = (7, 7, "n1", "n2", (10, 6, CONFIG, 1), 4096, b"x", True, 2, b"digest")
-INSTALL_REPLY = (8, 7, "n2", "n1", 10, 4097, True, 2, 9, 4096)
+INSTALL_REPLY = (8, 7, "n2", "n1", 10, 4097, True, 2, 9, 4096, 30)
 TIMEOUT_NOW = (9, 7, "n1", "n2")
 INCARNATION_CHECK = (10, 0, "n1", "n2", 5, 0, False, True)
 RELAY = (5, "n1", "n2", 1, (2, ("get", "default", "a"), False, None, 0.0))
@@ -50,7 +50,7 @@ REMOVE_BY_ADDRESS = (5, "n1", "n2", 1, (5, (("remove", "", "127.0.0.1:4667"),)))
 JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667"))
 RENEW_LOCK = (5, "n1", "n2", 1, (11, "default", "a", "lock"))
 # The values of the trailing fields that earlier releases omit, by tag.
-DEFAULTS = {3: (None, False), 4: (False,), 7: (b"",), 8: (None,)}
+DEFAULTS = {3: (None, False), 4: (False, None), 7: (b"",), 8: (None, None)}
 PEER_MESSAGES = [
     VOTE,
     VOTE_REPLY,
