@@ -1,0 +1,46 @@
+"""Each check of the swarm's catch-up on a slow link detects the flow control bug that it's meant for."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+
+import pytest
+
+from raftsim.bughunt.swarm.fault_mix import FaultMix
+from raftsim.bughunt.swarm.slow_catch_up import catch_up_on_slow_link
+from raftsim.check.violation import InvariantViolated
+from raftsim.raft.settings import Settings
+from raftsim.server.node_settings import NodeSettings
+from raftsim.sim.world import World
+
+SNAPSHOTS = NodeSettings(snapshot_threshold_entries=10, trailing_entries=0)
+FAULT_MIX = replace(FaultMix.draw(Random(0)), settings=Settings(), node_settings=SNAPSHOTS)
+
+
+def run_seeds():
+    worlds = [World(3, seed=seed, node_settings=SNAPSHOTS) for seed in range(12)]
+    return [catch_up_on_slow_link(world, FAULT_MIX, Random(world.seed), ()) for world in worlds]
+
+
+def is_overdue(progress):
+    inflight = progress.window.inflight
+    return bool(inflight) and progress.heartbeat_sent - inflight[0].sent_at > 0.5
+
+
+def test_correct_servers_pass():
+    assert all(run_seeds())
+
+
+@pytest.mark.parametrize(
+    ("target", "bug", "problem"),
+    [
+        ("server.urgent_heartbeats.UrgentHeartbeats.tick", lambda *_: None, "stepped down"),
+        ("raft.snapshot_transfer._lost_chunk", is_overdue, "the leader sent"),
+        ("raft.snapshot_transfer.send_chunk", lambda *_: None, "hadn't caught up"),
+    ],
+)
+def test_bug_is_detected(monkeypatch, target, bug, problem):
+    monkeypatch.setattr(f"raftsim.{target}", bug)
+    with pytest.raises(InvariantViolated, match=problem):
+        run_seeds()
