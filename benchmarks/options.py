@@ -114,10 +114,16 @@ def running(system: System, servers: int = SERVERS) -> Iterator[Cluster]:
 
 def run(main: Callable[[], None]) -> None:
     """Run `main` as a program. SIGTERM cleans up like Ctrl-C, and a BenchmarkError is printed on one line."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    signal.signal(signal.SIGTERM, _exit_once)
     try:
         main()
     except BenchmarkError as error:
         sys.exit(f"error: {error}")
     except KeyboardInterrupt:
         sys.exit(130)
+
+
+def _exit_once(*_: object) -> None:
+    # `timeout` sends SIGTERM twice. A second exception would interrupt the cleanup, and can deadlock `subprocess`.
+    signal.signal(signal.SIGTERM, lambda *_: None)
+    sys.exit(1)
