@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import signal
 import socket
 import subprocess
@@ -35,6 +36,7 @@ class EtcdCluster:
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
         self._clients: dict[str, str] = {}
         self._peers: dict[str, str] = {}
+        self._announced: dict[str, str] = {}  # the initial cluster that `member add` printed for each new server
         self._learners: set[str] = set()  # Learners only serve status requests.
         self._first = [f"n{number}" for number in range(1, servers + 1)]
         for name in self._first:
@@ -56,7 +58,7 @@ class EtcdCluster:
         return [name for name, process in self._processes.items() if process.poll() is None]
 
     def start(self, name: str, state: str = "existing") -> None:
-        listed = ",".join(f"{one}={url}" for one, url in self._peers.items())
+        listed = self._announced.pop(name, "") or ",".join(f"{one}={url}" for one, url in self._peers.items())
         command = [
             "etcd", f"--name={name}", f"--data-dir={self._folder / name}",
             f"--listen-client-urls={self._clients[name]}", f"--advertise-client-urls={self._clients[name]}",
@@ -164,6 +166,8 @@ class EtcdCluster:
         ).returncode:
             assert time.monotonic() < end, done.stderr
             time.sleep(0.5)
+        if announced := re.search(r'ETCD_INITIAL_CLUSTER="(.*)"', done.stdout):
+            self._announced[name] = announced[1]
         return done.stdout
 
     def _place(self, name: str) -> None:
