@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from itertools import count
 
+from tests.conformance.conftest import SIMULATED
+
 SERVERS = {"n1", "n2", "n3"}
 
 
@@ -53,11 +55,20 @@ def test_failover_and_quorum_loss(run):
     run(body)
 
 
-def test_replacing_a_peer(run):
+def test_replacing_a_peer(run, interface):
     def body(cluster):
         def change(request, voters, non_voters):
-            cluster.until(lambda: request() == "ok" or cluster.configuration() == (voters, non_voters))
+            outcomes = []
+
+            def is_done():
+                outcomes.append(request())
+                return outcomes[-1] == "ok" or cluster.configuration() == (voters, non_voters)
+
+            cluster.until(is_done)
             cluster.until(lambda: cluster.configuration() == (voters, non_voters))
+            assert set(outcomes) != {"refused"}
+            if interface in SIMULATED:
+                assert outcomes == ["ok"]
 
         cluster.leader()
         assert cluster.add() == "ok"
@@ -65,6 +76,7 @@ def test_replacing_a_peer(run):
         change(lambda: cluster.promote("n4"), SERVERS | {"n4"}, set())
         removed = min(SERVERS - {cluster.leader()})  # the first server that `follower` would otherwise select
         change(lambda: cluster.remove(removed), (SERVERS | {"n4"}) - {removed}, set())
+        cluster.until(lambda: cluster.remove(removed) == ("error" if interface == "cli" else "refused"))
 
         cluster.leader()
         cluster.kill("follower")
