@@ -103,6 +103,12 @@ class FixtureFaults(LocalFaults, CuttableLinks, Disks, Clocks):
         self._cuts.intersection_update(but)
         self.block_peers()
 
+    def send_missed_faults(self, name: str) -> None:
+        """Send a resumed server the faults that changed while it was paused."""
+        self.block_peers()
+        if self.has_hidden_faults:
+            self.scenario_faults.fault_state.apply_pending(name)
+
     def block_peers(self) -> None:
         """Send the cuts to the running servers. A server forgets them when it restarts."""
         nodes = self.cluster.nodes

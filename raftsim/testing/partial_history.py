@@ -31,10 +31,11 @@ class PartialHistory(RequestHistory):
         return sorted({write.key for write in writes if write.returned is not None})
 
     def without_foreign_values(self) -> list[Operation]:
-        """Return the operations, except for reads of values that the fixture hadn't written."""
+        """Return the operations, except for reads of values that another client may have written last."""
 
         def is_checked(read: Operation, write: Operation) -> bool:
-            return write.called < _returned(read) and read.output in (None, write.argument)
+            is_outdated = _returned(write) < read.called and read.index < write.index
+            return is_outdated or (write.called < _returned(read) and read.output in (None, write.argument))
 
         return self._filter_reads(is_checked)
 

@@ -38,6 +38,19 @@ def test_lost_write_fails_the_test(monkeypatch, has_old_value, is_explicit, mess
         simulate(main)
 
 
+def test_verify_detects_a_lost_overwrite_of_the_programs_value(monkeypatch):
+    repeat_first_read(monkeypatch, VirtualTarget)
+
+    async def main(cluster):
+        await http("PUT", f"{cluster.address}/v1/var/a", json={"Items": {"value": "old"}})
+        await cluster.value("a")
+        await cluster.write("a", "new")
+        await cluster.verify()
+
+    with pytest.raises(ClusterError, match="verification failed"):
+        simulate(main)
+
+
 @pytest.mark.parametrize("change", ["delete", "rewrite", "restore", "restore empty", "wipe"])
 async def test_undoing_a_write_only_fails_an_explicit_check(virtual_cluster, change):
     variable, snapshot = (f"{virtual_cluster.address}/v1/{route}" for route in ("var/a", "operator/snapshot"))
@@ -136,6 +149,16 @@ async def test_removed_leader_is_not_selected_while_paused(virtual_cluster):
     virtual_cluster.kill("leader")
     with pytest.raises(ClusterError, match="no leader"):
         virtual_cluster.kill("leader")
+
+
+@pytest.mark.live
+@pytest.mark.integration
+@pytest.mark.raftsim(nodes=1)
+def test_disk_fault_reaches_a_paused_server(raftsim_cluster):
+    raftsim_cluster.pause("n1")
+    raftsim_cluster.disk("n1", read_only=True)
+    raftsim_cluster.resume("n1")
+    assert raftsim_cluster.write("a", "b").kind != "ok"
 
 
 async def test_unknown_peer_is_rejected(virtual_cluster):
