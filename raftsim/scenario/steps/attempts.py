@@ -45,6 +45,8 @@ class AttemptRequest:
         write = write_in_request(self.request) if context.target.samples is None else None
         if write and (kind := write_outcome(write, outcome)):
             context.record_write(write, kind)
+        elif isinstance(self.request, Command):
+            context.report.writes[outcome.kind] += 1
         _report(context, f"{self._label()[:_MAX_LABEL]} via {name}", outcome.kind, outcome.reason)
         return outcome
 

@@ -21,6 +21,7 @@ import pytest
 from raftsim.cli.main import main
 from raftsim.scenario import library
 from tests.cli.terminal import CRASH, run_on_terminal
+from tests.docs.pages import DOCS, blocks
 
 PASSES = "name: passes\nsteps:\n  - until: {leader: one}\n"
 VIOLATED = "name: violated\nsteps:\n  - until: {term: '> 90'}\n    within: 1s\n"
@@ -87,6 +88,17 @@ def test_exit_code_reflects_the_worst_verdict(
     assert main(["run", *names]) == code
     out = capsys.readouterr().out
     assert out.count("Replay: ") == (0 if code == 2 else len(names))
+
+
+def test_summary_counts_attempted_commands(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    requests = [{"command": "sheep"}, {"command": "x" * 101}, {"query": ["count", "sheep"]}]
+    path = files / "commands.yaml"
+    path.write_text(PASSES + "".join(f"  - attempt: {json.dumps(request)}\n" for request in requests))
+    page = blocks(DOCS / "how-to/write-a-state-machine.md")
+    (counter,) = (block for block in page if block.options.get("file") == "counter.py")
+    Path("named_counters.py").write_text("\n".join(counter.body))
+    assert main(["run", str(path), "-machine=named_counters.py:Counter", "-seed=1"]) == 0
+    assert "2 writes: 1 acknowledged, 1 refused" in capsys.readouterr().out
 
 
 def test_text_output(files: Path, capsys: pytest.CaptureFixture[str]) -> None:
