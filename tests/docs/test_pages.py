@@ -12,6 +12,7 @@ from tests.docs.play import differences, needs
 # The index, pages that other tests compare with the code, and benchmarks.
 NOTHING_TO_RUN = {
     "README.md",
+    "explanation/slow-links.md",
     "how-to/test-an-mit-lab-solution.md",
     "reference/compatibility.md",
     "reference/interfaces.md",
