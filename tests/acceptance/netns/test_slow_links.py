@@ -142,3 +142,16 @@ def test_transfer_resumes_after_a_connection_reset(lan_cluster: Cluster, method:
     if not follower.host.reset_connections(leader.host):
         pytest.skip(not_applicable("the kernel can't reset connections without CONFIG_INET_DIAG_DESTROY"))
     backlog.check_catch_up()
+
+
+def test_leader_reports_the_transfer(lan_cluster: Cluster, method: str) -> None:
+    leader, _, follower = lan_cluster.start()
+    backlog = fall_behind(leader, follower, method, 1_500_000)
+    follower.host.limit_downlink(1)
+    follower.start()
+    leader.agents[-1].wait_for("is catching up")
+    (transfer,) = leader.status()["why"]["transfers"]
+    assert transfer["kind"] == method
+    assert 0 < transfer["done_bytes"] < transfer["total_bytes"]
+    backlog.check_catch_up()
+    leader.agents[-1].wait_for("caught up after")

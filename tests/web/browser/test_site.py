@@ -114,8 +114,11 @@ async def test_first_click_does_not_wait_for_the_simulator(visit: Visit, live: s
     page = await visit(live)  # its worker never starts Python
     await page.get_by_role("button", name="n1, leader").click(force=True)
     await expect(page.locator("#tour-text")).to_contain_text("The server is gone, and so is x")
-    worker = page.workers[0] if page.workers else await page.wait_for_event("worker")
-    assert worker.url.endswith("/worker.mjs?search")
+
+    def is_simulator(worker) -> bool:  # in Firefox, the list can include another page's worker
+        return worker.url.endswith("/worker.mjs?search")
+
+    assert any(map(is_simulator, page.workers)) or await page.wait_for_event("worker", is_simulator)
 
 
 @CALLS_WORKER
