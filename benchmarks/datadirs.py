@@ -14,6 +14,7 @@ from raftsim.machine.variable_commands import put_command
 from raftsim.raft.config import Config
 from raftsim.raft.log import bootstrapped
 from raftsim.server.storage.data_dir import DataDir
+from raftsim.server.storage.file_system import OS_FILES
 
 
 @contextmanager
@@ -26,7 +27,7 @@ def fresh(config_path: Path) -> Iterator[tuple[DataDir, Config]]:
     assert config.data_dir is not None
     server_dir = config.data_dir / "server"
     server_dir.mkdir(parents=True)
-    own, settings = identify(config, server_dir, StoredState())
+    own, settings = identify(config, server_dir, StoredState(), OS_FILES)
     assert settings.plan is not None, "the agent must be an initial server"
     data = DataDir.open(server_dir, cluster_id=config.cluster_id or "benchmark", server_id=own.id)
     try:

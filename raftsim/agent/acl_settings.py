@@ -9,6 +9,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.config import AgentConfig
 from raftsim.agent.server_files import read_file
 from raftsim.http.go_values import parse_uint
+from raftsim.server.storage.file_system import FileSystem
 
 RESET_FILE: Final = "acl-bootstrap-reset"  # in the server subdirectory of the data directory
 _MAX_RESET_BYTES: Final = 64
@@ -17,16 +18,17 @@ _acl_logger: Final = logging.getLogger("raftsim.acl")
 
 
 class Acl:
-    def __init__(self, config: AgentConfig) -> None:
+    def __init__(self, config: AgentConfig, files: FileSystem) -> None:
         self.owner = config.owner
         self.min_ttl_ns = round(config.acl_min_ttl_s * 1e9)
         self.max_ttl_ns = round(config.acl_max_ttl_s * 1e9)
         self._path = config.server_dir / RESET_FILE
+        self._files = files
 
     def reset_index(self) -> int:
         """Return the index in the reset file, or 0 if the file is missing or doesn't contain a number."""
         try:
-            content = read_file(self._path, _MAX_RESET_BYTES)
+            content = read_file(self._path, _MAX_RESET_BYTES, self._files)
         except ConfigError as error:
             _acl_logger.error("can't read %s", error)
             return 0

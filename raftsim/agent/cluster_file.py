@@ -15,10 +15,9 @@ from typing import Any, Final
 from raftsim.agent import ConfigError
 from raftsim.agent.formats.config_files import MAX_FILE_BYTES
 from raftsim.agent.server_files import read_file
-from raftsim.base import system
 from raftsim.raft.config import Server
 from raftsim.server.discovery_view import Decision
-from raftsim.server.storage.files import OsDirectory
+from raftsim.server.storage.file_system import FileSystem
 
 CLUSTER_FILE: Final = "cluster.json"
 
@@ -32,17 +31,17 @@ class ClusterFile:
     settings: Mapping[str, Any] | None
 
 
-def read_cluster_file(server_dir: Path) -> ClusterFile | None:
+def read_cluster_file(server_dir: Path, files: FileSystem) -> ClusterFile | None:
     """Return the recorded decision, or None if there's no file. Raises ConfigError if the file can't be read."""
     path = server_dir / CLUSTER_FILE
-    content = read_file(path, MAX_FILE_BYTES)
+    content = read_file(path, MAX_FILE_BYTES, files)
     try:
         return None if content is None else _parse(json.loads(content))
     except ValueError:
         raise ConfigError(f"{path}: not a valid cluster file") from None
 
 
-def write_cluster_file(server_dir: Path, decision: Decision, settings: Mapping[str, Any]) -> None:
+def write_cluster_file(server_dir: Path, decision: Decision, settings: Mapping[str, Any], files: FileSystem) -> None:
     """Write the decision durably. Raises OSError."""
     servers = decision.first.servers if decision.first else ()
     document = {
@@ -50,7 +49,7 @@ def write_cluster_file(server_dir: Path, decision: Decision, settings: Mapping[s
         "first_servers": [{"id": server.id, "address": server.address} for server in servers],
         "settings": settings,
     }
-    write_durably(server_dir / CLUSTER_FILE, json.dumps(document, indent=2) + "\n")
+    write_durably(server_dir / CLUSTER_FILE, json.dumps(document, indent=2) + "\n", files)
 
 
 def _parse(document: Any) -> ClusterFile:
@@ -68,12 +67,9 @@ def _parse_server(row: Any) -> Server:
     raise ValueError
 
 
-def write_durably(path: Path, text: str) -> None:
+def write_durably(path: Path, text: str, files: FileSystem) -> None:
     """Atomically replace the file at `path`, so a crash leaves either the old or the new contents. Raises OSError."""
     temp_path = path.with_suffix(".tmp")
-    with temp_path.open("w") as file:
-        file.write(text)
-        file.flush()
-        system.sync(file.fileno())
-    temp_path.replace(path)
-    OsDirectory(path.parent, make=False).sync()
+    files.write(temp_path, text.encode())
+    files.rename(temp_path, path)
+    files.directory(path.parent, make=False).sync()

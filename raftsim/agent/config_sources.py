@@ -29,6 +29,7 @@ from raftsim.agent.formats.config_files import files_of, read_document
 from raftsim.agent.formats.document import Unreadable, joined
 from raftsim.machine.scheduler_config import ALGORITHMS
 from raftsim.network.tls.settings import OLD_VERSIONS, WEAK_SUITES
+from raftsim.server.storage.file_system import OS_FILES, FileSystem
 
 FLAGS: Final = "command line"
 DEFAULT: Final = "default"
@@ -75,13 +76,15 @@ class Resolved:
     warnings: tuple[str, ...]
 
 
-def read_all(paths: Sequence[Path], flags: Mapping[str, Any], *, nomad: bool = False) -> list[Layer]:
+def read_all(
+    paths: Sequence[Path], flags: Mapping[str, Any], files: FileSystem = OS_FILES, *, nomad: bool = False
+) -> list[Layer]:
     """Return one layer for each file, followed by a layer for the flags.
 
     Set `nomad` if the files were written for Nomad. Raft protocol 3 then becomes the default, and unknown keys are only
     warnings. Raises ConfigError if a path can't be read or a flag is invalid.
     """
-    layers = [layer for path in paths for layer in read_layers(path, lenient=nomad)]
+    layers = [layer for path in paths for layer in read_layers(path, files, lenient=nomad)]
     if nomad:
         layers.insert(0, Layer(NOMAD, {_PROTOCOL_KEY: SourcedValue(3, 3, NOMAD)}))
     unused = check_layer(FLAGS, {key: value for key, value in flags.items() if key not in KEYS})
@@ -165,13 +168,13 @@ def _defaults(merged: Mapping[str, SourcedValue]) -> dict[str, SourcedValue]:
     return defaults
 
 
-def read_layers(path: Path, *, lenient: bool = False) -> list[Layer]:
+def read_layers(path: Path, files: FileSystem = OS_FILES, *, lenient: bool = False) -> list[Layer]:
     """Return the layer for a file, or a layer for each file in a directory, sorted by name.
 
     With `lenient`, unknown keys are only warnings. Raises ConfigError.
     """
     try:
-        return [_read_file(file, lenient=lenient) for file in files_of(path)]
+        return [_read_file(file, files, lenient=lenient) for file in files_of(path, files)]
     except OSError as error:
         raise ConfigError(f"{path}: {error.strerror}") from None
 
@@ -188,9 +191,9 @@ def check_layer(
     return Layer(source, reader.values, reader.warnings, reader.problems)
 
 
-def _read_file(path: Path, *, lenient: bool) -> Layer:
+def _read_file(path: Path, files: FileSystem, *, lenient: bool) -> Layer:
     try:
-        document = read_document(path)
+        document = read_document(path, files)
     except Unreadable as error:
         where = f"{path}:{error.line}" if error.line else f"{path}"
         return Layer(str(path), {}, problems=[f"{where}: {error}"])

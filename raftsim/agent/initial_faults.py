@@ -16,12 +16,13 @@ from raftsim.agent.server_files import FAULTS
 from raftsim.network.faults import Faults
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
+from raftsim.server.storage.file_system import FileSystem
 
 T = TypeVar("T", Settings, NodeSettings)
 
 
 def read_initial_faults(
-    server_dir: Path, settings: Settings, node_settings: NodeSettings
+    server_dir: Path, settings: Settings, node_settings: NodeSettings, files: FileSystem
 ) -> tuple[Faults, Settings, NodeSettings]:
     """Return the faults and settings to start with.
 
@@ -30,7 +31,7 @@ def read_initial_faults(
     path = server_dir / FAULTS
     faults = Faults()
     try:
-        document = json.loads(path.read_bytes())
+        document = json.loads(files.read(path))
         overrides = document.pop("settings", {})
         settings = _with_overrides(settings, overrides)
         node_settings = _with_overrides(node_settings, overrides)

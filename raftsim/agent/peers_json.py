@@ -22,7 +22,8 @@ from raftsim.base import log_markers
 from raftsim.base.text_files import decode_text
 from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Config, Server, check
-from raftsim.server.storage.files import OsDirectory, publish
+from raftsim.server.storage.file_system import FileSystem
+from raftsim.server.storage.files import publish
 from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.quorum_recovery import complete_replacement, replace_members
 
@@ -62,21 +63,21 @@ directory when the cluster is healthy again.
 """
 
 
-def complete_interrupted_recovery(server_dir: Path) -> list[str]:
+def complete_interrupted_recovery(server_dir: Path, files: FileSystem) -> list[str]:
     """Finish a recovery that a crash interrupted, and return messages for the operator. Raises StorageError."""
-    backup_dir = complete_replacement(server_dir, PEERS_JSON)
+    backup_dir = complete_replacement(server_dir, PEERS_JSON, files)
     if backup_dir is None:
         return []
     return [f"completed an interrupted {PEERS_JSON} recovery; the old state is saved in {backup_dir}"]
 
 
-def recover(server_dir: Path, raft_protocol: int, owner: Identity, address: str) -> list[str]:
+def recover(server_dir: Path, raft_protocol: int, owner: Identity, address: str, files: FileSystem) -> list[str]:
     """Apply peers.json to the data of `owner`, the server at `address`, and return messages for the operator.
 
     Raises ConfigError if the file is invalid, or StorageError if the state can't be recovered.
     """
     path = server_dir / "raft" / PEERS_JSON
-    members = read_peers(path, raft_protocol)
+    members = read_peers(path, raft_protocol, files)
     if members is None:
         return []
     if owner.server_id not in members.members():
@@ -85,6 +86,7 @@ def recover(server_dir: Path, raft_protocol: int, owner: Identity, address: str)
     result = replace_members(
         server_dir,
         members,
+        files,
         whose=owner,
         order=PEERS_JSON,
         aside=time.strftime("before-recovery-%Y%m%dT%H%M%SZ", time.gmtime()),
@@ -99,7 +101,7 @@ def recover(server_dir: Path, raft_protocol: int, owner: Identity, address: str)
     return [summary, *result.notes]
 
 
-def reject_misplaced(data_dir: Path | None, server_dir: Path) -> None:
+def reject_misplaced(data_dir: Path | None, server_dir: Path, files: FileSystem) -> None:
     """Raise ConfigError if there's a peers.json in the wrong place.
 
     This checks the location that Consul and Vault use, and the parents of the correct directory.
@@ -109,23 +111,23 @@ def reject_misplaced(data_dir: Path | None, server_dir: Path) -> None:
     if data_dir:
         directories += [data_dir / "raft", data_dir]
     for path in (directory / PEERS_JSON for directory in directories):
-        if path != expected and path.exists():
+        if path != expected and files.exists(path):
             raise ConfigError(f"{path}: this file is in the wrong directory; move it to {expected.parent} or delete it")
 
 
-def write_peers_info(server_dir: Path) -> None:
+def write_peers_info(server_dir: Path, files: FileSystem) -> None:
     """Write peers.info if it doesn't exist. Raises OSError."""
     raft = server_dir / "raft"
-    if not (raft / PEERS_INFO).exists():
-        publish(OsDirectory(raft), PEERS_INFO, _INFO.encode())
+    if not files.exists(raft / PEERS_INFO):
+        publish(files.directory(raft), PEERS_INFO, _INFO.encode())
 
 
-def read_peers(path: Path, raft_protocol: int) -> Config | None:
+def read_peers(path: Path, raft_protocol: int, files: FileSystem) -> Config | None:
     """Return the membership in a peers.json file, or None if there's no file.
 
     Raises ConfigError with the cause and location of any error.
     """
-    if (content := read_file(path, MAX_FILE_BYTES + 1)) is None:
+    if (content := read_file(path, MAX_FILE_BYTES + 1, files)) is None:
         return None
     try:
         if len(content) > MAX_FILE_BYTES:

@@ -7,26 +7,26 @@ from pathlib import Path
 from typing import Final
 
 from raftsim.agent import ConfigError
+from raftsim.server.storage.file_system import FileSystem
 
 NODE_ID: Final = "node-id"  # contains a lowercase UUID
 FAULTS: Final = "faults.json"  # contains the body of a PUT to /v1/raftsim/fault, plus `settings`
 _NODE_ID_MAX_BYTES = 256
 
 
-def read_file(path: Path, max_bytes: int) -> bytes | None:
+def read_file(path: Path, max_bytes: int, files: FileSystem) -> bytes | None:
     """Return up to `max_bytes` of a file, or None if it doesn't exist. Raises ConfigError."""
     try:
-        with path.open("rb") as file:
-            return file.read(max_bytes)
+        return files.read(path, max_bytes)
     except FileNotFoundError:
         return None
     except OSError as error:
         raise ConfigError(f"{path}: {error.strerror}") from None
 
 
-def read_node_id(path: Path) -> str | None:
+def read_node_id(path: Path, files: FileSystem) -> str | None:
     """Return the ID in a node-id file, or None if there's no file. Raises ConfigError if the ID isn't a UUID."""
-    if (content := read_file(path, _NODE_ID_MAX_BYTES)) is None:
+    if (content := read_file(path, _NODE_ID_MAX_BYTES, files)) is None:
         return None
     node_id = as_uuid(content.decode("utf-8-sig", "replace").strip())
     if node_id is None:

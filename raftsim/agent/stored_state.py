@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from pathlib import Path
 
 from raftsim.agent.cluster_file import CLUSTER_FILE, read_cluster_file, write_cluster_file
@@ -10,45 +11,44 @@ from raftsim.agent.startup import BootstrapSettings, StoredState
 from raftsim.raft.config import Config, Server
 from raftsim.raft.log import HardState
 from raftsim.server.discovery_view import Decision
-from raftsim.server.storage import files
 from raftsim.server.storage.data_dir import WAL
-from raftsim.server.storage.directory_lock import Lock
 from raftsim.server.storage.errors import StorageError, as_storage_error
-from raftsim.server.storage.files import OsDirectory
+from raftsim.server.storage.file_system import FileSystem
+from raftsim.server.storage.files import TEMPORARY
 from raftsim.server.storage.identity import FILE, Identity, read_identity
 from raftsim.server.storage.inspection import inspect
 from raftsim.server.storage.log_recovery import segment_numbers
 
 
-def read_stored_state(server_dir: Path) -> StoredState:
+def read_stored_state(server_dir: Path, files: FileSystem) -> StoredState:
     """Raises ConfigError, StorageError, or OSError."""
-    identity = stored_identity(server_dir)
-    plan = _unused_plan(server_dir, has_identity=identity is not None)
+    identity = stored_identity(server_dir, files)
+    plan = _unused_plan(server_dir, files, has_identity=identity is not None)
     return StoredState(
         cluster_id=identity.cluster_id if identity else "",
         has_data=plan is None,
         plan=plan or (),
-        has_peers_json=(server_dir / "raft" / PEERS_JSON).exists(),
-        cluster_file=read_cluster_file(server_dir),
+        has_peers_json=files.exists(server_dir / "raft" / PEERS_JSON),
+        cluster_file=read_cluster_file(server_dir, files),
     )
 
 
-def stored_identity(server_dir: Path) -> Identity | None:
+def stored_identity(server_dir: Path, files: FileSystem) -> Identity | None:
     raft = server_dir / "raft"
-    return read_identity(OsDirectory(raft, make=False)) if raft.is_dir() else None
+    return read_identity(files.directory(raft, make=False)) if files.is_dir(raft) else None
 
 
-def _unused_plan(server_dir: Path, *, has_identity: bool) -> tuple[Server, ...] | None:
+def _unused_plan(server_dir: Path, files: FileSystem, *, has_identity: bool) -> tuple[Server, ...] | None:
     """Return the initial servers in the log, or None unless the log shows that it has never held any data.
 
     A log that is missing or unreadable may have held data. Opening it reports the error.
     """
     wal = server_dir / "raft" / WAL
     try:
-        segments = segment_numbers(OsDirectory(wal, make=False)) if wal.is_dir() else []
+        segments = segment_numbers(files.directory(wal, make=False)) if files.is_dir(wal) else []
         if len(segments) != 1:
             return None if segments or has_identity else ()
-        log = inspect(server_dir).restored
+        log = inspect(server_dir, files).restored
     except (StorageError, OSError):
         return None
     if log.hard != HardState() or log.base_index or log.snapshot or len(log.entries) > 1:
@@ -57,31 +57,34 @@ def _unused_plan(server_dir: Path, *, has_identity: bool) -> tuple[Server, ...] 
     return first.servers if isinstance(first, Config) else ()
 
 
-def discard_unused_log(server_dir: Path) -> None:
+def discard_unused_log(server_dir: Path, files: FileSystem) -> None:
     """Remove the identity and a log without data. Raises StorageError, such as when a running server uses them."""
     raft = server_dir / "raft"
-    if not (raft / WAL).is_dir():
+    if not files.is_dir(raft / WAL):
         return
     with as_storage_error(str(raft)):
-        wal = OsDirectory(raft / WAL)  # This may be a mount point or a link, so only its files are removed.
+        wal = files.directory(raft / WAL)  # This may be a mount point or a link, so only its files are removed.
         if not segment_numbers(wal):
             return
-        lock = Lock(raft / "LOCK")
+        lock = files.lock(raft / "LOCK")
         try:
             # The segment goes last. Without it, the identity or the end marker would look like a lost log.
-            (raft / FILE).unlink(missing_ok=True)
-            OsDirectory(raft).sync()
-            for name in sorted(wal.names(), key=lambda name: not name.endswith(files.TEMPORARY)):
+            directory = files.directory(raft)
+            with suppress(FileNotFoundError):
+                directory.remove(FILE)
+            directory.sync()
+            for name in sorted(wal.names(), key=lambda name: not name.endswith(TEMPORARY)):
                 wal.remove(name)
                 wal.sync()
         finally:
             lock.release()
 
 
-def record_decision(server_dir: Path, settings: BootstrapSettings, decision: Decision) -> None:
+def record_decision(server_dir: Path, settings: BootstrapSettings, decision: Decision, files: FileSystem) -> None:
     """Write the cluster file, or remove it if the settings already list the initial servers. Raises OSError."""
     if decision.first is None or decision.first != settings.plan:
-        write_cluster_file(server_dir, decision, settings.recorded())
-    elif (server_dir / CLUSTER_FILE).exists():
-        (server_dir / CLUSTER_FILE).unlink()
-        OsDirectory(server_dir, make=False).sync()
+        write_cluster_file(server_dir, decision, settings.recorded(), files)
+    elif files.exists(server_dir / CLUSTER_FILE):
+        directory = files.directory(server_dir, make=False)
+        directory.remove(CLUSTER_FILE)
+        directory.sync()

@@ -81,6 +81,7 @@ _RARELY_USED: Final = {
     "server/transfer_text.py",
     "sim/joining.py",
     "sim/server_identities.py",
+    "sim/simulated_file_system.py",
 }
 _NOT_COMPILED: Final = {
     "raft/roles.py": "commands import it before they choose between the compiled build and pure Python",

@@ -19,6 +19,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.addresses import HTTP_PORT, LOOPBACK, MAX_PORT, RPC_PORT, join_address
 from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
+from raftsim.server.storage.file_system import OS_FILES
 
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
 MACHINE = "raftsim.machine"  # the agent configuration key for the state machine
@@ -235,6 +236,6 @@ def _ports(spec: ClusterSpec) -> list[tuple[int, int]]:
 
 def _uuid(data_dir: Path) -> str:
     try:
-        return read_node_id(data_dir / "server" / NODE_ID) or str(uuid.uuid4())
+        return read_node_id(data_dir / "server" / NODE_ID, OS_FILES) or str(uuid.uuid4())
     except ConfigError as error:
         raise ClusterError(str(error)) from None

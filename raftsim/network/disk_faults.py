@@ -6,13 +6,12 @@ import errno
 import os
 import time
 from math import inf
-from pathlib import Path
 from random import Random
 from threading import Condition
 
 from raftsim.server.faults.delays import Delay
 from raftsim.server.faults.file_faults import FileFaults
-from raftsim.server.storage.files import Directory, File, OsDirectory
+from raftsim.server.storage.files import Directory, File
 
 
 class DiskFaults(FileFaults):
@@ -31,9 +30,9 @@ class DiskFaults(FileFaults):
         self._stalled_until = -inf
         self._changed = Condition()
 
-    def directory(self, path: Path) -> Directory:
-        """Return the directory at `path`, wrapped so that these faults apply to it."""
-        return _Directory(OsDirectory(path), self)
+    def wrap(self, directory: Directory) -> Directory:
+        """Return `directory`, wrapped so that these faults apply to it."""
+        return _Directory(directory, self)
 
     def fill(self, free_bytes: float) -> None:
         """Limit the free space to `free_bytes`.

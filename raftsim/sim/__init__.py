@@ -12,6 +12,7 @@
 - `disk_content.py`: the interface to a disk's contents. `record_store.py` implements it with in-memory records.
   `byte_store.py` runs the real write-ahead log on `simulated_files.py`, so the real recovery code decides which writes
   survive power loss.
+- `simulated_file_system.py`: paths and locks on top of `simulated_files.py`, for all of an agent's files
 - `clients.py`: clients that retry requests and record a history. They also work with live servers.
 - `workload.py`: the operations that those clients perform
 - `reference_machine.py`: the checker for custom state machines

@@ -4,6 +4,9 @@ Written data becomes durable only after a sync. Until then, power loss preserves
 pages, plus part of one more page. Likewise, directory entries become durable when the directory is synced, and until
 then power loss preserves a prefix of the changes. After a failed sync, pages are marked clean even though they never
 reached the disk (B40). If only the process crashes, the next process still sees everything that was written.
+
+Syncing a directory doesn't make its own name durable, and losing that name loses everything below it. A rename between
+two directories is atomic, as on a journaling file system, so power loss preserves it in both or in neither.
 """
 
 from __future__ import annotations
@@ -25,12 +28,20 @@ class PowerCut(Exception):
     """Power was lost in the middle of an operation. All subsequent operations raise this exception too."""
 
 
+def os_error(number: int, path: str) -> OSError:
+    return OSError(number, os.strerror(number), path)
+
+
 class Inode:
-    """A file's contents. `cached` is what programs read, and `durable` is what has reached the disk."""
+    """A file's contents. `cached` is what programs read, and `durable` is what has reached the disk.
 
-    __slots__ = ("cached", "dirty", "durable", "note")
+    A subdirectory's inode has a `directory` instead of contents.
+    """
 
-    def __init__(self) -> None:
+    __slots__ = ("cached", "directory", "dirty", "durable", "note")
+
+    def __init__(self, directory: SimDirectory | None = None) -> None:
+        self.directory = directory
         self.cached = bytearray()
         self.durable = bytearray()
         self.dirty: set[int] = set()
@@ -117,7 +128,7 @@ class SimFile(File):
             raise PowerCut
         if len(fits) < len(data):
             files.effect_count["fill"] += 1
-            raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), self._path)
+            raise os_error(errno.ENOSPC, self._path)
 
     def note(self, data: bytes) -> None:
         """Overwrite the start of the file. This isn't a disk operation, so faults and power loss can't interrupt it."""
@@ -145,13 +156,15 @@ class SimFile(File):
 
 
 class SimDirectory(Directory):
-    """A simulated directory."""
+    """A simulated directory. `volume` is the path of the mount point that it's under."""
 
-    def __init__(self, files: SimFiles, path: str) -> None:
+    def __init__(self, files: SimFiles, path: str, volume: str) -> None:
         self.files = files
+        self.volume = volume
         self._path = path
         self.inodes: dict[str, Inode] = {}
         self._names: list[dict[str, Inode]] = [{}]  # the durable entries, then the entries after each later change
+        self._durable_version = 0
 
     @property
     def path(self) -> str:
@@ -162,6 +175,7 @@ class SimDirectory(Directory):
 
     def create(self, name: str, size: int) -> SimFile:
         self._change("create", name)
+        self._must_not_be_directory(name)
         self.inodes[name] = Inode()
         self._changed()
         file = SimFile(self, name)
@@ -174,18 +188,18 @@ class SimDirectory(Directory):
 
     def open(self, name: str, *, writable: bool = False) -> SimFile:
         self._must_exist(name)
+        self._must_not_be_directory(name)
         if writable:
             self.files.check("open", f"{self.path}/{name}")
         return SimFile(self, name)
 
     def rename(self, old: str, new: str) -> None:
-        self._change("rename", old)
-        self.inodes[new] = self.inodes.pop(old)
-        self._changed()
+        self.move(old, self, new)
 
     def remove(self, name: str) -> None:
         self._change("remove", name)
         self._must_exist(name)
+        self._must_not_be_directory(name)
         del self.inodes[name]
         self._changed()
 
@@ -193,21 +207,102 @@ class SimDirectory(Directory):
         self.files.step("sync", self.path)
         self.files.check("sync", self.path)
         if not self.files.lying:
-            self._names = [dict(self.inodes)]
+            self.files.persist_moves_of(self)
+            self._persist_entries()
+
+    # Subdirectories
+
+    def subdirectory(self, name: str) -> SimDirectory:
+        self._must_exist(name)
+        directory = self.inodes[name].directory
+        if directory is None:
+            raise os_error(errno.ENOTDIR, f"{self.path}/{name}")
+        directory._path = f"{self.path}/{name}"  # It or one of its parents may have been renamed.
+        return directory
+
+    def make_directory(self, name: str) -> None:
+        self._change("create", name)
+        if name in self.inodes:
+            raise os_error(errno.EEXIST, f"{self.path}/{name}")
+        self.inodes[name] = Inode(SimDirectory(self.files, f"{self.path}/{name}", self.volume))
+        self._changed()
+
+    def remove_directory(self, name: str) -> None:
+        self._change("remove", name)
+        self._must_be_empty_directory(name)
+        del self.inodes[name]
+        self._changed()
+
+    def move(self, old: str, target: SimDirectory, new: str) -> None:
+        """Move a file or a subdirectory into `target`, under the name `new`."""
+        self._change("rename", old)
+        if target.volume != self.volume:
+            raise os_error(errno.EXDEV, f"{self.path}/{old}")
+        self._must_exist(old)
+        if self.inodes[old].directory is None:
+            target._must_not_be_directory(new)
+        elif new in target.inodes:
+            target._must_be_empty_directory(new)
+        target.inodes[new] = self.inodes.pop(old)
+        self._changed()
+        if target != self:
+            target._changed()
+            self.files.unsynced_moves.append({self: self.version, target: target.version})
+
+    @property
+    def used_bytes(self) -> int:
+        own = sum(len(inode.cached) for inode in self.inodes.values())
+        return own + sum(directory.used_bytes for directory in self._subdirectories())
+
+    # Durability
+
+    @property
+    def version(self) -> int:
+        """The number of changes to the entries so far."""
+        return self._durable_version + len(self._names) - 1
+
+    def persist(self, version: int) -> None:
+        """Make the changes up to and including `version` durable."""
+        self._names = self._names[version - self._durable_version :]
+        self._durable_version = version
+
+    def discard(self, version: int) -> None:
+        """Keep `version` and all later changes from surviving the next call to `lose_power`."""
+        self._names = self._names[: version - self._durable_version]
 
     @property
     def clean(self) -> bool:
-        return len(self._names) == 1 and not any(inode.dirty for inode in self.inodes.values())
+        if len(self._names) > 1 or any(inode.dirty for inode in self.inodes.values()):
+            return False
+        return all(directory.clean for directory in self._subdirectories())
 
     def lose_power(self, choose: Callable[[list[dict[str, Inode]]], dict[str, Inode]]) -> list[Inode]:
-        """Revert the directory to some point since its last sync, and return the files that it then contains."""
+        """Revert each directory in this tree to some point since its last sync, and return the remaining inodes."""
         self.inodes = dict(choose(self._names))
+        self._persist_entries()
+        remaining = [self.inodes[name] for name in self.names()]
+        for directory in self._subdirectories():
+            remaining += directory.lose_power(choose)
+        return remaining
+
+    def _persist_entries(self) -> None:
+        self._durable_version = self.version
         self._names = [dict(self.inodes)]
-        return [self.inodes[name] for name in self.names()]
+
+    def _subdirectories(self) -> list[SimDirectory]:
+        return [inode.directory for inode in self.inodes.values() if inode.directory is not None]
 
     def _must_exist(self, name: str) -> None:
         if name not in self.inodes:
-            raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), f"{self.path}/{name}")
+            raise os_error(errno.ENOENT, f"{self.path}/{name}")
+
+    def _must_not_be_directory(self, name: str) -> None:
+        if name in self.inodes and self.inodes[name].directory is not None:
+            raise os_error(errno.EISDIR, f"{self.path}/{name}")
+
+    def _must_be_empty_directory(self, name: str) -> None:
+        if self.subdirectory(name).inodes:
+            raise os_error(errno.ENOTEMPTY, f"{self.path}/{name}")
 
     def _change(self, operation: str, name: str) -> None:
         self.files.step(operation, f"{self.path}/{name}")
@@ -218,7 +313,7 @@ class SimDirectory(Directory):
 
 
 class SimFiles(FileFaults):
-    """A host's file system, with injectable faults.
+    """A host's disk, with injectable faults.
 
     - `failing` and `failing_once` are described in `FileFaults`.
     - `capacity` is the size of the disk in bytes.
@@ -237,11 +332,41 @@ class SimFiles(FileFaults):
         self.witness: Callable[[str, str, int], None] | None = None
         self.syncs = 0
         self.open_files = 0
-        self._directories: dict[str, SimDirectory] = {}
+        self.locked: set[Inode] = set()
+        # The renames between directories, oldest first. Each has the version that it produced in both directories.
+        self.unsynced_moves: list[dict[SimDirectory, int]] = []
+        self._directories: dict[str, SimDirectory] = {}  # by mount point
 
     def directory(self, path: str) -> SimDirectory:
-        """Return the directory at `path`, creating it durably if necessary."""
-        return self._directories.setdefault(path, SimDirectory(self, path))
+        """Return the top directory of the volume at `path`, creating it durably if necessary."""
+        return self._directories.setdefault(path, SimDirectory(self, path, path))
+
+    def find(self, path: str) -> SimDirectory:
+        """Return an existing directory at any depth. Raises OSError."""
+        if path in self._directories:
+            return self._directories[path]
+        parent, separator, name = path.rpartition("/")
+        if not separator:
+            raise os_error(errno.ENOENT, path)
+        return self.find(parent).subdirectory(name)
+
+    # Renames between directories, which become durable in order
+
+    def persist_moves_of(self, directory: SimDirectory) -> None:
+        while any(directory in move for move in self.unsynced_moves):
+            self._persist_oldest_move()
+
+    def _persist_oldest_move(self) -> None:
+        for directory, version in self.unsynced_moves.pop(0).items():
+            directory.persist(version)
+
+    def _lose_moves(self, surviving: int) -> None:
+        for _ in range(surviving):
+            self._persist_oldest_move()
+        for move in self.unsynced_moves:
+            for directory, version in move.items():
+                directory.discard(version)
+        self.unsynced_moves.clear()
 
     # Faults
 
@@ -252,8 +377,10 @@ class SimFiles(FileFaults):
     def rot(self, path: str, offset: int) -> None:
         """Flip a bit in the byte at `offset`. Raises ValueError if there's no durable byte there."""
         parent, _, name = path.rpartition("/")
-        directory = self._directories.get(parent)
-        inode = directory.inodes.get(name) if directory else None
+        try:
+            inode = self.find(parent).inodes.get(name)
+        except OSError:
+            inode = None
         if inode is None or offset >= len(inode.durable):
             raise ValueError(f"no durable byte at offset {offset} in {path}")
         inode.durable[offset] ^= 1
@@ -272,6 +399,8 @@ class SimFiles(FileFaults):
 
     def crash(self, rng: Random) -> None:
         """Cut the power, losing some or all unsynced data, and then restore it."""
+        if self.unsynced_moves:
+            self._lose_moves(surviving=rng.randint(0, len(self.unsynced_moves)))
         note_rng = Random()
         # Use a copy of the random generator, so that `File.note` writes don't affect which other data is lost.
         note_rng.setstate(rng.getstate())
@@ -285,6 +414,7 @@ class SimFiles(FileFaults):
 
     def lose_unsynced(self) -> None:
         """Simulate the worst case of power loss, in which only synced data survives."""
+        self._lose_moves(surviving=0)
         for directory in self._directories.values():
             for inode in directory.lose_power(lambda names: names[0]):
                 inode.lose()
@@ -292,6 +422,7 @@ class SimFiles(FileFaults):
 
     def keep_all(self) -> None:
         """Simulate the best case of power loss, in which all written data had already reached the disk."""
+        self._lose_moves(surviving=len(self.unsynced_moves))
         for directory in self._directories.values():
             for inode in directory.lose_power(lambda names: names[-1]):
                 inode.flush(inode.dirty)
@@ -300,7 +431,8 @@ class SimFiles(FileFaults):
         self.restarted()
 
     def restarted(self) -> None:
-        """Close all open files, as if every process had exited, and restore the power."""
+        """Close all open files and release all locks, as if every process had exited, and restore the power."""
+        self.locked = set()  # a new set, because the old locks still refer to the old one
         self.power = None
         self.open_files = 0
 
@@ -331,5 +463,4 @@ class SimFiles(FileFaults):
         return all(directory.clean for directory in self._directories.values())
 
     def _used(self) -> int:
-        inodes = (inode for directory in self._directories.values() for inode in directory.inodes.values())
-        return sum(len(inode.cached) for inode in inodes)
+        return sum(directory.used_bytes for directory in self._directories.values())

@@ -4,12 +4,13 @@ import pytest
 
 from raftsim.agent.acl_settings import Acl
 from raftsim.agent.config import load
+from raftsim.server.storage.file_system import OS_FILES
 
 
 @pytest.fixture
 def acl(tmp_path):
     (tmp_path / "server").mkdir()
-    return Acl(load([], {"data_dir": str(tmp_path)}, dev=True))
+    return Acl(load([], {"data_dir": str(tmp_path)}, dev=True), OS_FILES)
 
 
 def test_default_ttl_bounds_are_one_minute_and_one_day(acl):

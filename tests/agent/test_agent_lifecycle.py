@@ -30,6 +30,7 @@ from raftsim.server.regions import Regions, RegionServer
 from raftsim.server.requests import OK, REFUSED, Outcome
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.file_system import OS_FILES
 from tests.network.helpers import eventually, reserved_ports
 
 
@@ -72,7 +73,7 @@ async def test_single_server_bootstraps_in_a_private_directory(start, config, ca
 async def test_incarnation_is_in_range_and_never_0(start, config, monkeypatch, draw, incarnation):
     monkeypatch.setattr("secrets.randbelow", draw)
     await start(bootstrap_expect=1)
-    assert stored_identity(config.server_dir).incarnation == incarnation
+    assert stored_identity(config.server_dir, OS_FILES).incarnation == incarnation
 
 
 @pytest.mark.parametrize(("acl_enabled", "max_clients"), [(True, 0), (False, 1024)])
@@ -108,7 +109,7 @@ async def test_discarded_plan_is_logged(start, config, peers, caplog):
 @pytest.mark.parametrize(("settings", "warns"), [({"bootstrap_expect": 1}, True), ({"join": True}, False), ({}, False)])
 async def test_server_warns_if_the_cluster_file_prevents_a_bootstrap(start, config, caplog, settings, warns):
     config.server_dir.mkdir(parents=True)
-    write_cluster_file(config.server_dir, Decision("c", History("c"), None), {})
+    write_cluster_file(config.server_dir, Decision("c", History("c"), None), {}, OS_FILES)
     assert (await start(**settings)).is_waiting
     assert ("cluster.json" in caplog.text) == warns
 

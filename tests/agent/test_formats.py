@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from raftsim.agent.formats.config_files import MAX_FILE_BYTES, files_of, read_document
 from raftsim.agent.formats.document import Unreadable
+from raftsim.server.storage.file_system import OS_FILES
 
 HCL = """
 # written for Nomad
@@ -84,7 +85,7 @@ FORMATS = {"hcl": HCL, "json": JSON, "toml": TOML, "yaml": YAML, "yml": YAML}
 def read(tmp_path: Path, extension: str, text: str | bytes) -> Any:
     file = tmp_path / f"a.{extension}"
     file.write_bytes(text.encode() if isinstance(text, str) else text)
-    return read_document(file)
+    return read_document(file, OS_FILES)
 
 
 @pytest.mark.parametrize("extension", FORMATS)
@@ -246,7 +247,7 @@ def test_hcl_blocks_are_merged_and_labels_become_blocks(tmp_path: Path) -> None:
 def test_hcl_1_and_json_are_detected_by_content(tmp_path: Path, text: str, values: object, name: str) -> None:
     file = tmp_path / name
     file.write_text(text, encoding="utf-8-sig")
-    assert read_document(file).values == values
+    assert read_document(file, OS_FILES).values == values
 
 
 def test_toml_line_numbers_ignore_multiline_strings(tmp_path: Path) -> None:
@@ -258,7 +259,7 @@ def test_directory_files_are_read_in_order(tmp_path: Path) -> None:
     for name in ("2.hcl", "1.json", "3.yaml", "notes.txt", ".4.json", "#5.json", "6.json~"):
         (tmp_path / name).write_text("{}")
     (tmp_path / "7.json").mkdir()
-    assert [file.name for file in files_of(tmp_path)] == ["1.json", "2.hcl", "3.yaml"]
+    assert [file.name for file in files_of(tmp_path, OS_FILES)] == ["1.json", "2.hcl", "3.yaml"]
 
 
 FRAGMENTS = st.sampled_from([*'{}[]:=",\n\t\\# .-*&!', "a", "b = 1\n", "c: 2\n", '"x"', "<<E\n", "${", "é", "1"])

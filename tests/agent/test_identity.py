@@ -26,6 +26,7 @@ from raftsim.server.discovery_view import Decision
 from raftsim.server.history import History
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.file_system import OS_FILES
 from tests.agent.machines import Machines
 from tests.agent.processes import raftsim, running, wait_until
 
@@ -54,15 +55,17 @@ def config_in(directory: Path, document: dict[str, Any], *, dev: bool = False) -
 
 
 def identity_of(directory: Path, document: dict[str, Any], *, dev: bool = False) -> Identity:
-    own, settings = identify(config_in(directory, document, dev=dev), directory, read_stored_state(directory))
+    own, settings = identify(
+        config_in(directory, document, dev=dev), directory, read_stored_state(directory, OS_FILES), OS_FILES
+    )
     return Identity(own.id, own.address, settings.plan)
 
 
 def owner_of(directory: Path, document: dict[str, Any]) -> str:
     """Return the ID of the cluster that the data must belong to."""
-    config, stored = config_in(directory, document), read_stored_state(directory)
-    own, _ = identify(config, directory, stored)
-    return expected_owner(config, directory, stored, own).cluster_id
+    config, stored = config_in(directory, document), read_stored_state(directory, OS_FILES)
+    own, _ = identify(config, directory, stored, OS_FILES)
+    return expected_owner(config, directory, stored, own, OS_FILES).cluster_id
 
 
 def store_data(directory: Path, server_id: str) -> None:
@@ -198,14 +201,14 @@ def test_data_must_belong_to_the_discovered_or_configured_cluster(tmp_path: Path
     configured = {"raftsim": {"cluster_id": "configured"}}
     assert owner_of(tmp_path, {}) == "stored"
     assert owner_of(tmp_path, configured) == "configured"
-    write_cluster_file(tmp_path, Decision("discovered", History("discovered"), None), {})
+    write_cluster_file(tmp_path, Decision("discovered", History("discovered"), None), {}, OS_FILES)
     assert owner_of(tmp_path, configured) == "discovered"
     assert owner_of(tmp_path, {"raftsim": {"cluster_id": "configured", "join": True}}) == "configured"
 
 
 def test_member_that_joined_through_discovery_does_not_have_to_be_listed(tmp_path: Path) -> None:
     store_data(tmp_path, A)
-    write_cluster_file(tmp_path, Decision("stored", History("stored"), None), {})
+    write_cluster_file(tmp_path, Decision("stored", History("stored"), None), {}, OS_FILES)
     assert identity_of(tmp_path, {"raftsim": {"servers": [{"address": B}, {"address": C}]}}).id == A
 
 
@@ -266,7 +269,7 @@ def test_unlisted_server_needs_both_data_and_a_cluster_file(tmp_path: Path, has_
     if has_data:
         store_data(tmp_path, A)
     if discovered:
-        write_cluster_file(tmp_path, Decision("stored", History("stored"), None), {})
+        write_cluster_file(tmp_path, Decision("stored", History("stored"), None), {}, OS_FILES)
     with pytest.raises(ConfigError, match="isn't in the list"):
         identity_of(tmp_path, {"raftsim": {"servers": [{"address": B}]}})
 
@@ -297,7 +300,7 @@ def test_listed_server_must_advertise_its_listed_address_in_protocol_2(tmp_path:
 )
 def test_join_list_that_may_contain_aliases_is_not_a_plan(tmp_path: Path, changes, has_plan) -> None:
     config = replace(config_in(tmp_path, {}), bootstrap_expect=2, **changes)
-    _, settings = identify(config, tmp_path, read_stored_state(tmp_path))
+    _, settings = identify(config, tmp_path, read_stored_state(tmp_path, OS_FILES), OS_FILES)
     assert (settings.plan is not None) == has_plan
 
 

@@ -32,6 +32,7 @@ from raftsim.server.history import History
 from raftsim.server.storage import quorum_recovery
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.file_system import OS_FILES, FileSystem
 from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.inspection import inspect
 
@@ -44,7 +45,7 @@ RECOVERED = HardState(4, B, founder=True)  # the operator's file gives it a vote
 
 
 def recover_as(path: Path, id: str = A, raft_protocol: int = 2) -> list[str]:
-    return recover(path, raft_protocol, Identity("c1", id), id)
+    return recover(path, raft_protocol, Identity("c1", id), id, OS_FILES)
 
 
 def history_of(path: Path) -> History:
@@ -163,7 +164,7 @@ def test_peers_json_is_applied_only_once(tmp_path: Path) -> None:
     file = write_peers(tmp_path, [A])
     assert recover_as(tmp_path)
     assert not file.exists()
-    assert complete_interrupted_recovery(tmp_path) == []
+    assert complete_interrupted_recovery(tmp_path, OS_FILES) == []
     assert recover_as(tmp_path) == []
     assert sorted(place.name for place in (tmp_path / "raft").iterdir()) == [
         "LOCK",
@@ -272,19 +273,19 @@ def test_recovery_interrupted_at_any_step_completes_on_the_next_start(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     steps = 0
-    really: Callable[[Path, Path], None] = quorum_recovery._move
+    really: Callable[[Path, Path, FileSystem], None] = quorum_recovery._move
     for survived in range(100):
         path = fill(tmp_path / str(survived), snapshot=6)
         before = inspect(path).restored
         write_peers(path, [A])
         left = survived
 
-        def move(source: Path, target: Path) -> None:
+        def move(source: Path, target: Path, files: FileSystem) -> None:
             nonlocal left
             if left == 0:
                 raise Crash
             left -= 1
-            really(source, target)
+            really(source, target, files)
 
         monkeypatch.setattr(quorum_recovery, "_move", move)
         try:
@@ -292,7 +293,7 @@ def test_recovery_interrupted_at_any_step_completes_on_the_next_start(
             steps = survived
         except Crash:
             monkeypatch.setattr(quorum_recovery, "_move", really)
-            (note,) = complete_interrupted_recovery(path)
+            (note,) = complete_interrupted_recovery(path, OS_FILES)
             assert "interrupted" in note
         assert opened(path) == Restored(RECOVERED, LOG[6:], 6, 1, SnapshotMeta(6, 1, of(A), 1))
         assert inspect(backup_of(path)).restored == before
@@ -409,45 +410,45 @@ def test_misplaced_file_is_not_ignored(tmp_path: Path, place: str) -> None:
     for directory in (tmp_path / "raft", server / "raft"):
         directory.mkdir(parents=True)
     (server / "raft" / PEERS_JSON).touch()
-    reject_misplaced(tmp_path, server)
-    reject_misplaced(server, server)  # server.data_dir can be data_dir
+    reject_misplaced(tmp_path, server, OS_FILES)
+    reject_misplaced(server, server, OS_FILES)  # server.data_dir can be data_dir
     (tmp_path / place / PEERS_JSON).touch()
     with pytest.raises(ConfigError, match=f"move it to {server}/raft "):
-        reject_misplaced(tmp_path, server)
+        reject_misplaced(tmp_path, server, OS_FILES)
 
 
 def test_parsing_matches_nomad(tmp_path: Path) -> None:
     file = tmp_path / PEERS_JSON
     file.write_text(json.dumps([{"ID": ID_A, "Address": A, "Suffrage": "?"}]), encoding="utf-8-sig")
-    members = read_peers(file, 3)
+    members = read_peers(file, 3, OS_FILES)
     assert members is not None
     assert (members.voters, members.address(ID_A)) == ((ID_A,), A)
 
 
 def test_peers_info_is_written_once_and_its_examples_are_valid(tmp_path: Path) -> None:
     (tmp_path / "raft").mkdir()
-    write_peers_info(tmp_path)
+    write_peers_info(tmp_path, OS_FILES)
     file = tmp_path / "raft" / PEERS_INFO
     text = file.read_text()
     assert max(map(len, text.split("\n"))) <= 120
     examples = [f"[{part.partition(']')[0]}]" for part in text.split("[")[1:]]
     for raft_protocol, example in zip((2, 3), examples, strict=True):
         (tmp_path / "example").write_text(example)
-        members = read_peers(tmp_path / "example", raft_protocol)
+        members = read_peers(tmp_path / "example", raft_protocol, OS_FILES)
         assert members is not None
         assert (len(members.voters), len(members.learners)) == ((2, 0) if raft_protocol == 2 else (1, 1))
     file.write_text("kept")
-    write_peers_info(tmp_path)
+    write_peers_info(tmp_path, OS_FILES)
     assert file.read_text() == "kept"
 
 
 def test_file_at_the_size_and_server_limits_is_accepted(tmp_path: Path) -> None:
     file = tmp_path / PEERS_JSON
     file.write_text(json.dumps([f"127.0.0.1:{port}" for port in range(1, 26)]).rjust(1 << 20))
-    assert len(read_peers(file, 2).voters) == 25
+    assert len(read_peers(file, 2, OS_FILES).voters) == 25
 
 
 def test_misplaced_file_is_found_with_a_separate_server_directory(tmp_path: Path) -> None:
     (tmp_path / PEERS_JSON).touch()
     with pytest.raises(ConfigError, match="wrong directory"):
-        reject_misplaced(tmp_path, tmp_path / "disk")
+        reject_misplaced(tmp_path, tmp_path / "disk", OS_FILES)

@@ -18,6 +18,7 @@ from raftsim.server.discovery_view import Decision
 from raftsim.server.history import History
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.file_system import OS_FILES
 from tests.agent.machines import Machines
 from tests.agent.processes import running, wait_until
 
@@ -100,27 +101,27 @@ def write_log(path, *writes):
 )
 def test_any_write_after_bootstrap_sets_has_data(tmp_path, write) -> None:
     write_log(tmp_path / "plan")
-    assert read_stored_state(tmp_path / "plan") == PLANNED
+    assert read_stored_state(tmp_path / "plan", OS_FILES) == PLANNED
     write_log(tmp_path / "data", write)
-    assert read_stored_state(tmp_path / "data").has_data
+    assert read_stored_state(tmp_path / "data", OS_FILES).has_data
 
 
 def test_missing_or_corrupt_log_sets_has_data(tmp_path) -> None:
     write_log(tmp_path)
     (segment,) = (tmp_path / "raft" / "wal").glob("*.wal")
     segment.write_bytes(b"corrupt")
-    assert read_stored_state(tmp_path).has_data
+    assert read_stored_state(tmp_path, OS_FILES).has_data
     shutil.rmtree(tmp_path / "raft" / "wal")
-    assert read_stored_state(tmp_path).has_data
+    assert read_stored_state(tmp_path, OS_FILES).has_data
 
 
 def test_unused_log_is_discarded_unless_a_server_has_it_open(tmp_path) -> None:
     data = DataDir.open(tmp_path, cluster_id="c", server_id=A)
     with pytest.raises(StorageError, match="in use"):
-        discard_unused_log(tmp_path)
+        discard_unused_log(tmp_path, OS_FILES)
     data.close()
-    discard_unused_log(tmp_path)
-    assert read_stored_state(tmp_path) == EMPTY
+    discard_unused_log(tmp_path, OS_FILES)
+    assert read_stored_state(tmp_path, OS_FILES) == EMPTY
 
 
 def test_discarding_a_log_keeps_a_link_to_its_directory(tmp_path) -> None:
@@ -128,18 +129,18 @@ def test_discarding_a_log_keeps_a_link_to_its_directory(tmp_path) -> None:
     (tmp_path / "raft").mkdir()
     (tmp_path / "raft" / "wal").symlink_to(tmp_path / "elsewhere")
     write_log(tmp_path)
-    discard_unused_log(tmp_path)
+    discard_unused_log(tmp_path, OS_FILES)
     assert (tmp_path / "raft" / "wal").is_symlink()
-    assert read_stored_state(tmp_path) == EMPTY
+    assert read_stored_state(tmp_path, OS_FILES) == EMPTY
 
 
 def test_cluster_file_is_written_only_for_discovered_clusters(tmp_path) -> None:
-    record_decision(tmp_path, SEEDED, Decision("c", History("c"), THREE))
-    assert read_stored_state(tmp_path).cluster_file == DISCOVERED
-    record_decision(tmp_path, LISTED, Decision("d", History("d"), None))
-    assert read_stored_state(tmp_path).cluster_file == ClusterFile("d", (), LISTED.recorded())
-    record_decision(tmp_path, LISTED, Decision("e", History("e"), THREE))
-    assert read_stored_state(tmp_path) == EMPTY
+    record_decision(tmp_path, SEEDED, Decision("c", History("c"), THREE), OS_FILES)
+    assert read_stored_state(tmp_path, OS_FILES).cluster_file == DISCOVERED
+    record_decision(tmp_path, LISTED, Decision("d", History("d"), None), OS_FILES)
+    assert read_stored_state(tmp_path, OS_FILES).cluster_file == ClusterFile("d", (), LISTED.recorded())
+    record_decision(tmp_path, LISTED, Decision("e", History("e"), THREE), OS_FILES)
+    assert read_stored_state(tmp_path, OS_FILES) == EMPTY
 
 
 @pytest.mark.parametrize(
@@ -148,7 +149,7 @@ def test_cluster_file_is_written_only_for_discovered_clusters(tmp_path) -> None:
 def test_invalid_cluster_file_is_rejected(tmp_path, text) -> None:
     (tmp_path / "cluster.json").write_text(text)
     with pytest.raises(ConfigError, match=r"cluster.json: not a valid cluster file"):
-        read_stored_state(tmp_path)
+        read_stored_state(tmp_path, OS_FILES)
 
 
 @pytest.mark.live
@@ -175,7 +176,7 @@ def test_initial_servers_record_each_other_before_the_first_election(tmp_path) -
     machines = Machines(tmp_path, 2)
     with running(*machines.agent(1, 2, expect=2)), running(*machines.agent(2, 1, expect=2)):
         wait_until(lambda: len(machines.peers(1)) == 2)
-    first, second = (stored_identity(tmp_path / name / "server") for name in ("n1", "n2"))
+    first, second = (stored_identity(tmp_path / name / "server", OS_FILES) for name in ("n1", "n2"))
     assert (first.started, second.started) == ((second.server_id,), (first.server_id,))
 
 

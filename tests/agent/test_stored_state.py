@@ -10,6 +10,7 @@ from raftsim.agent.stored_state import discard_unused_log, read_stored_state
 from raftsim.raft.config import of
 from raftsim.raft.log import SnapshotMeta, bootstrapped
 from raftsim.server.storage.data_dir import DataDir
+from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.files import OsDirectory
 
 PLAN = of("a", "b")
@@ -29,19 +30,19 @@ def planned(tmp_path):
 
 def test_empty_log_has_no_plan_and_no_data(tmp_path):
     with open_data(tmp_path):
-        assert read_stored_state(tmp_path) == StoredState("c")
+        assert read_stored_state(tmp_path, OS_FILES) == StoredState("c")
 
 
 def test_snapshot_sets_has_data(planned):
     with open_data(planned) as data:
         data.save_snapshot(SnapshotMeta(1, 0, PLAN, 1), [b"state"])
-    assert read_stored_state(planned).has_data
+    assert read_stored_state(planned, OS_FILES).has_data
 
 
 def test_second_segment_sets_has_data_even_without_an_identity(planned, monkeypatch):
     (planned / "raft" / "identity.json").unlink()
     monkeypatch.setattr(stored_state, "segment_numbers", lambda _: [1, 2])
-    assert read_stored_state(planned).has_data
+    assert read_stored_state(planned, OS_FILES).has_data
 
 
 def test_unreadable_log_sets_has_data(planned, monkeypatch):
@@ -49,7 +50,7 @@ def test_unreadable_log_sets_has_data(planned, monkeypatch):
         raise PermissionError
 
     monkeypatch.setattr(stored_state, "segment_numbers", deny)
-    assert read_stored_state(planned).has_data
+    assert read_stored_state(planned, OS_FILES).has_data
 
 
 def test_log_never_looks_lost_while_it_is_discarded(planned, monkeypatch):
@@ -59,15 +60,15 @@ def test_log_never_looks_lost_while_it_is_discarded(planned, monkeypatch):
     steps = []
 
     def sync(_):
-        steps.append((read_stored_state(planned).has_data, any(wal.glob("*.wal"))))
+        steps.append((read_stored_state(planned, OS_FILES).has_data, any(wal.glob("*.wal"))))
 
     monkeypatch.setattr(OsDirectory, "sync", sync)
-    discard_unused_log(planned)
+    discard_unused_log(planned, OS_FILES)
     assert steps == [(False, True)] * files + [(False, False)]
 
 
 def test_interrupted_discard_can_be_repeated(planned):
     (planned / "raft" / "identity.json").unlink()
     for _ in range(2):
-        discard_unused_log(planned)
-        assert read_stored_state(planned) == StoredState()
+        discard_unused_log(planned, OS_FILES)
+        assert read_stored_state(planned, OS_FILES) == StoredState()

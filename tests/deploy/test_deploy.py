@@ -21,6 +21,7 @@ from raftsim.cli.arguments.go_style_options import GoOption
 from raftsim.cli.commands.agent import agent
 from raftsim.cli.main import main
 from raftsim.http.routes import ROUTES
+from raftsim.server.storage.file_system import OS_FILES
 from tests.docs.pages import DOCS, blocks
 
 DEPLOY = DOCS / "deploy"
@@ -58,7 +59,7 @@ def check(tmp_path: Path, text: str, names: list[str], addresses: list[str]) -> 
         assert not config.warnings
         assert sorted(config.retry_join) == sorted(addresses)
         (tmp_path / name).mkdir()
-        own, settings = identify(config, tmp_path / name, StoredState())
+        own, settings = identify(config, tmp_path / name, StoredState(), OS_FILES)
         assert settings.plan is not None
         assert own.address == address
         found.append(settings.plan)
@@ -106,7 +107,7 @@ def test_server_config_is_valid(tmp_path: Path, capsys: pytest.CaptureFixture[st
     assert main(["config", "validate", str(DEPLOY / "server.hcl")]) == 0
     assert capsys.readouterr().err == ""
     for name, address in (("n1", "10.0.0.1:4647"), ("n3", "10.0.0.3:4647")):
-        own, _ = identify(load([DEPLOY / "server.hcl"], {"name": name}, dev=False), tmp_path, StoredState())
+        own, _ = identify(load([DEPLOY / "server.hcl"], {"name": name}, dev=False), tmp_path, StoredState(), OS_FILES)
         assert own.address == address
 
 

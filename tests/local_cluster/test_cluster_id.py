@@ -15,6 +15,7 @@ from raftsim.local_cluster.state_dir import cluster_dir
 from raftsim.raft.config import of
 from raftsim.raft.log import bootstrapped
 from raftsim.server.storage.data_dir import DataDir
+from raftsim.server.storage.file_system import OS_FILES
 from tests.agent.processes import PATIENCE_S, wait_until
 
 
@@ -131,7 +132,7 @@ def test_start_waits_for_agreement_on_history(tmp_path: Path) -> None:
     cluster = LocalCluster.create(tmp_path / "c", ClusterSpec(http_port=0, rpc_port=0), tied=True)
     try:
         cluster.start()
-        identities = [stored_identity(node.raft_dir.parent) for node in cluster.nodes.values()]
+        identities = [stored_identity(node.raft_dir.parent, OS_FILES) for node in cluster.nodes.values()]
         (history,) = {identity.known_history for identity in identities}
         assert history.id != cluster.plan.cluster_id
     finally:

@@ -15,6 +15,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, load_plan, make_plan
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names, existing_cluster
+from raftsim.server.storage.file_system import OS_FILES
 
 
 def test_node_ports_are_spaced_by_ten(tmp_path: Path) -> None:
@@ -55,7 +56,7 @@ def test_nodes_agree_on_the_initial_configuration(tmp_path: Path, raft_protocol:
         assert not config.warnings
         assert config.data_dir is not None
         config.data_dir.mkdir(parents=True)
-        found.append(identify(config, config.data_dir, StoredState()))
+        found.append(identify(config, config.data_dir, StoredState(), OS_FILES))
     assert [own.id for own, _ in found] == [node.id for node in cluster.plan.nodes]
     assert len({(settings.cluster_id, settings.plan) for _, settings in found}) == 1
 

@@ -11,6 +11,7 @@ import pytest
 
 from raftsim.network import disk_faults
 from raftsim.network.faults import Faults
+from raftsim.server.storage.files import OsDirectory
 
 
 @pytest.mark.parametrize(
@@ -27,7 +28,7 @@ from raftsim.network.faults import Faults
 async def test_directory_operation_fails_until_the_fault_is_cleared(tmp_path: Path, operation, action, names) -> None:
     (tmp_path / "a").write_bytes(b"data")
     faults = Faults()
-    directory = faults.disk.directory(tmp_path)
+    directory = faults.disk.wrap(OsDirectory(tmp_path))
     faults.change({"disk": {"failing": {operation: "EIO"}}})
     with pytest.raises(OSError, match="Input/output error"):
         action(directory)
@@ -42,7 +43,7 @@ async def test_directory_operation_fails_until_the_fault_is_cleared(tmp_path: Pa
 async def test_free_space_can_be_used_exactly(tmp_path: Path) -> None:
     faults = Faults()
     faults.change({"disk": {"room": 3000}})
-    with closing(faults.disk.directory(tmp_path).create("a", 1000)) as file:
+    with closing(faults.disk.wrap(OsDirectory(tmp_path)).create("a", 1000)) as file:
         file.pwrite(bytes(2000), 0)
         assert faults.report()["disk"] == {}
         with pytest.raises(OSError, match="No space left"):
@@ -51,17 +52,14 @@ async def test_free_space_can_be_used_exactly(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("took_s", "delay_s"), [(0.25, 0.5), (2, 0)])
 @pytest.mark.parametrize(("fields", "effects"), [({}, {}), ({"slow": 0.5}, {"slow": 1})])
-async def test_sync_is_stretched_to_its_minimum_duration(
-    monkeypatch, tmp_path, took_s, delay_s, fields, effects
-) -> None:
+async def test_sync_is_stretched_to_its_minimum_duration(monkeypatch, took_s, delay_s, fields, effects) -> None:
     clock = Mock(monotonic=lambda: 100.0)
     directory = Mock()
     directory.open().sync = lambda: clock.configure_mock(monotonic=lambda: 100.0 + took_s)
     monkeypatch.setattr(disk_faults, "time", clock)
-    monkeypatch.setattr(disk_faults, "OsDirectory", lambda _path: directory)
     faults = Faults()
     faults.change({"disk": {"sync": {"uniform": [0.75, 0.75]}, **fields}})
-    faults.disk.directory(tmp_path).open("a").sync()
+    faults.disk.wrap(directory).open("a").sync()
     clock.sleep.assert_called_once_with(delay_s)
     assert faults.report()["disk"] == effects
 

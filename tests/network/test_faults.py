@@ -19,6 +19,7 @@ from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.faults.link_model import CUT, LOSS, SENT
 from raftsim.server.peer_messages import PeerMessage
 from raftsim.server.requests import OK, Outcome, RelayReply
+from raftsim.server.storage.files import OsDirectory
 from raftsim.trace.events import APPLY, DELIVER, DUPLICATE
 from tests.network.helpers import eventually, vote
 
@@ -135,7 +136,7 @@ async def test_slow_applies_and_messages_are_counted() -> None:
 
 def test_injected_disk_full_and_sync_errors(tmp_path: Path) -> None:
     disk = DiskFaults()
-    directory = disk.directory(tmp_path)
+    directory = disk.wrap(OsDirectory(tmp_path))
     file = directory.create("a", 10)
     disk.fill(5)
     with pytest.raises(OSError, match="No space left") as full:
@@ -155,7 +156,7 @@ def test_injected_disk_full_and_sync_errors(tmp_path: Path) -> None:
 
 async def test_stalled_write_resumes_when_fault_is_cleared(tmp_path: Path) -> None:
     disk = DiskFaults()
-    file = disk.directory(tmp_path).create("a", 1)
+    file = disk.wrap(OsDirectory(tmp_path)).create("a", 1)
     disk.stall(time.monotonic() + 3600)
     writing = asyncio.create_task(asyncio.to_thread(file.pwrite, b"x", 0))
     await eventually(lambda: disk.effect_count["stall"] == 1)

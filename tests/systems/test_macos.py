@@ -53,6 +53,7 @@ _SYNC = """
 import errno, os, tempfile, types
 from pathlib import Path
 from raftsim.agent.cluster_file import write_durably
+from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.files import OsDirectory, publish
 
 def control(fd, command):
@@ -72,7 +73,7 @@ with tempfile.TemporaryDirectory() as directory:
 
 
 @pytest.mark.parametrize(
-    "write", ["publish(OsDirectory(Path(directory)), 'a', b'a')", "write_durably(Path(directory, 'a'), 'a')"]
+    "write", ["publish(OsDirectory(Path(directory)), 'a', b'a')", "write_durably(Path(directory, 'a'), 'a', OS_FILES)"]
 )
 @pytest.mark.parametrize(
     ("error", "calls"),

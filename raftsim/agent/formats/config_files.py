@@ -11,6 +11,7 @@ from raftsim.agent.formats.hcl import read_hcl
 from raftsim.agent.formats.toml import read_toml
 from raftsim.agent.formats.yaml import read_yaml
 from raftsim.base.text_files import decode_text, normalize_newlines
+from raftsim.server.storage.file_system import FileSystem
 
 MAX_FILE_BYTES: Final = 1 << 20
 _PARSERS: Final[dict[str, Callable[[str], Document]]] = {
@@ -22,25 +23,24 @@ _PARSERS: Final[dict[str, Callable[[str], Document]]] = {
 }
 
 
-def files_of(path: Path) -> list[Path]:
+def files_of(path: Path, files: FileSystem) -> list[Path]:
     """Return the configuration files in the directory `path`, sorted by name, or just `path` if it's a file.
 
     As in Nomad, editors' temporary files such as `.a.hcl`, `a.hcl~`, and `#a.hcl#` are ignored. Raises OSError.
     """
-    if not path.is_dir():
+    if not files.is_dir(path):
         return [path]
     return [
         file
-        for file in sorted(path.iterdir())
-        if file.suffix in _PARSERS and not file.name.startswith((".", "#")) and file.is_file()
+        for file in sorted(path / name for name in files.directory(path, make=False).names())
+        if file.suffix in _PARSERS and not file.name.startswith((".", "#")) and files.is_file(file)
     ]
 
 
-def read_document(file: Path) -> Document:
+def read_document(file: Path, files: FileSystem) -> Document:
     """Parse a file. Raises Unreadable, with a message that doesn't include the filename."""
     try:
-        with file.open("rb") as stream:
-            data = stream.read(MAX_FILE_BYTES + 1)
+        data = files.read(file, MAX_FILE_BYTES + 1)
         if len(data) > MAX_FILE_BYTES:
             raise Unreadable(f"file is larger than {MAX_FILE_BYTES} bytes")
         text = normalize_newlines(decode_text(data))

@@ -21,9 +21,9 @@ from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.history import History
 from raftsim.server.storage import errors
-from raftsim.server.storage.directory_lock import Lock
 from raftsim.server.storage.errors import StorageError, as_storage_error
-from raftsim.server.storage.files import Directory, OsDirectory
+from raftsim.server.storage.file_system import OS_FILES, FileSystem, HeldLock
+from raftsim.server.storage.files import Directory
 from raftsim.server.storage.identity import FILE, Identity, check_identity, read_identity, write_identity
 from raftsim.server.storage.log_recovery import segment_numbers
 from raftsim.server.storage.snapshot_file import BLOCK_BYTES
@@ -44,7 +44,7 @@ class DataDir:
     snapshots and compact the log.
     """
 
-    def __init__(self, lock: Lock, directory: Directory, wal: Wal, identity: Identity) -> None:
+    def __init__(self, lock: HeldLock, directory: Directory, wal: Wal, identity: Identity) -> None:
         self.identity = identity
         self.restored = wal.restored
         wal.restored = Restored()  # so that the log doesn't keep the entries in memory
@@ -64,17 +64,25 @@ class DataDir:
         incarnation: int = 0,
         history: History | None = None,
         settings: WalSettings | None = None,
-        directory_at: Callable[[Path], Directory] = OsDirectory,
+        files: FileSystem = OS_FILES,
+        with_faults: Callable[[Directory], Directory] | None = None,
     ) -> DataDir:
         """Open this server's data under `path`, or create it with `history` and `incarnation` (see `Identity`).
+
+        `with_faults` wraps each directory to inject disk faults.
 
         Raises StorageError if the data is in use, belongs to another server, or is corrupt, and on operating system
         errors.
         """
+
+        def directory_at(location: Path) -> Directory:
+            directory = files.directory(location)
+            return directory if with_faults is None else with_faults(directory)
+
         raft = path / "raft"
         with as_storage_error(str(raft)):
             directory = directory_at(raft)
-            lock = Lock(raft / "LOCK")
+            lock = files.lock(raft / "LOCK")
             try:
                 identity = Identity(cluster_id, server_id, incarnation, history)
                 stored = read_identity(directory)

@@ -1,4 +1,4 @@
-"""The file port, which defines all of this package's disk operations, and its implementation on a real file system.
+"""The part of the file system port (file_system.py) that works within one directory, and its real implementation.
 
 The port is small so that tests can replace it with an in-memory disk that loses unsynced data and fails on demand.
 Every method can raise OSError. A `Directory` guarantees only that file contents are durable after `File.sync` and that

@@ -14,7 +14,7 @@ from typing import Final
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
 from raftsim.server.storage.errors import StorageError, as_storage_error
-from raftsim.server.storage.files import OsDirectory
+from raftsim.server.storage.file_system import OS_FILES, FileSystem
 from raftsim.server.storage.identity import Identity, read_identity
 from raftsim.server.storage.log_recovery import read_log
 from raftsim.server.storage.snapshots import Snapshots
@@ -36,21 +36,21 @@ class Inspection:
     notes: list[str]
 
 
-def inspect(path: Path) -> Inspection:
+def inspect(path: Path, files: FileSystem = OS_FILES) -> Inspection:
     """Read the data directory `path` (see `DataDir.open`). Raises the same StorageError that startup would."""
     for _ in range(ATTEMPTS - 1):
         with suppress(StorageError):
-            return _inspect(path / "raft")
-    return _inspect(path / "raft")
+            return _inspect(path / "raft", files)
+    return _inspect(path / "raft", files)
 
 
-def _inspect(raft: Path) -> Inspection:
-    if not (raft / WAL).is_dir():
+def _inspect(raft: Path, files: FileSystem) -> Inspection:
+    if not files.is_dir(raft / WAL):
         raise StorageError(f"{raft / WAL}: no log found")
-    directory = OsDirectory(raft / WAL, make=False)
-    with as_storage_error(directory.path):
-        identity = read_identity(OsDirectory(raft, make=False))
-        snapshots = Snapshots(OsDirectory(raft / SNAPSHOTS, make=False))
+    with as_storage_error(str(raft / WAL)):
+        directory = files.directory(raft / WAL, make=False)
+        identity = read_identity(files.directory(raft, make=False))
+        snapshots = Snapshots(files.directory(raft / SNAPSHOTS, make=False))
         content = read_log(directory, snapshots)
         snapshot_sizes = snapshots.list_with_sizes()
     restored = content.restored

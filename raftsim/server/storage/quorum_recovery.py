@@ -30,9 +30,7 @@ leaves either the old state or a partial swap that the next startup completes:
 from __future__ import annotations
 
 import errno
-import os
 import secrets
-import shutil
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
@@ -43,11 +41,10 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, Entry, Restored
 from raftsim.raft.output import Write
 from raftsim.server.history import History, recover_history, recovered_hard_state
-from raftsim.server.storage import files
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
-from raftsim.server.storage.directory_lock import Lock
 from raftsim.server.storage.errors import StorageError, as_storage_error
-from raftsim.server.storage.files import OsDirectory, publish
+from raftsim.server.storage.file_system import FileSystem
+from raftsim.server.storage.files import TEMPORARY, publish
 from raftsim.server.storage.identity import FILE, Identity, check_identity, read_identity, write_identity
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import DiskContent, read_log, segment_numbers
@@ -55,11 +52,11 @@ from raftsim.server.storage.snapshots import Snapshots
 from raftsim.server.storage.wal import Wal
 
 _READY: Final = "recovering"
-_DRAFT: Final = _READY + files.TEMPORARY
+_DRAFT: Final = _READY + TEMPORARY
 _ASIDE: Final = "aside"  # a file that holds the name of the backup directory for the old state
 # The IDs of the histories that recoveries have started. The file is next to raft/, so that it outlasts an undo.
 _ENTERED: Final = "recovered-histories"
-_PROBE: Final = "rename-probe" + files.TEMPORARY
+_PROBE: Final = "rename-probe" + TEMPORARY
 _BATCH: Final = 1024  # entries per write
 
 
@@ -77,7 +74,9 @@ class Replaced:
     notes: list[str]
 
 
-def replace_members(path: Path, members: Config, *, whose: Identity, order: str, aside: str) -> Replaced:
+def replace_members(
+    path: Path, members: Config, files: FileSystem, *, whose: Identity, order: str, aside: str
+) -> Replaced:
     """Install `members` in the data directory `path`, and move the old state to `<path>/<aside>/raft`.
 
     See `_choose_backup_dir` for the cases in which the old state goes elsewhere. `order` is the file in `<path>/raft`
@@ -86,156 +85,160 @@ def replace_members(path: Path, members: Config, *, whose: Identity, order: str,
     Raises StorageError if the data is in use, belongs to another server, is corrupt, or is missing, and on operating
     system errors. In that case, either nothing has changed or `complete_replacement` finishes the job.
     """
-    with _locked(path) as raft:
-        _remove_draft(raft)
-        stored, content = _read(raft, whose)
+    with _locked(path, files) as raft:
+        _remove_draft(raft, files)
+        stored, content = _read(raft, whose, files)
         old = content.restored
         last = Position.after(old)
         recovery, entered = recover_history(
             stored.known_history,
             stored.recovery,
             members,
-            entered=_read_entered(path),
+            entered=_read_entered(path, files),
             term=old.hard.term,
             last_log_term=last.term,
             nonce=secrets.randbits(64),
         )
         identity = replace(stored, history=recovery.history, recovery=recovery)
-        draft = OsDirectory(raft / _DRAFT)
+        draft = files.directory(raft / _DRAFT)
         write_identity(draft, identity)
         publish(draft, _ENTERED, "".join(f"{id}\n" for id in entered).encode())
-        _write_new_state(raft, replace(old, hard=recovered_hard_state(old.hard, recovery)), members, aside)
-        backup_dir = _swap_state(path, order)
+        _write_new_state(raft, replace(old, hard=recovered_hard_state(old.hard, recovery)), members, aside, files)
+        backup_dir = _swap_state(path, order, files)
         return Replaced(recovery.history, last.index, last.term, backup_dir, content.notes)
 
 
-def complete_replacement(path: Path, peers_file: str) -> Path | None:
+def complete_replacement(path: Path, peers_file: str, files: FileSystem) -> Path | None:
     """Complete a replacement that was interrupted by a crash.
 
     Return the directory that holds the old state, or None if there was nothing to complete. Raises StorageError.
     """
-    if not any((path / "raft" / name).is_dir() for name in (_READY, _DRAFT)):
+    if not any(files.is_dir(path / "raft" / name) for name in (_READY, _DRAFT)):
         return None
-    with _locked(path) as raft:
-        _remove_draft(raft)
-        return _swap_state(path, peers_file) if (raft / _READY).is_dir() else None
+    with _locked(path, files) as raft:
+        _remove_draft(raft, files)
+        return _swap_state(path, peers_file, files) if files.is_dir(raft / _READY) else None
 
 
 @contextmanager
-def _locked(path: Path) -> Iterator[Path]:
+def _locked(path: Path, files: FileSystem) -> Iterator[Path]:
     raft = path / "raft"
     with as_storage_error(str(raft)):
-        lock = Lock(raft / "LOCK")
+        lock = files.lock(raft / "LOCK")
         try:
             yield raft
         finally:
             lock.release()
 
 
-def _remove_draft(raft: Path) -> None:
-    if (raft / _DRAFT).is_dir():
-        shutil.rmtree(raft / _DRAFT)
+def _remove_draft(raft: Path, files: FileSystem) -> None:
+    if files.is_dir(raft / _DRAFT):
+        files.remove_tree(raft / _DRAFT)
 
 
-def _read(raft: Path, identity: Identity) -> tuple[Identity, DiskContent]:
-    directory = OsDirectory(raft)
+def _read(raft: Path, identity: Identity, files: FileSystem) -> tuple[Identity, DiskContent]:
+    directory = files.directory(raft)
     stored = read_identity(directory)
-    wal = OsDirectory(raft / WAL)
+    wal = files.directory(raft / WAL)
     if stored is None or not segment_numbers(wal):
         raise StorageError(f"{raft}: no Raft state to recover")
     check_identity(directory, stored, identity)
-    content = read_log(wal, Snapshots(OsDirectory(raft / SNAPSHOTS)))
+    content = read_log(wal, Snapshots(files.directory(raft / SNAPSHOTS)))
     if content.restored.snapshot is None and not content.restored.entries:
         raise StorageError(f"{raft}: no Raft state to recover")
     return stored, content
 
 
-def _read_entered(path: Path) -> list[str]:
+def _read_entered(path: Path, files: FileSystem) -> list[str]:
     file = path / _ENTERED
-    return file.read_text("ascii", "replace").split() if file.exists() else []
+    return files.read(file).decode("ascii", "replace").split() if files.exists(file) else []
 
 
-def _write_new_state(raft: Path, restored: Restored, members: Config, aside: str) -> None:
+def _write_new_state(raft: Path, restored: Restored, members: Config, aside: str, files: FileSystem) -> None:
     draft = raft / _DRAFT
     snapshot = restored.snapshot
     base = restored.base_index
-    snapshots = OsDirectory(draft / SNAPSHOTS)
+    snapshots = files.directory(draft / SNAPSHOTS)
     if snapshot is not None:
-        state = Snapshots(OsDirectory(raft / SNAPSHOTS)).load(snapshot)
+        state = Snapshots(files.directory(raft / SNAPSHOTS)).load(snapshot)
         Snapshots(snapshots).save(replace(snapshot, config=members), state)
         base = snapshot.index
     entries = [_with_members(members, entry) for entry in restored.entries[base - restored.base_index :]]
-    with closing(Wal.open(OsDirectory(draft / WAL), Snapshots(snapshots))) as wal:
+    with closing(Wal.open(files.directory(draft / WAL), Snapshots(snapshots))) as wal:
         wal.append([Write(0, restored.hard)])
         for start in range(0, len(entries), _BATCH):
             wal.append([Write(0, None, base + 1 + start, entries[start : start + _BATCH])])
-    publish(OsDirectory(draft), _ASIDE, aside.encode())
-    os.rename(draft, raft / _READY)
-    OsDirectory(raft).sync()
+    publish(files.directory(draft), _ASIDE, aside.encode())
+    files.rename(draft, raft / _READY)
+    files.directory(raft).sync()
 
 
 def _with_members(members: Config, entry: Entry) -> Entry:
     return Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry
 
 
-def _swap_state(path: Path, peers_file: str) -> Path:
+def _swap_state(path: Path, peers_file: str, files: FileSystem) -> Path:
     """Move the old state out and the new state in. It's safe to call this again after a crash at any step."""
     raft = path / "raft"
     ready = raft / _READY
-    has_moved_nothing = (ready / WAL).exists() and (raft / WAL).exists()
+    has_moved_nothing = files.exists(ready / WAL) and files.exists(raft / WAL)
     if has_moved_nothing:
-        publish(OsDirectory(ready), _ASIDE, _choose_backup_dir(path).encode())
-    backup_dir = path / (ready / _ASIDE).read_text()
+        publish(files.directory(ready), _ASIDE, _choose_backup_dir(path, files).encode())
+    backup_dir = path / files.read(ready / _ASIDE).decode()
     old = backup_dir / "raft"
-    OsDirectory(old)
+    files.directory(old)
     for name in (WAL, SNAPSHOTS):
-        if (ready / name).exists():
-            if (raft / name).exists():
-                _move(raft / name, old / name)
-            _move(ready / name, raft / name)
-    if not (old / FILE).exists():
-        publish(OsDirectory(old), FILE, (raft / FILE).read_bytes())
-    if (ready / _ENTERED).exists():
-        publish(OsDirectory(path), _ENTERED, (ready / _ENTERED).read_bytes())
-    if (ready / FILE).exists():
-        _move(ready / FILE, raft / FILE)
-    if (raft / peers_file).exists():
-        _move(raft / peers_file, old / peers_file)
-    _move(ready, raft / _DRAFT)
-    shutil.rmtree(raft / _DRAFT)
+        if files.exists(ready / name):
+            if files.exists(raft / name):
+                _move(raft / name, old / name, files)
+            _move(ready / name, raft / name, files)
+    if not files.exists(old / FILE):
+        publish(files.directory(old), FILE, files.read(raft / FILE))
+    if files.exists(ready / _ENTERED):
+        publish(files.directory(path), _ENTERED, files.read(ready / _ENTERED))
+    if files.exists(ready / FILE):
+        _move(ready / FILE, raft / FILE, files)
+    if files.exists(raft / peers_file):
+        _move(raft / peers_file, old / peers_file, files)
+    _move(ready, raft / _DRAFT, files)
+    files.remove_tree(raft / _DRAFT)
     return backup_dir
 
 
-def _choose_backup_dir(path: Path) -> str:
+def _choose_backup_dir(path: Path, files: FileSystem) -> str:
     """Return the backup directory relative to `path`, based on the requested name.
 
     The name gets a number if an earlier recovery used it. If raft/ is on another file system, the old state can't be
     renamed out of it, so the backup goes inside.
     """
-    requested = Path((path / "raft" / _READY / _ASIDE).read_text()).name
-    parent = Path() if _can_rename(path / "raft" / _READY, path) else Path("raft")
+    requested = Path(files.read(path / "raft" / _READY / _ASIDE).decode()).name
+    parent = Path() if _can_rename(path / "raft" / _READY, path, files) else Path("raft")
     backup_dir = parent / requested
     number = 1
-    while any((path / backup_dir).glob("raft/*")):
+    while _has_contents(path / backup_dir / "raft", files):
         number += 1
         backup_dir = parent / f"{requested}-{number}"
     return str(backup_dir)
 
 
-def _can_rename(source_dir: Path, target_dir: Path) -> bool:
+def _has_contents(path: Path, files: FileSystem) -> bool:
+    return files.is_dir(path) and bool(files.directory(path).names())
+
+
+def _can_rename(source_dir: Path, target_dir: Path, files: FileSystem) -> bool:
     """Try to rename a file between two directories. Device numbers wouldn't reveal a bind mount."""
-    (source_dir / _PROBE).touch()
+    files.directory(source_dir).create(_PROBE, 0).close()
     try:
-        os.rename(source_dir / _PROBE, target_dir / _PROBE)
+        files.rename(source_dir / _PROBE, target_dir / _PROBE)
     except OSError as error:
         if error.errno != errno.EXDEV:
             raise
         return False
-    (target_dir / _PROBE).unlink()
+    files.directory(target_dir).remove(_PROBE)
     return True
 
 
-def _move(source: Path, target: Path) -> None:
-    os.rename(source, target)
+def _move(source: Path, target: Path, files: FileSystem) -> None:
+    files.rename(source, target)
     for directory in (target.parent, source.parent):  # the new name must be durable before the old one is removed
-        OsDirectory(directory).sync()
+        files.directory(directory).sync()

@@ -12,6 +12,7 @@ import pytest
 from raftsim.base import system
 from raftsim.raft.config import of
 from raftsim.server.storage.errors import StorageError
+from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.inspection import inspect
 from raftsim.server.storage.quorum_recovery import Replaced, complete_replacement, replace_members
@@ -29,7 +30,7 @@ def path(tmp_path: Path) -> Path:
 
 
 def recover(path: Path) -> Replaced:
-    return replace_members(path, of("n1"), whose=Identity("c1", "n1"), order="peers.json", aside="backup")
+    return replace_members(path, of("n1"), OS_FILES, whose=Identity("c1", "n1"), order="peers.json", aside="backup")
 
 
 def test_long_log_is_copied_after_snapshot(path: Path) -> None:
@@ -104,14 +105,14 @@ def test_rename_error_is_not_mistaken_for_mount_point(path: Path, monkeypatch: p
         patch.setattr(os, "rename", failing_rename)
         with pytest.raises(StorageError, match=os.strerror(number)):
             recover(path)
-    assert complete_replacement(path, "peers.json") == path / "backup"
+    assert complete_replacement(path, "peers.json", OS_FILES) == path / "backup"
 
 
 def test_startup_discards_incomplete_draft(path: Path) -> None:
     draft = path / "raft" / "recovering.tmp"
     (draft / "wal").mkdir(parents=True)
     before = inspect(path)
-    assert complete_replacement(path, "peers.json") is None
+    assert complete_replacement(path, "peers.json", OS_FILES) is None
     assert not draft.exists()
     assert inspect(path) == before
 
@@ -130,5 +131,5 @@ def test_interrupted_swap_continues_in_same_backup(path: Path, monkeypatch: pyte
         patch.setattr(os, "rename", failing_rename)
         with pytest.raises(StorageError, match="disk failed"):
             recover(path)
-    assert complete_replacement(path, "peers.json") == path / "backup"
+    assert complete_replacement(path, "peers.json", OS_FILES) == path / "backup"
     assert inspect(path / "backup").restored == before
