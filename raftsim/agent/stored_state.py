@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import errno
 from contextlib import suppress
 from pathlib import Path
+from typing import Final
 
 from raftsim.agent.cluster_file import CLUSTER_FILE, read_cluster_file, write_cluster_file
 from raftsim.agent.peers_json import PEERS_JSON
@@ -18,6 +20,25 @@ from raftsim.server.storage.files import TEMPORARY
 from raftsim.server.storage.identity import FILE, Identity, read_identity
 from raftsim.server.storage.inspection import inspect
 from raftsim.server.storage.log_recovery import segment_numbers
+
+_FAILED_WRITE: Final = (errno.EIO, errno.ENOSPC, errno.EDQUOT)
+
+
+def prepare_server_dir(server_dir: Path, files: FileSystem) -> None:
+    """Create the directory if it's missing, and make its path and the names in it durable. Raises OSError.
+
+    Even a name that already exists may not be durable. An operator may have just created it, or the previous process
+    may have been killed before its sync. Power loss would then erase everything that this server stores under it.
+    """
+    files.make_directory(server_dir)
+    for path in (*reversed(server_dir.parents), server_dir, server_dir / "raft"):
+        try:
+            if files.is_dir(path):
+                files.directory(path, make=False).sync()
+        except OSError as error:
+            # A parent may be unreadable, or on a file system that can't sync. Neither keeps a server from running.
+            if error.errno in _FAILED_WRITE:
+                raise
 
 
 def read_stored_state(server_dir: Path, files: FileSystem) -> StoredState:

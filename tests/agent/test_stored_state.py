@@ -1,17 +1,21 @@
 """A log is discarded only if it has never held data, and in an order that survives a crash."""
 
+import errno
+import os
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
 from raftsim.agent import stored_state
 from raftsim.agent.startup import StoredState
-from raftsim.agent.stored_state import discard_unused_log, read_stored_state
+from raftsim.agent.stored_state import discard_unused_log, prepare_server_dir, read_stored_state
 from raftsim.raft.config import of
 from raftsim.raft.log import SnapshotMeta, bootstrapped
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.files import OsDirectory
+from raftsim.sim.simulated_file_system import SimFileSystem
 
 PLAN = of("a", "b")
 
@@ -72,3 +76,30 @@ def test_interrupted_discard_can_be_repeated(planned):
     for _ in range(2):
         discard_unused_log(planned, OS_FILES)
         assert read_stored_state(planned, OS_FILES) == StoredState()
+
+
+@pytest.mark.parametrize("unsynced", ["/a", "/a/data/server", "/a/data/server/raft/wal"])
+def test_prepared_directory_survives_power_loss(unsynced):
+    files = SimFileSystem()
+    files.make_directory(Path(unsynced))
+    prepare_server_dir(Path("/a/data/server"), files)
+    files.disk.lose_unsynced()
+    assert files.is_dir(Path("/a/data/server"))
+    assert files.is_dir(Path(unsynced))
+
+
+@pytest.mark.parametrize("number", [errno.EACCES, errno.EINVAL, errno.EROFS])
+def test_parent_that_cannot_be_synced_is_skipped(number):
+    files = SimFileSystem()
+    files.directory(Path("/data"))
+    files.disk.failing_once["sync"] = number
+    prepare_server_dir(Path("/data/server"), files)
+    assert files.disk.clean
+
+
+@pytest.mark.parametrize("number", [errno.EIO, errno.ENOSPC])
+def test_disk_error_while_syncing_a_parent_is_raised(number):
+    files = SimFileSystem()
+    files.disk.failing_once["sync"] = number
+    with pytest.raises(OSError, match=os.strerror(number)):
+        prepare_server_dir(Path("/data/server"), files)

@@ -187,6 +187,8 @@ def _swap_state(path: Path, peers_file: str, files: FileSystem) -> Path:
     backup_dir = path / files.read(ready / _ASIDE).decode()
     old = backup_dir / "raft"
     files.directory(old)
+    for directory in (backup_dir.parent, backup_dir, old):  # an earlier attempt may have been killed before a sync
+        files.directory(directory).sync()
     for name in (WAL, SNAPSHOTS):
         if files.exists(ready / name):
             if files.exists(raft / name):
