@@ -12,4 +12,10 @@ def standard_machine() -> Machine:
     variables = Variables()
     machine = Sessions(variables, apply=variables.apply_in_order)
     machine.replay = variables.replay
+    machine.is_standard = True
     return machine
+
+
+def is_standard(machine: object) -> bool:
+    """Return whether `machine` is the default state machine, rather than a custom one."""
+    return isinstance(machine, Sessions) and machine.is_standard

@@ -59,7 +59,7 @@ class ClientLink:
 
     def take(self, payload: bytes) -> None:
         """Pass a request to the node. Raises ProtocolViolation."""
-        number, request = client_protocol.decode_request(payload)
+        number, request = client_protocol.decode_request(payload, self._limits.limit_queries)
         if number in self._waiting:
             raise ProtocolViolation(f"request {number} is already in progress")
         on_outcome = self._waiting[number] = partial(self._answer, number, isinstance(request, Command))

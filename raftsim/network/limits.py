@@ -25,6 +25,9 @@ class RpcLimits:
     # or is rejected if none is idle. If this is 0, all clients are rejected with NO_CLIENTS.
     max_clients: int = 1024
     max_client_requests: int = 1024  # pending requests per client before the server stops reading from it
+    # Whether a query with too many values is replaced by the empty query. Only set this for the built-in state machine,
+    # which rejects both as invalid.
+    limit_queries: bool = False
     max_guests: int = 256  # number of addresses to remember for servers outside the configuration
 
 

@@ -298,10 +298,10 @@ class TcpNetwork:
         link.redial()
 
     def _deliver(self, peer: PeerInfo, payload: bytes) -> None:
-        self._receive(peer, decode(payload))
+        self._receive(peer, decode(payload, self._limits.limit_queries))
 
     def _deliver_urgent(self, hello: Hello, payload: bytes) -> None:
-        message = decode(payload)
+        message = decode(payload, self._limits.limit_queries)
         if not is_urgent(message):
             raise ProtocolViolation("the peer sent an ordinary message on a connection that it didn't dial")
         # A process only passes the identity check by dialing in.

@@ -19,8 +19,8 @@ import msgpack
 
 from raftsim.machine import decoder
 from raftsim.machine.acl_records import PREFIX
-from raftsim.machine.decoded_size import check_decoded_size
 from raftsim.machine.sessions import session_command
+from raftsim.machine.value_count import check_value_count
 from raftsim.machine.variable_commands import decode_untrusted
 from raftsim.server.requests import INVALID
 from raftsim.trace.command_text import unwrap_command
@@ -79,7 +79,7 @@ class SecretFilter:
             return self._opaque(entry, PREFIX)
         try:
             if entry.startswith(_SESSION):  # `unwrap_command` has no memory limit
-                check_decoded_size(entry[len(_SESSION) :], decoder.MAX_REQUEST_OBJECT_BYTES)
+                check_value_count(entry[len(_SESSION) :])
             command = unwrap_command(entry)
             if command is None:  # an autopilot, scheduler, or session command
                 return data

@@ -15,22 +15,23 @@ from raftsim.machine import acl_commands
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.base import InvalidRequest
-from raftsim.machine.decoded_size import TooManyObjects, check_decoded_size
-from raftsim.machine.decoder import decode, decode_trusted
+from raftsim.machine.decoder import decode
 from raftsim.machine.locks import lock_service
 from raftsim.machine.packing import pack
 from raftsim.machine.sessions import session_command
 from raftsim.machine.standard import standard_machine
+from raftsim.machine.value_count import MAX_VALUES, TooManyValues
 from raftsim.machine.variable_commands import put_command
 from raftsim.network.wire import client_protocol, message_codec
-from raftsim.network.wire.frames import HEADER_BYTES, MAX_FRAME_BYTES
+from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.server.requests import OK, TOO_LARGE, UNKNOWN, Outcome, Query, RelayReply
+from raftsim.server.requests import OK, Outcome, Query, Relay, RelayReply
 from raftsim.server.rolling_upgrades import OldProtocolMachine
 from raftsim.server.secret_filter import SecretFilter
-from tests.network.wire.shapes import COMPLETE_SHAPES, SHAPES
+from tests.network.wire.shapes import SHAPES
 
 MACHINE = WithAcl(standard_machine())
+MANY_MAPS = ({},) * 350_000
 ENTRY_POINTS = {
     "request": client_protocol.decode_request,
     "response": client_protocol.decode_answer,
@@ -80,7 +81,7 @@ def uses(pattern: str) -> dict[str, int]:
 
 def test_network_input_has_no_other_decoder() -> None:
     assert uses(r"msgpack\.(?:unpack|Unpacker|load|fallback)|from msgpack|import msgpack as") == STORED_DATA_DECODERS
-    assert uses("decode_trusted").keys() == {"embed/local_channel.py"}
+    assert uses("decode_trusted").keys() == {"embed/local_channel.py", "network/wire/packing.py"}
     assert uses("decode_committed").keys() == {"machine/acl_commands.py", "machine/variable_commands.py"}
 
 
@@ -89,42 +90,25 @@ def test_declared_lengths_are_not_allocated(entry_point: str) -> None:
     assert peak_bytes(ENTRY_POINTS[entry_point], SHAPES["declared arrays"](16_000)) < 4 << 20
 
 
-@pytest.mark.parametrize("shape", COMPLETE_SHAPES)
-def test_estimate_is_not_far_below_the_real_size(shape: str) -> None:
-    data = SHAPES[shape](30_000)
-    with pytest.raises(TooManyObjects):
-        check_decoded_size(data, int(0.8 * peak_bytes(decode_trusted, data)))
-
-
 @pytest.mark.parametrize(
-    "row",
-    [
-        {"id": 123_456, "name": "abcdefg"},
-        {"CreateIndex": 1, "CreateTime": 10**18, "Namespace": "default", "Path": "a" * 40},
-        ("abcdefg", 123_456),
-        "abcde",
-        1000,
-        1.5,
-    ],
+    "item", [None, -1, 2**40, 1.5, "a", "a" * 40, b"\x91" * 70_000, (), {}], ids=lambda item: repr(item)[:8]
 )
-def test_typical_rows_fit_the_limit_at_any_length(row: object) -> None:
-    data = pack([row] * 2000)
-    check_decoded_size(data, 16 * len(data))
+def test_limit_is_exact(item: object) -> None:
+    items = (item, {"key": item}, *[0] * (MAX_VALUES - 5))
+    assert decode(pack(items)) == items
+    with pytest.raises(TooManyValues):
+        decode(pack((*items, 0)))
 
 
-@pytest.mark.parametrize(
-    "last_entry", [(1, 0, b"x"), (1, 1, (("n1",), ())), (1, 0), (1, 0, 0, 0), {"a": 1}, (1, 0, {})], ids=repr
-)
-@pytest.mark.parametrize("count", [1, 1000, 3000])
-def test_large_batch_round_trip(count: int, last_entry: object) -> None:
-    entry = (1, 0, SHAPES["empty maps"](1_000_000 // count))
-    message = (3, "n1", (entry,) * count + (last_entry,), 7, None)
+@pytest.mark.parametrize("entry_bytes", [1, 1000])
+def test_long_batch_round_trip(entry_bytes: int) -> None:
+    message = (3, "n1", ((1, 0, b"\x80" * entry_bytes),) * 3000, 7, None)
     data = pack(message)
-    assert decode(data, from_server=True) == message
+    assert decode(data) == message
     with pytest.raises(ValueError, match="incomplete"):
-        decode(data[:-1], from_server=True)
+        decode(data[:-1])
     with pytest.raises(ValueError, match="extra data"):
-        decode(data + b"\x00", from_server=True)
+        decode(data + b"\x00")
 
 
 def test_variable_with_the_most_items_is_accepted() -> None:
@@ -143,18 +127,55 @@ def test_oversized_command_from_an_earlier_release_is_still_applied(old_protocol
     assert machine.apply(1, command)["variable"]["Items"] == {"k": "v"}
 
 
-def test_result_with_too_many_values_fails_only_its_request() -> None:
-    outcome = Outcome(OK, [{}] * 600_000)
-    payload = client_protocol.encode_answer(client_protocol.Answer(7, outcome, ""))[HEADER_BYTES:]
-    too_large = Outcome(UNKNOWN, reason=TOO_LARGE, detail=len(payload))
-    assert client_protocol.decode_answer(payload) == client_protocol.Answer(7, too_large, "")
-    payload = message_codec.encode(RelayReply("n1", "n2", 7, outcome))[HEADER_BYTES:]
-    too_large = Outcome(UNKNOWN, reason=TOO_LARGE, detail=len(payload))
-    assert message_codec.decode(payload) == RelayReply("n1", "n2", 7, too_large)
+@pytest.mark.parametrize("result", [MANY_MAPS, {"rows": MANY_MAPS}, bytes(300_000)], ids=["array", "map", "bytes"])
+def test_results_have_no_limit(result: object) -> None:
+    response = client_protocol.Answer(7, Outcome(OK, result), "")
+    assert client_protocol.decode_answer(client_protocol.encode_answer(response)[HEADER_BYTES:]) == response
+    reply = RelayReply("n1", "n2", 7, response.outcome)
+    assert message_codec.decode(message_codec.encode(reply)[HEADER_BYTES:], limit_queries=True) == reply
 
 
-def test_client_and_server_reject_the_same_query() -> None:
-    frame = client_protocol.encode_request(1, Query(("get", [{}] * 300_000)))
-    with pytest.raises(ProtocolViolation, match="too many values") as violation:
-        client_protocol.decode_request(frame[HEADER_BYTES:])
-    assert client_protocol.oversize_reason(frame, MAX_FRAME_BYTES) == str(violation.value)
+@pytest.mark.parametrize("rows", [2000, 100_000])
+def test_values_in_results_are_not_counted(rows: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr("raftsim.machine.decoder.check_value_count")
+    client_protocol.decode_answer(pack((7, (1, OK, ["row"] * rows, "", None, False), "")))
+
+
+@pytest.mark.parametrize(
+    ("query", "limit_queries", "is_kept"),
+    [(("get", MANY_MAPS), False, True), (("get", MANY_MAPS), True, False), (("get", "a" * 300_000), True, True)],
+)
+def test_large_queries(query: tuple[object, ...], limit_queries: bool, is_kept: bool) -> None:
+    expected = Query(query if is_kept else ())
+    payload = client_protocol.encode_request(7, Query(query))[HEADER_BYTES:]
+    assert client_protocol.decode_request(payload, limit_queries) == (7, expected)
+    payload = message_codec.encode(Relay("n1", "n2", 7, Query(query)))[HEADER_BYTES:]
+    assert message_codec.decode(payload, limit_queries) == Relay("n1", "n2", 7, expected)
+
+
+@pytest.mark.parametrize(
+    ("entry_point", "plain"),
+    [
+        ("request", MANY_MAPS),
+        ("request", (-1, (2, MANY_MAPS, False, None, 0.0))),
+        ("request", (7, (2, MANY_MAPS, False, None, "soon"))),
+        ("request", (7, (2, {"rows": MANY_MAPS}, False, None, 0.0))),
+        ("request", (7, (2, (), False, None, 0.0, MANY_MAPS))),
+        ("request", (7, (1, MANY_MAPS))),
+        ("response", (7, (1, OK, MANY_MAPS, "", None, False), None)),
+        ("response", (7, (1, OK, (), "", MANY_MAPS, False), "")),
+        ("message", (5, "n1", "n2", 7, (5, MANY_MAPS))),
+        ("message", (5, "n1", "n2", 7, (7, MANY_MAPS))),
+        ("message", (6, "n1", "n2", 7, (1, "maybe", MANY_MAPS, "", None, False))),
+        ("message", (11, "n1", "n2", 7, (1, OK, MANY_MAPS, "", None, False))),
+    ],
+)
+def test_only_the_body_of_a_valid_envelope_is_exempt(entry_point: str, plain: object) -> None:
+    with pytest.raises(ProtocolViolation):
+        ENTRY_POINTS[entry_point](pack(plain))
+    assert peak_bytes(ENTRY_POINTS[entry_point], pack(plain)) < 2 << 20
+
+
+def test_declared_lengths_in_a_body_are_not_allocated() -> None:
+    payload = pack((7, (2, "body", False, None, 0.0))).replace(pack("body"), SHAPES["declared arrays"](300_000))
+    assert peak_bytes(client_protocol.decode_request, payload) < 2 << 20

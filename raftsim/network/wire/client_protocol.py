@@ -14,13 +14,11 @@ import msgpack
 
 from raftsim.machine.acl_records import Views
 from raftsim.machine.base import Slices
-from raftsim.machine.decoded_size import check_decoded_size
-from raftsim.machine.decoder import MAX_REQUEST_OBJECT_BYTES, SHORT_BYTES, leading_scalars
 from raftsim.machine.variable_table import VariableList
 from raftsim.network.wire import packing
-from raftsim.network.wire.frames import HEADER_BYTES, frame
-from raftsim.network.wire.message_codec import OUTCOMES, REQUESTS, undecodable_outcome
-from raftsim.network.wire.packing import TooManyValues, pack, unpack
+from raftsim.network.wire.frames import frame
+from raftsim.network.wire.message_codec import OUTCOMES, REQUESTS
+from raftsim.network.wire.packing import pack, unpack_with_body
 from raftsim.network.wire.records import ID, NUMBER, TEXT, Family, Form
 from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
@@ -31,6 +29,8 @@ CLIENT_VERSION: Final = 1
 
 ClientRequest = Command | Query
 
+_QUERY_PATH: Final = (1, 1)  # the position of `Query.query` in a request
+_RESULT_PATH: Final = (1, 2)  # the position of `Outcome.value` in a response
 _PACKER: Final = msgpack.Packer()
 _PACKED: Final = "msgpack"  # cache key for a part's packed bytes
 
@@ -109,21 +109,15 @@ def encode_request(number: int, request: ClientRequest) -> bytes:
     return frame(pack((number, REQUESTS.to_plain(request))))
 
 
-def oversize_reason(request_frame: bytes, max_frame_bytes: int) -> str:
-    """Return why a server would reject an encoded request as too large, or "" if it wouldn't."""
-    if len(request_frame) > max_frame_bytes:
-        return f"a request of {len(request_frame)} bytes exceeds the limit of {max_frame_bytes}"
-    if len(request_frame) > SHORT_BYTES:
-        try:
-            check_decoded_size(request_frame[HEADER_BYTES:], MAX_REQUEST_OBJECT_BYTES)
-        except ValueError as error:
-            return str(error)
-    return ""
+def decode_request(payload: bytes, limit_queries: bool = False) -> tuple[int, ClientRequest]:
+    """Decode a request from a frame's payload. Raises ProtocolViolation if it isn't one that clients may send.
+
+    With `limit_queries`, a query with too many values becomes the empty query.
+    """
+    return unpack_with_body(payload, _read_request, _QUERY_PATH, limit_queries)
 
 
-def decode_request(payload: bytes) -> tuple[int, ClientRequest]:
-    """Decode a request from a frame's payload. Raises ProtocolViolation if it isn't one that clients may send."""
-    plain = unpack(payload, from_server=False)
+def _read_request(plain: Any) -> tuple[int, ClientRequest]:
     if type(plain) is tuple and len(plain) == 2:
         request = REQUESTS.from_plain(plain[1])
         if type(request) is Command or type(request) is Query:
@@ -182,13 +176,10 @@ def _pack_list(plain: Any, pieces: list[bytes]) -> Slices[None]:
 
 def decode_answer(payload: bytes) -> Answer:
     """Decode a response from a frame's payload. Raises ProtocolViolation."""
-    try:
-        plain = unpack(payload)
-    except TooManyValues:
-        match leading_scalars(payload):
-            case (number,):
-                return Answer(NUMBER.read(number), undecodable_outcome(payload), "")
-        raise
+    return unpack_with_body(payload, _read_answer, _RESULT_PATH)
+
+
+def _read_answer(plain: Any) -> Answer:
     if type(plain) is tuple and len(plain) == 3:
         number, outcome, leader_address = plain
         return Answer(NUMBER.read(number), OUTCOMES.from_plain(outcome), TEXT.read(leader_address))

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.machine.decoder import leading_scalars
+from raftsim.machine.decoder import peek_tag
+from raftsim.machine.value_count import MAX_VALUES
 from raftsim.network.addresses import endpoint
 from raftsim.network.wire.frames import frame
-from raftsim.network.wire.packing import TooManyValues, pack, unpack
+from raftsim.network.wire.packing import pack, unpack, unpack_with_body
 from raftsim.network.wire.records import (
     DATA,
     FLAG,
@@ -102,10 +103,14 @@ META: Final = Field(_read_meta, meta_to_plain)
 CHANGES: Final = Field(_read_changes)
 OUTCOME_KIND: Final = one_of("an outcome kind", OK, REFUSED, UNKNOWN)
 
+_QUERY_TAG: Final = 2
+_RELAY_TAG: Final = 5
+_RELAY_REPLY_TAG: Final = 6
+
 REQUESTS: Final = Family[Request](
     "a request",
     Form(1, requests.Command, DATA),
-    Form(2, requests.Query, ROW, FLAG, OPTIONAL_NUMBER, SECONDS),
+    Form(_QUERY_TAG, requests.Query, ROW, FLAG, OPTIONAL_NUMBER, SECONDS),
     Form(3, requests.ReadMembership, FLAG),
     Form(4, requests.RemovePeer, OPTIONAL_TEXT, OPTIONAL_TEXT),
     Form(5, requests.ChangeMembership, CHANGES),
@@ -156,8 +161,8 @@ MESSAGES: Final = Family[PeerMessage](
         OPTIONAL_NUMBER,
         later=(False, None),
     ),
-    Form(5, requests.Relay, ID, ID, NUMBER, REQUEST),
-    Form(6, requests.RelayReply, ID, ID, NUMBER, OUTCOME),
+    Form(_RELAY_TAG, requests.Relay, ID, ID, NUMBER, REQUEST),
+    Form(_RELAY_REPLY_TAG, requests.RelayReply, ID, ID, NUMBER, OUTCOME),
     Form(7, messages.Install, NUMBER, ID, ID, META, NUMBER, DATA, FLAG, NUMBER, DATA, later=(b"",)),
     Form(
         8,
@@ -180,26 +185,24 @@ MESSAGES: Final = Family[PeerMessage](
     Form(12, MemberInfo, ID, ID, KNOWN),
 )
 
+_QUERY_PATH: Final = (4, 1)  # the position of `Query.query` in a Relay
+_RESULT_PATH: Final = (4, 2)  # the position of `Outcome.value` in a RelayReply
+
 
 def encode(message: PeerMessage) -> bytes:
     """Encode a message as a complete frame."""
     return frame(pack(MESSAGES.to_plain(message)))
 
 
-def decode(payload: bytes) -> PeerMessage:
-    """Decode a message from a frame's payload. Raises ProtocolViolation if the payload is malformed in any way."""
-    try:
-        return MESSAGES.from_plain(unpack(payload))
-    except TooManyValues:
-        match leading_scalars(payload):
-            case (6, src, dst, id):  # a RelayReply
-                return requests.RelayReply(ID.read(src), ID.read(dst), NUMBER.read(id), undecodable_outcome(payload))
-        raise
+def decode(payload: bytes, limit_queries: bool = False) -> PeerMessage:
+    """Decode a message from a frame's payload. Raises ProtocolViolation if the payload is malformed in any way.
 
-
-def undecodable_outcome(payload: bytes) -> Outcome:
-    """Return the replacement for an outcome with too many values.
-
-    A state machine can return such a result, so it fails only its own request and leaves the connection open.
+    With `limit_queries`, a relayed query with too many values becomes the empty query.
     """
-    return Outcome(UNKNOWN, reason=requests.TOO_LARGE, detail=len(payload))
+    if len(payload) > MAX_VALUES:
+        tag = peek_tag(payload, ())
+        if tag == _RELAY_REPLY_TAG:
+            return unpack_with_body(payload, MESSAGES.from_plain, _RESULT_PATH)
+        if tag == _RELAY_TAG and peek_tag(payload, _QUERY_PATH[:-1]) == _QUERY_TAG:
+            return unpack_with_body(payload, MESSAGES.from_plain, _QUERY_PATH, limit_queries)
+    return MESSAGES.from_plain(unpack(payload))

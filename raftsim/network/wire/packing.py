@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Callable
+from typing import Any, TypeVar
 
 import msgpack
 
-from raftsim.machine.decoded_size import TooManyObjects
-from raftsim.machine.decoder import decode
+from raftsim.machine.decoder import decode, decode_trusted, with_empty_container
+from raftsim.machine.value_count import MAX_VALUES, TooManyValues
 from raftsim.raft.errors import ProtocolViolation
 
-
-class TooManyValues(ProtocolViolation):
-    """A payload exceeds the decoder's memory limit."""
+T = TypeVar("T")
 
 
 def pack(plain: Any) -> bytes:
@@ -28,17 +27,40 @@ def pack(plain: Any) -> bytes:
     return packed
 
 
-def unpack(payload: bytes, from_server: bool = True) -> Any:
-    """Decode msgpack within a memory limit, which is lower unless the payload is `from_server`.
+def unpack(payload: bytes) -> Any:
+    """Decode msgpack that has at most MAX_VALUES values.
 
     Raises ProtocolViolation for anything other than None, booleans, numbers, strings, bytes, tuples, and dicts.
     """
     try:
-        return decode(payload, is_frame=True, from_server=from_server)
-    except TooManyObjects as error:
-        raise TooManyValues(str(error)) from None
+        return decode(payload, is_frame=True)
     except ValueError as error:  # includes msgpack's errors and UnicodeDecodeError
-        raise ProtocolViolation(f"invalid msgpack: {str(error) or type(error).__name__}") from None
+        raise _violation(error) from None
+
+
+def unpack_with_body(payload: bytes, read: Callable[[Any], T], path: tuple[int, ...], limited: bool = False) -> T:
+    """Decode a record whose body, at the array indexes in `path`, is a state machine's query or result.
+
+    The body is exempt from MAX_VALUES, but only once `read` has accepted the envelope around it. If `limited` is set,
+    an oversized body is left empty instead. Raises ProtocolViolation.
+    """
+    if len(payload) <= MAX_VALUES:
+        return read(unpack(payload))
+    envelope = with_empty_container(payload, path)
+    record = read(unpack(envelope))
+    if envelope is payload:
+        return record
+    try:
+        plain = decode(payload, is_frame=True) if limited else decode_trusted(payload)
+    except TooManyValues:
+        return record
+    except ValueError as error:
+        raise _violation(error) from None
+    return read(plain)
+
+
+def _violation(error: ValueError) -> ProtocolViolation:
+    return ProtocolViolation(f"invalid msgpack: {str(error) or type(error).__name__}")
 
 
 def after_magic(payload: bytes, magic: str) -> tuple[Any, ...] | None:

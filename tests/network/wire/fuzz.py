@@ -1,6 +1,7 @@
 """Fuzzes every decoder of network input under a memory cap: `python -m tests.network.wire.fuzz SEED CASES`.
 
-A decoder must return a value or raise its documented error. Exceeding the cap raises MemoryError.
+A decoder must return a value or raise its documented error. Exceeding the cap raises MemoryError. Results and custom
+queries are exempt from the limit, so they only get small hostile values. Every field around them also gets large ones.
 """
 
 from __future__ import annotations
@@ -9,6 +10,7 @@ import resource
 import sys
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from random import Random
 from typing import Any
@@ -17,11 +19,11 @@ from raftsim.machine import acl_commands, decoder, variable_commands
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.base import InvalidRequest
-from raftsim.machine.decoded_size import check_decoded_size
 from raftsim.machine.locks import lock_service
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.sessions import session_command
 from raftsim.machine.standard import standard_machine
+from raftsim.machine.value_count import check_value_count
 from raftsim.network import remote_log
 from raftsim.network.wire import client_protocol, discovery_messages, handshake, message_codec
 from raftsim.network.wire.packing import pack, unpack
@@ -38,13 +40,15 @@ MACHINE = WithAcl(standard_machine())
 INFO = (1, "n1", "n1.global", "127.0.0.1:4647", 3, "dc1", "1.0", PEER_PROTOCOL)
 CONFIG = (("n1",), (), (), (), False, (("n1", "127.0.0.1:4647"),))
 OUTCOME = (1, "ok", {"index": 1, "path": "a"}, "", None, False)
+QUERY = (2, ("get", "default", "a"), False, None, 0.0)
+CUSTOM_QUERY = (2, (), False, None, 0.0)
 PUT = variable_commands.put_command("default", "a", {"k": "v"}, None, 1)
 ACQUIRE = variable_commands.acquire_command("default", "a", None, 1, "id", 10**10, 10**10)
 POLICY = acl_commands.if_unchanged_command(1, acl_commands.delete_policies_command(["a"]))
 
 
 def handle_request(payload: bytes) -> None:
-    _, request = client_protocol.decode_request(payload)
+    _, request = client_protocol.decode_request(payload, limit_queries=True)
     if isinstance(request, Query):
         MACHINE.query(request.query)
     else:
@@ -58,7 +62,10 @@ def prefixed(prefix: bytes, decode: Callable[[bytes], Any], command: bytes) -> t
 # Each decoder, with a valid input.
 TARGETS = [
     (handle_request, pack((1, (1, PUT)))),
-    (handle_request, pack((1, (2, ("get", "default", "a"), False, None, 0.0)))),
+    (handle_request, pack((1, QUERY))),
+    (client_protocol.decode_request, pack((2, CUSTOM_QUERY))),
+    (partial(message_codec.decode, limit_queries=True), pack((5, "n1", "n2", 1, QUERY))),
+    (message_codec.decode, pack((5, "n1", "n2", 2, CUSTOM_QUERY))),
     (client_protocol.decode_answer, pack((1, OUTCOME, ""))),
     (client_protocol.decode_hello, pack(("raftsim-client", 1, 2, "c", "n1", "", ""))),
     (handshake.read_hello, pack(("raftsim", PEER_PROTOCOL, OLDEST_PROTOCOL, 1, "c", INFO))),
@@ -77,16 +84,24 @@ TARGETS = [
     prefixed(AUTOPILOT.prefix, AUTOPILOT.decode, AUTOPILOT.command(AUTOPILOT.default, None)),
     prefixed(SCHEDULER.prefix, SCHEDULER.decode, SCHEDULER.command(SCHEDULER.default, None)),
 ]
+EXEMPT_TEMPLATES = {
+    pack((1, (1, "ok", HOLE, "", None, False), "")),
+    pack((6, "n1", "n2", 1, (1, "ok", HOLE, "", None, False))),
+    pack((2, (2, HOLE, False, None, 0.0))),
+    pack((5, "n1", "n2", 2, (2, HOLE, False, None, 0.0))),
+}
 
 
 def hostile_input(random: Random, templates: list[bytes], *, large: bool) -> bytes:
     """Replace one field with a hostile value, and sometimes also corrupt a few bytes."""
+    template = random.choice(templates)
+    large = large and template not in EXEMPT_TEMPLATES
     size = random.randrange(LARGE_BYTES) if large else random.choice((1, 4, 16, 64, 1000, 4000))
     if large or random.random() < 0.5:
         value = random.choice(list(SHAPES.values()))(size)
     else:
         value = pack(random.choice((None, True, -1, 0, 2**64 - 1, float("nan"), "", "\udc80", "[:", b"", (), {})))
-    data = bytearray(random.choice(templates).replace(pack(HOLE), value))
+    data = bytearray(template.replace(pack(HOLE), value))
     for _ in range(random.choice((0, 0, 1, 3))):
         start = random.randrange(len(data) + 1)
         data[start : start + random.randrange(3)] = random.randbytes(random.randrange(3))
@@ -94,12 +109,12 @@ def hostile_input(random: Random, templates: list[bytes], *, large: bool) -> byt
 
 
 def assert_agrees_with_msgpack(data: bytes) -> None:
-    """Check that the size estimate never rejects a small input that msgpack accepts."""
+    """Check that the value count never rejects a small input that msgpack accepts."""
     try:
         decoder.decode_trusted(data)
     except ValueError:
         return
-    check_decoded_size(data, decoder.MAX_REQUEST_OBJECT_BYTES)
+    check_value_count(data)
     unpack(data)
 
 

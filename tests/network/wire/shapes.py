@@ -29,7 +29,7 @@ def distinct_keys(size: int) -> bytes:
     return bytes(data)
 
 
-COMPLETE_SHAPES = {
+SHAPES = {
     "empty maps": partial(repeated, b"\x80"),
     "nested maps": partial(repeated, b"\x81\xa0" * 20 + b"\x80"),
     "nested arrays": partial(repeated, b"\x91" * 20 + b"\x00"),
@@ -42,9 +42,6 @@ COMPLETE_SHAPES = {
     "triples": partial(repeated, b"\x93\x80\x80\x80"),
     "tree": tree,
     "distinct keys": distinct_keys,
-}
-SHAPES = {
-    **COMPLETE_SHAPES,
     "extensions": partial(repeated, b"\xc7\x00\x01"),
     "deep nesting": lambda size: b"\x91" * size + b"\x00",
     "declared arrays": lambda size: array_header(size // 2) * min(1000, size // 10) + bytes(size),
