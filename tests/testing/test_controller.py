@@ -71,6 +71,26 @@ async def test_undoing_a_write_only_fails_an_explicit_check(virtual_cluster, cha
         await virtual_cluster.verify()
 
 
+def test_final_check_is_outside_the_time_limit():
+    async def main(cluster):
+        await cluster.write("a", "b")
+        await asyncio.sleep(9.9 - cluster._world.now)
+        cluster.isolate("leader")
+
+    simulate(main, limit_s=10)
+
+
+async def test_tasks_end_before_the_final_check(virtual_cluster):
+    async def fail_later():
+        virtual_cluster.isolate("leader")
+        await asyncio.sleep(0.1)
+        raise AssertionError("ran after the test")
+
+    await virtual_cluster.write("a", "b")
+    virtual_cluster.after(0, fail_later)
+    await asyncio.sleep(0.01)
+
+
 async def test_restoring_the_latest_value_passes(virtual_cluster):
     url = f"{virtual_cluster.address}/v1/operator/snapshot"
     await virtual_cluster.write("a", "b")

@@ -79,8 +79,8 @@ class Schedule:
         self._is_advancing = False
         self._is_closing = False
 
-    def run(self, program: Coroutine[Any, Any, T], close_ports: Callable[[], None]) -> T:
-        """Run the program, clean up after it, and return its result or raise the run's first error."""
+    def run(self, program: Coroutine[Any, Any, T], close_ports: Callable[[], None], check: Callable[[], None]) -> T:
+        """Run the program, clean up, call `check` if it succeeded, and return its result or raise the first error."""
 
         async def main() -> T:
             result = await program
@@ -93,7 +93,11 @@ class Schedule:
             self.actions.finish()
             self._is_closing = True
             self._limit_s = self._simulation.now + _CLOSE_S
-            for step in (close_ports, self._stop_tasks, self.threads.end, self._stop_servers, self._release):
+            for step in (close_ports, self._stop_tasks, self.threads.end):
+                self._attempt(step)
+            if self._failure.error is None:
+                self._attempt(check)
+            for step in (self._stop_servers, self._release):
                 self._attempt(step)
         if self._failure.error is not None:
             raise self._failure.error

@@ -21,6 +21,7 @@ from raftsim.raft.quorum import vote_result
 from raftsim.raft.roles import FOLLOWER
 from raftsim.scenario.language.argument_types import Duration
 from raftsim.scenario.model.membership import Configuration, PeerChange
+from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.requests import Outcome
 from raftsim.sim.world import World
@@ -76,7 +77,8 @@ class VirtualCluster:
         self._faults = world.faults
         self._schedule = schedule
         self._initial_names = world.names
-        self._controller = Controller(VirtualTarget(world), SCENARIO)
+        self._target = VirtualTarget(world)
+        self._controller = Controller(self._target, SCENARIO)
 
     @property
     def names(self) -> list[str]:
@@ -303,10 +305,10 @@ class VirtualCluster:
                 raise ClusterError(f"{what or 'the condition is still false'} after {timeout_s:g} s")
             await asyncio.sleep(_POLL_S)
 
-    async def _finish(self) -> None:
-        """Check the test's requests, if it made any."""
-        self._schedule.actions.finish()  # Reading variables back takes time, in which no more actions may start.
-        await self._controller.finish()
+    def _finish(self) -> None:
+        """Check the test's requests, if it made any. This takes time, so the program's tasks must have ended."""
+        self._target.has_program = False
+        run_until_complete(self._controller.finish())
 
     def _seconds(self, duration: Duration) -> float:
         return to_seconds(duration, SCENARIO.cluster.settings.election_timeout_min_s)

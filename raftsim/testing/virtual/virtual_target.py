@@ -18,12 +18,15 @@ _POLL_S: Final = 0.005
 
 
 class VirtualTarget(SimTarget):
-    """Waits on the program's event loop, because only the `Schedule` may advance time."""
+    """Waits on the program's event loop, because only the `Schedule` may advance time while the program runs."""
 
     def __init__(self, world: World) -> None:
         super().__init__(SCENARIO, world.seed, digested=False, world=world)
+        self.has_program = True
 
     async def wait_async(self, predicate: Callable[[], bool], limit_s: float) -> bool:
+        if not self.has_program:
+            return self.wait(predicate, limit_s)
         deadline = self.now() + limit_s
         while not predicate():
             if self.now() >= deadline:
