@@ -17,13 +17,16 @@ def check_requests(context: RunContext) -> None:
     history = checkable_history(context.requests, (operation for group in clients for operation in group.history()))
     # Any program can connect to live servers.
     has_other_writer = context.has_outside_input() or (context.is_live and has_unexplained_value(history))
-    if has_other_writer or context.requests.may_lack_writes():
-        # A product's version numbers can start over.
-        if not context.runs_product and (problem := outdated_read(history)):
-            raise context.violated(problem, LINEARIZABILITY)
+    is_incomplete = has_other_writer or context.requests.may_lack_writes()
+    # A product's version numbers can start over.
+    if (is_incomplete or context.is_live) and not context.runs_product and (problem := outdated_read(history)):
+        raise context.violated(problem, LINEARIZABILITY)
+    if is_incomplete:
         return
     for result in check_periods(history, run_history.restores):
         if result.verdict == VIOLATED:
-            raise context.violated(str(result), LINEARIZABILITY)
+            if not context.is_live:
+                raise context.violated(str(result), LINEARIZABILITY)
+            context.say(f"warning: unless another program changed the steps' variables, this is a bug: {result}")
         if result.verdict == UNKNOWN:
             context.say(f"linearizability of the steps' requests is {result}")

@@ -141,14 +141,18 @@ def test_steps_may_read_what_clients_wrote():
 
 
 @pytest.mark.live
-def test_another_program_may_write_to_live_servers():
-    with Cluster.live(slack=6.0, cluster={"nodes": 1}) as cluster:
+@pytest.mark.parametrize(("value", "warns"), [("2", False), ("0", True)])
+def test_another_program_may_write_to_live_servers(value, warns):
+    lines = []
+    with Cluster.live(slack=6.0, on_output=lines.append, cluster={"nodes": 1}) as cluster:
         cluster.wait_for_leader()
+        cluster.put("x=0")
         cluster.put("x=1")
         target = cluster._context.target
-        ticket = target.submit("n1", WriteVariable("x", "2"))
+        ticket = target.submit("n1", WriteVariable("x", value))
         assert target.wait(lambda: ticket.outcome is not None, 60)
-        cluster.get("x=2")
+        cluster.get(f"x={value}")
+    assert ("another program" in str(lines)) == warns
 
 
 def test_web_ui_user_may_write_during_a_scenario():
