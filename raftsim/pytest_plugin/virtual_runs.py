@@ -27,12 +27,12 @@ from raftsim.pytest_plugin.virtual_state import (
     resolve,
 )
 from raftsim.testing.failure_report import last_events
-from raftsim.testing.virtual.actions import ActionRecord, ineffective_actions
-from raftsim.testing.virtual.failure import SimulationStalled
-from raftsim.testing.virtual.isolation import warn
-from raftsim.testing.virtual.process_patches import patched
 from raftsim.testing.virtual.simulate import Attempt
 from raftsim.testing.virtual.virtual_cluster import VirtualCluster
+from raftsim.virtual.actions import ActionRecord, ineffective_actions
+from raftsim.virtual.failure import SimulationStalled
+from raftsim.virtual.isolation import warn
+from raftsim.virtual.process_patches import patched
 
 _OPTIONS: Final = {"seeds", "servers", "limit_s"}
 # `pytest.fail` doesn't raise an Exception, and neither does a task group that contains such a failure.

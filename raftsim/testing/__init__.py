@@ -26,27 +26,27 @@ if TYPE_CHECKING:
     from raftsim.testing.strategies import fault_steps as fault_steps
     from raftsim.testing.strategies import faults as faults
     from raftsim.testing.strategies import membership_changes as membership_changes
-    from raftsim.testing.virtual.failure import SimulationStalled as SimulationStalled
-    from raftsim.testing.virtual.failure import StandsStill as StandsStill
-    from raftsim.testing.virtual.isolation import OutsideSimulation as OutsideSimulation
-    from raftsim.testing.virtual.isolation import SimulationWarning as SimulationWarning
     from raftsim.testing.virtual.simulate import simulate as simulate
     from raftsim.testing.virtual.virtual_cluster import VirtualCluster as VirtualCluster
+    from raftsim.virtual.failure import SimulationStalled as SimulationStalled
+    from raftsim.virtual.failure import StandsStill as StandsStill
+    from raftsim.virtual.isolation import OutsideSimulation as OutsideSimulation
+    from raftsim.virtual.isolation import SimulationWarning as SimulationWarning
 
 # These are imported on first use, because tests with live servers don't need the simulator or Hypothesis.
 _LAZY_IMPORTS: Final = {
-    "ClusterStateMachine": "state_machine",
+    "ClusterStateMachine": "testing.state_machine",
     "OutsideSimulation": "virtual.isolation",
     "SimulationWarning": "virtual.isolation",
     "SimulationStalled": "virtual.failure",
     "StandsStill": "virtual.failure",
-    "TestedCluster": "strategies",
-    "VirtualCluster": "virtual.virtual_cluster",
-    "clusters": "strategies",
-    "fault_steps": "strategies",
-    "faults": "strategies",
-    "membership_changes": "strategies",
-    "simulate": "virtual.simulate",
+    "TestedCluster": "testing.strategies",
+    "VirtualCluster": "testing.virtual.virtual_cluster",
+    "clusters": "testing.strategies",
+    "fault_steps": "testing.strategies",
+    "faults": "testing.strategies",
+    "membership_changes": "testing.strategies",
+    "simulate": "testing.virtual.simulate",
 }
 
 __all__ = ["ClusterError", "RaftsimCluster"]  # `import *` must work without Hypothesis.
@@ -57,4 +57,4 @@ if not TYPE_CHECKING:  # Otherwise, type checkers would accept any name.
     def __getattr__(name: str) -> object:
         if name not in _LAZY_IMPORTS:
             raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        return getattr(import_module(f"raftsim.testing.{_LAZY_IMPORTS[name]}"), name)
+        return getattr(import_module(f"raftsim.{_LAZY_IMPORTS[name]}"), name)

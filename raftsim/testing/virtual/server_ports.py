@@ -22,9 +22,9 @@ from raftsim.server.peer_messages import PeerInfo
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
-from raftsim.testing.virtual.event_loop import VirtualLoop
 from raftsim.trace.events import CRASH, FAULT, START, Event
 from raftsim.trace.server_event_buffer import ServerEventBuffer
+from raftsim.virtual.event_loop import VirtualLoop
 
 HTTP_PORT: Final = 24646
 RPC_PORT: Final = 24647

@@ -28,12 +28,12 @@ from raftsim.sim.world import World
 from raftsim.testing.controller import Controller
 from raftsim.testing.durations import to_seconds
 from raftsim.testing.fixture_faults import DiskOptions, change_disk
-from raftsim.testing.virtual.isolation import note_leak
-from raftsim.testing.virtual.repairs import repaired_faults
-from raftsim.testing.virtual.schedule import Schedule
 from raftsim.testing.virtual.server_ports import HTTP_PORT
-from raftsim.testing.virtual.sockets import CLIENT
 from raftsim.testing.virtual.virtual_target import SCENARIO, VirtualTarget
+from raftsim.virtual.isolation import note_leak
+from raftsim.virtual.repairs import repaired_faults
+from raftsim.virtual.schedule import Schedule
+from raftsim.virtual.sockets import CLIENT
 
 _Method = TypeVar("_Method", bound=Callable[..., object])
 

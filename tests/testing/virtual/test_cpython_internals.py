@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.testing import simulate
-from raftsim.testing.virtual import cpython_internals
+from raftsim.virtual import cpython_internals
 from tests.interpreters import ROOT, SUPPORTED
 
 

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from raftsim.testing import SimulationStalled, VirtualCluster, simulate
-from raftsim.testing.virtual.call_stacks import thread_frames
+from raftsim.virtual.call_stacks import thread_frames
 
 
 @pytest.mark.parametrize("create", [threading.Lock, threading.RLock, threading.Condition, threading.Semaphore])
@@ -97,7 +97,7 @@ def test_lock_that_is_never_released_fails_with_its_location(on_thread: bool, mo
     async def main(_: VirtualCluster) -> bool:
         return await asyncio.to_thread(acquire) if on_thread else acquire()
 
-    monkeypatch.setattr("raftsim.testing.virtual.locks.OUTSIDE_HOLDER_S", 0.01)
+    monkeypatch.setattr("raftsim.virtual.locks.OUTSIDE_HOLDER_S", 0.01)
     with pytest.raises(
         SimulationStalled, match=f"test_locks.py:{acquire.__code__.co_firstlineno + 1}.*waiting for a lock"
     ):
@@ -122,7 +122,7 @@ def test_virtual_time_pauses_while_outside_thread_holds_lock(monkeypatch: pytest
         acquire()
         return actions
 
-    monkeypatch.setattr("raftsim.testing.virtual.locks.OUTSIDE_HOLDER_S", 60)
+    monkeypatch.setattr("raftsim.virtual.locks.OUTSIDE_HOLDER_S", 60)
     lock.acquire()
     threading.Thread(target=release_when_needed).start()
     try:

@@ -33,7 +33,7 @@ import uvloop
 
 from raftsim.base.system import IS_LINUX
 from raftsim.testing import OutsideSimulation, SimulationStalled, SimulationWarning, VirtualCluster, simulate
-from raftsim.testing.virtual.isolation import simulated
+from raftsim.virtual.isolation import simulated
 from tests.prerequisites import not_applicable
 
 
@@ -456,7 +456,7 @@ def test_hung_program_is_diagnosed(
     async def main(_: VirtualCluster) -> None:
         await act()
 
-    monkeypatch.setattr("raftsim.testing.virtual.schedule.MAX_BUSY_TURNS", 1100)
+    monkeypatch.setattr("raftsim.virtual.schedule.MAX_BUSY_TURNS", 1100)
     with pytest.raises(SimulationStalled) as failure:
         simulate(main, limit_s=50)
     assert re.search(message, str(failure.value))

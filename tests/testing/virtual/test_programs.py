@@ -7,7 +7,7 @@ import itertools
 
 import pytest
 
-from raftsim.testing.virtual.event_loop import VirtualLoop
+from raftsim.virtual.event_loop import VirtualLoop
 from tests.testing.virtual.programs import compare_with_real_time
 
 

@@ -15,7 +15,7 @@ from collections.abc import Callable
 import pytest
 
 from raftsim.testing import SimulationWarning, VirtualCluster, simulate
-from raftsim.testing.virtual.timeline import Seconds, Timeline
+from raftsim.virtual.timeline import Seconds, Timeline
 
 # Each clock, with its units per second
 CLOCKS: dict[str, tuple[Callable[[], float], int]] = {
@@ -125,7 +125,7 @@ def test_readings_from_finished_runs_are_ordinary_numbers() -> None:
 def test_real_timestamps_are_recognized_soon_after_boot(
     seconds: float, is_real: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("raftsim.testing.virtual.timeline._IMPORTED_S", 290.0)
+    monkeypatch.setattr("raftsim.virtual.timeline._IMPORTED_S", 290.0)
     assert Timeline(limit_s=310, real_start_s=300).is_real(seconds) == is_real
 
 

@@ -62,8 +62,8 @@ def time_out() -> Iterator[Callable[[], None]]:
 
 @pytest.fixture
 def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("raftsim.testing.virtual.threads.MAX_STALL_S", STALL_S)
-    monkeypatch.setattr("raftsim.testing.virtual.watchdog.CLEANUP_S", STALL_S)
+    monkeypatch.setattr("raftsim.virtual.threads.MAX_STALL_S", STALL_S)
+    monkeypatch.setattr("raftsim.virtual.watchdog.CLEANUP_S", STALL_S)
 
 
 def spin() -> None:

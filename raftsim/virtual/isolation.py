@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, Final
 
-from raftsim.testing.virtual.call_stacks import is_debugger_calling
+from raftsim.virtual.call_stacks import is_debugger_calling
 
 _PROCESS: Final = "another process would run in real time. Start it before simulate(), or mock it in the test."
 _SOCKET: Final = (

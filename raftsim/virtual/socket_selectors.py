@@ -8,9 +8,9 @@ from typing import Any
 from weakref import WeakValueDictionary
 
 from raftsim.base.system import POLLERR, POLLIN, POLLOUT
-from raftsim.testing.virtual.isolation import is_simulated, refusal
-from raftsim.testing.virtual.sockets import TcpSocket
-from raftsim.testing.virtual.threads import wait
+from raftsim.virtual.isolation import is_simulated, refusal
+from raftsim.virtual.sockets import TcpSocket
+from raftsim.virtual.threads import wait
 
 Ready = list[tuple[SelectorKey, int]]
 

@@ -23,17 +23,17 @@ from typing import Any, Final, NoReturn
 
 import aiohttp
 
-from raftsim.testing.virtual.aiohttp_sessions import START_REQUEST
-from raftsim.testing.virtual.call_stacks import is_importing
-from raftsim.testing.virtual.cpython_internals import BIND_TO_LOOP, RLOCK_REACQUIRE
-from raftsim.testing.virtual.event_loop import VirtualLoop
-from raftsim.testing.virtual.isolation import note_leak, refusal, simulated
-from raftsim.testing.virtual.locks import get_item
-from raftsim.testing.virtual.socket_selectors import Poll, Selector, make_select
-from raftsim.testing.virtual.sockets import TcpSocket
-from raftsim.testing.virtual.stand_ins import Function, Method, Run, StandIn
-from raftsim.testing.virtual.threads import sleep
-from raftsim.testing.virtual.timeline import Nanoseconds, Seconds
+from raftsim.virtual.aiohttp_sessions import START_REQUEST
+from raftsim.virtual.call_stacks import is_importing
+from raftsim.virtual.cpython_internals import BIND_TO_LOOP, RLOCK_REACQUIRE
+from raftsim.virtual.event_loop import VirtualLoop
+from raftsim.virtual.isolation import note_leak, refusal, simulated
+from raftsim.virtual.locks import get_item
+from raftsim.virtual.socket_selectors import Poll, Selector, make_select
+from raftsim.virtual.sockets import TcpSocket
+from raftsim.virtual.stand_ins import Function, Method, Run, StandIn
+from raftsim.virtual.threads import sleep
+from raftsim.virtual.timeline import Nanoseconds, Seconds
 
 _PROCESSORS: Final = 28  # enough for `asyncio.to_thread` to get Python's maximum of 32 threads
 _SOCKET_IO: Final = ("accept", "recv", "recv_into", "recvfrom", "recvfrom_into", "send", "sendall", "sendfile")

@@ -12,7 +12,7 @@ from contextlib import ExitStack
 from functools import partial
 from typing import Any, Final
 
-from raftsim.testing.virtual.event_loop import VirtualLoop
+from raftsim.virtual.event_loop import VirtualLoop
 
 START_REQUEST: Final = "_request"  # the `ClientSession` method that every request and WebSocket goes through
 

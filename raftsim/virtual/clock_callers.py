@@ -14,8 +14,8 @@ from itertools import chain, islice
 from types import FrameType, FunctionType, ModuleType
 from typing import Any, Final, NamedTuple
 
-from raftsim.testing.virtual.call_stacks import callers
-from raftsim.testing.virtual.cpython_internals import class_namespace, local_variables
+from raftsim.virtual.call_stacks import callers
+from raftsim.virtual.cpython_internals import class_namespace, local_variables
 
 _CALLERS_CHECKED: Final = 3
 _DEPTH: Final = 4  # references to follow from a variable

@@ -15,6 +15,7 @@ T = TypeVar("T")
 # pdb, ipdb, and PuDB are built on bdb. PyCharm and VS Code use pydevd.
 _DEBUGGER_FILES: Final = ("bdb.py", "pydevd")
 _TYPED_CODE: Final = ("<stdin>", "<string>")  # filenames of expressions that are evaluated at a breakpoint
+_OWN_PACKAGES: Final = ("raftsim.virtual", "raftsim.testing.virtual")
 _HIDDEN_MODULES: Final = ("raftsim.", "asyncio.base_events", "asyncio.events")
 
 
@@ -70,7 +71,7 @@ def _filename(frame: FrameType) -> str:
 def callers() -> Iterator[FrameType]:
     """Yield the program's frames on this thread, starting with the innermost one that isn't part of virtual time."""
     frames = _program_frames(inspect.currentframe())
-    return (frame for frame in frames if frame.f_globals.get("__package__") != __package__)
+    return (frame for frame in frames if frame.f_globals.get("__package__") not in _OWN_PACKAGES)
 
 
 def caller_location() -> str:

@@ -10,7 +10,7 @@ import asyncio
 from types import FunctionType, MethodType
 from typing import Final
 
-from raftsim.testing.virtual.cpython_internals import pending_timers
+from raftsim.virtual.cpython_internals import pending_timers
 
 _CACHE_MODULES: Final = ("aiocache.backends.memory",)  # Every timer that these modules set deletes one entry.
 

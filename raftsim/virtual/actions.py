@@ -16,10 +16,10 @@ from itertools import count
 from math import inf
 from typing import Any, Final
 
-from raftsim.testing.virtual.call_stacks import caller_location
-from raftsim.testing.virtual.failure import Failure
-from raftsim.testing.virtual.isolation import note_leak
-from raftsim.testing.virtual.repairs import DISRUPTIVE_REPAIRS
+from raftsim.virtual.call_stacks import caller_location
+from raftsim.virtual.failure import Failure
+from raftsim.virtual.isolation import note_leak
+from raftsim.virtual.repairs import DISRUPTIVE_REPAIRS
 
 _LATE_S: Final = 0.001  # An async action may start this late, because a busy event loop consumes virtual time.
 _BLOCKED_S: Final = 0.1  # An action may block for long enough to send a few requests.

@@ -18,15 +18,15 @@ import time
 from collections.abc import Callable, Iterable
 from typing import Any, ClassVar, Final, Self, TypeVar, cast
 
-from raftsim.testing.virtual.clock_callers import (
+from raftsim.virtual.clock_callers import (
     ClockCallers,
     Variable,
     forget_oldest,
     is_program_reading,
     nearby_values,
 )
-from raftsim.testing.virtual.isolation import note_leak
-from raftsim.testing.virtual.scaled_timestamps import ScaledTimestamps
+from raftsim.virtual.isolation import note_leak
+from raftsim.virtual.scaled_timestamps import ScaledTimestamps
 
 _Number = TypeVar("_Number", float, int)
 

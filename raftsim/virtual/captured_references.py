@@ -15,7 +15,7 @@ from functools import partial
 from types import CellType, FrameType, FunctionType, GetSetDescriptorType, MemberDescriptorType, ModuleType
 from typing import Any, Final
 
-from raftsim.testing.virtual.cpython_internals import class_namespace, set_class_attribute
+from raftsim.virtual.cpython_internals import class_namespace, set_class_attribute
 
 # These can hold a function without anything calling it from there, such as a dictionary key or a traceback's variable.
 _PASSIVE_HOLDERS: Final = (dict, set, frozenset, FrameType, ModuleType)

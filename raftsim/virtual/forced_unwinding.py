@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterator
 from types import FrameType
 from typing import Any, Final
 
-from raftsim.testing.virtual.call_stacks import call_program, callers
-from raftsim.testing.virtual.failure import Stop
+from raftsim.virtual.call_stacks import call_program, callers
+from raftsim.virtual.failure import Stop
 
 _STOPS_TOLERATED: Final = 100  # Cleanup code may legitimately run into a few.
 

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from raftsim.testing.virtual.call_stacks import callers
-from raftsim.testing.virtual.clock_callers import Variable, forget_oldest
-from raftsim.testing.virtual.isolation import note_leak
+from raftsim.virtual.call_stacks import callers
+from raftsim.virtual.clock_callers import Variable, forget_oldest
+from raftsim.virtual.isolation import note_leak
 
 _UNITS_PER_MS: Final = (1, 1000)  # milliseconds and microseconds
 _LARGEST_SHARED_INT: Final = 256  # Python reuses the objects for smaller integers, so their identity means nothing.

@@ -13,17 +13,17 @@ from contextlib import ExitStack, contextmanager
 from types import BuiltinMethodType, FunctionType, ModuleType
 from typing import Any, Final
 
-from raftsim.testing.virtual.captured_references import Captured, find_captured, subclasses, substitute
-from raftsim.testing.virtual.cpython_internals import (
+from raftsim.virtual.captured_references import Captured, find_captured, subclasses, substitute
+from raftsim.virtual.cpython_internals import (
     check_interpreter,
     condition_lookups,
     objects_newer_than,
     reference_count,
     set_class_attribute,
 )
-from raftsim.testing.virtual.isolation import warn
-from raftsim.testing.virtual.replacements import CLOCK_METHODS, DATE, METHODS, STAND_INS
-from raftsim.testing.virtual.stand_ins import StandIn
+from raftsim.virtual.isolation import warn
+from raftsim.virtual.replacements import CLOCK_METHODS, DATE, METHODS, STAND_INS
+from raftsim.virtual.stand_ins import StandIn
 
 # A class, such as `select.epoll`, is only replaced by name, because its methods and instances also refer to it.
 _BY_ORIGINAL_ID: Final = {

@@ -10,8 +10,8 @@ import datetime as dt
 from contextlib import suppress
 from typing import Final
 
-from raftsim.testing.virtual.clock_callers import ClockCallers, forget_oldest, nearby_values
-from raftsim.testing.virtual.isolation import note_leak
+from raftsim.virtual.clock_callers import ClockCallers, forget_oldest, nearby_values
+from raftsim.virtual.isolation import note_leak
 
 _DAY_S: Final = 86_400.0
 _HORIZON_S: Final = 30 * _DAY_S  # A number that's further ahead of a clock isn't treated as a timestamp.

@@ -16,9 +16,9 @@ from random import Random
 from typing import Any, Final, NoReturn, Protocol
 from weakref import WeakValueDictionary
 
-from raftsim.testing.virtual.cpython_internals import SocketWithoutFile
-from raftsim.testing.virtual.isolation import outside_simulation
-from raftsim.testing.virtual.threads import wait
+from raftsim.virtual.cpython_internals import SocketWithoutFile
+from raftsim.virtual.isolation import outside_simulation
+from raftsim.virtual.threads import wait
 
 CLIENT: Final = "client"  # the host that the program runs on
 _LOCAL: Final = "127.0.0.1"

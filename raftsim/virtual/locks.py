@@ -13,9 +13,9 @@ from functools import partial
 from typing import Any, Final
 from weakref import WeakKeyDictionary
 
-from raftsim.testing.virtual.cpython_internals import owns_rlock
-from raftsim.testing.virtual.isolation import note_outside_thread
-from raftsim.testing.virtual.threads import wait
+from raftsim.virtual.cpython_internals import owns_rlock
+from raftsim.virtual.isolation import note_outside_thread
+from raftsim.virtual.threads import wait
 
 OUTSIDE_HOLDER_S: Final = 2.0  # real time to wait for a lock that a thread outside the simulation may be holding
 

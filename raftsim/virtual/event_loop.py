@@ -9,13 +9,13 @@ from concurrent.futures import Executor, ProcessPoolExecutor
 from contextvars import Context
 from typing import Any, NoReturn, Protocol, Self, TypeVar
 
-from raftsim.testing.virtual.actions import watch_timer
-from raftsim.testing.virtual.call_stacks import is_asyncio_calling
-from raftsim.testing.virtual.failure import Failure, Stop
-from raftsim.testing.virtual.isolation import is_simulated, note_outside_thread, outside_simulation, simulated
-from raftsim.testing.virtual.socket_selectors import Ready, Selector
-from raftsim.testing.virtual.sockets import Network
-from raftsim.testing.virtual.timeline import Seconds, Timeline
+from raftsim.virtual.actions import watch_timer
+from raftsim.virtual.call_stacks import is_asyncio_calling
+from raftsim.virtual.failure import Failure, Stop
+from raftsim.virtual.isolation import is_simulated, note_outside_thread, outside_simulation, simulated
+from raftsim.virtual.socket_selectors import Ready, Selector
+from raftsim.virtual.sockets import Network
+from raftsim.virtual.timeline import Seconds, Timeline
 
 T = TypeVar("T")
 

@@ -17,12 +17,12 @@ from random import Random
 from types import BuiltinFunctionType, ClassMethodDescriptorType, ModuleType
 from typing import Any
 
-from raftsim.testing.virtual.aiohttp_sessions import Sessions
-from raftsim.testing.virtual.isolation import is_simulated
-from raftsim.testing.virtual.locks import Locks
-from raftsim.testing.virtual.schedule import Schedule
-from raftsim.testing.virtual.sockets import Network
-from raftsim.testing.virtual.stale_timestamps import StaleTimestamps
+from raftsim.virtual.aiohttp_sessions import Sessions
+from raftsim.virtual.isolation import is_simulated
+from raftsim.virtual.locks import Locks
+from raftsim.virtual.schedule import Schedule
+from raftsim.virtual.sockets import Network
+from raftsim.virtual.stale_timestamps import StaleTimestamps
 
 Function = Callable[..., Any]
 

@@ -19,15 +19,15 @@ from queue import Empty, SimpleQueue
 from typing import Final
 from weakref import WeakKeyDictionary, WeakSet
 
-from raftsim.testing.virtual.call_stacks import call_program, is_at_breakpoint, thread_location
-from raftsim.testing.virtual.cpython_internals import (
+from raftsim.virtual.call_stacks import call_program, is_at_breakpoint, thread_location
+from raftsim.virtual.cpython_internals import (
     detach_workers,
     forget_pool_worker,
     raise_in_thread,
     start_as_daemon,
 )
-from raftsim.testing.virtual.failure import Failure, SimulationStalled, Stop
-from raftsim.testing.virtual.isolation import note_outside_thread, simulated, warn
+from raftsim.virtual.failure import Failure, SimulationStalled, Stop
+from raftsim.virtual.isolation import note_outside_thread, simulated, warn
 
 MAX_STALL_S: Final = 10.0  # real time that one thread can keep the simulation from running
 POLL_S: Final = 0.1  # real time between checks for a stall

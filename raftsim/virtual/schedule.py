@@ -15,17 +15,17 @@ from math import inf
 from typing import Any, Final, NoReturn, TypeVar
 from weakref import WeakSet, WeakValueDictionary
 
-from raftsim.testing.virtual.actions import Actions
-from raftsim.testing.virtual.cache_timers import expire_cache_entries
-from raftsim.testing.virtual.call_stacks import coroutine_location, thread_location
-from raftsim.testing.virtual.cpython_internals import open_transports, outside_running_loop, unbind_from_closed_loop
-from raftsim.testing.virtual.event_loop import Simulation, VirtualLoop
-from raftsim.testing.virtual.failure import Failure, SimulationStalled, Stop
-from raftsim.testing.virtual.forced_unwinding import ForcedUnwinding
-from raftsim.testing.virtual.isolation import simulated
-from raftsim.testing.virtual.sockets import Network
-from raftsim.testing.virtual.threads import Threads, Wait, wait
-from raftsim.testing.virtual.timeline import Timeline
+from raftsim.virtual.actions import Actions
+from raftsim.virtual.cache_timers import expire_cache_entries
+from raftsim.virtual.call_stacks import coroutine_location, thread_location
+from raftsim.virtual.cpython_internals import open_transports, outside_running_loop, unbind_from_closed_loop
+from raftsim.virtual.event_loop import Simulation, VirtualLoop
+from raftsim.virtual.failure import Failure, SimulationStalled, Stop
+from raftsim.virtual.forced_unwinding import ForcedUnwinding
+from raftsim.virtual.isolation import simulated
+from raftsim.virtual.sockets import Network
+from raftsim.virtual.threads import Threads, Wait, wait
+from raftsim.virtual.timeline import Timeline
 
 T = TypeVar("T")
 

@@ -17,11 +17,11 @@ from functools import partial
 from types import FrameType
 from typing import Final
 
-from raftsim.testing.virtual import locks, replacements, stand_ins, threads
-from raftsim.testing.virtual.call_stacks import is_at_breakpoint, thread_frames
-from raftsim.testing.virtual.cpython_internals import raise_in_thread
-from raftsim.testing.virtual.failure import Failure, SimulationStalled, Stop
-from raftsim.testing.virtual.isolation import simulated
+from raftsim.virtual import locks, replacements, stand_ins, threads
+from raftsim.virtual.call_stacks import is_at_breakpoint, thread_frames
+from raftsim.virtual.cpython_internals import raise_in_thread
+from raftsim.virtual.failure import Failure, SimulationStalled, Stop
+from raftsim.virtual.isolation import simulated
 
 CLEANUP_S: Final = 3.0  # real time for an interrupted program to clean up before it's interrupted again
 _IDLE_CPU_S: Final = 0.001  # A thread that uses less CPU time than this between two checks isn't computing anything.
