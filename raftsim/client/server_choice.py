@@ -13,7 +13,7 @@ from raftsim.client.settings import ClientSettings
 from raftsim.machine import sessions
 from raftsim.network.addresses import endpoint, is_address
 from raftsim.network.dialer import Dialer
-from raftsim.network.resolver import Resolver
+from raftsim.network.resolver import Lookup, Resolver, system_lookup
 from raftsim.network.tls.connections import ClientTls
 from raftsim.network.wire.client_protocol import ClientRequest
 from raftsim.raft.errors import ProtocolViolation
@@ -51,6 +51,7 @@ class Connections:
         rng: Random,
         tls: ClientTls | None,
         dialer: Dialer | None = None,
+        lookup: Lookup | None = None,
     ) -> None:
         self._addresses = list(dict.fromkeys(addresses))
         if not 0 < len(self._addresses) <= settings.max_addresses:
@@ -62,7 +63,9 @@ class Connections:
         self._settings = settings
         self._tls = tls
         # While one server's lookup is slow, the client tries the others. A later attempt uses the lookup's result.
-        self._dialer = dialer or Dialer(Resolver(wait_s=settings.connect_timeout_s, quiet=True))
+        self._dialer = dialer or Dialer(
+            Resolver(lookup or system_lookup, wait_s=settings.connect_timeout_s, quiet=True)
+        )
         self._link: Link | None = None
         # All open links: `_link`, plus retired links that are still waiting for responses.
         self._links: list[Link] = []

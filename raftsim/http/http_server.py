@@ -19,6 +19,7 @@ from raftsim.http.server_interface import AgentView
 from raftsim.network.acceptor import Acceptor, ListeningPort
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.limits import HttpLimits
+from raftsim.network.time_slices import CpuClock
 from raftsim.network.tls.handshake_errors import TLS_REQUIRED
 from raftsim.network.tls.ports import TlsPorts
 
@@ -59,6 +60,7 @@ class HttpServer:
         names: Collection[str] | None = None,
         bursts: bool = True,
         acceptor: Acceptor | None = None,
+        cpu_clock: CpuClock | None = None,
     ) -> None:
         self.port = port  # if 0, start() replaces it with the actual port
         self._hosts = [hosts] if isinstance(hosts, str) else hosts
@@ -67,7 +69,9 @@ class HttpServer:
         self._limits = limits or HttpLimits()
         self._names = names if names is None else tuple(names)
         self._open: dict[asyncio.BaseProtocol, ClientConnection] = {}
-        self._responder = Responder(agent, self._open, lambda: self._limits, self._reject_cross_origin, bursts)
+        self._responder = Responder(
+            agent, self._open, lambda: self._limits, self._reject_cross_origin, bursts, cpu_clock
+        )
         self._set_extra_headers(extra_headers or {})
         self._tls = tls
         self._warnings = ConnectionWarnings(LOGGER)

@@ -16,11 +16,13 @@ import logging
 from collections.abc import Callable, Iterator
 from typing import Final, Protocol
 
-from raftsim.network.worker_thread import Worker
+from raftsim.network.worker_thread import NewWorker, Worker
 from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.output import ChunkRequest, StoredChunk, Write
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.errors import NoSpace
+
+SNAPSHOT_THREAD: Final = "snapshot"
 
 logger: Final = logging.getLogger("raftsim.server")
 
@@ -43,14 +45,16 @@ class DiskThreads:
     Completions are reported to `node` and thread failures to `on_failure`, both on the event loop.
     """
 
-    def __init__(self, data: DataDir, node: Completions, on_failure: Callable[[str], None]) -> None:
+    def __init__(
+        self, data: DataDir, node: Completions, on_failure: Callable[[str], None], new_worker: NewWorker = Worker
+    ) -> None:
         self._data = data
         self._node = node
         self._loop = asyncio.get_running_loop()
         self._stopping = False
-        self._writer = Worker[Write]("disk", self._write, on_failure)
-        self._saver = Worker[Callable[[], None]]("snapshot", _do_each, on_failure)
-        self._reader = Worker[Callable[[], None]]("chunk", _do_each, on_failure)
+        self._writer = new_worker("disk", self._write, on_failure)
+        self._saver = new_worker(SNAPSHOT_THREAD, _do_each, on_failure)
+        self._reader = new_worker("chunk", _do_each, on_failure)
 
     def start(self) -> None:
         """Start the threads."""

@@ -13,7 +13,7 @@ from __future__ import annotations
 import asyncio
 import time  # Import the module rather than its functions, because `thread_time` doesn't exist in a browser.
 from contextlib import closing
-from typing import Final, TypeVar
+from typing import Final, Protocol, TypeVar
 
 from raftsim.machine.base import Slices
 
@@ -23,10 +23,18 @@ SLICE_S: Final = 0.002
 TURN_S: Final = 0.1
 
 
+class CpuClock(Protocol):
+    """The functions of the `time` module that measure how long code runs."""
+
+    def thread_time(self) -> float: ...
+    def perf_counter(self) -> float: ...
+
+
 class TimeSlices:
     """A time-slice scheduler. Any number of tasks on the same event loop can call `run` concurrently."""
 
-    def __init__(self) -> None:
+    def __init__(self, clock: CpuClock | None = None) -> None:
+        self._clock: CpuClock = clock or time
         self._left_s = SLICE_S  # time left in this iteration's slice for new jobs
         self._renewal = asyncio.Event()
         self._turn = asyncio.Lock()
@@ -44,20 +52,20 @@ class TimeSlices:
                 used_s += before_s - self._left_s
             while result is None:
                 async with self._turn:
-                    until = time.thread_time() + TURN_S
-                    while result is None and time.thread_time() < until:
+                    until = self._clock.thread_time() + TURN_S
+                    while result is None and self._clock.thread_time() < until:
                         await asyncio.sleep(0)
-                        result = _advance(work, SLICE_S)
+                        result = _advance(work, self._clock, SLICE_S)
         return result[0]
 
     def _begin(self, work: Slices[T]) -> tuple[T] | None:
         if self._left_s == SLICE_S:
             asyncio.get_running_loop().call_soon(self._renew)
-        start = time.thread_time()
+        start = self._clock.thread_time()
         try:
-            return _advance(work, self._left_s)
+            return _advance(work, self._clock, self._left_s)
         finally:
-            self._left_s -= time.thread_time() - start
+            self._left_s -= self._clock.thread_time() - start
 
     def _renew(self) -> None:
         self._left_s = SLICE_S
@@ -65,17 +73,17 @@ class TimeSlices:
         self._renewal.clear()
 
 
-def _advance(work: Slices[T], for_s: float) -> tuple[T] | None:
+def _advance(work: Slices[T], clock: CpuClock, for_s: float) -> tuple[T] | None:
     """Run `work` for `for_s` seconds of CPU time. Return its result in a tuple, or None if it hasn't finished."""
-    end_s = time.thread_time() + for_s
-    next_check_s = time.perf_counter() + for_s  # poll the wall clock, because reading CPU time is much slower
+    end_s = clock.thread_time() + for_s
+    next_check_s = clock.perf_counter() + for_s  # poll the wall clock, because reading CPU time is much slower
     try:
         while True:
             next(work)
-            if time.perf_counter() >= next_check_s:
-                left_s = end_s - time.thread_time()
+            if clock.perf_counter() >= next_check_s:
+                left_s = end_s - clock.thread_time()
                 if left_s <= 0:
                     return None
-                next_check_s = time.perf_counter() + left_s
+                next_check_s = clock.perf_counter() + left_s
     except StopIteration as stop:
         return (stop.value,)

@@ -26,6 +26,7 @@ from raftsim.network.limits import RpcLimits
 from raftsim.network.link_faults import LinkFaults
 from raftsim.network.peer_link import Link, logger
 from raftsim.network.rpc_port import RpcPort, Service
+from raftsim.network.time_slices import CpuClock, TimeSlices
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.handshake import Hello
@@ -73,6 +74,7 @@ class TcpNetwork:
         key: ClusterKey = NO_KEY,
         dialer: Dialer | None = None,
         acceptor: Acceptor | None = None,
+        cpu_clock: CpuClock | None = None,
     ) -> None:
         self.dropped = 0
         self.process = secrets.token_hex(8)
@@ -98,6 +100,7 @@ class TcpNetwork:
             dialer=dialer,
             acceptor=acceptor or Acceptor(),
             deliver_urgent=self._deliver_urgent,
+            time_slices=TimeSlices(cpu_clock),
         )
         self._listener = Listener(self._port)
         self._node: Receiver | None = None

@@ -6,11 +6,26 @@ import asyncio
 import threading
 from collections.abc import Callable
 from queue import SimpleQueue
-from typing import Generic, TypeVar
+from typing import Generic, Protocol, TypeVar
 
 from raftsim.server.storage.errors import StorageError
 
 T = TypeVar("T")
+T_contra = TypeVar("T_contra", contravariant=True)
+
+
+class JobQueue(Protocol[T_contra]):
+    """The interface of `Worker`, which a simulation implements without a thread."""
+
+    def start(self) -> None: ...
+    def put(self, job: T_contra) -> None: ...
+    async def stop(self) -> None: ...
+
+
+class NewWorker(Protocol):
+    def __call__(
+        self, name: str, work: Callable[[list[T]], None], on_failure: Callable[[str], None], /
+    ) -> JobQueue[T]: ...
 
 
 class Worker(Generic[T]):

@@ -1,0 +1,24 @@
+"""The parts of an agent that a simulation replaces, besides its files and connections."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+
+from raftsim.agent.metrics import memory_gauges
+from raftsim.agent.observers import Handlers
+from raftsim.network.time_slices import CpuClock
+from raftsim.network.worker_thread import NewWorker, Worker
+from raftsim.server.storage.wal import WalSettings
+
+
+@dataclass(frozen=True, slots=True)
+class Runtime:
+    """The defaults are for a live agent. `new_worker` creates disk threads, and `observer` gets the server's events."""
+
+    new_worker: NewWorker = Worker
+    cpu_clock: CpuClock = time
+    memory: Callable[[], Mapping[str, float]] = memory_gauges
+    wal_settings: WalSettings | None = None
+    observer: Handlers = field(default_factory=dict)
