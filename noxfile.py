@@ -22,7 +22,7 @@ PYTHONS = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
 SPECIAL_NEEDS = "(browser or compiled or downloads or go or netns or products or tlc or upgrade)"
 UTILITIES = ("curl", "fish", "ip", "less", "npm", "openssl", "strace", "systemd-analyze")
 SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
-VIRTUAL_TIME_TESTS = ("tests/testing/virtual", "tests/test_pytest_virtual_time.py")
+VIRTUAL_TIME_TESTS = ("tests/agent_sim", "tests/testing/virtual", "tests/test_pytest_virtual_time.py")
 
 # By default, each file runs in one worker, which is too slow for files with an hour of tests.
 SPLIT_FILES = "--dist=worksteal"

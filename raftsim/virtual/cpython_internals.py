@@ -122,8 +122,23 @@ def outside_running_loop() -> Iterator[None]:
             asyncio._enter_task(loop, task)
 
 
+@contextmanager
+def as_running_loop(loop: asyncio.AbstractEventLoop) -> Iterator[None]:
+    """Make `asyncio.get_running_loop` return `loop`, without running any of its callbacks."""
+    previous = asyncio._get_running_loop()
+    asyncio._set_running_loop(loop)
+    try:
+        yield
+    finally:
+        asyncio._set_running_loop(previous)
+
+
+def all_transports(loop: Any) -> list[asyncio.Transport]:
+    return list(loop._transports.values())
+
+
 def open_transports(loop: Any) -> list[asyncio.Transport]:
-    return [transport for transport in loop._transports.values() if not transport.is_closing()]
+    return [transport for transport in all_transports(loop) if not transport.is_closing()]
 
 
 def pending_timers(loop: Any) -> list[tuple[Callable[..., object], tuple[object, ...]]]:
@@ -135,6 +150,14 @@ def unbind_from_closed_loop(primitive: Any) -> None:
     """Let another event loop use an asyncio lock or queue, if its own loop is closed."""
     if primitive._loop is not None and primitive._loop.is_closed():
         primitive._loop = None
+
+
+class LoopWithoutWakeup(asyncio.SelectorEventLoop):
+    """An event loop that other threads can't wake, so it doesn't hold a real socket pair."""
+
+    def _make_self_pipe(self) -> None: ...
+    def _close_self_pipe(self) -> None: ...
+    def _write_to_self(self) -> None: ...
 
 
 # Sockets

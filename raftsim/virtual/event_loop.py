@@ -20,11 +20,13 @@ from raftsim.virtual.timeline import Seconds, Timeline
 T = TypeVar("T")
 
 
-class Simulation(Protocol):
-    """The part of the simulation that event loops use."""
-
+class TimeSource(Protocol):
     @property
     def now(self) -> float: ...
+
+
+class Simulation(TimeSource, Protocol):
+    """The part of the simulation that a `Schedule` uses."""
 
     def advance(self, end: float, predicate: Callable[[], bool]) -> bool:
         """Run until the time `end`, or until `predicate()` returns true after an event."""
@@ -101,7 +103,7 @@ class VirtualLoop(asyncio.SelectorEventLoop):
 
     def __init__(
         self,
-        simulation: Simulation,
+        simulation: TimeSource,
         network: Network,
         failure: Failure,
         wait: Callable[[float | None], None],

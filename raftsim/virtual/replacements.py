@@ -56,20 +56,24 @@ def _rejecting(call: str, reason: str) -> Function:
 
 
 def _monotonic(run: Run) -> float:
-    return run.schedule.timeline.reading(Seconds, run.schedule.clock())
+    timeline, now = run.schedule.timeline, run.schedule.clock()
+    return now if timeline is None else timeline.reading(Seconds, now)
 
 
 def _monotonic_ns(run: Run) -> int:
-    return run.schedule.timeline.reading(Nanoseconds, round(run.schedule.clock() * 1e9))
+    timeline, now = run.schedule.timeline, round(run.schedule.clock() * 1e9)
+    return now if timeline is None else timeline.reading(Nanoseconds, now)
 
 
 def _time(run: Run) -> float:
-    run.stale_timestamps.check_caller()
+    if run.stale_timestamps is not None:
+        run.stale_timestamps.check_caller()
     return run.epoch_ns / 1e9 + run.schedule.clock()
 
 
 def _time_ns(run: Run) -> int:
-    run.stale_timestamps.check_caller()
+    if run.stale_timestamps is not None:
+        run.stale_timestamps.check_caller()
     return run.epoch_ns + round(run.schedule.clock() * 1e9)
 
 

@@ -66,6 +66,8 @@ class Network:
     `rng` decides how much of the received data each read returns.
     """
 
+    local_ip = _LOCAL  # the source address of outgoing connections
+
     def __init__(self, connections: Connections, servers: Mapping[str, str], rng: Random) -> None:
         self.connections = connections
         self.rng = rng
@@ -82,9 +84,12 @@ class Network:
 
     def new_socket(self) -> TcpSocket:
         self._file += 1
-        sock = self.open[self._file] = TcpSocket.__new__(TcpSocket)
+        sock = self.open[self._file] = self._allocate()
         sock.begin(self, self._file)
         return sock
+
+    def _allocate(self) -> TcpSocket:
+        return TcpSocket.__new__(TcpSocket)
 
     def resolve(self, host: str | bytes | None) -> str:
         """Return a host's IP address, or raise OutsideSimulation if the host isn't part of the simulation."""
@@ -200,7 +205,7 @@ class TcpSocket(SocketWithoutFile):
         if self._end is not None or self._error:
             raise _os_error(self._take_error() or (errno.EALREADY if self._is_connecting else errno.EISCONN))
         self._peer = self._network.resolve(address[0]), address[1]
-        self._address = _LOCAL, self._network.free_port()
+        self._address = self._network.local_ip, self._network.free_port()
         self._is_connecting = True
         host = self._network.name(self._peer[0])
         self._end = self._network.connections.connect(CLIENT, host, self._peer[1], self._on_connected)
@@ -285,7 +290,12 @@ class TcpSocket(SocketWithoutFile):
         file, self._file = self._file, -1
         self._network.open.pop(file, None)
         _expired.pop(file, None)
+        self.disconnect()
+
+    def disconnect(self) -> None:
+        """Close the socket's port or connection, but keep its file descriptor."""
         if self._is_listening:
+            self._is_listening = False
             self._network.connections.stop_listening(self._network.name(self._address[0]), self._address[1])
         for sock in self._accepted:
             sock.close()

@@ -6,37 +6,52 @@ to any one run, and looks up the active run on every call.
 
 from __future__ import annotations
 
+import asyncio
 import gc
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, MutableMapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import wraps
 from pkgutil import resolve_name
 from random import Random
 from types import BuiltinFunctionType, ClassMethodDescriptorType, ModuleType
-from typing import Any
+from typing import Any, Protocol
 
 from raftsim.virtual.aiohttp_sessions import Sessions
 from raftsim.virtual.isolation import is_simulated
 from raftsim.virtual.locks import Locks
-from raftsim.virtual.schedule import Schedule
 from raftsim.virtual.sockets import Network
 from raftsim.virtual.stale_timestamps import StaleTimestamps
+from raftsim.virtual.threads import Threads
+from raftsim.virtual.timeline import Timeline
 
 Function = Callable[..., Any]
+
+
+class Scheduler(Protocol):
+    """What runs the program. See `Schedule`. `timeline` is None if the program's timestamps never outlive the run."""
+
+    @property
+    def timeline(self) -> Timeline | None: ...
+    @property
+    def threads(self) -> Threads: ...
+    @property
+    def bound_primitives(self) -> MutableMapping[int, Any]: ...
+    def clock(self) -> float: ...
+    def new_loop(self) -> asyncio.AbstractEventLoop: ...
 
 
 @dataclass(frozen=True)
 class Run:
     """The state that replacements use."""
 
-    schedule: Schedule
+    schedule: Scheduler
     network: Network
     epoch_ns: int  # the wall-clock time at which the simulation starts
     rng: Random
     import_rng: Random
-    stale_timestamps: StaleTimestamps
+    stale_timestamps: StaleTimestamps | None = None
     thread_id: int = field(default_factory=threading.get_ident)  # the thread that runs the test
     locks: Locks = field(default_factory=Locks)
     sessions: Sessions = field(default_factory=Sessions)
@@ -57,7 +72,14 @@ def activated(run: Run) -> Iterator[None]:
     finally:
         _active.run = None
         run.sessions.restore()
-        run.stale_timestamps.finish()
+        if run.stale_timestamps is not None:
+            run.stale_timestamps.finish()
+
+
+def switch_to(run: Run | None) -> Run | None:
+    """Activate `run`, and return the run that was active. Each simulated process has a separate one."""
+    previous, _active.run = _active.run, run
+    return previous
 
 
 class StandIn:

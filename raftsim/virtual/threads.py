@@ -27,7 +27,7 @@ from raftsim.virtual.cpython_internals import (
     start_as_daemon,
 )
 from raftsim.virtual.failure import Failure, SimulationStalled, Stop
-from raftsim.virtual.isolation import note_outside_thread, simulated, warn
+from raftsim.virtual.isolation import note_outside_thread, refusal, simulated, warn
 
 MAX_STALL_S: Final = 10.0  # real time that one thread can keep the simulation from running
 POLL_S: Final = 0.1  # real time between checks for a stall
@@ -252,6 +252,8 @@ def wait(condition: Callable[[], bool], timeout: float | None = None) -> bool:
 
     Returns whether the condition was met. The condition is evaluated often, so it must not have side effects.
     """
+    if not hasattr(_here, "block"):
+        raise refusal("a blocking call", "a simulated process can only wait in its event loop")
     _here.block(Wait(condition, inf if timeout is None else _here.threads.now() + float(timeout)))
     return condition()
 

@@ -1,0 +1,15 @@
+"""The second tier of simulation, in which each server is the real agent, from its configuration file to its HTTP API.
+
+- `world.py`: `AgentWorld`, which runs agents and clients and has the fault primitives. Start reading here.
+- `host.py`: a machine that runs one process at a time
+- `agent_host.py`: a machine with a disk, which runs the agent
+- `agent_output.py`: an agent's standard output
+- `client_context.py`: what a client program gets
+- `process.py`: a process, with `process_loop.py`, `process_sockets.py`, and `log_routing.py`
+- `tcp.py`, `links.py`, `dns.py`: the network
+- `disk.py`, `disk_worker.py`: a disk's timing and faults, and the replacement for its threads
+- `keyed_random.py`: the draws for link and disk latencies
+- `durable_state.py`: the events about the disk that the checkers need, and that an agent doesn't emit
+- `invariants.py`: the Raft checkers, for each history
+- `recorder.py`: a run's events, output, and digest
+"""

@@ -1,0 +1,65 @@
+"""The links between hosts, which decide whether and when a TCP segment arrives. Each link has one direction."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import replace
+from math import inf
+from typing import Final
+
+from raftsim.agent_sim.keyed_random import KeyedRandom
+from raftsim.faults.kinds.links import LinkChanges
+from raftsim.server.faults.delays import Uniform
+from raftsim.server.faults.link_model import HEADER_BYTES, Link, NetworkModel
+from raftsim.sim.virtual_time import Timeline
+
+_LOOPBACK: Final = NetworkModel(Uniform(0.00002, 0.00002))
+# Large segments are cheaper to simulate, but they mustn't occupy a slow link for long.
+_SMALLEST_SEGMENT: Final = 1448
+_LARGEST_SEGMENT: Final = 64 << 10
+_SEGMENT_S: Final = 0.01
+
+
+class Links:
+    """All links, keyed by host names. `sent_bytes` counts each link's payload, including retransmissions.
+
+    A model's `duplicate` and `fifo` have no effect, because TCP hides them. Neither does `queue_bytes`, because each
+    connection queues only one segment at a time. Connections therefore share the bandwidth fairly.
+    """
+
+    def __init__(self, timeline: Timeline, draws: KeyedRandom, model: NetworkModel) -> None:
+        self.cuts: set[Link] = set()
+        self.clogged_until: dict[Link, float] = {}
+        self.sent_bytes: Counter[Link] = Counter()
+        self.baseline = model
+        self._timeline = timeline
+        self._draws = draws
+        self._models: dict[Link, NetworkModel] = {}
+        self._free_at: dict[Link, float] = {}
+
+    def model(self, link: Link) -> NetworkModel:
+        return _LOOPBACK if link[0] == link[1] else self._models.get(link, self.baseline)
+
+    def change(self, changes: LinkChanges) -> list[Link]:
+        """Replace all earlier changes, and return the links whose models are now different."""
+        old = self._models
+        new = self._models = {link: replace(self.baseline, **change) for link, change in changes.items()}
+        return [link for link in sorted({*old, *new}) if old.get(link) != new.get(link)]
+
+    def segment_bytes(self, link: Link) -> int:
+        return int(min(max(self.model(link).bytes_per_s * _SEGMENT_S, _SMALLEST_SEGMENT), _LARGEST_SEGMENT))
+
+    def send(self, link: Link, size: int) -> tuple[float, float | None]:
+        """Return when a segment will have left, and when it will arrive, which is None if it's lost."""
+        model = self.model(link)
+        departure = self._timeline.now
+        if size:
+            self.sent_bytes[link] += size
+            if model.bytes_per_s < inf:
+                start = max(departure, self._free_at.get(link, 0.0))
+                departure = self._free_at[link] = start + (HEADER_BYTES + size) / model.bytes_per_s
+        # The size's magnitude stands for the type of message. The exact size depends on counters in the message.
+        rng = self._draws.at(departure, f"link/{link[0]}/{link[1]}/{size.bit_length()}")
+        arrival = departure + model.delay.draw(rng)
+        is_lost = model.loss > 0 and rng.random() < model.loss
+        return departure, None if is_lost else arrival

@@ -1,0 +1,76 @@
+"""The event loop of a simulated process, which returns to the simulator whenever it would block."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable
+from concurrent.futures import Executor
+from contextvars import Context
+from typing import Any, Final, TypeVar
+
+from raftsim.agent_sim.process_sockets import ProcessSockets, is_hostname
+from raftsim.network.resolver import Lookup
+from raftsim.virtual.cpython_internals import LoopWithoutWakeup
+from raftsim.virtual.event_loop import TimeSource, VirtualLoop
+from raftsim.virtual.failure import Failure
+
+T = TypeVar("T")
+
+_ITERATIONS_PER_TURN: Final = 50  # so that a busy process can't stop time
+_EXECUTOR_S: Final = 0.0002
+
+
+class ProcessLoop(VirtualLoop, LoopWithoutWakeup):
+    """A loop with simulated signals, DNS, and executor. The executor has no threads, which would survive a kill."""
+
+    def __init__(self, clock: TimeSource, sockets: ProcessSockets, lookup: Lookup) -> None:
+        super().__init__(clock, sockets, Failure(), self._on_wait)
+        self.set_debug(False)  # Debug mode follows the environment, and it logs warnings that would change the digest.
+        self._wake = sockets.wake
+        self._lookup = lookup
+        self._handlers: dict[int, tuple[Any, ...]] = {}
+        self._iterations = 0
+        self._idle_s: float | None = None
+
+    def run_turn(self) -> float | None:
+        """Run the ready callbacks, and return the time until the next one is due, or None if there's no timer."""
+        self._iterations = 0
+        self.run_forever()
+        return 0.0 if self.alarm.awake else self._idle_s
+
+    def _on_wait(self, timeout: float | None) -> None:
+        self._iterations += 1
+        if timeout != 0 or self._iterations >= _ITERATIONS_PER_TURN:
+            self._idle_s = timeout
+            self.stop()
+
+    def call_soon_threadsafe(  # type: ignore[override]
+        self, callback: Any, *args: Any, context: Context | None = None
+    ) -> asyncio.Handle:
+        self._wake()
+        return self.call_soon(callback, *args, context=context)
+
+    def run_in_executor(  # type: ignore[override]
+        self, _executor: Executor | None, func: Callable[..., T], *args: Any
+    ) -> asyncio.Future[T]:
+        async def run_later() -> T:
+            await asyncio.sleep(_EXECUTOR_S)
+            return func(*args)
+
+        return self.create_task(run_later())
+
+    async def getaddrinfo(self, host: Any, port: Any, **_: Any) -> list[Any]:
+        ips = await self._lookup(host) if host and is_hostname(host) else [host]
+        return [record for ip in ips for record in self._network.getaddrinfo(ip, port)]
+
+    def add_signal_handler(self, sig: int, callback: Any, *args: Any) -> None:  # type: ignore[override]
+        self._handlers[sig] = callback, *args
+
+    def remove_signal_handler(self, sig: int) -> bool:
+        return self._handlers.pop(sig, None) is not None
+
+    def handle_signal(self, number: int) -> bool:
+        """Schedule a signal's handler, and return whether it has one."""
+        if number in self._handlers:
+            self.call_soon_threadsafe(*self._handlers[number])
+        return number in self._handlers

@@ -1,0 +1,66 @@
+"""A simulated process's sockets, which connect `virtual/sockets.py` to its host's TCP."""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Callable
+from random import Random
+from typing import Any, Final
+
+from raftsim.agent_sim.tcp import ANY_IP, End, Interface
+from raftsim.network.addresses import has_name, join_address
+from raftsim.virtual.isolation import refusal
+from raftsim.virtual.sockets import Network, TcpSocket
+
+# An agent only sets the options that the real system has.
+_USER_TIMEOUT: Final = getattr(socket, "TCP_USER_TIMEOUT", None)
+_KEEPALIVE_IDLE: Final = getattr(socket, "TCP_KEEPIDLE", getattr(socket, "TCP_KEEPALIVE", None))
+
+
+def is_hostname(host: str) -> bool:
+    return has_name(join_address(host, 0))
+
+
+class ProcessSockets(Network):
+    """The sockets of one process. `wake` is called when a watched socket may be ready."""
+
+    def __init__(self, interface: Interface, rng: Random, wake: Callable[[], None]) -> None:
+        super().__init__(interface, {}, rng)
+        self.open.clear()  # A process doesn't inherit the sockets that outlived earlier runs.
+        self.local_ip = interface.ip
+        self.wake = wake
+
+    def resolve(self, host: str | bytes | None) -> str:
+        ip = host.decode() if isinstance(host, bytes) else host or ANY_IP
+        if is_hostname(ip):
+            raise refusal(f"a blocking lookup of {ip}", "it would stall the process's event loop")
+        return ip
+
+    def name(self, ip: str) -> str:
+        return ip
+
+    def close(self) -> None:
+        """Close the ports and connections, as the kernel does when a process exits."""
+        for sock in list(self.open.values()):
+            sock.disconnect()
+
+    def _allocate(self) -> TcpSocket:
+        return _Socket.__new__(_Socket)
+
+
+class _Socket(TcpSocket):
+    _network: ProcessSockets
+
+    def setsockopt(self, *arguments: Any) -> None:
+        level, option, value = arguments
+        if level != socket.IPPROTO_TCP or not isinstance(self._end, End):
+            return
+        if option == _USER_TIMEOUT:
+            self._end.set_user_timeout(value / 1000)
+        elif option == _KEEPALIVE_IDLE:
+            self._end.set_keepalive(value)
+
+    def _notify_watchers(self) -> None:
+        super()._notify_watchers()
+        if self.watchers:
+            self._network.wake()

@@ -1,0 +1,34 @@
+"""The same seed gives the same run."""
+
+import pytest
+
+from raftsim.agent_sim.keyed_random import SLOT_S, KeyedRandom
+from tests.agent_sim.steps import random_run
+from tests.hashseeds import outputs
+
+PROGRAM = """
+from tests.agent_sim.steps import random_run
+for seed in (3, 2):
+    print(random_run(seed))
+"""
+
+
+def test_digests_match_across_runs_processes_and_hash_seeds():
+    first, second, *repeated = map(random_run, (2, 3, 2, 3))
+    assert first != second
+    assert repeated == [first, second]
+    assert outputs(PROGRAM) == [[second, first]] * 2
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(4, 40))
+def test_more_seeds(seed):
+    assert random_run(seed, rounds=8) == random_run(seed, rounds=8)
+
+
+def test_keyed_draw_depends_only_on_seed_key_and_time_slot():
+    draws = KeyedRandom(1)
+    value = draws.at(0, "a").gauss()
+    others = {draws.at(0, "b").gauss(), draws.at(SLOT_S, "a").gauss(), KeyedRandom(2).at(0, "a").gauss()}
+    assert value not in others
+    assert draws.at(SLOT_S / 2, "a").gauss() == value
