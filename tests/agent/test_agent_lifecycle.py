@@ -157,7 +157,7 @@ async def test_new_member_joins_each_server_once(start, config, peers, monkeypat
     await agent.find_cluster()
     assert (agent.cluster_id, agent.history_id, agent.must_find_cluster) == ("c", "h", False)
     Joining.start.assert_called_once_with([met], is_initial=is_initial)
-    assert [call.args for call in Joining.join_once.mock_calls] == ([] if first else [({found},)])
+    assert [call.args for call in Joining.join_once.mock_calls] == ([] if first else [([found],)])
 
 
 @pytest.mark.parametrize("is_initial", [True, False])

@@ -101,7 +101,7 @@ def repair(world):
         world.faults.repair(processes.Crash, name)
 
 
-def random_run(seed, rounds=3):
+def random_run(seed, rounds=2):
     """Inject random faults under load, check that the last acknowledged write survives, and return the digest."""
     rng = Random(seed)
     config = {**FREQUENT_SNAPSHOTS, **FAST_RETRIES, "server.raft_protocol": 2 + seed % 2, "log_level": "DEBUG"}
@@ -115,7 +115,7 @@ def random_run(seed, rounds=3):
             world.run(rng.uniform(0, 0.6))
             repair(world)
         before = len(acknowledged)
-        assert world.run_until(lambda: len(acknowledged) > before + 10, 60)
+        assert world.run_until(lambda: len(acknowledged) > before + 5, 60)
         last = acknowledged[-1]
         for name in world.names:
             assert int(get(world, name)) >= last

@@ -7,7 +7,9 @@ from tests.agent_sim.steps import FAST_RETRIES, FREQUENT_SNAPSHOTS, get, put, se
 
 
 def test_autopilot_removes_an_isolated_server_which_later_rejoins():
-    with AgentWorld(config={**FAST_RETRIES, "raftsim.dead_after": "8s"}) as world:
+    with AgentWorld(
+        config={**FAST_RETRIES, "raftsim.dead_after": "6s", "autopilot.server_stabilization_time": "1s"}
+    ) as world:
         leader, follower, _ = settle(world)
         isolation = world.faults.inject(Isolate(follower))
         wait_for(world, lambda: follower not in voters(world, leader), 30)

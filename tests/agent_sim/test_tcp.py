@@ -2,6 +2,7 @@
 
 import asyncio
 import socket
+from contextlib import closing
 from random import Random
 
 import pytest
@@ -17,9 +18,9 @@ LINKS = [(CLIENT, ECHO), (ECHO, CLIENT)]
 
 async def echo_server(_):
     async def echo(reader, writer):
-        while data := await reader.read(1 << 16):
-            writer.write(data)
-        writer.close()
+        with closing(writer):
+            while data := await reader.read(1 << 16):
+                writer.write(data)
 
     async with await asyncio.start_server(echo, "0.0.0.0", PORT) as server:
         await server.serve_forever()
@@ -38,6 +39,8 @@ def exchange(fault, data=b"hello", **options):
             return await reader.readexactly(len(data) or 1)
         except (OSError, EOFError) as error:
             return type(error)
+        finally:
+            writer.close()
 
     with AgentWorld(0) as world:
         world.spawn(echo_server, ECHO)

@@ -1,5 +1,6 @@
 """Real agents under process, disk, and operator actions."""
 
+import asyncio
 import json
 import signal
 
@@ -122,6 +123,28 @@ def test_forced_exit_when_the_disk_hangs(second_signal):
         assert world.servers[follower].exit_code == 1
 
 
+def test_shutdown_ends_streams_in_the_order_that_they_started():
+    ended = []
+
+    async def follow(http, number):
+        await asyncio.sleep(number / 100)
+        async with http.get(f"{world.url('n1')}/v1/agent/monitor?log_level=error") as response:
+            await response.read()
+        ended.append(number)
+
+    async def program(context):
+        async with context.http() as http:
+            await asyncio.gather(*(follow(http, number) for number in range(8)))
+
+    with AgentWorld(1) as world:
+        world.spawn(program)
+        world.run(1)
+        assert not ended
+        world.stop("n1")
+        world.run(1)
+    assert ended == list(range(8))
+
+
 def test_restart_waits_for_a_stopping_agent():
     with AgentWorld(1) as world:
         settle(world)
@@ -150,7 +173,7 @@ def test_faults_take_effect_and_the_checkers_observe_them():
             world.run(0.2)
             get(world, "n2")
     unchecked = {invariant.name for invariant in INVARIANTS} - world.recorder.invariants.first_checked.keys()
-    assert unchecked <= {"leadership transfer"}
+    assert unchecked == {"configuration safety", "leadership transfer"}  # This run has no operator.
 
 
 @pytest.mark.parametrize("fault", [CorruptLog("n1", 100), MisdirectWrite("n1", 512)], ids=lambda fault: fault.name)
@@ -197,6 +220,7 @@ def test_wiped_and_new_servers_join(protocol):
         world.add("n4")
         wait_for(world, lambda: voters(world, leader) == ["n1", "n2", "n3", "n4"], 30)
         assert get(world, follower) == get(world, "n4") == "first"
+    assert "configuration safety" in world.recorder.invariants.first_checked
 
 
 def test_recovery_starts_a_separately_checked_history():
