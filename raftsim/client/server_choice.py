@@ -50,8 +50,7 @@ class Connections:
         settings: ClientSettings,
         rng: Random,
         tls: ClientTls | None,
-        dialer: Dialer | None = None,
-        lookup: Lookup | None = None,
+        lookup: Lookup | None,
     ) -> None:
         self._addresses = list(dict.fromkeys(addresses))
         if not 0 < len(self._addresses) <= settings.max_addresses:
@@ -63,9 +62,7 @@ class Connections:
         self._settings = settings
         self._tls = tls
         # While one server's lookup is slow, the client tries the others. A later attempt uses the lookup's result.
-        self._dialer = dialer or Dialer(
-            Resolver(lookup or system_lookup, wait_s=settings.connect_timeout_s, quiet=True)
-        )
+        self._dialer = Dialer(Resolver(lookup or system_lookup, wait_s=settings.connect_timeout_s, quiet=True))
         self._link: Link | None = None
         # All open links: `_link`, plus retired links that are still waiting for responses.
         self._links: list[Link] = []
