@@ -209,3 +209,8 @@ def test_repair_waits_for_a_pending_membership_change():
     cluster.attempt({"remove": "follower"}, wait=False)
     cluster.repair()
     assert len(cluster.configuration().voters) == 2
+
+
+def test_error_without_a_file_has_no_position():
+    with pytest.raises(BadScenario, match=r"^unknown server 'n9'"):
+        Cluster.simulated().remove_peer("n9")

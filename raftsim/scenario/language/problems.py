@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
+from typing import Final
 
 from raftsim.scenario.language.suggestions import equivalent, intended
+
+PROGRAM: Final = "program"  # name used for a scenario that has no file
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +34,7 @@ class BadScenario(ValueError):
     def __init__(self, file: str, problems: Collection[Problem]) -> None:
         self.file = file
         self.problems = sorted(problems, key=lambda problem: (problem.line, problem.column))
-        super().__init__("\n".join(self.lines()))
+        super().__init__(self.summary() if file == PROGRAM else "\n".join(self.lines()))
 
     def lines(self) -> list[str]:
         """Format each problem as `file:line:column: error: text`."""
