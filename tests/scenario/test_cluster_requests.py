@@ -211,6 +211,34 @@ def test_repair_waits_for_a_pending_membership_change():
     assert len(cluster.configuration().voters) == 2
 
 
+@pytest.mark.parametrize("seed", range(3))
+def test_via_chooses_a_side_of_a_partition(seed):
+    cluster = cluster_with_leader(seed, cluster={"nodes": 5})
+    old = cluster.wait_for_leader()
+    follower, *majority = (name for name in cluster.names if name != old)
+    cluster.partition([[old, follower], majority])
+    new = cluster.wait_for_leader(other_than=old)
+    assert cluster.write("color", "blue", via=new).kind == "ok"
+    assert cluster.value("color", via=new) == "blue"
+    assert cluster.write("size", "3", via=old).kind != "ok"
+    assert cluster.remove_peer(new, via=follower, within=1).kind != "ok"
+    assert cluster.promote_peer(new, via=old, within=1).kind != "ok"
+    assert cluster.add_peer(via=old, within=1).kind != "ok"
+    with pytest.raises(TimeoutError):
+        cluster.value("color", within=1, via=old)
+    assert cluster.remove_peer(old, via=new).kind == "ok"
+
+
+def test_via_is_saved_in_the_scenario(tmp_path):
+    cluster = cluster_with_leader()
+    cluster.command(b"invalid", via="follower")
+    cluster.query(("invalid",), via="follower")
+    cluster.remove_peer("leader", via="follower")
+    path = tmp_path / "saved.yaml"
+    cluster.save_scenario(path)
+    assert path.read_text().count("via: follower") == 3
+
+
 def test_error_without_a_file_has_no_position():
     with pytest.raises(BadScenario, match=r"^unknown server 'n9'"):
         Cluster.simulated().remove_peer("n9")
