@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from math import inf
 from typing import Final
 
-from raftsim.raft.messages import AppendReply, InstallReply, Message
+from raftsim.raft.messages import AppendReply, InstallReply
 from raftsim.raft.settings import Settings
 
 INITIAL_WINDOW_BYTES: Final = 32 << 10
@@ -110,11 +110,3 @@ class Window:
             limit = max(limit, 2 * min(self.limit_bytes, MESSAGES_PER_WINDOW * message.size))
         self.fastest_trip_s = min(self.fastest_trip_s, trip_s)
         self.limit_bytes = max(MIN_WINDOW_BYTES, min(limit, settings.max_inflight_bytes))
-
-
-def report_sync_time(messages: list[Message], sync_s: float, settings: Settings) -> None:
-    """Record in each reply how long it waited for the disk, if the leader could take that for a queue."""
-    if sync_s > settings.heartbeat_interval_s / 4:
-        for message in messages:
-            if isinstance(message, (AppendReply, InstallReply)):
-                message.sync_ms = round(1000 * sync_s)

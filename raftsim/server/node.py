@@ -20,7 +20,7 @@ from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.sessions import Sessions
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
-from raftsim.raft.messages import Append, AppendReply, Message, VoteReply
+from raftsim.raft.messages import Append, AppendReply, InstallReply, Message, VoteReply
 from raftsim.raft.output import (
     ChunkRequest,
     Committed,
@@ -34,7 +34,6 @@ from raftsim.raft.output import (
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
-from raftsim.raft.window import report_sync_time
 from raftsim.server import peer_messages, requests
 from raftsim.server.autopilot import Autopilot
 from raftsim.server.catch_up import CatchUp
@@ -210,7 +209,7 @@ class Node:
         self.raft.persisted(seq, now)
         while self.messages_after_sync and self.messages_after_sync[0][0] <= seq:
             _, since, messages = self.messages_after_sync.popleft()
-            report_sync_time(messages, now - since, self.raft.settings)
+            _report_sync_time(messages, now - since, self.raft.settings)
             self._send(messages)
         self._turn_if_due()
 
@@ -439,3 +438,11 @@ class Node:
     def _observe(self, kind: str, subject: object) -> None:
         if self.observer is not None:
             self.observer(kind, subject)
+
+
+def _report_sync_time(messages: list[Message], sync_s: float, settings: Settings) -> None:
+    """Record in each reply how long it waited for the disk, if the leader could take that for a queue."""
+    if sync_s > settings.heartbeat_interval_s / 4:
+        for message in messages:
+            if isinstance(message, (AppendReply, InstallReply)):
+                message.sync_ms = round(1000 * sync_s)

@@ -373,10 +373,11 @@ def test_slow_server_stays_a_member() -> None:
     world = World(3, seed=1, node_settings=AUTOPILOT_ENABLED)
     slow, _ = followers(world)
     world.disk(slow).slow(6000)
+    reports = []
     for _ in range(1000):
         world.submit(elected(world), put("a", "b"))
         world.run(0.01)
+        reports += [server for server in autopilot_status(world)["servers"] if server["id"] == world.ids[slow]]
     assert slow in voters(world)
-    late = next(server for server in autopilot_status(world)["servers"] if server["id"] == world.ids[slow])
-    assert late["alive"]
-    assert 0.6 < late["last_contact_s"] < DEAD_AFTER_S
+    assert all(report["alive"] for report in reports)
+    assert 0.6 < max(report["last_contact_s"] for report in reports) < DEAD_AFTER_S
