@@ -18,8 +18,9 @@ from raftsim.network.tls.connections import TlsLayer
 from raftsim.network.tls.contexts import client_context
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.discovery_messages import DiscoveryRequest
+from raftsim.raft.messages import TimeoutNow
 from raftsim.server.discovery_view import DiscoveryView
-from tests.network.helpers import eventually, info_of, vote
+from tests.network.helpers import eventually, info_of
 from tests.network.peers import Member, Peers, connected, received
 from tests.network.tls.pki import Pki
 
@@ -69,7 +70,7 @@ def assert_not_connected(*members: Member) -> None:
 async def test_servers_with_the_same_ca_connect(pki: Pki, peers: Peers) -> None:
     one, two = [await start_trusted(pki, peers, id, knows) for id, knows in (("n1", "n2"), ("n2", "n1"))]
     await connected(one, two)
-    messages = [vote("n1", "n2", term) for term in range(1, 500)]
+    messages = [TimeoutNow(term, "n1", "n2") for term in range(1, 500)]
     for message in messages:
         assert one.network.send(message)
     await received(two, *messages)
