@@ -141,7 +141,7 @@ async def test_dropped_peer_still_gets_the_last_messages(peers: Peers) -> None:
 async def test_peer_that_moved_is_dialed_at_its_new_address(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     b = await peers.start("n2")
-    await connected(a)
+    await connected(a, b)  # a Hello that was still in flight would announce the old address
     await peers.stop("n2")
     peers.ports[1] = peers.ports[2]
     b = await peers.start("n2")
