@@ -13,6 +13,7 @@ from raftsim.bughunt.shrink.recorded_action import ADD, APPEND_CHANGE, LEAD, Rec
 from raftsim.bughunt.swarm.fault_scheduler import FaultScheduler
 from raftsim.bughunt.swarm.swarm_run import Run
 from raftsim.faults.fault import AnyFault
+from raftsim.faults.kinds.links import LinkChange
 from raftsim.faults.table import Repair
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.language.read_settings import SETTINGS
@@ -81,6 +82,8 @@ class _Recorder:
 
     def observe_fault(self, world: World, change: AnyFault | Repair) -> None:
         """Record a fault or a repair, unless a scenario couldn't express it."""
+        if isinstance(change, Repair) and change.family is LinkChange:
+            return  # `fault_steps` can't express the change, so there's nothing to repair.
         if isinstance(change, Repair) or fault_steps(change, world.names):
             self._append(RecordedAction.of(world.now, change))
 
