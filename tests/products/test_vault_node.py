@@ -104,3 +104,17 @@ def test_leader_that_removes_itself_loses_its_role(server, monkeypatch):
         state = server.raft_state(1.0)
         roles.append((state.role, state.term))
     assert roles == [("candidate", 0), ("leader", 3), ("follower", 3)]
+
+
+def test_cluster_is_not_formed_while_autopilot_could_repeat_a_promotion(server, monkeypatch):
+    statuses = ["non-voter", "non-voter", "voter"]
+
+    def request(_method, path, *_):
+        servers = {"n2": {"status": statuses.pop(0)}} if path == endpoints.AUTOPILOT_STATE else {}
+        return 200, json.dumps({"data": {"servers": servers}}).encode()
+
+    monkeypatch.setattr("raftsim.local_cluster.product_node.ProductNode.await_formed", lambda _: None)
+    monkeypatch.setattr(server, "state", lambda: "running")
+    monkeypatch.setattr(server, "request", request)
+    server.await_formed()
+    assert statuses == []

@@ -136,6 +136,18 @@ class Vault(RegisteredNode):
             "couldn't mount the KV secrets engine",
         )
         super().await_formed()
+        self.retry(self._require_promotions_seen, "has an outdated autopilot state")
+
+    def _require_promotions_seen(self) -> None:
+        """Raise LookupError until autopilot knows that the nodes are voters.
+
+        Until then, it may promote a server a second time, which adds the server back if it has just been removed.
+        """
+        state = self.request_json("GET", endpoints.AUTOPILOT_STATE, none=404)  # Vault has autopilot since 1.7
+        servers = state["data"]["servers"] if state else {}
+        for node in (self, *self.peers):
+            if servers.get(node.plan.id, {}).get("status") == "non-voter":
+                raise LookupError(f"it lists {node.plan.name} as a non-voter")
 
     def headers(self) -> dict[str, str]:
         return {endpoints.TOKEN_HEADER: self._keys().get("root_token", "")}
