@@ -12,7 +12,9 @@ _PICKLED: Final = {
     "raft/log.py",
     "raft/pending_writes.py",
     "raft/progress.py",
+    "raft/snapshot_transfer.py",
     "raft/state.py",
+    "raft/window.py",
 }
 # Modules that define entries, messages, requests, and records. These objects are never part of a reference cycle, so
 # the garbage collector doesn't need to track them, which makes them faster to create.
