@@ -11,13 +11,15 @@ A `[[message]]` has these keys. The first message that applies to a line wins.
   even if another message wins.
 - `activity` completes "SERVER can't ..." for a symptom. `class` optionally classifies the symptom.
 - `note` explains why noise is harmless.
-- `errors` limits the message to lines whose inner error has one of these classes.
+- `errors` limits the message to lines whose inner error has one of these classes. Without it, a likely cause doesn't
+  apply to a line whose inner error has its own explanation, such as a full disk or a lost leader.
 - `subject` is whose problem it is: "self" (the default), "peer", or "cluster".
 - `ended_by` matches a later line from the same server that shows that the problem has ended.
 
 A `[cause.ID]` has these keys. A product can redefine a cause from causes.toml.
 
 - `class` is a value of `Cause` in ops/why/findings.py.
+- `peripheral` marks a problem that clusters live with, such as a client's bad token. It never explains an outage.
 - `summary` is a template that can use `{server}`, `{peer}`, and the named groups.
 - `details` lists more sentences. Each one is shown only if all of its placeholders have values.
 - `steps` lists the repair steps. An item can also be the name of a `[repair.NAME]`, which has only `steps`.
@@ -94,6 +96,7 @@ class KnownCause:
     id: str
     category: Cause
     summary: str
+    is_peripheral: bool = False
     details: tuple[str, ...] = ()
     steps: tuple[StepTemplate | str, ...] = ()
     scenario: str = ""

@@ -138,12 +138,13 @@ def _message(row: Table) -> Message:
 
 
 def _cause(name: str, row: Table, is_generic: bool) -> KnownCause:
-    _check_keys(row, required=("class", "summary"), optional=("details", "steps", "scenario", "cluster"))
+    _check_keys(row, required=("class", "summary"), optional=("peripheral", "details", "steps", "scenario", "cluster"))
     steps = [row["steps"]] if isinstance(row.get("steps"), str) else row.get("steps", ())
     return KnownCause(
         id=name,
         category=Cause(row["class"]),
         summary=row["summary"],
+        is_peripheral=row.get("peripheral", False),
         details=tuple(row.get("details", ())),
         steps=tuple(step if isinstance(step, str) else _step(step, is_generic) for step in steps),
         scenario=row.get("scenario", ""),

@@ -13,6 +13,7 @@ from raftsim.ops.logs.catalog import FATAL_CAUSE, Message, Role
 from raftsim.ops.logs.inner_errors import OS_ERRORS, ErrorClass, classify_error
 from raftsim.ops.logs.load_catalog import catalog_for, required_literals
 from raftsim.ops.logs.log_line import Level, LogLine
+from raftsim.ops.why.findings import Confidence
 from raftsim.products.registry import program_names
 
 MAX_MATCHES: Final = 5_000  # Once there are this many, only lines with a new cause are added.
@@ -24,6 +25,10 @@ _OPENING_CHARS: Final = min(_DISTINCTIVE_CHARS.values())
 # Most lines differ only in numbers and IDs. Without these characters, they share a cached list of candidates.
 _WITHOUT_HEX: Final = str.maketrans("", "", "0123456789abcdef")
 _LONG_NUMBER: Final = re.compile(r"\d{4,}")
+# Any operation can fail with these errors, whatever usually makes it fail.
+_OVERRULING_ERRORS: Final = frozenset(
+    {ErrorClass.DISK_FULL, ErrorClass.DISK_IO, ErrorClass.NO_LEADER, ErrorClass.NOT_LEADER, ErrorClass.OPEN_FILES}
+)
 
 
 @dataclass(slots=True, eq=False)
@@ -160,6 +165,9 @@ def _splits_by_opening(product: str) -> dict[str, list[tuple[str, str]]]:
 
 def _applies(message: Message, found: re.Match[str], line: LogLine, error_class: ErrorClass | None) -> bool:
     if message.errors and error_class not in message.errors:
+        return False
+    is_presumed = line.own and message.confidence is Confidence.LIKELY and not message.errors
+    if is_presumed and error_class in _OVERRULING_ERRORS and _classify(found[0]) is not error_class:
         return False
     is_crash_cause = line.level is Level.FATAL and message.role is Role.CAUSE
     is_recognized = line.is_fragment and len(message.literal) >= _DISTINCTIVE_CHARS[Role.SYMPTOM]

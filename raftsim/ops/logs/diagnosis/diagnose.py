@@ -23,6 +23,7 @@ from raftsim.ops.logs.diagnosis.ranking import ranked
 from raftsim.ops.logs.diagnosis.removals import removal_conclusions
 from raftsim.ops.logs.diagnosis.restarts import restart_conclusions, shutdown_conclusions, with_signal_stops
 from raftsim.ops.logs.diagnosis.self_stops import with_self_stops
+from raftsim.ops.logs.diagnosis.support import with_stalls_checked
 from raftsim.ops.logs.events import REPEAT_S, Event, Logs, clusters
 from raftsim.ops.logs.log_line import Level
 from raftsim.ops.logs.matches import Match
@@ -55,7 +56,8 @@ def diagnose(logs: Logs) -> list[Conclusion]:
     for product in dict.fromkeys((*events, *matches)):
         product_lines = [line for line in lines if line.product in ("", product)]
         history = History(events[product], product_lines, logs.names)
-        conclusions += _product_conclusions(product, events[product], matches[product], history)
+        candidates = _product_conclusions(product, events[product], matches[product], history)
+        conclusions += with_stalls_checked(candidates, history)
         if logs.context.is_short and all(conclusion.is_harmless for conclusion in conclusions):
             conclusions += classified_error_conclusions(matches[product], product, history)
     result = ranked(conclusions)

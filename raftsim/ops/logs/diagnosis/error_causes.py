@@ -89,8 +89,9 @@ _ASSERTION: Final = re.compile(r"\b(?:unexpected|assertion|should (?:never|not)|
 _ABOUT_STORED_DATA: Final = re.compile(r"\bwal|bolt|\bdb\b|snap|database|page|mvcc|revision|index|marshal|fault addr")
 _VALIDATION: Final = re.compile(
     r"\b(?:must (?:not )?(?:be|specify|have|provide)|cannot be (?:empty|set|used)|is required|requires|invalid value)\b"
+    r"|\b(?:cannot contain|incompatible with '|mutually exclusive|invalid (?:flag|config|keys))"
 )
-_SETTING: Final = re.compile(r"config|stanza|(?<!\S)--?[a-z]{2}|(?<![/\w])[a-z]+_[a-z]")
+_SETTING: Final = re.compile(r"config|stanza|(?<!\S)--?[a-z]{2}|(?<![/\w])[a-z]+_[a-z]|must be (?:set|specified)")
 _UNSUPPORTED_FILE_OPERATION: Final = re.compile(
     r"(?:\b(?:mmap|f?sync|fdatasync|flock)\b[^:]{0,255}|start raft|bolt file|[./]db)"
     r": (?:invalid argument|no such device|operation not supported|function not implemented|no locks available)"

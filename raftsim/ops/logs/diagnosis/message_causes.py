@@ -29,7 +29,7 @@ from raftsim.ops.logs.diagnosis.error_causes import (
 )
 from raftsim.ops.logs.diagnosis.history import QUIET_S, History
 from raftsim.ops.logs.diagnosis.support import with_support_checked
-from raftsim.ops.logs.inner_errors import ErrorClass
+from raftsim.ops.logs.inner_errors import ErrorClass, classify_error
 from raftsim.ops.logs.load_catalog import catalog_for
 from raftsim.ops.logs.log_line import Level
 from raftsim.ops.logs.matches import Match
@@ -50,6 +50,7 @@ _GENERAL_CAUSES: Final = (FATAL_CAUSE, "log-not-written")  # The inner error can
 _BACKEND_CAUSES: Final = (BACKEND_CAUSE, UNREACHABLE_BACKEND_CAUSE)
 _UNIDENTIFIED_DATABASE: Final = "unidentified-database"  # Only products with several databases define this cause.
 _RECEIVING_SNAPSHOT: Final = "receiving-snapshot"
+_NOT_JOINED: Final = "not-joined"
 _CAUSE_QUIET_S: Final = 900  # Some causes are only logged every few minutes.
 _DIALED_ADDRESS: Final = re.compile(r"(?:dial tcp |->)([\w.\[\]-]{1,253}:\d{1,5})")
 
@@ -101,13 +102,20 @@ def classified_error_conclusions(matches: Sequence[Match], product: str, history
 
 
 def _without_premature_claims(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
-    """Don't report that a server has no data while it's receiving that data from the leader."""
-    receivers = {one.values["server"] for one in conclusions if one.cause.id == _RECEIVING_SNAPSHOT}
+    """Don't report that a server has no data while it's waiting for that data from the leader."""
+    receivers = {one.values["server"] for one in conclusions if _is_waiting_for_data(one)}
     return [
         one
         for one in conclusions
         if one.cause.category is not Cause.UNINITIALIZED or one.values["server"] not in receivers
     ]
+
+
+def _is_waiting_for_data(conclusion: Conclusion) -> bool:
+    if conclusion.cause.id == _NOT_JOINED:
+        # Other errors also occur when no server has been initialized.
+        return classify_error(conclusion.values["failure"]) in (ErrorClass.NO_ROUTE, ErrorClass.TIMEOUT)
+    return conclusion.cause.id == _RECEIVING_SNAPSHOT
 
 
 def _may_be_other_database(conclusion: Conclusion, match: Match) -> bool:
@@ -222,7 +230,7 @@ def _conclusion(match: Match, cause: KnownCause, confidence: Confidence, product
         evidence=[*dict.fromkeys((match.first, match.last))],
         start=match.first.time,
         end=line.time,
-        is_ongoing=_is_ongoing(match, confidence, peer, history),
+        is_ongoing=_is_ongoing(match, cause, confidence, peer, history),
         has_recovered=match.has_ended or history.has_recovered(peer or line.server, line.time),
         product=line.product or product,
         distribution=line.distribution,
@@ -269,7 +277,7 @@ def _affected_servers(match: Match, confidence: Confidence, peer: str) -> tuple[
     return (match.last.server,) if subject is Subject.SELF else ()
 
 
-def _is_ongoing(match: Match, confidence: Confidence, peer: str, history: History) -> bool:
+def _is_ongoing(match: Match, cause: KnownCause, confidence: Confidence, peer: str, history: History) -> bool:
     server, time = match.last.server, match.last.time
     restart = history.next_start(match.last)
     if match.has_ended or (restart and history.has_recovered(server, restart.time)):
@@ -285,7 +293,9 @@ def _is_ongoing(match: Match, confidence: Confidence, peer: str, history: Histor
         return quiet_s <= QUIET_S and not history.has_recovered(peer, time)
     # A message with a known ending describes a state, which lasts even if it's logged only once.
     is_state = _has_specific_cause(match) and match.message is not None and match.message.ended_by is not None
-    return quiet_s <= _CAUSE_QUIET_S or is_state
+    # A stall or a failed handshake would have been logged again if it had continued.
+    is_one_off = match.count == 1 and cause.category in (Cause.SLOW, Cause.TLS)
+    return quiet_s <= (QUIET_S if is_one_off else _CAUSE_QUIET_S) or is_state
 
 
 def _is_peer_lookup(match: Match, history: History) -> bool:

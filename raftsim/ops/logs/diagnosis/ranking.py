@@ -53,14 +53,20 @@ def ranked(conclusions: Iterable[Conclusion]) -> list[Conclusion]:
 
 
 def _causes_before_symptoms(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
-    """Move each ongoing cause above the symptoms from the same time."""
+    """Move each ongoing cause above the symptoms from the same time. A peripheral cause stays below an outage."""
     result: list[Conclusion] = []
     for conclusion in conclusions:
         is_ongoing_cause = conclusion.is_ongoing and not _is_attachable(conclusion)
-        earlier = enumerate(result[:_COMPARED_CAUSES] if is_ongoing_cause else [])
-        positions = (n for n, other in earlier if other.is_symptom and _is_concurrent(conclusion, other))
+        earlier = result[:_COMPARED_CAUSES] if is_ongoing_cause else []
+        if conclusion.cause.is_peripheral and any(map(_is_outage, earlier)):
+            earlier = []
+        positions = (n for n, other in enumerate(earlier) if other.is_symptom and _is_concurrent(conclusion, other))
         result.insert(next(positions, len(result)), conclusion)
     return result
+
+
+def _is_outage(conclusion: Conclusion) -> bool:
+    return conclusion.is_fatal or conclusion.cause.category in (Cause.NO_LEADER, Cause.NO_QUORUM)
 
 
 def _is_concurrent(first: Conclusion, second: Conclusion) -> bool:
@@ -96,7 +102,7 @@ def importance(conclusion: Conclusion) -> tuple[object, ...]:
 def _depth(conclusion: Conclusion) -> _Depth:
     if conclusion.is_fatal:
         return _Depth.SERVER if conclusion.is_symptom else _Depth.ROOT
-    if conclusion.is_incidental and conclusion.cause.category is not Cause.TLS:
+    if conclusion.cause.is_peripheral or (conclusion.is_incidental and conclusion.cause.category is not Cause.TLS):
         return _Depth.INCIDENTAL
     if conclusion.is_symptom or conclusion.is_incidental:
         return _Depth.CLUSTER
@@ -177,7 +183,7 @@ def _accounts_for(cause: Conclusion, symptom: Conclusion) -> bool:
         return False
     if symptom.is_harmless or symptom.is_fatal:
         # A server that fails to start also logs a shutdown and a closing error.
-        is_explanation = cause.is_fatal or not (cause.is_symptom or cause.is_incidental)
+        is_explanation = cause.is_fatal or not (cause.is_symptom or cause.is_incidental or cause.cause.is_peripheral)
         return is_explanation and cause.incident is None and _shares_server(cause, symptom)
     if cause.is_symptom and not cause.is_fatal:
         return symptom.incident is None

@@ -4,19 +4,23 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
 from raftsim.ops.logs.catalog import FATAL_CAUSE
 from raftsim.ops.logs.diagnosis.conclusion import Conclusion, Quote
-from raftsim.ops.logs.diagnosis.history import QUIET_S
+from raftsim.ops.logs.diagnosis.evidence import duration_s
+from raftsim.ops.logs.diagnosis.history import QUIET_S, History
 from raftsim.ops.logs.digest import opening, template
-from raftsim.ops.logs.events import Event
+from raftsim.ops.logs.events import REPEAT_S, Event
+from raftsim.ops.logs.incidents import CAMPAIGN_EVENTS, STEP_DOWN_EVENTS
 from raftsim.ops.logs.load_catalog import catalog_for
 from raftsim.ops.why.findings import Confidence
 
 _COMPARED_CONCLUSIONS: Final = 20  # for each cause
+_BRIEF_STALL_S: Final = 2  # etcd's longest default election timeout
+_STALL_EFFECTS: Final = (*CAMPAIGN_EVENTS, *STEP_DOWN_EVENTS, "late-heartbeat", "slow-request", "no-commit")
 _NUMBER: Final = re.compile(r"\d+")
 
 
@@ -31,6 +35,23 @@ def with_support_checked(conclusions: Sequence[Conclusion]) -> list[Conclusion]:
         else conclusion
         for conclusion in conclusions
     ]
+
+
+def with_stalls_checked(conclusions: Iterable[Conclusion], history: History) -> list[Conclusion]:
+    """Don't blame a disk for one brief stall that had no effect. A burst of writes also stalls a fast disk."""
+    if not _has_only_a_brief_stall(history):
+        return list(conclusions)
+    return [
+        _as_symptom(conclusion, "brief-stall") if conclusion.cause.id == "slow-disk" else conclusion
+        for conclusion in conclusions
+    ]
+
+
+def _has_only_a_brief_stall(history: History) -> bool:
+    stalls = history.find("slow-sync")
+    if len(stalls) != 1 or duration_s(stalls[0]) >= _BRIEF_STALL_S:
+        return False
+    return all(abs(effect.time - stalls[0].time) > REPEAT_S for effect in history.find(*_STALL_EFFECTS))
 
 
 def is_corroborated(conclusion: Conclusion) -> bool:
@@ -50,7 +71,8 @@ def _checked(conclusion: Conclusion, same_cause: Sequence[Conclusion]) -> Conclu
     )
     if support := next((quote for quote in nearby if _are_independent(line, quote)), None):
         return replace(conclusion, evidence=[*dict.fromkeys((*conclusion.evidence, support))])
-    return _as_symptom(conclusion)
+    name = FATAL_CAUSE if conclusion.is_fatal else "symptom" if "activity" in conclusion.values else "unknown-error"
+    return _as_symptom(conclusion, name)
 
 
 def _are_independent(first: Quote, second: Quote) -> bool:
@@ -65,9 +87,8 @@ def _are_independent(first: Quote, second: Quote) -> bool:
     return shorter not in longer and opening(template(first.message)) != opening(template(second.message))
 
 
-def _as_symptom(conclusion: Conclusion) -> Conclusion:
-    """Quote the error instead of stating the cause. The ID and class stay, because scripts match on them."""
-    name = FATAL_CAUSE if conclusion.is_fatal else "symptom" if "activity" in conclusion.values else "unknown-error"
+def _as_symptom(conclusion: Conclusion, name: str) -> Conclusion:
+    """Reword a cause as the symptom `name`. The ID and class stay, because scripts match on them."""
     wording = catalog_for(conclusion.product).causes[name]
     return replace(
         conclusion,

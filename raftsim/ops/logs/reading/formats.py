@@ -48,7 +48,8 @@ STARTUP_ERROR: Final = re.compile(
     r"(?:==> (?i:error|failed|unable)|Error|Failed|Unable)[ :]|panic: |fatal error: "
     r"|runtime: out of memory|unexpected fault address"
     r"|SIG(?:SEGV|BUS|ABRT|ILL): |flag provided but not defined|error (?:loading configuration|parsing Seal)"
-    r"|==> failed "
+    r"|==> (?:Invalid |config: |[\w ]{1,40} resolution failed: )"
+    r"|==> '?[a-z]{1,40}_[\w.]{1,80}'? (?:cannot|must|is incompatible) "
 )
 # Lines that only a server's startup or crash prints, unlike "Error: ..." from a CLI or a shell.
 SERVER_OUTPUT: Final = re.compile(
