@@ -78,6 +78,9 @@ class Matches:
         is_fatal = line.level is Level.FATAL or any(
             message.cause == FATAL_CAUSE and message.pattern.search(text) for message in messages
         )
+        if is_fatal and error_class is None:
+            # A wording such as "yaml: line 3" can start before the inner error.
+            error_class = _classify(_LONG_NUMBER.sub("0000", line.message))
         for message in messages:
             found = message.pattern.search(text)
             if found and _applies(message, found, line, error_class):

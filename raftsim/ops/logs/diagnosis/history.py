@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from bisect import bisect
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
@@ -20,6 +21,7 @@ _LEADERLESS_EVENTS: Final = (*CAMPAIGN_EVENTS, "no-peers", "not-member", "quorum
 # Only a server that is in contact with a leader logs these.
 _CONTACT_EVENTS: Final = ("leader", "acquired", "follows", "behind", "installed")
 _ADDRESS_EVENTS: Final = ("listens", "follower", "follows", "candidate", "leader")
+_LOST_STREAM: Final = re.compile("lost (?:the )?TCP streaming connection")
 _WILDCARD_HOSTS: Final = ("0.0.0.0", "[::]", "::")
 
 
@@ -44,6 +46,7 @@ class History:
         for line in own_lines:
             self._last_seen[line.server] = max(line.time, self._last_seen.get(line.server, 0.0))
             self._line_times[line.server].append(line.time)
+        self._lost_streams = [line for line in own_lines if _LOST_STREAM.search(line.text)]
 
     def find(self, *kinds: str, by: str = "", peer: str = "", after: float = -inf) -> list[Event]:
         """Return events like `Incident.find`."""
@@ -61,6 +64,10 @@ class History:
     def is_identified(self, server: str) -> bool:
         """Check whether a server's address or ID is known."""
         return any(event["me"] for event in self._by_server[server].events) or bool(self._by_peer[server].events)
+
+    def has_lost_stream(self, server: str, peer: str) -> bool:
+        """Check whether a server logged the loss of an established connection to a peer."""
+        return any(line.server == server and peer in line.text for line in self._lost_streams)
 
     def is_event(self, line: LogLine) -> bool:
         return (line.file, line.number) in self._by_location

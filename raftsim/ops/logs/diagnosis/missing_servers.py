@@ -307,6 +307,7 @@ def _has_more_than_refusals(missing: _Missing, history: History) -> bool:
     return (
         len(missing.links) > 1
         or history.has_log(missing.server)
+        or history.has_lost_stream(reporter, missing.server)
         or any(event["reason"] == "closed" or _LOST_CONNECTION in event.text for event in missing.failures)
         or any(history.has_recovered(server, -inf) for server in (missing.server, reporter))
         or any(event["leader"] == missing.server for event in history.find("timeout", by=reporter))

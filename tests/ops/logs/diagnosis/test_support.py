@@ -74,3 +74,18 @@ def test_one_servers_refused_connections_do_not_show_that_a_peer_is_down(tmp_pat
 def test_one_denial_is_a_cause_only_if_the_agent_has_no_token(token, confidence, tmp_path):
     line = at(0, f'Coordinate update blocked by ACLs: accessorID="{token}"', "agent")
     assert explained(tmp_path, {"consul": [line]})[0].confidence is confidence
+
+
+@pytest.mark.parametrize(("lost_peer", "cause"), [("729934363faa4a24", "down"), ("8211f1d0f64f3269", "peer-away")])
+def test_lost_stream_shows_that_a_refusing_peer_was_up(lost_peer, cause, tmp_path):
+    messages = [
+        f"lost the TCP streaming connection with peer {lost_peer} (stream Message writer)",
+        "health check for peer 729934363faa4a24 could not connect: dial tcp 10.0.0.2:2380: connection refused",
+    ]
+    lines = [f"2024-03-01 10:00:00.000000 W | rafthttp: {message}" for message in messages]
+    assert causes(tmp_path, {"a": lines})[0] == cause
+
+
+def test_fatal_error_is_classified_by_its_whole_message(tmp_path):
+    line = 'Mar  1 10:00:00 a k3s[9]: time="2024-03-01T10:00:00Z" level=fatal msg="yaml: line 3: found a tab"'
+    assert causes(tmp_path, {"a": [line]}) == ["bad-configuration"]
