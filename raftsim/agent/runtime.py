@@ -26,3 +26,4 @@ class Runtime:
     observer: Handlers = field(default_factory=dict)
     rng: Random | None = None  # generates the election timeouts
     link_faults: LinkFaults | None = None
+    filter_workers: bool = True  # whether regular expressions run in child processes

@@ -259,7 +259,13 @@ class AgentHost(Host):
             f"{self._process_seed}/server", self._environment.draws, self._environment.subnet.timeline, self.name
         )
         runtime = Runtime(
-            new_worker, _TickingCpuClock(), memory=dict, wal_settings=_WAL_SETTINGS, observer=handlers, rng=rng
+            new_worker,
+            _TickingCpuClock(),
+            memory=dict,
+            wal_settings=_WAL_SETTINGS,
+            observer=handlers,
+            rng=rng,
+            filter_workers=False,
         )
         dialer = Dialer(Resolver(self.lookup))
         machine = self._new_machine(config)

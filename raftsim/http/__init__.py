@@ -6,7 +6,7 @@ request for the Raft node (see `node_requests.py`). Handlers never touch sockets
 On a live server, `http_server.py` listens for connections and aiohttp parses the requests. `client_connection.py`
 enforces the limits that aiohttp lacks, and `responder.py` calls the handlers and sends their responses.
 
-No request may delay heartbeats. A handler's work that grows with the stored data runs in time slices, and so do the
-regular expressions of `regex/`. Its other work is limited by the size of a request, and `responder.py` limits how much
-of that runs in one iteration of the event loop.
+No request may delay heartbeats. A handler's work that grows with the stored data runs in time slices, and regular
+expressions run in the processes of `filters/`. Its other work is limited by the size of a request, and `responder.py`
+limits how much of that runs in one iteration of the event loop.
 """

@@ -47,6 +47,9 @@ class HttpServer:
     handler, querying the node, and sending the response. Each stage takes one event loop iteration. Running the same
     code many times in a row is faster, and the kernel wakes the clients less often. A server with a single connection
     doesn't wait between the stages. Simulated servers turn bursts off because they change the order of events.
+
+    With `filter_workers`, regular expressions run in child processes. A live server needs that to keep sending
+    heartbeats, and it must call `stop` to end those processes.
     """
 
     def __init__(
@@ -63,6 +66,7 @@ class HttpServer:
         acceptor: Acceptor | None = None,
         cpu_clock: CpuClock | None = None,
         files: FileSystem = OS_FILES,
+        filter_workers: bool = False,
     ) -> None:
         self.port = port  # if 0, start() replaces it with the actual port
         self._hosts = [hosts] if isinstance(hosts, str) else hosts
@@ -72,7 +76,7 @@ class HttpServer:
         self._names = names if names is None else tuple(names)
         self._open: dict[asyncio.BaseProtocol, ClientConnection] = {}
         self._responder = Responder(
-            agent, self._open, lambda: self._limits, self._reject_cross_origin, bursts, cpu_clock, files
+            agent, self._open, lambda: self._limits, self._reject_cross_origin, bursts, cpu_clock, files, filter_workers
         )
         self._set_extra_headers(extra_headers or {})
         self._tls = tls

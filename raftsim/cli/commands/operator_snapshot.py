@@ -21,7 +21,7 @@ from raftsim.cli.arguments.go_style_options import GoGroup, number_option, optio
 from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat
 from raftsim.cli.printing.tables import columnize, format_kv
-from raftsim.http.filter_expressions import Fields, parse_filter
+from raftsim.http.filters.expressions import Fields, parse_filter
 from raftsim.http.go_values import quote
 from raftsim.ops.snapshot_files import checked, open_error, opened, redact_file, save_file
 from raftsim.server.storage.archive_content import document, stats

@@ -16,7 +16,8 @@ from raftsim.http.absent_objects import ABSENT, ENTERPRISE, AbsentKind
 from raftsim.http.blocking_queries import blocking_query
 from raftsim.http.endpoints.acl_common import require_acl
 from raftsim.http.errors import HttpError
-from raftsim.http.filter_expressions import Fields, request_filter
+from raftsim.http.filters.expressions import Fields
+from raftsim.http.filters.request_filter import RequestFilter
 from raftsim.http.go_json import decode_body, json_response
 from raftsim.http.go_values import MAX_INT64
 from raftsim.http.node_requests import Steps, node_handler
@@ -53,7 +54,7 @@ def _list(kind: AbsentKind, request: HttpRequest, info: ServerInfo) -> Steps:
     params = regional_params(request, info)
     if "/acl/" in request.path:
         require_acl(request, info)
-    request_filter(params.filter, _NO_FIELDS)
+    RequestFilter(params.filter, _NO_FIELDS)
     if kind.has_uuids and (non_hex := re.search("[^0-9a-f-]", params.prefix)):
         problem = f"Invalid UUID: encoding/hex: invalid byte: U+{ord(non_hex[0]):04X} '{non_hex[0]}'"
         raise HttpError(500, f"{kind.singular} lookup failed: index error: {problem}")

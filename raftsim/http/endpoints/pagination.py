@@ -6,7 +6,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from raftsim.http.filter_expressions import Predicate
+from raftsim.http.filters.request_filter import FilterSlices, RequestFilter
 from raftsim.http.go_json import is_pretty, list_in_slices
 from raftsim.http.go_values import parse_uint
 from raftsim.http.params import ReadParams
@@ -20,19 +20,23 @@ def list_response(
     params: ReadParams,
     page_token: Callable[[dict[str, Any]], str],
     headers: dict[str, str],
-    keep: Predicate | None = None,
+    keep: Callable[[dict[str, Any]], Slices[bool]] | None = None,
+    request_filter: RequestFilter | None = None,
 ) -> SlicedResponse:
     """Respond with the page that starts at `params.next_token`.
 
-    `items` must be sorted by page token. Items that are None, or that `keep` rejects, are skipped.
+    `items` must be sorted by page token. Items that are None, or that `keep` or the filter rejects, are skipped.
     """
 
-    def body() -> Slices[list[bytes]]:
+    def body() -> FilterSlices[list[bytes]]:
         visible = []
         for item in items:
             if item is not None and (keep is None or (yield from keep(item))):
                 visible.append(item)
-            yield
+            yield None
+        if request_filter is not None:
+            yield from request_filter.validate()
+            visible = yield from request_filter.select(visible)
         page, next_token = _page(visible, params, page_token)
         if next_token:
             headers["X-Nomad-Nexttoken"] = next_token

@@ -16,12 +16,11 @@ from raftsim.http.endpoints.variable_json import (
     encode_variables,
     without_secrets,
 )
-from raftsim.http.filter_expressions import Predicate
+from raftsim.http.filters.request_filter import FilterSlices, RequestFilter
 from raftsim.http.params import ReadParams
 from raftsim.http.request_response import JSON
 from raftsim.machine.acl_permissions import Access
 from raftsim.machine.acl_policy import LIST
-from raftsim.machine.base import Slices
 from raftsim.machine.variable_table import BLOCK, VariableList
 from raftsim.machine.variable_types import VariableData
 
@@ -31,14 +30,13 @@ class ListOptions:
     """Determines which variables a client sees and how they're formatted."""
 
     access: Access
-    filter: str
-    matches: Predicate  # the compiled filter
+    filter: RequestFilter
     pretty: bool
 
     @property
     def cache_key(self) -> object:
         """What determines a part's JSON. It omits the compiled filter, so that the cache doesn't keep that alive."""
-        return self.access, self.filter, self.pretty
+        return self.access, self.filter.text, self.pretty
 
 
 class EncodedPart(NamedTuple):
@@ -66,10 +64,11 @@ def variable_page(
 
 def _page(
     variables: Sequence[VariableData], options: ListOptions, params: ReadParams, headers: dict[str, str]
-) -> Slices[list[bytes]]:
+) -> FilterSlices[list[bytes]]:
     namespace, _, path = params.next_token.partition(".")
     remaining = params.per_page if params.per_page > 0 else sys.maxsize
     fragments = []
+    yield from options.filter.validate()
     for part in _parts(variables, (namespace, path)):
         encoded = part.result(options.cache_key)
         if not encoded:
@@ -84,22 +83,21 @@ def _page(
         if encoded.number:
             fragments.append(encoded.json)
         remaining -= encoded.number
-        yield
+        yield None
     return go_json.joined(fragments, pretty=options.pretty)
 
 
-def _visible_variables(part: Part, options: ListOptions) -> Slices[list[VariableData]]:
+def _visible_variables(part: Part, options: ListOptions) -> FilterSlices[list[VariableData]]:
     """Return the variables in `part` that the client is allowed to list and that match its filter."""
     access = options.access
-    if access.management and not options.filter:
+    if access.management and not options.filter.text:
         return part.metadata()
     visible = []
     for metadata in part.metadata():
-        may_list = yield from access.variable(metadata["Namespace"], metadata["Path"], LIST)
-        if may_list and (yield from options.matches(metadata)):
+        if (yield from access.variable(metadata["Namespace"], metadata["Path"], LIST)):
             visible.append(without_secrets(metadata, access))
-        yield
-    return visible
+        yield None
+    return (yield from options.filter.select(visible))
 
 
 def _encode_part(visible: list[VariableData], options: ListOptions) -> EncodedPart:

@@ -10,7 +10,6 @@ from urllib.parse import quote
 import pytest
 
 from raftsim.http.go_json import MAX_VALUES, encode
-from raftsim.http.regex import matcher
 from tests.http.acl import simulated
 from tests.http.acl.simulated import SimulatedAclCluster
 
@@ -61,21 +60,11 @@ def cluster():
 
 
 @pytest.mark.parametrize(("path", "field"), [("vars", "Path"), ("acl/tokens", "Name"), ("acl/tokens", "Policies")])
-@pytest.mark.parametrize("pattern", ["a*a*a*%", "(?=a*%)", "(a{1,9}){1,9}%"])
-def test_filter_yields_within_a_record(cluster, path, field, pattern):
-    expression = " or ".join([f'{field} matches "{pattern}"'] * (10 if pattern[0] == "a" else 1))
-    reply, counts = measured(cluster, "GET", f"/v1/{path}?filter={quote(expression)}")
-    assert reply == (200, "[]")
-    assert len(counts) > 30
-    assert max(counts) < CALLS_PER_SLICE
-
-
-@pytest.mark.parametrize(("path", "field"), [("vars", "Path"), ("acl/tokens", "Name")])
-def test_filter_past_a_limit_is_rejected(cluster, monkeypatch, path, field):
-    monkeypatch.setattr(matcher, "MAX_STEPS", 100)
-    reply = cluster.ask("GET", f"/v1/{path}?filter={field}+matches+`(?=a*=)`")
+def test_simulated_server_limits_backtracking(cluster, path, field):
+    assert len(cluster.ask("GET", f"/v1/{path}?filter={field}+matches+{quote('`(?=a{128})`')}").json) == 1
+    reply = cluster.ask("GET", f"/v1/{path}?filter={field}+matches+`(?=(a*)*=)`")
     assert reply.status == 400
-    assert '"(?=a*=)" is too complex: it needs more than 100 steps' in reply.text
+    assert "could be too slow" in reply.text
 
 
 @pytest.mark.parametrize(

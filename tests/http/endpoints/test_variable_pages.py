@@ -15,7 +15,7 @@ import pytest
 
 from raftsim.http.compression import MAX_CODED_BYTES
 from raftsim.http.endpoints.variable_pages import ListOptions, variable_page
-from raftsim.http.filter_expressions import request_filter
+from raftsim.http.filters.request_filter import RequestFilter
 from raftsim.http.go_json import encode
 from raftsim.http.http_server import HttpServer
 from raftsim.http.params import read_params
@@ -43,7 +43,7 @@ def machine() -> Variables:
 def page(machine: Variables, query: str, access: Access = EVERYTHING) -> tuple[bytes, str]:
     """Return the response body and the next page's token."""
     params = read_params(parse_query(query))
-    options = ListOptions(access, params.filter, request_filter(params.filter), "pretty" in query)
+    options = ListOptions(access, RequestFilter(params.filter), "pretty" in query)
     listed = machine.query(("list", "*", params.prefix))["variables"]
     response = variable_page(listed, options, params, {})
     return b"".join(run_to_completion(response.body)), response.headers.get("X-Nomad-Nexttoken", "")

@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from raftsim.http.filter_expressions import MAX_CHARS, MAX_DEPTH, Fields, parse_filter
+from raftsim.http.filters.expressions import MAX_CHARS, MAX_DEPTH, Fields, parse_filter
 
 RECORD = {
     "Namespace": "default",

@@ -4,8 +4,7 @@
     comparison = field ("==" | "!=" | ["not"] ("contains" | "matches")) value | value ["not"] "in" field
                | field "is" ["not"] "empty"
 
-A value is "quoted", `quoted`, or a bare word. The value after `matches` is a regular expression. A filter can
-be slow even on a single record, so it runs in time slices.
+A value is "quoted", `quoted`, or a bare word. The value after `matches` is a regular expression.
 
 See https://developer.hashicorp.com/nomad/api-docs#filtering
 """
@@ -17,16 +16,14 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
 
 from raftsim.base.input.registry import reader
-from raftsim.http.errors import ErrorAfterAuthorization, HttpError
+from raftsim.http.filters.patterns import Search, compile_search
 from raftsim.http.go_values import parse_bool, parse_uint, quote
-from raftsim.http.regex.matcher import Regex, TooComplex
-from raftsim.machine.base import Slices, run_to_completion
 
 MAX_CHARS: Final = 2048
 MAX_DEPTH: Final = 32  # maximum nesting depth of parentheses and `not`
 
 Record = Mapping[str, Any]
-Predicate = Callable[[Record], Slices[bool]]
+Predicate = Callable[[Record], bool]
 
 
 class Fields(NamedTuple):
@@ -40,6 +37,10 @@ class Fields(NamedTuple):
     booleans: tuple[str, ...] = ()
     prefix: str = ""
 
+    @property
+    def names(self) -> list[str]:
+        return sorted((*self.texts, *self.numbers, *self.booleans))
+
 
 VARIABLE: Final = Fields(
     texts=("Namespace", "Path"),
@@ -51,43 +52,18 @@ _KIND_OF_GROUP: Final = {1: "mark", 2: "quoted", 3: "quoted", 4: "word"}
 _END: Final = ("", "end")
 
 
-@reader(HttpError, example='not (ModifyIndex == 1 or "a" in Path) and Path matches `^(a|b)+[c-e]{1,2}`')
-def request_filter(text: str, fields: Fields = VARIABLE) -> Predicate:
-    """Compile a request's `filter` parameter into a predicate. An empty filter matches every record.
+@reader(ValueError, example='not (ModifyIndex == 1 or "a" in Path) and Path matches `^(a|b)+[c-e]{1,2}`')
+def parse_filter(
+    text: str, fields: Fields = VARIABLE, compile_pattern: Callable[[str], Search] = compile_search
+) -> Predicate:
+    """Compile `text` into a predicate for records with the given fields.
 
-    Raises HttpError if the filter is invalid. The predicate raises HttpError if a regular expression is too complex.
+    Raises ValueError with a user-facing message if the expression is invalid. The predicate raises KeyError if a record
+    is missing a field. Both can be slow, so request handlers use `RequestFilter` instead.
     """
-    if not text:
-        return _immediate(lambda _: True)
-    try:
-        predicate = _parse(text, fields)
-    except ValueError as error:
-        problem = f"failed to create result paginator: failed to read filter expression: {error}"
-        raise ErrorAfterAuthorization(400, problem) from None
-
-    def evaluate(record: Record) -> Slices[bool]:
-        try:
-            return (yield from predicate(record))
-        except TooComplex as error:
-            raise HttpError(400, f"failed to read result page: {error}") from None
-
-    return evaluate
-
-
-def parse_filter(text: str, fields: Fields = VARIABLE) -> Callable[[Record], bool]:
-    """Compile `text` into a blocking function that tests records with the given fields.
-
-    Raises ValueError with a user-facing message if the expression is invalid. The function raises KeyError if a record
-    is missing a field, and TooComplex if a regular expression exceeds a limit.
-    """
-    predicate = _parse(text, fields)
-    return lambda record: run_to_completion(predicate(record))
-
-
-def _parse(text: str, fields: Fields) -> Predicate:
     if len(text) > MAX_CHARS:
         raise ValueError(f"the expression is longer than {MAX_CHARS} characters")
-    parser = _Parser(text, fields)
+    parser = _Parser(text, fields, compile_pattern)
     predicate = parser.parse_or(0)
     if parser.next != _END:
         raise parser.unexpected('"and", "or", or the end of the expression')
@@ -97,9 +73,10 @@ def _parse(text: str, fields: Fields) -> Predicate:
 class _Parser:
     """A recursive descent parser. Each token is a (text, kind) pair, where kind is mark, quoted, word, or end."""
 
-    def __init__(self, text: str, fields: Fields) -> None:
+    def __init__(self, text: str, fields: Fields, compile_pattern: Callable[[str], Search]) -> None:
         self._text = text
         self._fields = fields
+        self._compile_pattern = compile_pattern
         self._position = 0
         self.next = _END
         self._advance()
@@ -112,13 +89,17 @@ class _Parser:
         predicates = [self._parse_and(depth)]
         while self._accept("or"):
             predicates.append(self._parse_and(depth))
-        return _short_circuit(predicates, stop_at=True)
+        if len(predicates) == 1:
+            return predicates[0]
+        return lambda record: any(predicate(record) for predicate in predicates)
 
     def _parse_and(self, depth: int) -> Predicate:
         predicates = [self._operand(depth)]
         while self._accept("and"):
             predicates.append(self._operand(depth))
-        return _short_circuit(predicates, stop_at=False)
+        if len(predicates) == 1:
+            return predicates[0]
+        return lambda record: all(predicate(record) for predicate in predicates)
 
     def _operand(self, depth: int) -> Predicate:
         if depth > MAX_DEPTH:
@@ -178,45 +159,31 @@ class _Parser:
 
     def _equals(self, field: str, value: str) -> Predicate:
         if field in self._fields.texts:
-            return _immediate(lambda record: bool(record[field] == value))
+            return lambda record: bool(record[field] == value)
         if field in self._fields.booleans:
             flag = parse_bool(value)
             if flag is None:
                 raise ValueError(f"{field} must be true or false, got {quote(value)}")
-            return _immediate(lambda record: record[field] is flag)
+            return lambda record: record[field] is flag
         if field not in self._fields.numbers:
             raise self._unknown_field(field)
         number = parse_uint(value)
         if isinstance(number, str):
             raise ValueError(f"{field} must be a number, got {quote(value)}")
-        return _immediate(lambda record: bool(record[field] == number))
+        return lambda record: bool(record[field] == number)
 
     def _contains(self, field: str, value: str) -> Predicate:
         self._check_text(field)
-        return _immediate(lambda record: value in record[field])
+        return lambda record: value in _text_or_list(record, field)
 
     def _matches(self, field: str, text: str) -> Predicate:
         self._check_text(field)
-        try:
-            regex = Regex(text)
-        except ValueError as error:
-            raise ValueError(f"invalid regular expression {quote(text)}: {error}") from None
-
-        def matches(record: Record) -> Slices[bool]:
-            try:
-                for value in _texts(record[field]):
-                    if (yield from regex.search(value)):
-                        return True
-            except TooComplex as error:
-                advice = "Use fewer backreferences, lookarounds, or nested counts"
-                raise TooComplex(f"the regular expression {quote(text)} is too complex: {error}. {advice}") from None
-            return False
-
-        return matches
+        search = self._compile_pattern(text)
+        return lambda record: any(search(value) for value in _texts(_text_or_list(record, field)))
 
     def _is_empty(self, field: str) -> Predicate:
         self._check_text(field)
-        return _immediate(lambda record: not record[field])
+        return lambda record: not record[field]
 
     def _check_text(self, field: str) -> None:
         if field in self._fields.numbers:
@@ -227,38 +194,19 @@ class _Parser:
             raise self._unknown_field(field)
 
     def _unknown_field(self, field: str) -> ValueError:
-        field_names = sorted((*self._fields.texts, *self._fields.numbers, *self._fields.booleans))
-        return ValueError(f"unknown field {quote(field)} (expected one of {', '.join(field_names)})")
+        return ValueError(f"unknown field {quote(field)} (expected one of {', '.join(self._fields.names)})")
+
+
+def _text_or_list(record: Record, field: str) -> str | list[str]:
+    value = record[field]
+    return [] if value is None else value  # Go encodes an empty list as null.
 
 
 def _texts(value: str | list[str]) -> list[str]:
     return [value] if isinstance(value, str) else value
 
 
-def _immediate(test: Callable[[Record], bool]) -> Predicate:
-    """Return a predicate for a test that's too fast to need more than one slice."""
-
-    def evaluate(record: Record) -> Slices[bool]:
-        yield from ()
-        return test(record)
-
-    return evaluate
-
-
-def _short_circuit(predicates: list[Predicate], *, stop_at: bool) -> Predicate:
-    """Combine predicates with `or`, which stops at the first true one, or `and`, which stops at the first false one."""
-
-    def evaluate(record: Record) -> Slices[bool]:
-        for predicate in predicates:
-            if (yield from predicate(record)) == stop_at:
-                return stop_at
-        return not stop_at
-
-    return predicates[0] if len(predicates) == 1 else evaluate
-
-
 def _negated(predicate: Predicate, *, negate: bool = True) -> Predicate:
-    def evaluate(record: Record) -> Slices[bool]:
-        return not (yield from predicate(record))
-
-    return evaluate if negate else predicate
+    if not negate:
+        return predicate
+    return lambda record: not predicate(record)

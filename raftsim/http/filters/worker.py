@@ -1,0 +1,86 @@
+"""Test records against filters in a child process of a server.
+
+Each line of standard input is a JSON array of an expression, its fields, and records. Each line of standard output is
+either an array of results for the first records, or an error message.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import sys
+import time
+from contextlib import suppress
+from typing import Final
+
+from raftsim.http.filters.expressions import Fields, Predicate, Record, parse_filter
+
+if sys.platform != "win32":
+    import resource
+
+MAX_CPU_S: Final = 60.0  # for one record
+MAX_MEMORY_BYTES: Final = 1 << 30
+_TURN_S: Final = 0.05  # After this much CPU time, the remaining records wait behind other requests.
+_CHECK_INTERVAL_S: Final = 0.1
+_NICENESS: Final = 5
+
+
+def main(server_pid: int, max_cpu_s: float) -> None:
+    """Respond to batches until the server exits."""
+    worker = _Worker(server_pid, max_cpu_s)
+    if sys.platform != "win32":
+        os.nice(_NICENESS)
+        with suppress(ValueError, OSError):  # The limit may already be lower.
+            resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
+        signal.signal(signal.SIGPROF, worker.check_limits)  # `re` runs signal handlers during a search.
+        signal.setitimer(signal.ITIMER_PROF, _CHECK_INTERVAL_S, _CHECK_INTERVAL_S)
+    for line in sys.stdin:
+        expression, fields, records = json.loads(line)
+        sys.stdout.write(json.dumps(worker.respond(expression, Fields(*fields), records)) + "\n")
+        sys.stdout.flush()
+
+
+class _Worker:
+    def __init__(self, server_pid: int, max_cpu_s: float) -> None:
+        self._server_pid = server_pid
+        self._max_cpu_s = max_cpu_s
+        self._deadline_s: float | None = None
+        self._source: tuple[str, Fields] | None = None  # what `_matches` was compiled from
+        self._matches: Predicate = bool
+
+    def respond(self, expression: str, fields: Fields, records: list[Record]) -> list[bool] | str:
+        self._deadline_s = time.process_time() + self._max_cpu_s
+        try:
+            return self._test(expression, fields, records)
+        except ValueError as error:
+            return str(error)
+        except TimeoutError:
+            return f"the filter needs more than {self._max_cpu_s:g} s of CPU time for one record"
+        except MemoryError:
+            return f"the filter needs more than {MAX_MEMORY_BYTES >> 20} MiB of memory"
+        finally:
+            self._deadline_s = None
+
+    def check_limits(self, *_: object) -> None:
+        if os.getppid() != self._server_pid:
+            sys.exit()
+        if self._deadline_s is None:
+            return
+        if time.process_time() > self._deadline_s:
+            raise TimeoutError
+        # macOS doesn't enforce RLIMIT_AS.
+        if sys.platform == "darwin" and resource.getrusage(resource.RUSAGE_SELF).ru_maxrss > MAX_MEMORY_BYTES:
+            raise MemoryError
+
+    def _test(self, expression: str, fields: Fields, records: list[Record]) -> list[bool]:
+        if self._source != (expression, fields):
+            self._matches = parse_filter(expression, fields)
+            self._source = (expression, fields)
+        turn_end_s = time.process_time() + _TURN_S
+        results = []
+        for record in records:
+            results.append(self._matches(record))
+            if time.process_time() > turn_end_s:
+                break
+        return results

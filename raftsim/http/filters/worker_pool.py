@@ -1,0 +1,103 @@
+"""Run a live server's regular expressions in worker processes, which start on demand."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import sys
+from asyncio.subprocess import DEVNULL, PIPE, Process
+from contextlib import closing, suppress
+from typing import Final, TypeVar, cast
+
+from raftsim.http.errors import HttpError
+from raftsim.http.filters.request_filter import Batch, FilterSlices, invalid_filter
+from raftsim.http.filters.worker import MAX_CPU_S
+from raftsim.machine.base import Slices
+from raftsim.network.time_slices import TimeSlices
+
+T = TypeVar("T")
+
+MAX_WORKERS: Final = 4
+_PROGRAM: Final = (
+    "import sys; sys.path[:] = sys.argv[3:]; from raftsim.http.filters.worker import main; "
+    "main(int(sys.argv[1]), float(sys.argv[2]))"
+)
+
+
+class WorkerPool:
+    """A server's worker processes. If it isn't `enabled`, filters run in this process, as a simulation requires."""
+
+    def __init__(self, time_slices: TimeSlices, *, enabled: bool) -> None:
+        self._time_slices = time_slices
+        self._enabled = enabled
+        self._slots = asyncio.Semaphore(MAX_WORKERS)
+        self._idle: list[Process] = []
+
+    async def run(self, work: FilterSlices[T]) -> T:
+        """Run `work` in time slices, and send its batches to workers. Raises HttpError."""
+        with closing(work):
+            while isinstance(result := await self._time_slices.run(self._until_batch(work)), Batch):
+                async with self._slots:
+                    result.results = await self._test(result)
+        return result
+
+    async def close(self) -> None:
+        """Wait for the current batches to finish or be canceled, and then stop every worker."""
+        for _ in range(MAX_WORKERS):
+            await self._slots.acquire()
+        while self._idle:
+            await _kill(self._idle.pop())
+        for _ in range(MAX_WORKERS):
+            self._slots.release()
+
+    def _until_batch(self, work: FilterSlices[T]) -> Slices[Batch | T]:
+        try:
+            while (batch := next(work)) is None or not self._enabled:
+                yield
+        except StopIteration as stop:
+            return cast("T", stop.value)
+        return batch
+
+    async def _test(self, batch: Batch) -> list[bool]:
+        worker = await self._take_worker()
+        try:
+            results = await _exchange(worker, batch)
+        except BaseException:  # The worker may still be matching, or it may have reached its memory limit.
+            await _kill(worker)
+            raise
+        self._idle.append(worker)
+        return results
+
+    async def _take_worker(self) -> Process:
+        while self._idle:
+            if (worker := self._idle.pop()).returncode is None:
+                return worker
+        arguments = map(str, (os.getpid(), MAX_CPU_S, *sys.path))
+        try:
+            return await asyncio.create_subprocess_exec(
+                sys.executable, "-P", "-c", _PROGRAM, *arguments, stdin=PIPE, stdout=PIPE, stderr=DEVNULL
+            )
+        except OSError as error:
+            raise HttpError(500, f"can't start a process for the filter: {error.strerror}") from None
+
+
+async def _exchange(worker: Process, batch: Batch) -> list[bool]:
+    assert worker.stdin is not None
+    assert worker.stdout is not None
+    names = [name for name in batch.fields.names if name in batch.expression]
+    records = [{name: record[name] for name in names} for record in batch.records]
+    worker.stdin.write(json.dumps([batch.expression, batch.fields, records]).encode() + b"\n")
+    line = await worker.stdout.readline()
+    if not line.endswith(b"\n"):
+        raise HttpError(500, f"the filter's process exited with code {await worker.wait()}")
+    response: list[bool] | str = json.loads(line)
+    if isinstance(response, str):
+        raise invalid_filter(response)
+    return response
+
+
+async def _kill(worker: Process) -> None:
+    with suppress(ProcessLookupError):
+        worker.kill()
+    await worker.communicate()

@@ -1,0 +1,107 @@
+"""Regular expressions run in a limited number of processes, which don't outlive their request or server."""
+
+import asyncio
+import os
+import sys
+
+import pytest
+
+from raftsim.http.errors import HttpError
+from raftsim.http.filters import patterns, worker_pool
+from raftsim.http.filters.request_filter import RequestFilter
+from raftsim.network.time_slices import TimeSlices
+
+ENDLESS = "(?x)(a+) +b"  # The space hides the repeated group.
+LONG = "a" * 128
+
+
+@pytest.fixture
+def started(monkeypatch):
+    """A queue of the processes that have started."""
+    processes = asyncio.Queue()
+    create = asyncio.create_subprocess_exec
+
+    async def record(*args, **options):
+        process = await create(*args, **options)
+        processes.put_nowait(process)
+        return process
+
+    monkeypatch.setattr(asyncio, "create_subprocess_exec", record)
+    return processes
+
+
+@pytest.fixture
+async def pool(started):
+    pool = worker_pool.WorkerPool(TimeSlices(), enabled=True)
+    yield pool
+    await pool.close()
+    while not started.empty():
+        assert started.get_nowait().returncode is not None
+
+
+async def select(pool, pattern, *paths):
+    work = RequestFilter(f"Path matches `{pattern}`").select([{"Path": path} for path in paths])
+    return [record["Path"] for record in await pool.run(work)]
+
+
+async def test_concurrent_requests_share_workers(pool, started, monkeypatch):
+    monkeypatch.delattr(patterns, "re")  # The server's process must not even compile a pattern.
+    paths = [f"\xe9\n{number}" for number in range(300)]
+    results = await asyncio.gather(*(select(pool, f"({digit})+$", *paths) for digit in range(10)))
+    assert results == [paths[digit::10] for digit in range(10)]
+    assert started.qsize() == worker_pool.MAX_WORKERS
+
+
+async def test_slow_batch_continues_in_later_turns(pool):
+    assert await select(pool, r"(a*)a*a*\1b", *[LONG, "b"] * 3) == ["b"] * 3
+
+
+async def test_invalid_pattern_is_rejected_without_records(pool):
+    with pytest.raises(HttpError, match=r"400 .* invalid regular expression"):
+        await pool.run(RequestFilter("Path matches `[`").validate())
+
+
+async def test_cpu_limit(pool, monkeypatch):
+    monkeypatch.setattr(worker_pool, "MAX_CPU_S", 0.1)
+    with pytest.raises(HttpError, match=r"400 .* more than 0.1 s of CPU time"):
+        await select(pool, ENDLESS, LONG)
+
+
+@pytest.mark.linux
+@pytest.mark.integration
+async def test_memory_limit(pool):
+    with pytest.raises(HttpError, match=r"400 .* MiB of memory"):
+        await select(pool, "(?x)() {4000000000}", "a")
+
+
+async def test_canceled_request_kills_its_worker(pool, started):
+    slow = asyncio.create_task(select(pool, ENDLESS, LONG))
+    worker = await started.get()
+    assert await select(pool, "a", "a", "b") == ["a"]
+    slow.cancel()
+    await asyncio.wait([slow])
+    assert worker.returncode is not None
+
+
+async def test_killed_workers_are_replaced(pool, started):
+    slow = asyncio.create_task(select(pool, ENDLESS, LONG))
+    (await started.get()).kill()
+    with pytest.raises(HttpError, match="500 the filter's process exited"):
+        await slow
+    assert await select(pool, "a", "a") == ["a"]
+    idle = await started.get()
+    idle.kill()
+    await idle.wait()
+    assert await select(pool, "a", "a") == ["a"]
+
+
+async def test_busy_worker_exits_if_its_parent_is_not_the_server(pool, monkeypatch):
+    monkeypatch.setattr(worker_pool, "_PROGRAM", worker_pool._PROGRAM.replace("sys.argv[1]", str(os.getppid())))
+    with pytest.raises(HttpError, match="exited with code 0"):
+        await select(pool, ENDLESS, LONG)
+
+
+async def test_failure_to_start_is_reported(pool, monkeypatch, tmp_path):
+    monkeypatch.setattr(sys, "executable", str(tmp_path / "missing"))
+    with pytest.raises(HttpError, match="500 can't start a process"):
+        await select(pool, "a", "a")
