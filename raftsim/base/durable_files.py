@@ -1,4 +1,8 @@
-"""Write a file so that it appears complete or not at all, and survives a power loss once it has appeared."""
+"""Write a file so that it appears complete or not at all, and survives a power loss once it has appeared.
+
+The file has no name while it's written, so a killed process leaves nothing behind. Where the system can't name such a
+file afterward, the finished data is copied to a temporary name first.
+"""
 
 from __future__ import annotations
 
@@ -7,10 +11,11 @@ import os
 import secrets
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
-from shutil import copymode
-from typing import BinaryIO, Final
+from shutil import copyfileobj, copymode
+from tempfile import TemporaryFile
+from typing import BinaryIO, Final, cast
 
 from raftsim.base import system
 from raftsim.base.private_files import owner_only
@@ -24,15 +29,12 @@ def new_file(path: Path) -> Iterator[BinaryIO]:
 
     Raises FileExistsError if the name is taken by then, and OSError on other failures.
     """
-    with _temporary_path(path) as temporary:
-        with _synced(temporary) as file:
-            yield file
-        try:
-            os.link(temporary, path)  # Unlike a rename, this never replaces a file.
-        except OSError:
-            if os.path.lexists(path):
-                raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), str(path)) from None
-            temporary.rename(path)  # Some file systems, such as FAT, have no hard links.
+    with _unnamed_file(path) as file:
+        yield file
+        if not _link(file, path):
+            with _temporary_path(path) as temporary:
+                _copy(file, temporary)
+                _name_without_replacing(temporary, path)
     _sync_directory(path.parent)
 
 
@@ -41,8 +43,10 @@ def replacement(path: Path) -> Iterator[BinaryIO]:
     """Open a file that replaces `path`, or a symbolic link's target, when the block succeeds. Raises OSError."""
     target = Path(os.path.realpath(path))
     with _temporary_path(target) as temporary:
-        with _synced(temporary) as file:
+        with _unnamed_file(target) as file:
             yield file
+            if not _link(file, temporary):
+                _copy(file, temporary)
         copymode(target, temporary)
         temporary.replace(target)
     _sync_directory(target.parent)
@@ -63,12 +67,46 @@ def _temporary_path(path: Path) -> Iterator[Path]:
             temporary.unlink()
 
 
-@contextmanager
-def _synced(path: Path) -> Iterator[BinaryIO]:
-    with owner_only(), path.open("x+b") as file:
-        yield file
+def _unnamed_file(path: Path) -> BinaryIO:
+    """Open a private file in the directory of `path`."""
+    if sys.platform == "linux":
+        with suppress(OSError):  # TemporaryFile adds O_EXCL, which forbids a later link.
+            return open(os.open(path.parent, os.O_TMPFILE | os.O_RDWR, 0o600), "r+b")
+    try:
+        return cast("BinaryIO", TemporaryFile(dir=path.parent))
+    except OSError as error:
+        error.filename = str(path)
+        raise
+
+
+def _link(file: BinaryIO, path: Path) -> bool:
+    """Try to sync an unnamed file and name it `path`, and return whether that worked."""
+    if sys.platform == "linux":
         file.flush()
-        system.sync(file.fileno())
+        fd = file.fileno()
+        system.sync(fd)
+        with suppress(OSError):
+            # Older versions of Python follow the link only with `src_dir_fd`, which an absolute path ignores.
+            os.link(f"/proc/self/fd/{fd}", path, src_dir_fd=fd, follow_symlinks=True)
+            return True
+    return False
+
+
+def _copy(file: BinaryIO, path: Path) -> None:
+    file.seek(0)
+    with owner_only(), path.open("xb") as copy:
+        copyfileobj(file, copy)
+        copy.flush()
+        system.sync(copy.fileno())
+
+
+def _name_without_replacing(temporary: Path, path: Path) -> None:
+    try:
+        os.link(temporary, path)  # Unlike a rename, this never replaces a file.
+    except OSError:
+        if os.path.lexists(path):
+            raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), str(path)) from None
+        temporary.rename(path)  # Some file systems, such as FAT, have no hard links.
 
 
 def _sync_directory(path: Path) -> None:

@@ -39,7 +39,11 @@ _SHORT_ESCAPES: Final = {
 
 def quote(text: str) -> str:
     """Wrap `text` in double quotes and escape unprintable characters."""
-    return '"' + "".join(map(_escape, text)) + '"'
+    if text.isprintable():
+        escaped = text.replace("\\", "\\\\").replace('"', '\\"')
+    else:
+        escaped = text.translate({ord(char): _escape(char) for char in set(text)})
+    return f'"{escaped}"'
 
 
 def quote_excerpt(text: str) -> str:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from ssl import SSLContext
 from typing import TYPE_CHECKING, Any, Protocol
 
+from raftsim.machine.acl_permissions import KeyringCache
 from raftsim.network.file_budget import Share
 from raftsim.network.remote_log import LogTap
 from raftsim.network.resolver import Resolver
@@ -28,6 +29,10 @@ class AclInfo(Protocol):
 
         That token has full access to this server, even when the rest of the cluster is unavailable.
         """
+
+    @property
+    def keyring_cache(self) -> KeyringCache:
+        """What this server has parsed. A global cache would make a simulated run depend on earlier runs."""
 
     @property
     def min_ttl_ns(self) -> int:

@@ -19,6 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from hashlib import sha256
 from typing import Final
 
 from raftsim.machine.acl_policy import (
@@ -37,6 +38,9 @@ from raftsim.machine.base import Slices
 _STAR: Final = "*"
 _SLASH: Final = "/"
 _SLICE_CHARS: Final = 8192  # roughly how many characters of globs and names one slice compares
+_CACHED_POLICIES: Final = 2048  # twice as many as a cluster can store
+
+KeyringCache = dict[bytes, tuple[str, ...]]  # keyring capabilities, by the digest of a policy's text
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +50,7 @@ class Access:
     `accessor` is the token's accessor ID, or "" if there's no token. `policies` maps each policy's name to its rules.
     `expires_ns` is the token's expiration time in Unix nanoseconds, or 0 if it never expires. `missing` lists the
     token's policies that don't exist yet. `as_of` is the index of the last token or policy change that these
-    permissions reflect. `texts` holds the policies' source.
+    permissions reflect. `texts` holds the policies' source, and `keyring_cache` lets a server parse each text once.
     """
 
     management: bool = False
@@ -56,6 +60,7 @@ class Access:
     missing: Sequence[str] = field(default=(), compare=False)
     as_of: int = field(default=0, compare=False)
     texts: Sequence[str] = field(default=(), compare=False)
+    keyring_cache: KeyringCache = field(default_factory=dict, compare=False, repr=False)
 
     def agent(self, level: str) -> bool:
         return self._level("agent", level)
@@ -82,7 +87,7 @@ class Access:
         if capability in KEYRING_CAPABILITIES:
             for text in self.texts:
                 yield
-                granted.update((yield from keyring_capabilities(text)))
+                granted.update((yield from self._keyring_capabilities(text)))
         denied = any(rules["operator"] == DENY for rules in self.policies.values())
         return capability in granted and DENY not in granted and not denied
 
@@ -107,6 +112,16 @@ class Access:
                     compared = 0
                     yield
         return False
+
+    def _keyring_capabilities(self, text: str) -> Slices[tuple[str, ...]]:
+        cache = self.keyring_cache
+        key = sha256(text.encode()).digest()
+        if key not in cache:
+            capabilities = yield from keyring_capabilities(text)
+            if len(cache) >= _CACHED_POLICIES:
+                cache.clear()
+            cache[key] = capabilities
+        return cache[key]
 
     def _level(self, kind: str, level: str) -> bool:
         levels = [rules[kind] for rules in self.policies.values()]

@@ -12,7 +12,7 @@ RPC_PORT: Final = 4647
 GOSSIP_PORT: Final = 4648
 MAX_PORT = 65535
 
-_HOST_CHARS: Final = 1024  # DNS allows 253. Matching a whole request body would block a server.
+MAX_HOST_CHARS: Final = 1024  # DNS allows 253. Matching a whole request body would block a server.
 _LABEL: Final = r"(?!-)[\w-]{1,63}"
 _NAME: Final = re.compile(rf"{_LABEL}(?:\.{_LABEL})*\.?")
 _DIGITS: Final = re.compile(r"(?:.*\.)?[0-9]+\.?")  # a host that ends in a numeric label can only be an IPv4 address
@@ -69,7 +69,7 @@ def split_address(address: str, default_port: int) -> tuple[str, int]:
 
 
 def _is_host(text: str) -> bool:
-    if len(text) > _HOST_CHARS:
+    if len(text) > MAX_HOST_CHARS:
         return False
     bracketed = text.startswith("[") and text.endswith("]")
     if bracketed or ":" in text:

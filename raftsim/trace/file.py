@@ -27,6 +27,7 @@ from typing import IO, TYPE_CHECKING, Any, Final, NoReturn, cast
 
 from raftsim.base.input import LimitExceeded
 from raftsim.base.input.nesting import check_json
+from raftsim.base.input.size import SizeBudget
 from raftsim.base.text_files import UTF16
 from raftsim.trace.causes import Causes
 from raftsim.trace.digest import Digest
@@ -234,6 +235,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
     def __init__(self, path: str, content: IO[bytes] | None = None) -> None:
         self.path = path
         self._line = 0
+        self._size = SizeBudget("the trace")
         self._open = ExitStack()
         try:
             self._file = content or self._open.enter_context(open_decompressed(path))
@@ -324,7 +326,9 @@ class TraceReader(AbstractContextManager["TraceReader"]):
     def _read(self) -> bytes:
         self._line += 1
         try:
-            return self._file.readline(MAX_LINE_BYTES + 1)
+            return self._size.counted(self._file.readline(MAX_LINE_BYTES + 1))
+        except LimitExceeded as error:
+            self._fail(str(error))
         except EOFError:
             self._fail("unexpected end of file: the trace is incomplete")
         except (gzip.BadGzipFile, zlib.error):

@@ -25,12 +25,13 @@ def test_contents_are_synced_before_the_name(tmp_path, monkeypatch, open_file):
     monkeypatch.setattr(system, "sync", sync)
     with open_file(path) as file:
         file.write(b"new")
-    assert synced == [("3 bytes", b""), ("directory", b"new")]
+    assert set(synced[:-1]) == {("3 bytes", b"")}  # A file system without O_TMPFILE also syncs a copy.
+    assert synced[-1] == ("directory", b"new")
 
 
 @pytest.mark.parametrize("has_hard_links", [True, False])
 def test_first_of_two_concurrent_writers_wins(tmp_path, monkeypatch, has_hard_links):
-    def unsupported(*_):
+    def unsupported(*_, **__):
         raise OSError(errno.EPERM, "Operation not permitted")
 
     if not has_hard_links:
@@ -58,3 +59,15 @@ def test_replacement_follows_a_link_and_keeps_permissions(tmp_path):
         file.write(b"new")
     assert link.is_symlink()
     assert (target.read_bytes(), stat.S_IMODE(target.stat().st_mode)) == (b"new", 0o640)
+
+
+@pytest.mark.parametrize("open_file", [new_file, replacement])
+def test_partial_file_has_no_name_that_could_survive_a_kill(tmp_path, open_file):
+    path = tmp_path / "file"
+    if open_file is replacement:
+        path.touch(0o600)
+    before = list(tmp_path.iterdir())
+    with open_file(path) as file:
+        file.write(b"new")
+        assert list(tmp_path.iterdir()) == before
+    assert (path.read_bytes(), stat.S_IMODE(path.stat().st_mode)) == (b"new", 0o600)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from unittest.mock import patch
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from raftsim.http import go_values
 from raftsim.http.go_values import duration, parse_bool, parse_duration, parse_int, parse_uint, quote
 
 
@@ -114,3 +117,10 @@ def test_duration_round_trip(ns: int) -> None:
 )
 def test_quote(text: str, quoted: str) -> None:
     assert quote(text) == quoted
+
+
+@pytest.mark.parametrize(("text", "escaped"), [('a\\"', r"a\\\""), ('\\"\n\0', r"\\\"\n\x00")])
+def test_quoting_does_not_make_a_call_per_character(text: str, escaped: str) -> None:
+    with patch.object(go_values, "_escape", wraps=go_values._escape) as escape:
+        assert go_values.quote(text * 1000) == f'"{escaped * 1000}"'
+    assert escape.call_count <= len(text)

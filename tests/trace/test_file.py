@@ -260,3 +260,9 @@ def test_commands_survive_corrupt_fields(
         for form in FORMATS:
             assert main(["export", form, str(path)]) in ((0, 1, 2) if readable else (2,)), seed
         assert "\x1b" not in capsys.readouterr().out, seed
+
+
+def test_total_size_is_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("raftsim.base.input.size.MAX_STREAM_BYTES", 1024)
+    events = [PAUSE | {"seq": seq} for seq in range(1, 21)]
+    assert "the trace is larger than 1 KiB" in read_error(write(tmp_path / "t", FIRST, *events, END | {"events": 20}))

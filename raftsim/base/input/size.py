@@ -9,9 +9,27 @@ import errno
 import sys
 from io import BufferedIOBase
 from os import PathLike
-from typing import IO
+from typing import IO, Final
 
 from raftsim.base.input import LimitExceeded
+
+MAX_STREAM_BYTES: Final = 32 << 30  # for input that's never held in memory, such as logs and traces
+
+
+class SizeBudget:
+    """Limits the total size of input that's read in pieces. `what` describes the input in the message."""
+
+    def __init__(self, what: str, max_bytes: int | None = None) -> None:
+        self._what = what
+        self._max_bytes = MAX_STREAM_BYTES if max_bytes is None else max_bytes
+        self._size = 0
+
+    def counted(self, data: bytes) -> bytes:
+        """Return `data`, or raise LimitExceeded if it takes the total past the limit."""
+        self._size += len(data)
+        if self._size > self._max_bytes:
+            raise LimitExceeded(f"{self._what} is larger than {_format_size(self._max_bytes)}")
+        return data
 
 
 def read_file(path: str | PathLike[str], max_bytes: int, what: str = "the file") -> bytes:
@@ -45,7 +63,7 @@ def within_size(data: bytes, max_bytes: int, what: str = "the file") -> bytes:
 
 
 def _format_size(size: int) -> str:
-    for unit, unit_bytes in (("MiB", 1 << 20), ("KiB", 1 << 10)):
+    for unit, unit_bytes in (("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)):
         if size % unit_bytes == 0:
             return f"{size // unit_bytes} {unit}"
     return f"{size} bytes"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from base64 import b64encode
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from hashlib import sha256
 from itertools import chain
 from typing import Any, Final
@@ -72,13 +72,11 @@ def handle_namespace(request: HttpRequest, info: ServerInfo) -> Steps:
     if request.method in ("PUT", "POST"):
         return (yield from _put(request, info, name))
     params = regional_params(request, info)
-    # The token is read with the same consistency as the first query, so a write must not start with a stale query.
-    query = STORED_OBJECTS if request.method == "DELETE" else blocking_query(STORED_OBJECTS.query, params)
-    result = (yield query).value
+    if request.method == "DELETE":
+        return (yield from _delete(name))
+    result = (yield blocking_query(STORED_OBJECTS.query, params)).value
     used = [name] if (yield _ALL_VARIABLES).value["variables"].has_namespace(name) else []
     namespaces = yield from computed(_namespaces(result["policies"], used))
-    if request.method == "DELETE":
-        return (yield from _delete(name, namespaces, used))
     headers = consistency_headers(result["index"], params, info)
     if (namespace := namespaces.get(name)) is None:
         return request_response.text_response(404, "Namespace not found", headers)
@@ -128,16 +126,18 @@ def _namespace_body(request: HttpRequest) -> dict[str, Any]:
     return {**body, "capabilities": limits if capabilities else None}
 
 
-def _delete(name: str, namespaces: Mapping[str, Any], used: Sequence[str]) -> Steps:
+def _delete(name: str) -> Steps:
+    """Delete a namespace's stored entry. Nothing may wait between the check for variables and the command."""
+    # The token is read with the same consistency as the first query, so a write must not start with a stale query.
+    policies = (yield STORED_OBJECTS).value["policies"]
+    stored_name = policy_name(object_id(_KIND, name))
     if name == _DEFAULT:
         raise HttpError(500, "can not delete default namespace")
-    if name in used:
+    if (yield _ALL_VARIABLES).value["variables"].has_namespace(name):
         raise HttpError(500, multierror(f"namespace {quote(name)} has variables associated with it"))
-    if name not in namespaces:
+    if all(policy["name"] != stored_name for policy in policies):
         raise HttpError(500, "namespace not found")
-    return policy_change_response(
-        (yield Command(acl_commands.delete_policies_command([policy_name(object_id(_KIND, name))]))).value
-    )
+    return policy_change_response((yield Command(acl_commands.delete_policies_command([stored_name]))).value)
 
 
 def _namespaces(policies: Sequence[PolicyData], used: Iterable[str]) -> Slices[dict[str, dict[str, Any]]]:

@@ -7,7 +7,8 @@ import json
 import os
 import sys
 from asyncio.subprocess import DEVNULL, PIPE, Process
-from contextlib import closing, suppress
+from collections.abc import AsyncIterator, Callable
+from contextlib import asynccontextmanager, closing, suppress
 from typing import Final, TypeVar, cast
 
 from raftsim.http.errors import HttpError
@@ -17,8 +18,11 @@ from raftsim.machine.base import Slices
 from raftsim.network.time_slices import TimeSlices
 
 T = TypeVar("T")
+WhenHalfClosed = Callable[[Callable[[], object] | None], None]  # see `ClientConnection.when_half_closed`
 
 MAX_WORKERS: Final = 4
+# A client that has disconnected looks the same as one that has half-closed its connection and still wants a response.
+MAX_HALF_CLOSED_S: Final = 5.0
 _PROGRAM: Final = (
     "import sys; sys.path[:] = sys.argv[3:]; from raftsim.http.filters.worker import main; "
     "main(int(sys.argv[1]), float(sys.argv[2]))"
@@ -34,12 +38,16 @@ class WorkerPool:
         self._slots = asyncio.Semaphore(MAX_WORKERS)
         self._idle: list[Process] = []
 
-    async def run(self, work: FilterSlices[T]) -> T:
+    async def run(self, work: FilterSlices[T], when_half_closed: WhenHalfClosed = lambda _: None) -> T:
         """Run `work` in time slices, and send its batches to workers. Raises HttpError."""
         with closing(work):
-            while isinstance(result := await self._time_slices.run(self._until_batch(work)), Batch):
-                async with self._slots:
-                    result.results = await self._test(result)
+            result = await self._time_slices.run(self._until_batch(work))
+            if isinstance(result, Batch):
+                async with _until_abandoned(when_half_closed):
+                    while isinstance(result, Batch):
+                        async with self._slots:
+                            result.results = await self._test(result)
+                        result = await self._time_slices.run(self._until_batch(work))
         return result
 
     async def close(self) -> None:
@@ -80,6 +88,18 @@ class WorkerPool:
             )
         except OSError as error:
             raise HttpError(500, f"can't start a process for the filter: {error.strerror}") from None
+
+
+@asynccontextmanager
+async def _until_abandoned(when_half_closed: WhenHalfClosed) -> AsyncIterator[None]:
+    try:
+        async with asyncio.timeout(None) as timeout:
+            when_half_closed(lambda: timeout.reschedule(asyncio.get_running_loop().time() + MAX_HALF_CLOSED_S))
+            yield
+    except TimeoutError:
+        raise HttpError(408, "the filter was canceled because the client closed its connection") from None
+    finally:
+        when_half_closed(None)
 
 
 async def _exchange(worker: Process, batch: Batch) -> list[bool]:

@@ -138,3 +138,23 @@ def test_long_policy_is_parsed_and_rendered_in_slices(cluster, rules, status):
         reply, counts = measured(cluster, "GET", "/v1/acl/policy/long?pretty")
         assert reply.text == encode(reply.json, pretty=True).decode()
         assert max(counts) < CALLS_PER_SLICE
+
+
+def test_keyring_check_parses_each_text_once(cluster, monkeypatch):
+    acl = simulated._Acl(0)
+    monkeypatch.setattr(simulated, "_Acl", lambda _: acl)
+    secret = cluster.token("keys", *POLICIES)["SecretID"]
+    calls = []
+    for capability, status in [("keyring-read", 200), ("keyring-rotate", 403)]:
+        cluster.policy("keys", f'operator {{ capabilities = ["{capability}"] }}')
+        reply, counts = measured(cluster, "GET", "/v1/operator/keyring/keys", token=secret)
+        assert reply.status == status
+        calls.append(sum(counts))
+    assert calls[1] < calls[0] / 5
+
+
+def test_namespace_deletion_does_not_wait_behind_slow_work(cluster, monkeypatch):
+    """Its check for variables would be outdated after the wait."""
+    cluster.ask("PUT", "/v1/namespace", {"Name": "empty"})
+    monkeypatch.setattr(simulated, "run_to_completion", lambda _: pytest.fail("the request waited for a time slice"))
+    assert cluster.ask("DELETE", "/v1/namespace/empty").status == 200

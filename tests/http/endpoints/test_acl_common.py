@@ -13,6 +13,7 @@ from raftsim.http.errors import HttpError
 from raftsim.http.http_server import HttpServer
 from raftsim.http.request_response import NodeRequest, make_request
 from raftsim.machine.acl_machine import FULL
+from raftsim.machine.acl_permissions import KeyringCache
 from raftsim.machine.acl_records import digest
 from raftsim.server.requests import NO_LEADER, OK, TIMED_OUT, Outcome, Query
 from tests.http.contract import JSON, TEXT, Case, check, names
@@ -57,6 +58,9 @@ class FakeAcl:
     owner = digest("the owner's")
     min_ttl_ns = 60_000_000_000
     max_ttl_ns = 86_400_000_000_000
+
+    def __init__(self) -> None:
+        self.keyring_cache: KeyringCache = {}
 
     def reset_index(self) -> int:
         return 0

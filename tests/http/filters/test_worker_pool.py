@@ -105,3 +105,15 @@ async def test_failure_to_start_is_reported(pool, monkeypatch, tmp_path):
     monkeypatch.setattr(sys, "executable", str(tmp_path / "missing"))
     with pytest.raises(HttpError, match="500 can't start a process"):
         await select(pool, "a", "a")
+
+
+async def test_half_closed_client_has_limited_time(pool, monkeypatch):
+    def run(pattern):
+        work = RequestFilter(f"Path matches `{pattern}`").select([{"Path": LONG}])
+        return pool.run(work, lambda callback: callback and callback())
+
+    monkeypatch.setattr(worker_pool, "MAX_HALF_CLOSED_S", 200)
+    assert await run("a")
+    monkeypatch.setattr(worker_pool, "MAX_HALF_CLOSED_S", 0.01)
+    with pytest.raises(HttpError, match="408 the filter was canceled"):
+        await run(ENDLESS)

@@ -9,7 +9,6 @@ import bz2
 import gzip
 import lzma
 import os
-import shutil
 import tarfile
 import zipfile
 import zlib
@@ -24,6 +23,7 @@ from typing import IO, TYPE_CHECKING, Final, NamedTuple
 
 from raftsim.base.input import LimitExceeded
 from raftsim.base.input.expansion import ExpansionBudget
+from raftsim.base.input.size import SizeBudget
 from raftsim.base.text_files import UTF16
 
 if TYPE_CHECKING:
@@ -33,6 +33,8 @@ STDIN: Final = "-"
 BINARY: Final = "it's binary, not a raftsim trace or a log"
 MAX_FILES: Final = 10_000  # in one directory tree or archive
 MAX_NESTING: Final = 6  # Both compression and archiving count, so a .tar.gz file has two levels.
+MAX_ZIP_BYTES: Final = 2 << 30  # limits the temporary copy of a zip file that's piped or decompressed
+_COPY_BYTES: Final = 1 << 16
 _HEAD_BYTES: Final = 4096
 
 _DECOMPRESSORS: Final[dict[bytes, Callable[[IO[bytes]], object]]] = {
@@ -97,6 +99,9 @@ class _Walk:
         self._read = read
         self._files = 0
         self._budget = ExpansionBudget()
+        self._stored = SizeBudget("it")
+        self._expanded = SizeBudget("its decompressed data")
+        self._max_zip_bytes = MAX_ZIP_BYTES
 
     def directory(self, path: str) -> None:
         """Read the regular files below `path`. Links to directories aren't followed, so there are no loops."""
@@ -112,6 +117,7 @@ class _Walk:
 
     def file(self, path: str, *, is_discovered: bool) -> None:
         with self._noting_errors(path), open(os.dup(0) if path == STDIN else path, "rb") as file:
+            self._max_zip_bytes = max(MAX_ZIP_BYTES, os.fstat(file.fileno()).st_size)
             self._content(path, partial(self._read_stored, file), 0, is_discovered=is_discovered)
 
     def _content(self, name: str, read: Callable[[int], bytes], depth: int, *, is_discovered: bool) -> None:
@@ -143,7 +149,9 @@ class _Walk:
     def _zip(self, name: str, stream: IO[bytes], depth: int) -> None:
         # A zip file's index is at its end, and `stream` can't seek.
         with TemporaryFile() as copy:
-            shutil.copyfileobj(stream, copy)
+            size = SizeBudget("a piped or nested zip file", self._max_zip_bytes)
+            while data := stream.read(_COPY_BYTES):
+                copy.write(size.counted(data))
             with zipfile.ZipFile(copy) as archive:
                 for member in sorted(archive.infolist(), key=lambda member: member.filename):
                     self._count_file()
@@ -165,12 +173,12 @@ class _Walk:
         self._content(name, partial(self._read_expanded, content.read), depth + 1, is_discovered=True)
 
     def _read_stored(self, file: IO[bytes], size: int) -> bytes:
-        data = file.read(size)
+        data = self._stored.counted(file.read(size))
         self._budget.add_stored(len(data))
         return data
 
     def _read_expanded(self, read: Callable[[int], bytes], size: int) -> bytes:
-        data = read(size)
+        data = self._expanded.counted(read(size))
         self._budget.spend_bytes(len(data))
         return data
 

@@ -9,7 +9,7 @@ from random import Random
 
 import pytest
 
-from raftsim.base.input import expansion
+from raftsim.base.input import expansion, size
 from raftsim.ops.logs.read_logs import read_logs
 from raftsim.ops.logs.reading import sources
 from raftsim.ops.logs.reading.file_names import server_names
@@ -129,3 +129,22 @@ def test_archive_limits(tmp_path, monkeypatch):
 )
 def test_server_names(names):
     assert server_names(list(names)) == names
+
+
+@pytest.mark.parametrize("save", [bytes, gzip.compress])
+def test_total_size_is_limited(save, tmp_path, monkeypatch):
+    monkeypatch.setattr(size, "MAX_STREAM_BYTES", 4 << 20)
+    logs = read(tmp_path, save(LOG + (b"x" * 999 + b"\n") * 5000))
+    assert len(logs.events) == 1
+    assert "is larger than 4 MiB, so the rest was skipped" in logs.notes[0]
+
+
+def test_zip_is_limited_in_a_pipe_but_not_on_disk(tmp_path, monkeypatch):
+    monkeypatch.setattr(sources, "MAX_ZIP_BYTES", 100)
+    archive = zipped({"a.log": LOG})
+    assert read(tmp_path, archive).events
+    read_end, write_end = os.pipe()
+    os.write(write_end, archive)
+    os.close(write_end)
+    with open(read_end, "rb"), pytest.raises(Unreadable, match="zip file is larger than 100 bytes"):
+        read_logs([f"/dev/fd/{read_end}"])
