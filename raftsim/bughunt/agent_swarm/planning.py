@@ -23,23 +23,17 @@ _CHOICES: Final[dict[str, Choices]] = {
     **{name: action.choices for name, action in OPERATIONS.items()},
     **{name: {**TARGET, **action.choices} for name, action in FAULTS.items()},
 }
-_GAPS_S: Final = (
-    0.5,
-    1.0,
-    2.0,
-    2.0,
-    3.0,
-    3.0,
-    5.0,
-    14.0,
-)  # between procedures; autopilot promotes a server within the longest
+# The times between procedures. Autopilot promotes a server within the longest.
+_GAPS_S: Final = (0.5, 1.0, 2.0, 2.0, 3.0, 3.0, 5.0, 14.0)
 # The mistake that each of these actions makes possible
 _FOLLOW_UPS: Final = {
     **dict.fromkeys(("wipe", "rebuild", "recover"), "start_old_disk"),
     **dict.fromkeys(("remove", "replace"), "start_retired_server"),
 }
 _RESTART_SHARE: Final = 0.15  # of the faults, so that servers also start while they have one
+# These drills have the most variations: the kinds of faults, and the ways for servers to meet.
 _OUTAGE_SHARE: Final = 0.3
+_BOOTSTRAP_SHARE: Final = 0.15
 
 _Drawn = tuple[float, str, dict[str, Any]]
 
@@ -55,7 +49,13 @@ def generate(seed: int, storm_s: float = STORM_S) -> RunPlan:
 
 
 def _draw_drill(rng: Random) -> dict[str, Any]:
-    name = "outage" if rng.random() < _OUTAGE_SHARE else rng.choice(list(DRILLS))
+    roll = rng.random()
+    if roll < _OUTAGE_SHARE:
+        name = "outage"
+    elif roll > 1 - _BOOTSTRAP_SHARE:
+        name = "bootstrap"
+    else:
+        name = rng.choice(list(DRILLS))
     return {"action": name, **draw(DRILLS[name].choices, rng)}
 
 
