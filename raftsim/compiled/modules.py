@@ -66,6 +66,7 @@ _RARELY_USED: Final = {
     "bughunt/swarm/blocks.py",
     "bughunt/swarm/change_faults.py",
     "bughunt/swarm/closing_phases.py",
+    "bughunt/swarm/divergent_logs.py",
     "bughunt/swarm/fault_menu.py",
     "bughunt/swarm/fault_mix.py",
     "bughunt/swarm/final_repair.py",

@@ -99,6 +99,9 @@ class ByteStore(Store):
     def refuse(self, reason: str) -> StorageError:
         return self._wal.refuse(reason)
 
+    def snapshot_indexes(self) -> list[int]:
+        return [meta.index for meta, _ in self._wal.snapshots.list_with_sizes()]
+
     @property
     def torn(self) -> bool:
         """Whether the last startup found a torn write."""

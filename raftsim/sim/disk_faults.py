@@ -16,7 +16,8 @@ from typing import Final
 from raftsim.faults.fault import EffectCount
 from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.storage.data_dir import WAL
-from raftsim.server.storage.segment import number_of
+from raftsim.server.storage.log_recovery import segment_numbers
+from raftsim.server.storage.segment import Image, name_of
 from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.host import Host
 from raftsim.sim.simulated_files import SimDirectory, SimFiles
@@ -103,14 +104,19 @@ class DiskFaults:
         return lambda: (host.incarnation, host.halted) != incarnation  # the next start reads the corrupt log
 
     def corruptible_bytes(self) -> int:
-        """Return the size of the oldest log segment, or 0 if it's the only segment or the disk stores records.
+        """Return how many bytes of the oldest log segment precede the log's last frame, or 0 for a disk of records.
 
-        Corruption in that segment can't be mistaken for a torn write, which can only occur at the end of the log.
+        Corruption in those bytes can't be mistaken for a torn write, which can only occur at the end of the log.
         """
         if not isinstance(self._disk.store, ByteStore):
             return 0
-        segments = [name for name in self._log.names() if number_of(name)]
-        return len(self._log.inodes[segments[0]].durable) if len(segments) > 1 else 0
+        oldest, *newer = segment_numbers(self._log)
+        if newer:
+            return len(self._log.inodes[name_of(oldest)].durable)
+        image = Image.read(self._log, oldest)
+        while image.next_payload() is not None:
+            pass
+        return image.last
 
     def effect_count(self, fault: str) -> int:
         """Return how many times a fault has taken effect on this disk. `fault` is the name of the fault's method."""

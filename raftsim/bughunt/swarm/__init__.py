@@ -6,6 +6,7 @@
 - `storm.py`: runs the steps of the storm
 - `closing_phases.py`: runs the steps that follow it, and repairs the cluster
 - `lock_clients.py`, `backups.py`, and `autopilot_checks.py`: locks, restores, and autopilot, with their checks
+- `rules.py`: checks for the causes of failures, in `election_rules.py`, `leader_rules.py`, and `storage_rules.py`
 - `losses.py`: permanent crashes and lost disks, and how many of them the cluster must tolerate
 - `change_faults.py`: faults in the middle of a membership change
 - `change_history.py`: when each membership change started, and whether its leader abandoned it
@@ -15,6 +16,7 @@
 - `slow_network.py`: a failover on a slow network
 - `slow_catch_up.py`: a follower that fetches a large state over a slow link
 - `stale_data.py`: a restart with data from an earlier cluster
+- `divergent_logs.py`: a deposed leader that returns with conflicting entries
 - `cluster_queries.py` and `client_requests.py`: the queries and requests that the other modules share
 - `coverage.py`: counts the rare events in a run
 """

@@ -65,6 +65,10 @@ class ChangeHistory:
         entry = self.entry_at(log, index)
         return ChangeStart(-inf, frozenset()) if entry is None else entry.start
 
+    def latest(self, leader: str) -> ConfigEntry | None:
+        """Return the last configuration that a current leader has appended."""
+        return self._latest.get(leader)
+
     def pending(self) -> list[ConfigEntry]:
         """Return the uncommitted configurations that may still be committed."""
         committed = expected_state(self._world).committed

@@ -13,6 +13,7 @@ from raftsim.bughunt.swarm.blocks import Block, find_block, holds_committed_log
 from raftsim.bughunt.swarm.change_faults import ChangeFaults
 from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
 from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_CATCH_UP, SLOW_FAILOVER
+from raftsim.bughunt.swarm.divergent_logs import diverge_logs
 from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.plan_actions import CHANGE_FAULTS, CLOSING_ACTIONS, STAY_BROKEN
 from raftsim.bughunt.swarm.slow_catch_up import allows_large_values, catch_up_on_slow_link
@@ -77,6 +78,8 @@ class ClosingPhases:
         # The stale data of a cluster's only initial server would itself be a working cluster.
         if setup.servers > 1 and (rng := self._random_for("stale_data")):
             restart_with_stale_data(world, self._losses, rng)
+        if rng := self._random_for("diverge_logs"):
+            diverge_logs(world, rng, self._losses.dead)
         if rng := self._random_for("reject_appends"):
             self._change_faults(rng).reject_all_appends()
         if rng := self._random_for("lose_majority"):

@@ -42,7 +42,7 @@ OPTIONAL_ARGUMENTS: Final[Mapping[str, tuple[str, ...]]] = {
 CHANGE_FAULTS: Final = ("hand_over_twice", "lose_disks_in_change", "remove_healthy_voters", "leave_one_voter")
 STAY_BROKEN: Final = "stay_broken"
 AFTER_ANY_RECOVERY: Final = ("slow_failover", "slow_catch_up")
-AFTER_FULL_RECOVERY: Final = ("stale_data", "reject_appends", "lose_majority")
+AFTER_FULL_RECOVERY: Final = ("stale_data", "diverge_logs", "reject_appends", "lose_majority")
 CLOSING_ACTIONS: Final = (*CHANGE_FAULTS, STAY_BROKEN, *AFTER_ANY_RECOVERY, *AFTER_FULL_RECOVERY)
 
 ACTIONS: Final[Mapping[str, tuple[str, ...]]] = {

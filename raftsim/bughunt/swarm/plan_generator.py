@@ -24,6 +24,7 @@ OPS: Final = (VOTER, VOTER, LEARNER, REMOVE)
 REPAIR_PROBABILITY: Final = 0.15
 SLOW_FAILOVER_SHARE: Final = 0.5
 STALE_DATA_SHARE: Final = 0.2
+DIVERGENCE_SHARE: Final = 0.5
 
 
 def generate(seed: int, storm_s: float) -> RunPlan:
@@ -80,6 +81,8 @@ class _Generator:
         if not max_broken:
             if self._chance(STALE_DATA_SHARE):
                 self._add("stale_data")
+            if self._chance(DIVERGENCE_SHARE):
+                self._add("diverge_logs")
             self._add("reject_appends")
             if not self.setup.check_quorum:
                 self._add("lose_majority")

@@ -19,11 +19,14 @@ from raftsim.bughunt.swarm import client_requests, final_repair
 from raftsim.bughunt.swarm.backups import without_restored_values
 from raftsim.bughunt.swarm.closing_phases import ClosingPhases
 from raftsim.bughunt.swarm.coverage import FACTS
+from raftsim.bughunt.swarm.election_rules import ElectionRules
 from raftsim.bughunt.swarm.fault_mix import FaultMix
 from raftsim.bughunt.swarm.final_repair import require
+from raftsim.bughunt.swarm.leader_rules import LeaderRules
 from raftsim.bughunt.swarm.plan_generator import generate
 from raftsim.bughunt.swarm.plan_validation import validate
 from raftsim.bughunt.swarm.run_setup import Setup
+from raftsim.bughunt.swarm.storage_rules import StorageRules
 from raftsim.bughunt.swarm.storm import Storm
 from raftsim.check import UNKNOWN, Map, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, freshness, lost_writes
@@ -206,12 +209,18 @@ class Execution:
         self._storm = Storm(plan.seed, self.setup, [self._hash_event, *observers], machine)
         self._closing = ClosingPhases(plan, self._storm)
         self.world = self._storm.world
+        self._rules = [
+            ElectionRules(self.world, self.setup.slot_s),
+            LeaderRules(self.world, self._storm.losses.history),
+            StorageRules(self.world),
+        ]
         self.clients = Clients(self.world, self.setup.load, plan.seed, samples=self.world.samples)
         self.checked: dict[str, int] = {}  # see Recording
 
     def result(self) -> RunResult:
         try:
             verdict, failed_check, text = self._execute()
+            self._check_rules()
         except InvariantViolated as error:
             violation = error.violation
             verdict = "violated"
@@ -258,6 +267,12 @@ class Execution:
             return "blocked", UNAVOIDABLE_BLOCK, str(block)
         self._closing.test_recovered_cluster()
         return "pass", "", ""
+
+    def _check_rules(self) -> None:
+        """Raise InvariantViolated for a broken rule. This comes last, because any harm that it did matters more."""
+        for rules in self._rules:
+            if rules.violation is not None:
+                raise InvariantViolated(rules.violation)
 
     def _final_values(self) -> dict[str, Any]:
         """Read the final value of every key that the clients used."""

@@ -17,22 +17,23 @@ from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import OK
+from raftsim.server.storage.frames import ALIGNMENT
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
 from tests.bughunt.swarm.test_swarm_run import first_violated
 from tests.sim.scenes import change, followers
 
 
-def test_log_is_only_corrupted_where_recovery_must_detect_it() -> None:
-    """Corruption in the last frame could be a torn write, so it's only certain to be detected in an older file."""
+@pytest.mark.parametrize("writes", [2, 20], ids=["one segment", "several segments"])
+def test_log_is_only_corrupted_where_recovery_must_detect_it(writes) -> None:
+    """Corruption in the last frame could be a torn write, so it's only certain to be detected before that frame."""
     assert World(1).disk("n1").corruptible_bytes() == 0  # records
     world = World(1, disk=DiskModel(form=BYTES))
-    assert world.disk("n1").corruptible_bytes() == 0
-    for number in range(20):
+    for number in range(writes):
         world.request("n1", put(f"key/{number}", "x" * 200))
     size = world.disk("n1").corruptible_bytes()
     assert size > 0
-    for offset in (0, size // 2, size - 1):
+    for offset in (0, size // 2, size - ALIGNMENT):  # A frame's padding has no checksum.
         world.crash("n1")
         world.disk("n1").rot_log(offset)
         world.restart("n1")

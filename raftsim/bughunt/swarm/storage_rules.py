@@ -1,0 +1,86 @@
+"""How a server's log must fit its snapshots, and when a leader may give up on sending one."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from raftsim.bughunt.swarm.rules import Rules
+from raftsim.raft.log import Log, SnapshotMeta
+from raftsim.raft.messages import Install, InstallReply
+from raftsim.raft.progress import Progress
+from raftsim.server.storage.errors import StorageError
+from raftsim.sim.byte_store import ByteStore
+from raftsim.sim.world import World
+from raftsim.trace.events import DELIVER, RESTORE, SEND, START, Event
+
+STORAGE_RULES: Final = "storage rules"
+
+
+@dataclass(frozen=True)
+class _Sending:
+    """A snapshot of which a follower has acknowledged a part."""
+
+    index: int
+    progress: Progress  # The leader replaces this object if the follower is wiped, or removed and added again.
+    match: int
+
+
+class StorageRules(Rules):
+    def __init__(self, world: World) -> None:
+        super().__init__(world, STORAGE_RULES)
+        self._sending: dict[tuple[int, str], _Sending] = {}  # by term and follower ID
+        world.listeners[SEND].append(self._on_send)
+        world.listeners[DELIVER].append(self._on_deliver)
+        world.listeners[START].append(self._on_start)
+        world.listeners[RESTORE].append(self._on_restore)
+
+    def _on_start(self, event: Event) -> None:
+        store, restored = self._world.hosts[event.node].disk.store, event.subject
+        if not isinstance(store, ByteStore) or restored.snapshot is None:
+            return
+        newest = restored.snapshot.index
+        fallback = max([index for index in store.snapshot_indexes() if index < newest], default=0)
+        # A log may start exactly at the newest snapshot, if it never held the entries before that.
+        if fallback < restored.base_index < newest:
+            self._report(event.node, "discarded entries that it needs if its newest snapshot becomes corrupt")
+
+    def _on_restore(self, event: Event) -> None:
+        server = event.node
+        if _conflicts(self._raft(server).log, event.subject):
+            self._report(server, "kept entries that conflict with the snapshot that it installed")
+        store = self._world.hosts[server].disk.store
+        if not isinstance(store, ByteStore):
+            return  # Only this store runs the real recovery code.
+        try:
+            stored = store.peek()
+        except StorageError:
+            return  # A fault has corrupted the disk.
+        stored_log = Log(stored.entries, stored.base_index, stored.base_term)
+        if stored.snapshot is not None and _conflicts(stored_log, stored.snapshot):
+            self._report(server, "would restart with entries that conflict with its snapshot")
+
+    def _on_deliver(self, event: Event) -> None:
+        reply = event.subject
+        if isinstance(reply, InstallReply) and (reply.done or reply.offset == 0):
+            self._sending.pop((reply.term, reply.src), None)
+
+    def _on_send(self, event: Event) -> None:
+        leader, message = event.node, event.subject
+        if not isinstance(message, Install):
+            return
+        previous = self._sending.pop((message.term, message.dst), None)
+        progress = self._raft(leader).progress.get(message.dst)
+        if progress is None or progress.transfer is None:
+            return
+        index = progress.transfer.meta.index
+        if progress.transfer.acknowledged:
+            self._sending[message.term, message.dst] = _Sending(index, progress, progress.match)
+        if previous is None or previous.progress is not progress or previous.match != progress.match:
+            return
+        if previous.index != index and self._world.hosts[leader].disk.store.read(previous.index, 0, 1) is not None:
+            self._report(leader, "restarted a snapshot transfer that it could have finished")
+
+
+def _conflicts(log: Log, snapshot: SnapshotMeta) -> bool:
+    return log.term_at(snapshot.index) not in (None, snapshot.term)

@@ -1,0 +1,73 @@
+"""Each rule reports its bug in a run that no other check fails, and accepts the same run without the bug."""
+
+from dataclasses import replace
+
+import pytest
+
+from raftsim.bughunt.mutants.run_with_mutant import package
+from raftsim.bughunt.swarm.swarm_run import execute
+from raftsim.raft import election
+from raftsim.raft.messages import Vote
+from raftsim.raft.raft import HANDLERS
+from tests.bughunt.swarm.test_feature_checks import N1, plan_of
+
+LEADER = {"server": "leader"}
+NO_PRE_VOTE = {"pre_vote": False, "stickiness": False}
+SNAPSHOTS = {"snapshot_threshold_entries": 10, "trailing_entries": 0, "disk_form": "bytes"}
+BUSY = {"clients": 2, "requests_per_s": 36, "keys": 8}
+ISOLATION = (2.0, "isolate", LEADER)
+READS = (2.0, "isolate_and_read", {**LEADER, "after_s": 0.01})
+DIVERGENCE = plan_of(SNAPSHOTS, (8.0, "diverge_logs"))
+SLOW_TRANSFER = plan_of(
+    {**SNAPSHOTS, **BUSY, "snapshot_chunk_bytes": 50, "delay": "wan"}, (1.0, "crash", {**N1, "down_s": 3})
+)
+SEEDS = range(30)
+
+
+def first_problem(run, plan):
+    """Return the first seed's plan that breaks a rule, and the message."""
+    plans = (replace(plan, seed=seed) for seed in SEEDS)
+    return next((plan, result.text) for plan in plans if (result := run(plan)).failed_check.endswith(" rules"))
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("mutant", "plan", "problem"),
+    [
+        ("repeated-request-refused", plan_of({"duplicate": 0.5}), "good enough"),
+        ("newer-in-both-gets-the-vote", DIVERGENCE, "good enough"),
+        ("nobody-is-loyal", plan_of({}, (2.0, "cut", {**LEADER, "peer": "n1"})), "within an election timeout"),
+        ("timeout-drawn-once", plan_of({}, ISOLATION), "same timeout"),
+        ("leader-without-quorum-stays", plan_of({}, ISOLATION), "without replies"),
+        (
+            "leader-with-stuck-disk-stays",
+            plan_of(BUSY, (2.0, "inject", {**LEADER, "fault": "stall", "for_s": 3})),
+            "stalled disk",
+        ),
+        ("any-answer-confirms", plan_of({**BUSY, "delay": "wan"}), "confirmed a read"),
+        ("lease-from-the-answer", plan_of({"clock_drift": 0.01, "delay": "wan"}, READS), "confirmed a read"),
+        ("removal-unconfirmed", plan_of({}, (2.0, "remove", {**LEADER, "peer": "n1"})), "changed the voters"),
+        ("conflict-survives-restart", DIVERGENCE, "would restart"),
+        ("log-cut-for-one-snapshot", plan_of({**SNAPSHOTS, **BUSY}, (7.0, "crash", N1)), "discarded entries"),
+        ("transfer-never-finished", SLOW_TRANSFER, "restarted a snapshot transfer"),
+    ],
+)
+def test_rule_detects_mutant(mutant, plan, problem):
+    failed_plan, text = first_problem(package(mutant).module("bughunt.swarm.swarm_run").execute, plan)
+    assert problem in text
+    assert execute(failed_plan).verdict == "pass"
+
+
+def test_timer_must_not_restart_for_a_rejected_candidate_with_a_higher_term(monkeypatch):
+    def on_vote(raft, message, now):
+        term = raft.term
+        election.on_vote(raft, message, now)
+        if raft.term > term:
+            election.reset_election_timer(raft, now)
+
+    plan = plan_of({**NO_PRE_VOTE, "clients": 1}, (2.0, "cut", {**LEADER, "peer": "n1"}))
+    with monkeypatch.context() as patch:
+        patch.setitem(HANDLERS, Vote, on_vote)
+        failed_plan, text = first_problem(execute, plan)
+    assert "restarted its election timer" in text
+    assert execute(failed_plan).verdict == "pass"
