@@ -22,6 +22,7 @@ MOVED: Final[dict[str, str]] = {  # old name: new name
     "raftsim.grader.client_commands": "raftsim.grader.loading.client_commands",
     "raftsim.grader.contract": "raftsim.grader.loading.contract",
     "raftsim.grader.message_forms": "raftsim.grader.loading.message_forms",
+    "raftsim.http.filter_expressions": "raftsim.http.filters.expressions",
     "raftsim.node.requests": "raftsim.server.requests",
     "raftsim.swarm.run": "raftsim.bughunt.swarm.swarm_run",
 }

@@ -20,7 +20,7 @@ PATTERNS = {
     "compiling in RE2": r"\pL%" + ".{0,999}" * 7,
     "matching in RE2": "[ -\uffff]?.{0,999}.{0,999}%",
     "repetitions": "a*a*a*%",
-    "polynomial backtracking": r"(.*)(.*)(.*)\1\2%",
+    "polynomial backtracking": r"(.*)\w*\w*\1.%\B.\1%",
     "exponential backtracking": "(?x)(.*) +%",
 }
 
