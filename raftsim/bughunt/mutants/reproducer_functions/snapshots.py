@@ -61,7 +61,8 @@ def chunks_from_two_leaders(seed: int) -> None:
     _wait(world, lambda: world.leader() is not None)
     world.restart(old)
     write(world, 20)
-    hold.deliver()
+    world.run(0.5)  # for the newer snapshot to be saved
+    hold.drop()  # These chunks may be from the same snapshot as the first.
     heal_and_verify(world)
 
 
