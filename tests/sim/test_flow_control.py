@@ -171,6 +171,18 @@ def test_postponed_snapshot_is_taken_without_another_write():
     assert cluster.world.run_until(lambda: raft.snapshot != sent_snapshot, 10)
 
 
+def test_follower_catches_up_after_receiving_an_outdated_snapshot():
+    cluster = Lagging(20, 20_000, snapshot=True)
+    world = cluster.world
+    cluster.limit(1)
+    world.hosts[cluster.leader].disk.model = DiskModel(save_min_s=1, save_max_s=1)
+    for _ in range(20):  # This starts a snapshot that's only saved after the transfer has begun.
+        world.request(cluster.leader, put("small", "x"))
+    cluster.repeat(0.1, lambda _: put("small", "x"))
+    assert cluster.catches_up(30)
+    assert len({message.meta.index for message in cluster.sent if isinstance(message, Install)}) == 2
+
+
 def test_window_recovers_after_the_latency_increases():
     cluster = Lagging(1000, 5_000, snapshot=False)
     cluster.limit(4)
