@@ -27,6 +27,8 @@ MISTAKES: Final[Actions[Awaitable[None]]] = Actions()
 
 _LARGEST_CLUSTER: Final = 7
 _START_GAPS_S: Final = (0.002, 0.02, 0.1, 0.5)
+_LATE_SERVER_SHARE: Final = 0.7
+_LATE_S: Final = 3.0  # long enough for the other servers to finish their first search
 _SNAPSHOT: Final = "/v1/operator/snapshot"
 
 
@@ -212,6 +214,10 @@ async def start_empty_cluster(operator: Operator) -> None:
         deployment.take_disk(name)
     deployment.plan_bootstrap()
     deployment.losses = 0
+    if operator.is_calm and operator.rng.random() < _LATE_SERVER_SHARE:
+        # The late server isn't the seed, which the others could only find by waiting for their next attempt.
+        await start_servers(operator, deployment.members[:-1])
+        await asyncio.sleep(_LATE_S)
     await start_servers(operator, deployment.members)
 
 
