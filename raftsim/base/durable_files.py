@@ -1,7 +1,7 @@
 """Write a file so that it appears complete or not at all, and survives a power loss once it has appeared.
 
-The file has no name while it's written, so a killed process leaves nothing behind. Where the system can't name such a
-file afterward, the finished data is copied to a temporary name first.
+The file has no name while it's written, so a killed process leaves nothing behind. The finished file briefly has a
+temporary name. Where the system can't link an unnamed file, the data is copied to that name.
 """
 
 from __future__ import annotations
@@ -29,12 +29,10 @@ def new_file(path: Path) -> Iterator[BinaryIO]:
 
     Raises FileExistsError if the name is taken by then, and OSError on other failures.
     """
-    with _unnamed_file(path) as file:
-        yield file
-        if not _link(file, path):
-            with _temporary_path(path) as temporary:
-                _copy(file, temporary)
-                _name_without_replacing(temporary, path)
+    with _temporary_path(path) as temporary:
+        with _named_when_complete(temporary) as file:
+            yield file
+        _name_without_replacing(temporary, path)
     _sync_directory(path.parent)
 
 
@@ -43,10 +41,8 @@ def replacement(path: Path) -> Iterator[BinaryIO]:
     """Open a file that replaces `path`, or a symbolic link's target, when the block succeeds. Raises OSError."""
     target = Path(os.path.realpath(path))
     with _temporary_path(target) as temporary:
-        with _unnamed_file(target) as file:
+        with _named_when_complete(temporary) as file:
             yield file
-            if not _link(file, temporary):
-                _copy(file, temporary)
         copymode(target, temporary)
         temporary.replace(target)
     _sync_directory(target.parent)
@@ -67,16 +63,23 @@ def _temporary_path(path: Path) -> Iterator[Path]:
             temporary.unlink()
 
 
+@contextmanager
+def _named_when_complete(path: Path) -> Iterator[BinaryIO]:
+    with _unnamed_file(path) as file:
+        yield file
+        if not _link(file, path):
+            _copy(file, path)
+
+
 def _unnamed_file(path: Path) -> BinaryIO:
-    """Open a private file in the directory of `path`."""
+    """Open a private file in the directory of `path`, which must not exist."""
     if sys.platform == "linux":
         with suppress(OSError):  # TemporaryFile adds O_EXCL, which forbids a later link.
             return open(os.open(path.parent, os.O_TMPFILE | os.O_RDWR, 0o600), "r+b")
-    try:
-        return cast("BinaryIO", TemporaryFile(dir=path.parent))
-    except OSError as error:
-        error.filename = str(path)
-        raise
+    # Check that the directory is writable. On Windows, TemporaryFile retries almost indefinitely if it isn't.
+    path.touch(exist_ok=False)
+    path.unlink()
+    return cast("BinaryIO", TemporaryFile(dir=path.parent))
 
 
 def _link(file: BinaryIO, path: Path) -> bool:
@@ -84,12 +87,14 @@ def _link(file: BinaryIO, path: Path) -> bool:
     if sys.platform == "linux":
         file.flush()
         fd = file.fileno()
-        system.sync(fd)
-        with suppress(OSError):
+        system.sync(fd)  # Most of the waiting happens here, while a kill still leaves nothing behind.
+        try:
             # Older versions of Python follow the link only with `src_dir_fd`, which an absolute path ignores.
             os.link(f"/proc/self/fd/{fd}", path, src_dir_fd=fd, follow_symlinks=True)
-            return True
-    return False
+        except OSError:
+            return False
+        system.sync(fd)  # A file system such as Btrfs may skip the metadata of a file that has no links.
+    return sys.platform == "linux"
 
 
 def _copy(file: BinaryIO, path: Path) -> None:

@@ -6,7 +6,7 @@ import stat
 
 import pytest
 
-from raftsim.base import system
+from raftsim.base import durable_files, system
 from raftsim.base.durable_files import new_file, replacement
 
 
@@ -25,8 +25,40 @@ def test_contents_are_synced_before_the_name(tmp_path, monkeypatch, open_file):
     monkeypatch.setattr(system, "sync", sync)
     with open_file(path) as file:
         file.write(b"new")
-    assert set(synced[:-1]) == {("3 bytes", b"")}  # A file system without O_TMPFILE also syncs a copy.
+    assert set(synced[:-1]) == {("3 bytes", b"")}
     assert synced[-1] == ("directory", b"new")
+
+
+@pytest.mark.parametrize("open_file", [new_file, replacement])
+def test_file_is_synced_with_a_link_before_it_is_published(tmp_path, monkeypatch, open_file):
+    path = tmp_path / "file"
+    if open_file is replacement:
+        path.touch()
+    synced = []
+
+    def sync(fd):
+        status = os.fstat(fd)
+        is_published = path.exists() and os.path.samestat(status, path.stat())
+        if status.st_nlink and not is_published:
+            synced.append((status.st_ino, status.st_size))
+
+    monkeypatch.setattr(system, "sync", sync)
+    with open_file(path) as file:
+        file.write(b"new")
+    assert (path.stat().st_ino, 3) in synced
+
+
+def test_unwritable_directory_fails_before_tempfile_can_retry(tmp_path, monkeypatch):
+    def deny(name, *_):
+        raise PermissionError(errno.EACCES, "Permission denied", str(name))
+
+    path = tmp_path / "file"
+    with monkeypatch.context() as patch:
+        patch.setattr(os, "open", deny)
+        patch.delattr(durable_files, "TemporaryFile")
+        with pytest.raises(PermissionError) as raised, new_file(path):
+            pass
+    assert raised.value.filename == str(path)
 
 
 @pytest.mark.parametrize("has_hard_links", [True, False])
