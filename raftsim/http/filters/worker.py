@@ -12,6 +12,7 @@ import signal
 import sys
 import time
 from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from raftsim.http.filters.expressions import Fields, Predicate, Record, parse_filter
@@ -30,6 +31,7 @@ def main(server_pid: int, max_cpu_s: float) -> None:
     """Respond to batches until the server exits."""
     worker = _Worker(server_pid, max_cpu_s)
     if sys.platform != "win32":
+        _close_inherited_files()
         os.nice(_NICENESS)
         with suppress(ValueError, OSError):  # The limit may already be lower.
             resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
@@ -39,6 +41,15 @@ def main(server_pid: int, max_cpu_s: float) -> None:
         expression, fields, records = json.loads(line)
         sys.stdout.write(json.dumps(worker.respond(expression, Fields(*fields), records)) + "\n")
         sys.stdout.flush()
+
+
+def _close_inherited_files() -> None:
+    """Release the sockets and locks of the server's process. Unlike asyncio, uvloop passes inheritable files on."""
+    for path in list(Path("/dev/fd").glob("*")):
+        fd = int(path.name)
+        with suppress(OSError):  # The list includes the descriptor that was used to read it.
+            if fd > sys.stderr.fileno() and os.get_inheritable(fd):
+                os.close(fd)
 
 
 class _Worker:

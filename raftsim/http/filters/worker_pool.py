@@ -81,6 +81,8 @@ class WorkerPool:
         while self._idle:
             if (worker := self._idle.pop()).returncode is None:
                 return worker
+        if not sys.executable or getattr(sys, "frozen", False):  # A frozen program would start a copy of itself.
+            raise HttpError(500, "can't start a process for the filter: sys.executable isn't a Python interpreter")
         arguments = map(str, (os.getpid(), MAX_CPU_S, *sys.path))
         try:
             return await asyncio.create_subprocess_exec(

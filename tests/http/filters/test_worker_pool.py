@@ -2,9 +2,11 @@
 
 import asyncio
 import os
+import socket
 import sys
 
 import pytest
+import uvloop
 
 from raftsim.http.errors import HttpError
 from raftsim.http.filters import patterns, worker_pool
@@ -105,6 +107,28 @@ async def test_failure_to_start_is_reported(pool, monkeypatch, tmp_path):
     monkeypatch.setattr(sys, "executable", str(tmp_path / "missing"))
     with pytest.raises(HttpError, match="500 can't start a process"):
         await select(pool, "a", "a")
+
+
+@pytest.mark.parametrize(("name", "value"), [("frozen", True), ("executable", None)])
+async def test_program_without_an_interpreter_starts_nothing(pool, started, monkeypatch, name, value):
+    monkeypatch.setattr(sys, name, value, raising=False)
+    with pytest.raises(HttpError, match=r"500 .* isn't a Python interpreter"):
+        await select(pool, "a", "a")
+    assert started.empty()
+
+
+@pytest.mark.parametrize("new_loop", [asyncio.new_event_loop, uvloop.new_event_loop], ids=["asyncio", "uvloop"])
+def test_worker_does_not_keep_an_inheritable_socket_open(new_loop):
+    pool = worker_pool.WorkerPool(TimeSlices(), enabled=True)
+    inheritable, peer = socket.socketpair()
+    with asyncio.Runner(loop_factory=new_loop) as runner, inheritable, peer:
+        inheritable.set_inheritable(True)
+        try:
+            assert runner.run(select(pool, "a", "a")) == ["a"]
+            inheritable.close()
+            assert peer.recv(1, socket.MSG_DONTWAIT) == b""
+        finally:
+            runner.run(pool.close())
 
 
 async def test_half_closed_client_has_limited_time(pool, monkeypatch):
