@@ -19,7 +19,6 @@ from typing import Final, NamedTuple
 from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.bughunt.shrink.budget import Budget, BudgetExhausted
 from raftsim.bughunt.shrink.plan_shrinker import PlanShrinker
-from raftsim.grader.invariants.rules import ALL_LIVENESS
 from raftsim.grader.loading.implementation import Implementation
 from raftsim.grader.results.plan_conversion import PlanConversion
 from raftsim.grader.simulating.faults import Plan
@@ -56,16 +55,17 @@ class Search:
         drawn = user.declaration.draw_settings(seed)
         settings = [name for name, default in user.declaration.defaults.items() if drawn[name] != default]
         self._conversion = PlanConversion(self._original.plan, settings)
-        violation = self._original.violation
-        self._is_impatient = violation is not None and violation.invariant in ALL_LIVENESS
+        self._is_impatient = False
         self._outcomes: dict[Plan, _Failure | None] = {}
 
     def shortest(self) -> Shrunk:
         """Return the smallest plan found. It fails with the real deadline, but it may have the earlier one."""
         if self._original.violation is None:
             return Shrunk(self._original.plan, is_minimal=False)
+        # Some symptoms, such as a message storm, only appear after the earlier deadline.
+        self._is_impatient = self._fails_alike(replace(self._original.plan, is_impatient=True))
         shrunk = self._shrink()
-        if shrunk.plan.is_impatient and self._simulate(replace(shrunk.plan, is_impatient=False))[1] != self._identity:
+        if shrunk.plan.is_impatient and not self._fails_alike(replace(shrunk.plan, is_impatient=False)):
             self._is_impatient = False
             shrunk = self._shrink()
         return shrunk
@@ -95,6 +95,10 @@ class Search:
             self._calls_left -= ending.calls
             self._outcomes[plan] = _Failure(ending.elapsed) if identity == self._identity else None
         return self._outcomes[plan]
+
+    def _fails_alike(self, plan: Plan) -> bool:
+        _, identity = self._simulate(plan)
+        return identity == self._identity
 
     def _simulate(self, plan: Plan | None) -> tuple[RunResult, object]:
         return self._identify(self._new_run(plan))

@@ -62,6 +62,11 @@ def test_run_that_only_misses_the_early_deadline_is_not_reported() -> None:
     assert lengths(plan) == {SECOND}
 
 
+def test_symptom_that_needs_the_real_deadline_still_shrinks() -> None:
+    plan, _ = shrink(lambda run: not run.plan.is_impatient and SECOND in lengths(run.plan))
+    assert lengths(plan) == {SECOND}
+
+
 def test_exhausted_search_does_not_claim_a_minimum() -> None:
     plan, is_minimal = shrink(lambda run: SECOND in lengths(run.plan), runs=3)
     assert SECOND in lengths(plan)
