@@ -42,6 +42,7 @@ from raftsim.grader.invariants.rules import (
 )
 from raftsim.grader.results.sweep_subject import UserRaft
 from raftsim.grader.simulating.run import Options
+from raftsim.grader.simulating.state_monitor import StateMonitor
 from raftsim.server.requests import REFUSED, Outcome
 from raftsim.sim.clients import Clients
 from raftsim.sim.simulation import Simulation
@@ -192,6 +193,7 @@ def inject_events(events, patch):
         start(simulation, name)
 
     patch.setattr(Simulation, "start", begin)
+    patch.setattr(StateMonitor, "message_name", lambda *_: "")  # injected messages have no payload to read it from
     patch.setattr("raftsim.sim.world.Limits", lambda *_: Limits(UNCOMMITTED_BYTES, pending_requests=REQUESTS))
 
 

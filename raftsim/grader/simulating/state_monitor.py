@@ -72,7 +72,7 @@ class StateMonitor:
     def _last_messages(self, since: float) -> tuple[Transmission, ...]:
         last: dict[object, Transmission] = {}
         for event in self._sends:
-            if event.time >= since and id(event.subject) in self._cluster.payloads:
+            if event.time >= since:
                 message: Any = event.subject
                 name = self.message_name(message)
                 last[message.src, message.dst, name, _variety(message)] = Transmission(event.time, message, name)
