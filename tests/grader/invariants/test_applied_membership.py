@@ -10,7 +10,9 @@ from raftsim.grader.invariants.applied_membership import SafeAppliedChanges
 from raftsim.grader.loading.feature_declaration import MEMBERSHIP
 from raftsim.grader.loading.implementation import implementation
 from raftsim.grader.simulating.faults import Plan, PlannedFault
+from raftsim.grader.simulating.features.feature_liveness import FeatureRecovery
 from raftsim.grader.simulating.features.operations import PATTERNS
+from raftsim.grader.simulating.liveness import current_leader
 from raftsim.grader.simulating.run import Options, Run
 from raftsim.raft.config import of
 from raftsim.raft.messages import Vote
@@ -58,6 +60,24 @@ def test_correct_implementation_passes_and_removed_servers_stay_out() -> None:
     for name in ("n1", "n2", "n3", "n4", "n5"):
         history = "".join("x" if name in configs[index] else " " for index in sorted(configs))
         assert len(history.split()) <= 1
+
+
+def test_removed_server_is_stopped_without_waiting_for_a_voter_that_is_down() -> None:
+    simulation = Run(implementation(OnApply), 0, Options(5), Plan(()))
+    world = simulation.world
+    for name in world.names:
+        world.start(name)
+    world.run(3.0)
+    leader = current_leader(world)
+    lagging, removed, *_ = (name for name in world.names if name != leader.name)
+    world.pause(lagging)
+    leader.change_membership(lambda _: [("remove", removed)])
+    world.run(1.0)
+
+    recovery = FeatureRecovery(world, simulation.cluster, simulation.checkers.expected)
+    assert removed in world.alive
+    recovery.kill_minority([lagging])
+    assert removed not in world.alive
 
 
 def test_switching_on_append_violates_the_declaration() -> None:

@@ -6,7 +6,7 @@ campaign forever, so it's stopped, as an operator would do.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from raftsim.check.expected_state import ExpectedState
@@ -63,6 +63,10 @@ class FeatureRecovery(Recovery):
             checked.add(TRANSFERS_COMPLETE)
         return frozenset(checked)
 
+    def kill_minority(self, names: Sequence[str]) -> None:
+        super().kill_minority(names)
+        self._run_only_members()
+
     def restart_minority(self) -> None:
         super().restart_minority()
         self._run_only_members()
@@ -99,11 +103,16 @@ class FeatureRecovery(Recovery):
                 self._world.stop(name)
 
     def _awaited_servers(self) -> set[str]:
-        """Return the running servers that a voter still counts on, because it hasn't applied their removal."""
+        """Return the running servers that a voter still counts on, because it hasn't applied their removal.
+
+        An operator wouldn't wait for a voter that's down, because a removed leader may lead until it's stopped.
+        """
         if ON_APPLY not in self._features:
             return set()
         config = self._committed()
-        voters = [self._expected.node(name) for name in (*config.voters, *config.outgoing)]
+        voters = [
+            self._expected.node(name) for name in (*config.voters, *config.outgoing) if name not in self._minority
+        ]
         return {name for voter in voters for name in voter.config.members()} - self._stopped
 
     def _finish_pending_changes(self) -> None:
