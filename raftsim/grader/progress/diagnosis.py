@@ -25,10 +25,12 @@ def diagnose(state: ClusterState, violation: Violation) -> Blockage | None:
     leader = state.leader
     if leader is None:
         return election_blockage(state)
-    if violation.invariant == SERVICE and leader.rejects_commands:
+    blockage = None
+    if {LOG, COMMIT} <= state.facts:
+        if violation.invariant == CATCH_UP and violation.node != leader.name:
+            return follower_blockage(state, leader, state.servers[violation.node])
+        blockage = commit_blockage(state, leader)
+    # A leader that can't commit may reject commands as backpressure, which isn't the cause.
+    if blockage is None and violation.invariant == SERVICE and leader.rejects_commands:
         return command_blockage(leader)
-    if not {LOG, COMMIT} <= state.facts:
-        return None
-    if violation.invariant == CATCH_UP and violation.node != leader.name:
-        return follower_blockage(state, leader, state.servers[violation.node])
-    return commit_blockage(state, leader)
+    return blockage

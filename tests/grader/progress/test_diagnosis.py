@@ -110,6 +110,12 @@ def test_blocked_follower(follower, messages, expected) -> None:
     assert cause(cluster(leader, follower, messages=messages), "catch-up", "n2") == expected
 
 
+@pytest.mark.parametrize(("commit", "expected"), [(2, "follower_has_higher_term"), (3, "commands_rejected")])
+def test_backpressure_does_not_hide_why_nothing_commits(commit, expected) -> None:
+    leader = server("n1", (1, 2, 2), role="leader", commit=commit, applied=commit, rejects_commands=True)
+    assert cause(cluster(leader, server("n2", term=3), messages=[HEARTBEAT])) == expected
+
+
 def test_hidden_state_is_neither_diagnosed_nor_shown() -> None:
     state = cluster(server("n1"), facts=frozenset())
     assert cause(state) is None
