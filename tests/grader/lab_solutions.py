@@ -24,6 +24,18 @@ FROM_0 = (
 
 SENDS_BEFORE_SAVING = ("command})\n\trf.persist()", "command})")
 
+# Solutions that are safe, but that need more than a majority
+OVERSIZED_QUORUMS = {
+    "a candidate needs a majority of the others, and never saves its own vote": (
+        *("candidate, rf.me\n\trf.persist()", "candidate, rf.me"),
+        *("rf.termAt(rf.lastIndex())}, 1", "rf.termAt(rf.lastIndex())}, 0"),
+    ),
+    "a leader doesn't count itself, and commits entries that it hasn't saved": (
+        *SENDS_BEFORE_SAVING,
+        *("holders := 1", "holders := 0"),
+    ),
+}
+
 # Correct solutions, as other people write them
 FORMS = {
     "the leader in votedFor, and an old vote": (
@@ -65,10 +77,6 @@ FORMS = {
         *("candidate, rf.me\n\trf.persist()", "candidate, rf.me"),
         *("\t\trf.lead()\n", "rf.persist()\nrf.lead()\n"),
     ),
-    "a candidate needs a majority of the others, and never saves its own vote": (
-        *("candidate, rf.me\n\trf.persist()", "candidate, rf.me"),
-        *("rf.termAt(rf.lastIndex())}, 1", "rf.termAt(rf.lastIndex())}, 0"),
-    ),
     "a candidate withdraws and votes for a rival": (
         "reply.Term = rf.currentTerm\n\tlastTerm",
         (
@@ -87,10 +95,6 @@ FORMS = {
     "a leader saves its entries when a follower has them": (
         *SENDS_BEFORE_SAVING,
         *("\t\trf.advanceCommit()", "rf.persist()\nrf.advanceCommit()"),
-    ),
-    "a leader doesn't count itself, and commits entries that it hasn't saved": (
-        *SENDS_BEFORE_SAVING,
-        *("holders := 1", "holders := 0"),
     ),
     "a logger with its own lock runs after a vote": (
         *("reply *RequestVoteReply) {", "reply *RequestVoteReply) {\ndefer debug()"),

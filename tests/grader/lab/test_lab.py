@@ -26,6 +26,7 @@ from tests.grader.lab_solutions import (
     FROM_0,
     HIDDEN_DEAD_TAIL,
     MISTAKES,
+    OVERSIZED_QUORUMS,
     SENDS_BEFORE_SAVING,
     STALE_LOG_END,
     UNSAVED,
@@ -82,6 +83,16 @@ def test_correct_solution_passes_in_every_style(tmp_path, form) -> None:
     user = loaded(solution(tmp_path, *FORMS[form]))
     assert user.facts == ALL_FACTS
     assert first_violation(user, 4) is None
+
+
+@needs_go
+@pytest.mark.parametrize("form", OVERSIZED_QUORUMS)
+def test_oversized_quorum_only_fails_while_a_minority_is_down(tmp_path, form) -> None:
+    user = loaded(solution(tmp_path, *OVERSIZED_QUORUMS[form]))
+    assert user.facts == ALL_FACTS
+    violations = [Run(user, seed, Options(MIXED)).simulate().violation for seed in range(4)]
+    failures = {(violation.invariant, violation.sentence.endswith(" down")) for violation in violations if violation}
+    assert failures == {("service", True)}
 
 
 @needs_go
