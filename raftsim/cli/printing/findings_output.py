@@ -88,7 +88,10 @@ def _fault_lines(details: Details) -> list[str]:
 
 
 def _baseline_lines(report: SweepReport) -> list[str]:
-    known = [f"{finding.headline} (seed {finding.group.example.seed})" for finding in report.known]
+    known = [
+        f"{finding.headline} (seed {finding.group.example.seed}, {counted(len(finding.group.seeds), 'seed')} in all)"
+        for finding in report.known
+    ]
     gone = [finding.text for finding in report.gone]
     lines = []
     for title, items in (("Known from the baseline:", known), ("Gone, or too rare for these seeds:", gone)):
