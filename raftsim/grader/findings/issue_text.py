@@ -11,7 +11,7 @@ from typing import Final
 
 from raftsim import __version__
 from raftsim.grader.findings.investigation import Details, Finding
-from raftsim.grader.findings.server_logs import REPEATS, without_loops
+from raftsim.grader.findings.server_logs import REPEATS, last_distinct_lines, without_loops
 from raftsim.grader.findings.stack_traces import from_crash_on
 from raftsim.grader.findings.symptoms import Symptom
 from raftsim.grader.invariants.rules import DESCRIPTIONS
@@ -24,6 +24,7 @@ MAX_BLOCK_LENGTH: Final = 5_000
 MAX_LOG_LENGTH: Final = 8_000
 MAX_SPAN_LENGTH: Final = 500
 LISTED_SEEDS: Final = 20
+KEY_LOG_LINES: Final = 5
 NO_MATCH: Final = "This doesn't match any issue that raftsim knows about."
 _BACKTICKS: Final = re.compile(r"`+")
 
@@ -34,6 +35,7 @@ def issue_text(finding: Finding, details: Details, seed_count: int) -> str:
         *_summary(finding, details, seed_count),
         *_final_state(details),
         *_key_events(details),
+        *_key_log_lines(details),
         *_reproduction(details),
         *_faults(details),
         *_crash(details),
@@ -55,7 +57,7 @@ def _summary(finding: Finding, details: Details, seed_count: int) -> list[str]:
     facts = [
         f"**Tested:** {_span(details.result.subject.name)}, in a deterministic simulation with raftsim {__version__}",
         f"**Invariant ({symptom.invariant}):** {DESCRIPTIONS[symptom.invariant]}",
-        f"**What happened:** {_span(finding.description)}",
+        *([f"**What happened:** {_span(finding.description)}"] if finding.description != finding.headline else []),
         f"**Failing seeds:** {len(seeds):,} of {seed_count:,} ({listed_seeds(seeds, LISTED_SEEDS)})",
         *([f"**Settings:** {_span(settings)}"] if settings else []),
         *_matches(details.result.subject, symptom),
@@ -84,6 +86,15 @@ def _final_state(details: Details) -> list[str]:
 def _key_events(details: Details) -> list[str]:
     lines = [f"{event.time_s:9.3f}s  {event.text}" for event in details.reported.run.key_events]
     return ["## Key events", _block_of_last(lines, MAX_BLOCK_LENGTH)] if lines else []
+
+
+def _key_log_lines(details: Details) -> list[str]:
+    """Show the library's own account, from the server that violated an invariant or that blocks the cluster."""
+    observation = details.observation
+    blockage = observation.ending.blockage
+    server = (blockage.peer or blockage.server) if blockage else details.violation.node
+    lines = last_distinct_lines((line for line in observation.logs if line.server == server), KEY_LOG_LINES)
+    return [f"## Last log messages of {server}", _block(map(str, lines))] if lines else []
 
 
 def _reproduction(details: Details) -> list[str]:

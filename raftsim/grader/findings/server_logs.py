@@ -17,6 +17,7 @@ MAX_LOG_LINE_LENGTH: Final = 500
 REPEATS: Final = 3  # how often a line must appear to count as repeating
 _SEVERITIES: Final = (re.compile(r"\b(?:ERROR|FATAL|CRITICAL)\b"), re.compile(r"\bWARN(?:ING)?\b"))
 _HEX_NUMBER: Final = re.compile(r"\b0x[0-9a-f]+\b")
+_DURATION: Final = re.compile(r"\b(?:\d{1,9}(?:\.\d{1,9})?(?:[nµum]?s|[mh])){1,3}\b")  # as Go prints it
 
 
 class LogLine(NamedTuple):
@@ -50,8 +51,8 @@ class ServerLogs(StringIO):
 
 
 def pattern_of(text: str) -> str:
-    """Return a message with `#` instead of its numbers, server names, addresses, and quoted values."""
-    return masked(_HEX_NUMBER.sub("#", text))
+    """Return a message with `#` instead of its numbers, durations, server names, addresses, and quoted values."""
+    return masked(_DURATION.sub("#", _HEX_NUMBER.sub("#", text)))
 
 
 def repeating_lines(lines: Iterable[LogLine], server: str) -> list[LogLine]:
@@ -74,6 +75,17 @@ def repeating_lines(lines: Iterable[LogLine], server: str) -> list[LogLine]:
         return name != server, 4 * counts[key] < highest_counts[name], _severity(pattern), pattern
 
     return [examples[key] for key in sorted(counts, key=rank) if counts[key] >= REPEATS]
+
+
+def last_distinct_lines(lines: Iterable[LogLine], count: int) -> list[LogLine]:
+    """Return the last `count` different messages, in order, without those at the DEBUG level."""
+    examples: dict[str, LogLine] = {}
+    for line in lines:
+        if line.text.strip() and "DEBUG" not in line.text:
+            pattern = pattern_of(line.text)
+            examples.pop(pattern, None)
+            examples[pattern] = line
+    return [*examples.values()][-count:]
 
 
 def without_loops(lines: Iterable[LogLine], repeating: Iterable[LogLine]) -> list[LogLine]:

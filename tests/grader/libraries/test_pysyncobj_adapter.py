@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 from raftsim.grader.libraries.pysyncobj_adapter.adapter import Raft
 from raftsim.grader.libraries.pysyncobj_adapter.durable_state import JOURNAL_FILE, DurableState
+from raftsim.grader.libraries.pysyncobj_adapter.figure_2 import describe
 from raftsim.grader.loading.contract import Node, unpacked
 from raftsim.grader.loading.feature_declaration import CONNECTIONS, declaration_of
 
@@ -27,3 +28,11 @@ def test_crash_after_a_truncation_loses_the_entries() -> None:
     assert (before["term"], before["vote"]) == (0, None)  # there's no metadata file
     assert DurableState(node, before).files.read(JOURNAL_FILE) == b"entry"
     assert DurableState(node, after).files.read(JOURNAL_FILE) == b""
+
+
+def test_chunks_are_named_and_use_the_same_indexes_as_the_report() -> None:
+    header = {"type": "append_entries", "term": 2, "commit_index": 7}
+    snapshot = describe(header | {"serialized": (b"state", True, False)}, 2)
+    entry = describe(header | {"transmission": "finish", "data": b"end", "prevLogIdx": 4}, 2)
+    assert (snapshot["type"], snapshot["leaderCommit"]) == ("SnapshotChunk", 6)
+    assert (entry["type"], entry["index"]) == ("EntryChunk", 4)

@@ -47,6 +47,22 @@ def describe(message: dict[str, Any], term: int) -> dict[str, Any]:
                 "entries": [*map(term_and_command, entries)],
                 "leaderCommit": message["commit_index"] - INDEX_SHIFT,
             }
+        case {"type": "append_entries", "serialized": (_, is_first, is_last)}:
+            return {
+                "type": "SnapshotChunk",
+                "term": message["term"],
+                "first": is_first,
+                "last": is_last,
+                "leaderCommit": message["commit_index"] - INDEX_SHIFT,
+            }
+        case {"type": "append_entries", "transmission": part, "prevLogIdx": int(previous_index)}:
+            return {
+                "type": "EntryChunk",
+                "term": message["term"],
+                "index": previous_index + 1 - INDEX_SHIFT,
+                "transmission": part,
+                "bytes": len(message["data"]),
+            }
         case {"type": "next_node_idx"}:
             match_index = message["next_node_idx"] - 1 - INDEX_SHIFT
             return {
