@@ -10,7 +10,7 @@ import asyncio
 from typing import Final
 
 from raftsim.bughunt.agent_swarm import exits
-from raftsim.bughunt.agent_swarm.cluster_operator import Operator, describe
+from raftsim.bughunt.agent_swarm.cluster_operator import REQUEST_S, Operator, describe
 from raftsim.bughunt.agent_swarm.procedures import recover_from, start_empty_cluster
 from raftsim.bughunt.agent_swarm.stored_logs import can_elect, logs_by_history
 
@@ -30,6 +30,8 @@ _SETTLE_S: Final = 4.0  # for a leader to roll back a change, and for a bootstra
 async def repair(operator: Operator) -> None:
     deployment, world = operator.deployment, operator.world
     inspect_at = world.now + _SETTLE_S
+    # TCP doubles its timeout, so it can deliver a request as long after the storm as the storm lasted.
+    requests_end_s = 2 * world.now + REQUEST_S
 
     async def find_problem() -> str:
         nonlocal inspect_at
@@ -44,10 +46,14 @@ async def repair(operator: Operator) -> None:
 
     async with operator.within(REPAIR_S, CONVERGENCE, "the repair"):
         await operator.until(find_problem)
+    if deployment.unanswered_removals:
+        await asyncio.sleep(requests_end_s - world.now)
+        async with operator.within(REPAIR_S, CONVERGENCE, "the repair"):
+            await operator.until(find_problem)
     deployment.losses = 0
     deployment.refusals.clear()
     deployment.disk_errors.clear()
-    deployment.removed &= deployment.unanswered_removals
+    deployment.removed.clear()
 
 
 def _discard_refused_disks(operator: Operator) -> None:

@@ -102,6 +102,17 @@ def test_drill_fails_if_only_autopilot_removes_the_server(monkeypatch):
     assert "is still a peer" in execute(plan_of(drill=drill, short_waits=False)).text
 
 
+def test_drill_waits_for_a_removal_that_the_operator_abandoned():
+    steps = [fault(2, "cut", "all", 8, peers="clients", direction="in"), (3, "remove_wrong_peer", {"server": "any"})]
+    events = []
+    run = AgentRun(plan_of(*steps, drill={"action": "back_up", "stale": False}), [events.append])
+    assert run.execute().verdict == "pass"
+    assert run.deployment.unanswered_removals
+    assert not run.deployment.removed
+    drill_s = next(event.time for event in events if event.kind == "fault" and "drill" in event.subject)
+    assert all(event.time < drill_s for event in events if event.kind == "config")
+
+
 def test_shrunken_cluster_may_bootstrap_after_losing_every_disk():
     removals = [(at_s, "remove", {"server": "follower", "how": "running", "times": 1}) for at_s in (3, 4)]
     passes(plan_of(*removals, fault(5, "wipe", "all"), servers=4, updates_expect=True))
