@@ -23,6 +23,7 @@ class Reachability(StrEnum):
     UNREACHABLE = "unreachable"  # no connection, for example because packets are dropped
     TLS = "tls"  # the handshake failed, or only one side uses TLS
     INVALID = "invalid"  # the response didn't come from this product
+    UNKNOWN = "unknown"  # this machine ran out of time or resources, which says nothing about the server
 
 
 class Source(StrEnum):
@@ -53,6 +54,15 @@ class Neighbor:
     member: Member
     alive: bool
     over_raft: bool = False  # `alive` is the state of a Raft connection, which ends as soon as the process exits
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class GossipActivity:
+    """What a server's gossip did in its last metrics interval."""
+
+    received: bool  # any packet arrived
+    probe_succeeded: bool  # another server acknowledged a probe, so packets flow in both directions
+    saw_failure: bool  # a probe timed out, or some server came under suspicion
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -123,7 +133,8 @@ class Observation:
     log_indexes: dict[str, int] = field(default_factory=dict)  # how far each log reaches according to the leader, by ID
     log_indexes_age_s: float = 0.0  # how old `log_indexes` can be
     main_loop_active: bool | None = None  # whether the loop that appends the leader's entries is running
-    metrics_interval: str = ""  # identifies the past interval that `main_loop_active` describes, if it's from metrics
+    gossip: GossipActivity | None = None
+    metrics_interval: str = ""  # identifies the past interval that the two fields above describe, if it's from metrics
     leader_contact_s: float | None = None  # the time since it received a Raft message from the leader
     heartbeat_s: float | None = None  # the time since it reached the leader outside Raft
     read_confirmed: bool | None = None  # whether a quorum confirmed a read that was sent to this server

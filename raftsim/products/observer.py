@@ -109,6 +109,7 @@ class Observer:
     silence_s: ClassVar[float] = 2.0  # a working follower is never out of contact with its leader for this long
     commit_s: ClassVar[float] = 4.0  # writes are failing if the commit index stays behind the log for this long
     uses_gossip: ClassVar[bool] = False
+    gossip_fails_late: ClassVar[bool] = False  # gossip lists a silent server as alive for longer than a survey takes
     drops_silent_leader: ClassVar[bool] = False  # a follower only reports a leader that it has recently heard from
     leader_can_hang: ClassVar[bool] = False  # a leader whose disk hangs stays the leader, and its log looks idle
     apply_can_hang: ClassVar[bool] = False  # writes wait for the leader's state machine, which waits for a disk

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import socket
 from typing import Final
 
@@ -10,6 +11,7 @@ from raftsim.products.observation import Reachability
 
 _TIMEOUT_S: Final = 2.0
 _ACCEPT_TIMEOUT_S: Final = 0.5  # the kernel accepts connections, so a busy process doesn't delay this
+_LOCAL_ERRORS: Final = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 
 
 def probe_port(address: str) -> Reachability:
@@ -20,10 +22,8 @@ def probe_port(address: str) -> Reachability:
     """
     try:
         connection = socket.create_connection(endpoint(address), _TIMEOUT_S)
-    except ConnectionRefusedError:
-        return Reachability.REFUSED
-    except (OSError, ValueError):
-        return Reachability.UNREACHABLE
+    except (OSError, ValueError) as error:
+        return classify_failure(error)
     with connection:
         try:
             connection.shutdown(socket.SHUT_WR)
@@ -35,9 +35,18 @@ def probe_port(address: str) -> Reachability:
     return Reachability.OK
 
 
-def accepts_connections(host: str, port: int) -> bool:
+def classify_timeout(host: str, port: int) -> Reachability:
+    """Find out whether a request timed out before or after the kernel accepted its connection."""
     try:
         socket.create_connection((host, port), _ACCEPT_TIMEOUT_S).close()
-    except (OSError, ValueError):
-        return False
-    return True
+    except (OSError, ValueError) as error:
+        return classify_failure(error)
+    return Reachability.SILENT
+
+
+def classify_failure(error: BaseException | None) -> Reachability:
+    """Return what a failed connection shows about the server."""
+    if isinstance(error, ConnectionRefusedError):
+        return Reachability.REFUSED
+    is_local = isinstance(error, OSError) and error.errno in _LOCAL_ERRORS
+    return Reachability.UNKNOWN if is_local else Reachability.UNREACHABLE

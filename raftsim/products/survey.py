@@ -150,8 +150,8 @@ class Surveyor:
         return True
 
     def _timed_out(self, client: Client, source: Source) -> Observation:
-        error = f"no response from {client.address} in time"
-        return Observation(address=client.address, source=source, reach=Reachability.UNREACHABLE, error=error)
+        error = f"the requests to {client.address} didn't finish in time"
+        return Observation(address=client.address, source=source, reach=Reachability.UNKNOWN, error=error)
 
 
 def lists_remote_loopback(observation: Observation, member: Member) -> bool:
@@ -188,13 +188,10 @@ def guess_api_addresses(observation: Observation, members: Iterable[Member]) -> 
 def _reachability_after(error: ApiError, client: Client) -> Reachability:
     """Classify the failure of the first request to a server."""
     cause = error.__cause__
-    if isinstance(cause, ConnectionRefusedError):
-        return Reachability.REFUSED
     if isinstance(cause, TimeoutError):
         url = urlsplit(client.address)
         port = url.port or _DEFAULT_PORTS.get(url.scheme)
-        is_listening = url.hostname and port and ports.accepts_connections(url.hostname, port)
-        return Reachability.SILENT if is_listening else Reachability.UNREACHABLE
+        return ports.classify_timeout(url.hostname, port) if url.hostname and port else Reachability.UNREACHABLE
     if error.status or type(cause).__module__ == "ssl":  # importing ssl would slow down every run
         return Reachability.TLS
-    return Reachability.UNREACHABLE
+    return ports.classify_failure(cause)

@@ -13,8 +13,19 @@ from raftsim.products.observation import Survey
 
 def load_survey(text: str) -> Survey:
     """Parse the output of `dump_survey`. Missing fields get their defaults."""
-    survey: Survey = _convert(json.loads(text), Survey)
+    document = json.loads(text)
+    if document["product"] == "nomad":
+        _assume_working_gossip(document)
+    survey: Survey = _convert(document, Survey)
     return survey
+
+
+def _assume_working_gossip(document: dict[str, Any]) -> None:
+    """Complete the recordings that have no `gossip` field. None of them is about a fault in gossip alone."""
+    for past in document["rounds"]:
+        for seen in past["observations"]:
+            if seen.get("leader"):
+                seen.setdefault("gossip", {"received": True, "probe_succeeded": True, "saw_failure": False})
 
 
 def _convert(value: Any, kind: Any) -> Any:

@@ -12,6 +12,7 @@ import socket
 from collections.abc import Callable, Iterator
 from dataclasses import astuple
 from http.client import BadStatusLine
+from unittest.mock import Mock
 
 import pytest
 
@@ -39,6 +40,7 @@ HEALTHY = "3/3 servers up, tolerates 1 failure\n\nNo commit was observed, but ev
 MEMBERS = "/v3/cluster/member/list"
 MEASURED = {"measured": json.loads(samples.RAFTSIM_STATUS)["measured"]}
 LEADER_METRICS = {"Samples": [{"Name": "product.raft.leader.lastContact", "Count": 8}]}
+GOSSIP_METRICS = {"Counters": [{"Name": "nomad.memberlist.udp.received", "Count": 4}]}
 TOKENS = {
     "NOMAD_TOKEN": "for-nomad",
     "CONSUL_HTTP_TOKEN": "for-consul",
@@ -262,7 +264,7 @@ def _nomad(
     server.on("GET", CONFIGURATION, {"Servers": members})
     server.on("GET", f"{CONFIGURATION}?stale=true", {"Servers": members})
     server.on("GET", HEALTH, {"Servers": reports})
-    server.on("GET", "/v1/metrics", LEADER_METRICS)
+    server.on("GET", "/v1/metrics", LEADER_METRICS | GOSSIP_METRICS)
     server.on("GET", "/v1/agent/members", _gossip(NOMAD, failed=()))
     server.on("GET", "/v1/status/leader", json.dumps("10.1.0.1:4647"))
     return server
@@ -315,7 +317,7 @@ def test_why_reports_the_servers_that_failed_in_gossip(
     server.on("GET", "/v1/agent/members", _gossip(product, failed=(1, 2)))
     shown = _why(capsys, server)
     assert shown.startswith("Unknown, as seen from ")  # the others may have a leader behind a partition
-    assert re.findall(r"(\d) isn't responding", shown) == ["1", "2"]
+    assert re.search(r"have lost contact with \S+1 and \S+2\.", shown)
     ports |= {"1": Reachability.REFUSED, "2": Reachability.REFUSED, "3": Reachability.OK}
     assert _why(capsys, server).startswith("No leader: quorum lost (1/3 servers up, 2 required)\n")
 
@@ -348,7 +350,7 @@ def test_why_quotes_and_escapes_what_servers_report(
 
 
 def test_why_compares_the_leaders_that_servers_report(
-    servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+    servers: Callable[[], Stub], ports: dict[str, Reachability], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     first, second = _changing(servers(), monkeypatch), _nomad(servers())
     second.on("GET", CONFIGURATION, "No cluster leader", status=500)
@@ -356,6 +358,7 @@ def test_why_compares_the_leaders_that_servers_report(
         second.on("GET", "/v1/status/leader", json.dumps(leader))
         assert f"{second.address} is running but isn't in contact with the leader" in _why(capsys, first, second)
     _changing(second, monkeypatch)  # either server can provide the latest report
+    ports |= dict.fromkeys("123", Reachability.OK)
     assert _why(capsys, first, second) == f"Healthy: leader n1, {HEALTHY}"
 
 
@@ -364,7 +367,6 @@ def test_why_compares_the_leaders_that_servers_report(
     [
         (Reachability.REFUSED, "is down"),
         (Reachability.SILENT, "is paused or hung"),
-        (Reachability.UNREACHABLE, "isn't responding"),
     ],
 )
 def test_port_probe_overrides_stale_health_report(
@@ -380,10 +382,12 @@ def test_port_probe_overrides_stale_health_report(
 
 
 def test_twin_marks_unreachable_server_as_assumed_down(
-    servers: Callable[[], Stub], ports: dict[str, Reachability], capsys: Capture
+    servers: Callable[[], Stub], ports: dict[str, Reachability], monkeypatch: pytest.MonkeyPatch, capsys: Capture
 ) -> None:
     ports |= {"1": Reachability.OK, "2": Reachability.OK}
     assert main(["twin", f"-address={_nomad(servers()).address}"]) == 0
+    assert "n3 is down" not in capsys.readouterr().err  # a timeout alone can come from a firewall
+    assert main(["twin", f"-address={_changing(servers(), monkeypatch, stuck=True).address}"]) == 0
     assert re.search(r"Assumed:\s+n3 is down", capsys.readouterr().err)
 
 
@@ -396,7 +400,40 @@ def test_firewalled_raft_ports_are_not_failures(
     capsys: Capture,
 ) -> None:
     ports |= {"1": others, "2": Reachability.OK, "3": others}  # the command runs on n2
-    assert _why(capsys, _changing(servers(), monkeypatch)) == f"Healthy: leader n1, {HEALTHY}"
+    server = _changing(servers(), monkeypatch)
+    verdict, remark = _why(capsys, server).split("\n\n")
+    assert verdict == f"Unknown, as seen from {server.address}: leader n1, writes commit"
+    assert "nothing shows that n1 and n3 can accept" in remark
+
+
+def test_unfinished_observation_is_not_a_failed_connection(
+    servers: Callable[[], Stub], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
+    monkeypatch.setattr(survey, "ParallelTasks", lambda: Mock(wait=lambda _deadline: False))
+    main(["why", "-json", f"-address={_nomad(servers()).address}"])
+    document = json.loads(capsys.readouterr().out)
+    assert (document["Health"], document["Findings"]) == ("unknown", [])
+
+
+def test_busy_nomad_is_observed_until_its_next_gossip_metrics(
+    servers: Callable[[], Stub], ports: dict[str, Reachability], monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
+    server, sleep, numbers = _nomad(servers()), watch.time.sleep, itertools.count(1)
+    working = GOSSIP_METRICS | {"Timestamp": "first"}
+    failing = {"Counters": [{"Name": "nomad.memberlist.udp.sent"}], "Timestamp": "second"}
+
+    def update(seconds: float) -> None:
+        sleep(seconds)
+        number = next(numbers)
+        _nomad(server, ("0s", f"{number}ms", f"{number}ms"), (9 + number,) * 3)
+        server.on("GET", "/v1/metrics", working if number < 12 else failing)
+
+    server.on("GET", "/v1/metrics", working)
+    monkeypatch.setattr(watch.time, "sleep", update)
+    monkeypatch.setattr(watch, "TIME_LIMIT_S", 600)
+    monkeypatch.setattr(watch, "PATIENCE_S", 20)
+    ports |= dict.fromkeys("123", Reachability.OK)
+    assert "Gossip with n1, n2, and n3 couldn't be verified" in _why(capsys, server)
 
 
 def test_unchanging_last_contact_means_disconnected(
@@ -789,7 +826,9 @@ def test_autopilot_report_shows_the_log_progress(
     servers: Callable[[], Stub],
     monkeypatch: pytest.MonkeyPatch,
     capsys: Capture,
+    ports: dict[str, Reachability],
 ) -> None:
+    ports |= dict.fromkeys("123", Reachability.OK)
     assert _why(capsys, _changing(servers(), monkeypatch, indexes=indexes)).startswith(verdict)
 
 

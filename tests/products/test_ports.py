@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import errno
 import socket
 from concurrent.futures import ThreadPoolExecutor
+from unittest.mock import Mock
 
 import pytest
 
 from raftsim.products import ports
 from raftsim.products.observation import Reachability
+
+
+def test_lack_of_local_resources_says_nothing_about_the_server(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(socket, "create_connection", Mock(side_effect=OSError(errno.EMFILE, "Too many open files")))
+    assert ports.probe_port("127.0.0.1:1") is ports.classify_timeout("127.0.0.1", 1) is Reachability.UNKNOWN
 
 
 def test_probing_dead_running_and_paused_servers(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -18,6 +18,8 @@ def has_blocked_port(server: Server, cluster: ClusterState) -> bool:
 
 def cut_off_servers(cluster: ClusterState) -> list[Server]:
     """Return the servers without a working link. If nothing shows which end of a link is at fault, return both."""
+    if cluster.in_state([State.UNKNOWN], cluster.voters):
+        return []  # any server may have a working link to that voter
     suspects = _suspects(cluster)
     isolated = [server for server in suspects if _is_isolated(server, suspects)]
     if isolated:

@@ -9,6 +9,7 @@ from raftsim.ops.why import repair_steps
 from raftsim.ops.why.case import Case, keys_of
 from raftsim.ops.why.evidence import own_view
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
+from raftsim.ops.why.reliability import Risk
 from raftsim.ops.why.server_state import CANNOT_VOTE, State
 from raftsim.products.observation import Reachability, Source
 
@@ -23,6 +24,7 @@ def cluster_findings(case: Case) -> Iterator[Finding]:
         _failing_reads,
         _alarms,
         _strays,
+        _failing_gossip,
         _missing_permission,
         _unusable_addresses,
     ):
@@ -68,11 +70,14 @@ def _no_leader(case: Case) -> Iterator[Finding]:
         return
     is_proven = cluster.has_quorum is False
     summary = "No leader has been elected." if is_proven else "No leader was found, but one may exist out of reach."
+    evidence = [f"{name} reports {own_view(own, case)}." for name, own in sorted(views.items())]
+    if lost := [server for server in cluster.in_state([State.UNKNOWN]) if server.failed_in_gossip]:
+        evidence.append(f"The servers that responded have lost contact with {case.names(lost)}.")
     retry = Step("An election may be in progress, so check again with the addresses of all servers")
     yield Finding(
         cause=Cause.NO_LEADER,
         summary=summary,
-        evidence=tuple(f"{name} reports {own_view(own, case)}." for name, own in sorted(views.items())),
+        evidence=tuple(evidence),
         confidence=Confidence.PROVEN if is_proven else Confidence.SYMPTOM,
         steps=(retry, repair_steps.check_network("the servers", case), repair_steps.inspect(case)),
     )
@@ -174,6 +179,24 @@ def _strays(case: Case) -> Iterator[Finding]:
             confidence=Confidence.SYMPTOM,
             steps=(Step(f"Add {name}'s API address to -address, to see whether it has formed a separate cluster"),),
         )
+
+
+def _failing_gossip(case: Case) -> Iterator[Finding]:
+    evidence_by_risk = {
+        Risk.FAILED_IN_GOSSIP: "The gossip pool doesn't list it as alive.",
+        Risk.RECEIVES_NO_GOSSIP: "Its latest metrics show that it sent gossip packets, but didn't receive any.",
+    }
+    for risk, evidence in evidence_by_risk.items():
+        for server in case.cluster.with_risk(risk):
+            name = case.name(server)
+            yield Finding(
+                cause=Cause.NETWORK,
+                servers=(server.key,),
+                summary=f"{name} takes part in Raft, but its gossip is failing, so autopilot may remove it.",
+                evidence=(evidence,),
+                confidence=Confidence.LIKELY,
+                steps=(Step(f"Check that the other servers can reach {name}'s gossip port over both UDP and TCP"),),
+            )
 
 
 def _missing_permission(case: Case) -> Iterator[Finding]:

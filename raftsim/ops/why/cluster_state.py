@@ -9,10 +9,12 @@ from typing import Final
 from raftsim.ops.why.gossip_pool import find_strays
 from raftsim.ops.why.leadership import Claim, best_configuration, find_claim, time_without_claim
 from raftsim.ops.why.log_progress import LogProgress, measure_progress
+from raftsim.ops.why.reliability import Risk, find_risks
 from raftsim.ops.why.roster import Server, build_roster
 from raftsim.ops.why.server_state import CANNOT_VOTE, WORKING, Context, State, follower_report, is_caught_up, state_of
 from raftsim.products.observation import Alarm, Member, Observation, Reachability, Survey, host_in
 from raftsim.products.observer import Observer
+from raftsim.products.registry import PRODUCTS
 
 _ELECTION_S: Final = 2.5  # a shorter time without a leader is a normal election rather than an outage
 _REPLICATING: Final = (*WORKING, State.LAGGING)
@@ -25,6 +27,7 @@ class ClusterState:
     observations: Sequence[Observation]
     servers: Sequence[Server]
     states: dict[str, State]  # by server key
+    risks: dict[str, Risk]  # by server key, for the working members that have one
     claim: Claim | None
     has_quorum: bool | None  # whether a leader has a quorum, or None if neither is proven
     progress: LogProgress
@@ -40,6 +43,9 @@ class ClusterState:
 
     def in_state(self, states: Collection[State], servers: Sequence[Server] | None = None) -> list[Server]:
         return [server for server in (self.servers if servers is None else servers) if self.state(server) in states]
+
+    def with_risk(self, risk: Risk) -> list[Server]:
+        return [server for server in self.servers if self.risks.get(server.key) is risk]
 
     @property
     def members(self) -> list[Server]:
@@ -76,14 +82,15 @@ class ClusterState:
         """How many more voters can fail, or None unless writes commit and the state of every voter is known."""
         if not self.writable or not self.voters or self.in_state([State.UNKNOWN], self.voters):
             return None
-        return max(0, len(self.in_state(WORKING, self.voters)) - self.quorum)
+        spare = max(0, len(self.in_state(WORKING, self.voters)) - self.quorum)
+        return None if spare and any(voter.key in self.risks for voter in self.voters) else spare
 
     @property
     def is_fully_verified(self) -> bool:
         """Whether there's positive evidence that writes commit and that every member works."""
         if not self.writable or not self.voters or any(server.just_timed_out for server in self.servers):
             return False
-        return self.in_state(WORKING, self.members) == self.members and not self.may_be_split
+        return self.in_state(WORKING, self.members) == self.members and not self.risks and not self.may_be_split
 
 
 def prove(
@@ -95,7 +102,7 @@ def prove(
     servers = build_roster(survey, observations, others, configuration)
     voters = _voters(servers)
     progress = measure_progress(claim, voters, observer.commit_s)
-    context = _context(servers, claim, progress, observer)
+    context = _context(servers, claim, progress, observer, survey.product)
     states = {server.key: state_of(server, context) for server in servers}
     has_quorum = _has_quorum(servers, states, claim)
     leader_is_unidentified = bool(claim and _rejects_valid_credentials(claim, observations))
@@ -127,6 +134,7 @@ def prove(
         observations=observations,
         servers=servers,
         states=states,
+        risks=find_risks(survey, servers, states, claim, observer),
         claim=claim,
         has_quorum=has_quorum,
         progress=progress,
@@ -173,8 +181,12 @@ def _rejects_valid_credentials(claim: Claim, observations: Sequence[Observation]
 
 def _cannot_forward(servers: Sequence[Server], states: dict[str, State]) -> bool:
     """Return whether the leader's Raft port times out both for this machine and for a follower that forwards to it."""
+    if not any(server.port is Reachability.OK for server in servers):
+        return False
     is_blocked = any(
-        states[server.key] is State.LEADER and server.port is Reachability.UNREACHABLE for server in servers
+        states[server.key] is State.LEADER and server.port is Reachability.UNREACHABLE
+        for server in servers
+        if server.response
     )
     return is_blocked and any(server.response and server.response.forwarding_timed_out for server in servers)
 
@@ -191,7 +203,9 @@ def _too_few_can_vote(voters: Sequence[Server], states: dict[str, State]) -> boo
     return bool(voters) and 2 * len(available) <= len(voters)
 
 
-def _context(servers: Sequence[Server], claim: Claim | None, progress: LogProgress, observer: Observer) -> Context:
+def _context(
+    servers: Sequence[Server], claim: Claim | None, progress: LogProgress, observer: Observer, product: str
+) -> Context:
     leader_port = next((server.port for server in servers if claim and claim.is_by(server.member)), None)
     hidden_leaders = [server for server in servers if _is_hidden_leader(server, servers, observer)]
     is_rejected = Reachability.REFUSED in (leader_port, *(server.port for server in hidden_leaders))
@@ -202,6 +216,7 @@ def _context(servers: Sequence[Server], claim: Claim | None, progress: LogProgre
         reaches_members=trusts_ports or any(_responds_directly(server, servers) for server in servers),
         silence_s=observer.silence_s,
         knows_members=any(server.listed and server.member.id for server in servers),
+        unnamed_until_started=PRODUCTS[product].unnamed_until_started,
         is_leaderless={server.response.leader for server in servers if server.response} - {None} == {""},
         trusts_ports=trusts_ports,
         trusts_timeouts=leader_port is Reachability.OK,

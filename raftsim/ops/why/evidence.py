@@ -40,7 +40,7 @@ def _sentences(server: Server, case: Case) -> Iterator[str]:
         yield f"The server at {server.foreign.address} reports a different cluster."
     elif api and api.responded:
         yield from _self_reported(api, case)
-    elif api and (api.source is not Source.GUESSED or api.reach is server.port):
+    elif api and api.reach in _FAILURES and (api.source is not Source.GUESSED or api.reach is server.port):
         is_invalid = api.reach is Reachability.INVALID
         yield f"{api.error}." if is_invalid else _failure(case.name(server), "API address", api.address, api.reach)
     if server.port in _FAILURES and not (api and api.sealed):

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from raftsim.base.phrases import listed
 from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.findings import Step
+from raftsim.ops.why.reliability import Risk
 from raftsim.ops.why.server_state import State
+from raftsim.products.observation import Reachability
 
 
 def missing_evidence(diagnosis: Diagnosis) -> list[Step]:
     """Return a step for each missing fact. An unknown verdict always gets a step, unless a finding explains it."""
-    steps = [*_unverified_commits(diagnosis), *_unverified_servers(diagnosis)]
+    gaps = (_unfinished_requests, _unverified_commits, _unverified_servers, _unverified_reliability)
+    steps = [step for gap in gaps for step in gap(diagnosis)]
     if diagnosis.health is Health.UNKNOWN and diagnosis.seen_from and not (steps or diagnosis.findings):
         missing = "a leader with a quorum" if diagnosis.case.cluster.voters else "the voters"
         return [Step(f"The responses don't show {missing}. Check again with every server's address in -address")]
@@ -31,6 +35,15 @@ def notes(diagnosis: Diagnosis) -> list[str]:
     return sentences
 
 
+def _unfinished(diagnosis: Diagnosis) -> list[str]:
+    return [seen.address for seen in diagnosis.observations if seen.reach is Reachability.UNKNOWN]
+
+
+def _unfinished_requests(diagnosis: Diagnosis) -> Iterator[Step]:
+    if addresses := _unfinished(diagnosis):
+        yield Step(f"The requests to {listed(addresses)} didn't finish. This machine may be overloaded, so check again")
+
+
 def _unverified_commits(diagnosis: Diagnosis) -> Iterator[Step]:
     cluster, access = diagnosis.case.cluster, diagnosis.case.repairs.log_access
     if not cluster.has_quorum or cluster.writable is not None:
@@ -46,7 +59,9 @@ def _unverified_commits(diagnosis: Diagnosis) -> Iterator[Step]:
 def _unverified_servers(diagnosis: Diagnosis) -> Iterator[Step]:
     case, cluster = diagnosis.case, diagnosis.case.cluster
     unverified = cluster.in_state([State.UNKNOWN], cluster.members)
-    silent = [server for server in unverified if not server.response]
+    silent = [
+        server for server in unverified if not server.response and server.api_address not in _unfinished(diagnosis)
+    ]
     responding = [server for server in unverified if server.response]
     if silent:
         yield Step(f"The state of {case.names(silent)} couldn't be verified. Pass every server's address to -address")
@@ -56,3 +71,19 @@ def _unverified_servers(diagnosis: Diagnosis) -> Iterator[Step]:
         yield Step(f"The state of {case.names(responding)} couldn't be verified. {advice}")
     if cluster.may_be_split:
         yield Step("The gossip pool couldn't be read, so it may have other leaders. Use a token with node:read")
+
+
+def _unverified_reliability(diagnosis: Diagnosis) -> Iterator[Step]:
+    case = diagnosis.case
+    if not diagnosis.writable:
+        return
+    if servers := case.cluster.with_risk(Risk.LISTENER_UNVERIFIED):
+        yield Step(
+            f"Replication works, but nothing shows that {case.names(servers)} can accept the new connections that an"
+            " election needs. Check again from a machine that reaches every server's API or Raft port"
+        )
+    if servers := case.cluster.with_risk(Risk.GOSSIP_UNVERIFIED):
+        yield Step(
+            f"Gossip with {case.names(servers)} couldn't be verified, and autopilot removes servers whose gossip fails."
+            " Pass every server's address to -address, allow /v1/metrics, and check again"
+        )

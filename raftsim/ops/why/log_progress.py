@@ -102,6 +102,8 @@ class LogProgress:
         earlier = [sample for sample in self.samples if self.samples[-1].at_s - sample.at_s >= LAG_S + age_s]
         if any(index < sample.committed for sample in earlier):
             return False
+        if age_s and self._always_trails(server, age_s):
+            return None
         return True if any(sample.target is not None and index >= sample.target for sample in self.samples) else None
 
     def position(self, server: Server) -> tuple[int | None, float]:
@@ -110,6 +112,18 @@ class LogProgress:
             return server.response.commit_index, 0.0
         latest = self.samples[-1] if self.samples else None
         return (latest.indexes.get(server.member.id), latest.age_s) if latest else (None, 0.0)
+
+    def _always_trails(self, server: Server, age_s: float) -> bool:
+        """Return whether every periodic report shows the server more than LAG_S worth of entries behind the quorum.
+
+        The reports' age would otherwise hide such a lag.
+        """
+        first, last = self.samples[0], self.samples[-1]
+        entries_per_s = (self.committed - first.committed) / (last.at_s - first.at_s + age_s)
+        keys = {server.key, *(voter.key for voter in self.voters)}
+        complete = [sample.indexes for sample in self.samples if keys <= sample.indexes.keys()]
+        gaps = [_quorum_index(indexes, self.voters) - indexes[server.key] for indexes in complete]
+        return min(gaps, default=0) > entries_per_s * LAG_S
 
     def _waiting_s(self, until: _Sample) -> float:
         waiting = (sample for sample in self.samples if until.committed <= sample.committed < (sample.last_index or 0))

@@ -56,7 +56,9 @@ def _is_up(server: Server, diagnosis: Diagnosis) -> bool | None:
     if state is State.LEADERLESS:
         return True if cluster.has_quorum is False else None
     if state is State.FOLLOWER:
-        return True if diagnosis.writable or cluster.alarms else None
+        # A model's leader is always up, so the followers stand in for any doubt about the leader.
+        is_at_risk = any(member and member.key in cluster.risks for member in (server, cluster.leader))
+        return True if (diagnosis.writable or cluster.alarms) and not is_at_risk else None
     return None if state is State.UNKNOWN else state is State.LEADER
 
 

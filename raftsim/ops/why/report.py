@@ -96,7 +96,7 @@ def unreachable_error(observations: Sequence[Observation]) -> ApiError:
     """Return the error to report when no server responded."""
     given = [observation for observation in observations if observation.source is Source.GIVEN]
     message, first = "; ".join(observation.error for observation in given), given[0]
-    if first.reach in (Reachability.REFUSED, Reachability.SILENT, Reachability.UNREACHABLE):
+    if first.reach in (Reachability.REFUSED, Reachability.SILENT, Reachability.UNREACHABLE, Reachability.UNKNOWN):
         return Unreachable(message, first.address, hint=first.hint, timed_out=first.reach is Reachability.SILENT)
     if first.reach is Reachability.INVALID and first.hint:  # hints only appear on a terminal
         return ApiError(f"{message}. {first.hint}")

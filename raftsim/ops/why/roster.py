@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from raftsim.products.observation import LocalProcess, Member, Observation, Reachability, Source, Survey, host_in
@@ -19,8 +19,9 @@ class Server:
     foreign: Observation | None = None  # from a server of another cluster that has this server's address
     port: Reachability | None = None  # the state of its Raft port
     process: LocalProcess | None = None
-    just_timed_out: bool = False  # a request timed out that worked in the previous round, so it may only be slow
+    just_timed_out: bool = False  # a request was cut short or failed for the first time, so it may only be slow
     failed_in_gossip: bool = False  # every server that reports on it has lost contact with it
+    lost_by_cluster: bool = False  # the leader or half of the members say so, and not just an isolated server
 
     @property
     def key(self) -> str:
@@ -81,6 +82,7 @@ def build_roster(
             observation=observed.get(member),
             foreign=foreign.get(member),
             failed_in_gossip=_failed_in_gossip(member, own),
+            lost_by_cluster=_is_lost_by_cluster(member, observed, len(members)),
         )
         for member in members
     ]
@@ -102,11 +104,21 @@ def _failed_in_gossip(member: Member, observations: Sequence[Observation]) -> bo
     return {neighbor.alive for neighbor in neighbors if neighbor.member.address == member.address != ""} == {False}
 
 
+def _is_lost_by_cluster(member: Member, observed: Mapping[Member, Observation], size: int) -> bool:
+    witnesses = [seen for seen in observed.values() if _failed_in_gossip(member, [seen])]
+    return 2 * len(witnesses) >= size or any(seen.is_leader for seen in witnesses)
+
+
 def _just_timed_out(current: Observation | None, survey: Survey) -> bool:
-    if current is None or len(survey.rounds) < 2:
+    if current is None:
         return False
+    if current.reach is Reachability.UNKNOWN:
+        return True
+    timed_out = current.reach in (Reachability.SILENT, Reachability.UNREACHABLE)
+    if len(survey.rounds) < 2:  # if this machine couldn't even finish one round, it may have caused the timeout
+        return timed_out and any(seen.reach is Reachability.UNKNOWN for seen in survey.rounds[0].observations)
     previous = [seen for seen in survey.rounds[-2].observations if seen.address == current.address]
-    if current.reach in (Reachability.SILENT, Reachability.UNREACHABLE):
+    if timed_out:
         return any(seen.responded for seen in previous)
     if current.server_error:
         return any(seen.responded and not seen.server_error for seen in previous)

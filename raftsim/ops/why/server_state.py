@@ -60,6 +60,7 @@ class Context:
     progress: LogProgress
     silence_s: float  # a working follower is never out of contact for this long
     knows_members: bool
+    unnamed_until_started: bool  # the product lists a new member without a name until its first start
     is_leaderless: bool  # the servers that responded report that they have no leader
     reaches_members: bool  # this machine reaches a member directly, and not only through a load balancer or tunnel
     trusts_ports: bool  # this machine reaches Raft ports, so a refusal doesn't come from a firewall
@@ -225,7 +226,9 @@ def _state_without_contact(server: Server, context: Context, *, in_contact: bool
     """Return the state of a silent member that isn't known to be in contact with the leader."""
     report = follower_report(server, context.claim)
     # A firewall may block an address that the user didn't give, so the cluster has to confirm a failure there.
-    is_confirmed = context.reaches_members and (in_contact is False or server.failed_in_gossip or context.is_leaderless)
+    is_lost = server.failed_in_gossip and server.lost_by_cluster
+    is_missed = (server.failed_in_gossip or context.is_leaderless) and server.port is not Reachability.UNREACHABLE
+    is_confirmed = context.reaches_members and (in_contact is False or is_lost or is_missed)
     meaningful_sources = (Source.GIVEN, Source.LISTED) if is_confirmed else (Source.GIVEN,)
     api = server.observation if server.observation and server.observation.source in meaningful_sources else None
     if api and api.reach in _STATE_BY_REACH and server.port is not Reachability.OK:
@@ -236,9 +239,10 @@ def _state_without_contact(server: Server, context: Context, *, in_contact: bool
         return State.DISCONNECTED if server.port is Reachability.OK or server.process else State.UNREACHABLE
     if server.port is Reachability.OK:
         return State.UNKNOWN
-    is_cut_off = context.trusts_timeouts and server.port is Reachability.UNREACHABLE
-    api_failed = api is not None and api.reach not in MISCONFIGURED
-    return State.UNREACHABLE if is_cut_off or api_failed or server.failed_in_gossip else State.UNKNOWN
+    # A timeout looks the same as a firewall, and a server that has lost the others may itself be isolated.
+    api_failed = api is not None and api.source is Source.GIVEN and api.reach not in MISCONFIGURED
+    never_started = context.unnamed_until_started and server.member.id and not server.member.name
+    return State.UNREACHABLE if api_failed or is_lost or never_started else State.UNKNOWN
 
 
 def _is_recent(contact_s: float | None, at_s: float, context: Context) -> bool | None:

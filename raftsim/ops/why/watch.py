@@ -49,7 +49,8 @@ def watch(servers: Servers) -> Diagnosis:
             diagnosis = diagnose(survey)
         is_overdue = previous is not None and started_s >= patience_s
         is_final = is_overdue or _is_settled(diagnosis, previous if discover else None)
-        if (is_final and not _awaits_metrics(diagnosis)) or surveyor.elapsed_s >= TIME_LIMIT_S:
+        awaits_gossip = surveyor.observer.gossip_fails_late and _awaits_gossip(diagnosis, survey)
+        if (is_final and not awaits_gossip and not _awaits_metrics(diagnosis)) or surveyor.elapsed_s >= TIME_LIMIT_S:
             break
         discover = discover or bool(diagnosis.findings) or diagnosis.case.cluster.claim is None
         time.sleep(_INTERVAL_S if previous else _FIRST_INTERVAL_S)
@@ -86,7 +87,7 @@ def _is_settled(diagnosis: Diagnosis, previous: Diagnosis | None) -> bool:
         return False
     if not diagnosis.seen_from or all(seen.sealed or not seen.initialized for seen in cluster.observations):
         return True
-    if diagnosis.writable is None or cluster.in_state([State.UNKNOWN], cluster.members):
+    if diagnosis.writable is None or cluster.in_state([State.UNKNOWN], cluster.members) or cluster.risks:
         return False
     return not any(finding.cause in _MAY_PASS for finding in diagnosis.findings)
 
@@ -95,6 +96,15 @@ def _awaits_metrics(diagnosis: Diagnosis) -> bool:
     """Return whether the leader looks idle, and its next metrics will show whether it hangs."""
     claim, progress = diagnosis.case.cluster.claim, diagnosis.case.cluster.progress
     return bool(claim and claim.has_outdated_metrics and progress.commits and not progress.saw_commit)
+
+
+def _awaits_gossip(diagnosis: Diagnosis, survey: Survey) -> bool:
+    """Return whether a working cluster's gossip metrics are still from before the survey."""
+    first, latest = (
+        {(seen.address, seen.metrics_interval) for seen in past.observations if seen.metrics_interval}
+        for past in (survey.rounds[0], survey.rounds[-1])
+    )
+    return bool(diagnosis.writable and first & latest) and len(diagnosis.case.cluster.members) > 1
 
 
 def _outline(diagnosis: Diagnosis) -> list[tuple[Cause, tuple[str, ...]]]:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from raftsim.products.hashicorp.observe import AgentObserver
 from raftsim.products.hashicorp.raft_metrics import with_main_loop_state
 from raftsim.products.nomad.endpoints import METRICS
+from raftsim.products.nomad.gossip_metrics import gossip_activity_in
 from raftsim.products.observation import Observation
 from raftsim.products.observer import Repairs, ServerSession, document_of
 
@@ -17,9 +19,20 @@ class NomadObserver(AgentObserver):
         log_access=f"Pass the leader's address, allow {METRICS}, and use a token with operator:read and agent:read",
     )
     stats_key = "nomad"
+    gossip_fails_late = True
+
+    def observe(self, session: ServerSession) -> Observation:
+        observation = super().observe(session)
+        is_discovered_follower = observation.leader and not (session.given or observation.is_leader)
+        return _with_metrics(observation, session) if is_discovered_follower else observation
 
     def with_leader_check(self, observation: Observation, session: ServerSession) -> Observation:
-        return with_main_loop_state(observation, document_of(session.request(METRICS)))
+        return _with_metrics(observation, session)
+
+
+def _with_metrics(observation: Observation, session: ServerSession) -> Observation:
+    metrics = document_of(session.request(METRICS))
+    return replace(with_main_loop_state(observation, metrics), gossip=gossip_activity_in(metrics))
 
 
 OBSERVER: Final = NomadObserver()

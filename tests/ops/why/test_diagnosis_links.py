@@ -11,6 +11,7 @@ from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause, Confidence
 from raftsim.products.observation import (
     FollowerReport,
+    GossipActivity,
     LeaderReport,
     Member,
     Neighbor,
@@ -38,6 +39,7 @@ def view(own: Member, members: Sequence[Member], leader: str = "", lost: Collect
         leader=leader,
         is_leader=leader == own.id,
         leader_contact_s=0.0 if leader else None,
+        gossip=GossipActivity(received=True, probe_succeeded=True, saw_failure=False),
         members=tuple(members),
         neighbors=tuple(Neighbor(member=other, alive=other.id not in lost) for other in members),
     )

@@ -10,7 +10,7 @@ from raftsim.ops.why.diagnosis import Health, diagnose
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.gaps import missing_evidence, notes
 from raftsim.ops.why.query_cluster import describe_cluster
-from raftsim.products.observation import Source
+from raftsim.products.observation import Observation, Reachability, Source
 from tests.ops.why.recordings import NAMES, edited, recorded
 
 VERDICTS = {
@@ -22,7 +22,13 @@ VERDICTS = {
     "quorum-stuck": (Health.OUTAGE, None),
     "leader-disk-hangs": (Health.OUTAGE, None),
     "leader-apply-hangs": (Health.OUTAGE, None),
-    "leader-out-of-files": (Health.DEGRADED, 1),
+    "leader-out-of-files": (Health.DEGRADED, None),
+    "follower-out-of-files": (Health.DEGRADED, 0),
+    "follower-disk-slow": (Health.DEGRADED, 0),
+    "large-packets-dropped": (Health.DEGRADED, 0),
+    "partial-partition": (Health.DEGRADED, 0),
+    "gossip-blocked": (Health.DEGRADED, None),
+    "one-way-loss": (Health.OUTAGE, None),
     "audit-log-full": (Health.OUTAGE, None),
     "three-leaders": (Health.UNKNOWN, None),
 }
@@ -97,6 +103,16 @@ def test_discovered_leader_that_ignores_connections_is_reported() -> None:
 def test_missing_contact_time_does_not_prove_that_the_leader_is_gone() -> None:
     survey = recorded("nomad.leader-out-of-files.full")
     assert diagnose(edited(survey, lambda seen: replace(seen, report=None, leader_contact_s=None))).writable is None
+
+
+def test_timeout_in_an_unfinished_first_round_accuses_no_server() -> None:
+    survey = recorded("consul.busy.full")
+    first, second, third = survey.rounds[0].observations
+    unfinished = Observation(address=second.address, reach=Reachability.UNKNOWN)
+    silent = Observation(address=third.address, reach=Reachability.SILENT)
+    diagnosis = diagnose(replace(survey, rounds=(replace(survey.rounds[0], observations=(first, unfinished, silent)),)))
+    assert (diagnosis.health, diagnosis.findings) == (Health.UNKNOWN, ())
+    assert "may be overloaded" in missing_evidence(diagnosis)[0].description
 
 
 def test_brief_internal_errors_are_not_an_outage() -> None:

@@ -14,7 +14,7 @@ from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.query_cluster import describe_cluster
 from raftsim.ops.why.report import remarks
 from raftsim.products.merge_outputs import merge
-from raftsim.products.observation import Member, Observation, Reachability, Source, Survey
+from raftsim.products.observation import Member, Observation, Reachability, Source, Survey, host_in
 from raftsim.scenario.language.load import parse
 from tests.hypothesis_profiles import scaled_examples
 from tests.ops.why.recordings import NAMES, edited, recorded
@@ -23,6 +23,7 @@ from tests.products.saved import scenario_of
 Removal = Callable[[Observation], Observation | None]
 OPTIONAL_FIELDS = (
     "commit_index",
+    "gossip",
     "heartbeat_counts",
     "heartbeat_s",
     "last_index",
@@ -62,8 +63,9 @@ REMOVALS: dict[str, Removal] = {
     "address": lambda _: None,
     "rejected address": blocked(Reachability.REFUSED),
     "filtered address": blocked(Reachability.UNREACHABLE),
+    "time": lambda seen: Observation(address=seen.address, source=seen.source, reach=Reachability.UNKNOWN),
     "agent permission": without("term", "commit_index", "last_index", "leader_contact_s"),
-    "metrics permission": without("heartbeat_counts", "main_loop_active", "metrics_interval"),
+    "metrics permission": without("gossip", "heartbeat_counts", "main_loop_active", "metrics_interval"),
     "autopilot permission": without_autopilot,
     **{name: without(name) for name in OPTIONAL_FIELDS},
 }
@@ -78,6 +80,16 @@ def with_filtered_ports(survey: Survey) -> Survey:
     return replace(survey, rounds=tuple(rounds))
 
 
+def behind_firewall(survey: Survey, addresses: Collection[str]) -> Survey:
+    """Drop every packet from this machine to these servers, while the others stay reachable."""
+    hosts = set(map(host_in, addresses))
+    rounds = []
+    for past in reduced(survey, "filtered address", addresses).rounds:
+        filtered = {address: Reachability.UNREACHABLE for address in past.ports if host_in(address) in hosts}
+        rounds.append(replace(past, ports=past.ports | filtered))
+    return replace(survey, rounds=tuple(rounds))
+
+
 def addresses_in(survey: Survey) -> list[str]:
     return [seen.address for seen in survey.rounds[-1].observations]
 
@@ -88,17 +100,8 @@ def accused(diagnosis: Diagnosis) -> set[str]:
     return {server.member.address for server in diagnosis.case.cluster.members if server.key in keys}
 
 
-def hides_listener_fault(full: Diagnosis, partial: Diagnosis) -> bool:
-    """Return whether Raft works, and the only fault is in listeners that `partial` has no connection to."""
-    before, after = (
-        {server.member.address for server in diagnosis.case.cluster.members if server.ignores_connections}
-        for diagnosis in (full, partial)
-    )
-    return full.case.cluster.is_fully_verified and bool(before) and accused(full) == before and not after
-
-
 def check_verdict(full: Diagnosis, partial: Diagnosis) -> None:
-    assert partial.health is not Health.HEALTHY or full.health is Health.HEALTHY or hides_listener_fault(full, partial)
+    assert partial.health is not Health.HEALTHY or full.health is Health.HEALTHY
     assert {full.writable, partial.writable} != {True, False}
     assert (partial.tolerance or 0) <= (full.tolerance or 0)
     assert accused(partial) <= accused(full)
@@ -114,7 +117,9 @@ def check_model(diagnosis: Diagnosis) -> None:
     start = initial_state(model)
     if diagnosis.tolerance is not None:
         assert start.tolerance <= diagnosis.tolerance
-    elif not diagnosis.writable and len(start.voters) > 1:
+    elif diagnosis.writable:
+        assert model.assumed_up or model.assumed_voters or start.tolerance <= 0
+    elif len(start.voters) > 1 and model.membership_known:  # otherwise, `plan` can't tell
         assert replace(start, down=start.down | set(model.assumed_up)).tolerance < 0
 
 
@@ -124,6 +129,9 @@ def test_each_removal(name: str) -> None:
     full, addresses = diagnose(survey), addresses_in(survey)
     check_model(full)
     check_verdict(full, diagnose(edited(survey, without_token)))
+    for address in addresses:
+        check_verdict(full, diagnose(behind_firewall(survey, [address])))
+        check_verdict(full, diagnose(behind_firewall(survey, set(addresses) - {address})))
     for removal in REMOVALS:
         for chosen in (addresses, *([address] for address in addresses)):
             partial = reduced(survey, removal, chosen)

@@ -1,0 +1,75 @@
+"""Finds the members that replicate now, but that the cluster may not be able to rely on after a failure.
+
+Replication only uses the leader's existing connections. An election needs new ones, which a server that's out of file
+descriptors can't accept. And autopilot removes a server whose gossip fails, however well it replicates.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from enum import Enum, auto
+from typing import Final
+
+from raftsim.ops.why.leadership import Claim
+from raftsim.ops.why.roster import Server
+from raftsim.ops.why.server_state import WORKING, State, follower_report
+from raftsim.products.observation import GossipActivity, Observation, Reachability, Survey, host_in
+from raftsim.products.observer import Observer
+
+_MAY_GOSSIP: Final = (*WORKING, State.LAGGING, State.UNKNOWN)
+
+
+class Risk(Enum):
+    FAILED_IN_GOSSIP = auto()
+    RECEIVES_NO_GOSSIP = auto()
+    GOSSIP_UNVERIFIED = auto()
+    LISTENER_UNVERIFIED = auto()
+
+
+def find_risks(
+    survey: Survey, servers: Sequence[Server], states: Mapping[str, State], claim: Claim | None, observer: Observer
+) -> dict[str, Risk]:
+    """Return the most serious risk of each working member that has one, by server key."""
+    if observer.leader_knows_all:
+        return {}
+    members = [server for server in servers if server.listed]
+    history = [seen for past in survey.rounds for seen in past.observations]
+    needs_metrics = observer.gossip_fails_late and len(members) > 1
+    expects_failures = any(states[server.key] not in _MAY_GOSSIP for server in members)
+    is_pool_verified = _is_pool_verified(history, expects_failures=expects_failures)
+
+    def risk_of(server: Server) -> Risk | None:
+        report, gossip = follower_report(server, claim), _own_gossip(server)
+        if observer.uses_gossip and (server.lost_by_cluster or (report and report.connected is False)):
+            return Risk.FAILED_IN_GOSSIP
+        if needs_metrics and gossip and not gossip.received:
+            return Risk.RECEIVES_NO_GOSSIP
+        if len(members) > 1 and not _accepts_connections(server, history):
+            return Risk.LISTENER_UNVERIFIED
+        if needs_metrics and not is_pool_verified and not (gossip and gossip.probe_succeeded):
+            return Risk.GOSSIP_UNVERIFIED
+        return None
+
+    return {server.key: risk for server in members if states[server.key] in WORKING and (risk := risk_of(server))}
+
+
+def _accepts_connections(server: Server, history: Sequence[Observation]) -> bool:
+    """Return whether the server handled a new connection. A load balancer can pick another server in each round."""
+    responded_earlier = any(seen.id == server.member.id != "" for seen in history)
+    return bool(server.response) or server.port is Reachability.OK or responded_earlier
+
+
+def _own_gossip(server: Server) -> GossipActivity | None:
+    """Return the server's gossip activity, unless a load balancer may have substituted another server's."""
+    own = server.response
+    if own and (server.port is Reachability.OK or host_in(own.address) == host_in(server.member.address)):
+        return own.gossip
+    return None
+
+
+def _is_pool_verified(history: Sequence[Observation], *, expects_failures: bool) -> bool:
+    """Return whether the observed servers vouch for the others, which they probe and hear suspicions about."""
+    activities = [seen.gossip for seen in history if seen.gossip]
+    if expects_failures:
+        return any(activity.received for activity in activities)
+    return bool(activities) and all(activity.received and not activity.saw_failure for activity in activities)
