@@ -1,4 +1,8 @@
-"""Removing an address, a field, or a permission from a real survey never makes the verdict better or unfair."""
+"""Removing an address, a field, or a permission from a real survey never makes the verdict better or unfair.
+
+This can't hold for a fault in a server outside the configuration. Without that server's address and gossip entry, the
+survey is identical to a healthy cluster's.
+"""
 
 from __future__ import annotations
 
