@@ -20,7 +20,7 @@ from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.drills import run_drill
 from raftsim.bughunt.agent_swarm.oracle import oracle
 from raftsim.bughunt.agent_swarm.planning import OPERATIONS, STORM_S, USER, generate, validate
-from raftsim.bughunt.agent_swarm.procedures import start_servers
+from raftsim.bughunt.agent_swarm.procedures import bootstrap, start_servers
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS, NOW, TARGET
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.bughunt.swarm.swarm_run import Recording, RunResult, Verdict
@@ -202,10 +202,15 @@ class AgentRun:
                 await self._work_through_storm(operator)
                 self._begin(operator, "repair", Random(f"{self.plan.seed}/repair"))
                 await repair.repair(operator)
+                operator.is_calm = True
                 if self.setup.drill:
                     self._begin(operator, "drill", Random(f"{self.plan.seed}/drill/choices"))
                     await run_drill(operator, self.setup.drill)
                 await repair.check_users(operator)
+                if self.setup.final_bootstrap:
+                    self._begin(operator, "bootstrap", Random(f"{self.plan.seed}/bootstrap"))
+                    self.oracle.stop_users()
+                    await bootstrap(operator)
             except InvariantViolated as error:
                 return error.violation
         return None

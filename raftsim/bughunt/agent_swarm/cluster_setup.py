@@ -55,7 +55,7 @@ _CONDITIONS: Final[Choices] = {
     "sync_s": (0.0005, 0.0005, 0.0005, 0.01, 0.05, 0.5),
     "lookup_s": (0.001, 0.001, 0.3, 5.5),
 }
-CHOICES: Final[Choices] = {**_LAYOUT, **_TUNING, **_CONDITIONS}
+CHOICES: Final[Choices] = {**_LAYOUT, **_TUNING, **_CONDITIONS, "final_bootstrap": (False, True)}
 
 
 @dataclass(frozen=True)
@@ -81,6 +81,7 @@ class Setup:
     kb_per_s: int = 0  # 0 for no limit
     sync_s: float = 0.0005
     lookup_s: float = 0.001
+    final_bootstrap: bool = False  # whether the run ends by timing the bootstrap of a new cluster
     drill: Mapping[str, Any] = field(default_factory=dict)  # the `action` to run after the repair, and its arguments
 
     @property
@@ -136,5 +137,6 @@ def draw_setup(rng: Random) -> dict[str, Any]:
     if rng.random() < _IMPAIRED_SHARE:
         values |= draw(_CONDITIONS, rng)
         values["hostnames"] |= values["lookup_s"] > Setup.lookup_s  # Slow DNS has no effect otherwise.
+    values["final_bootstrap"] = not values.get("short_waits")  # A short retry interval would hide a needless wait.
     defaults = Setup()
     return {key: value for key, value in values.items() if value != getattr(defaults, key)}

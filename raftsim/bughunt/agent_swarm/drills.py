@@ -33,7 +33,6 @@ _IDLE_BYTES_PER_S: Final = 5_000
 
 
 async def run_drill(operator: Operator, drill: Mapping[str, Any]) -> None:
-    operator.is_calm = True
     arguments = dict(drill)
     name = arguments.pop("action")
     async with operator.within(_DRILL_S, DRILL, f"{name} on a healthy cluster"):

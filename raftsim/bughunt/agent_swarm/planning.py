@@ -31,9 +31,7 @@ _FOLLOW_UPS: Final = {
     **dict.fromkeys(("remove", "replace"), "start_retired_server"),
 }
 _RESTART_SHARE: Final = 0.15  # of the faults, so that servers also start while they have one
-# These drills have the most variations: the kinds of faults, and the ways for servers to meet.
 _OUTAGE_SHARE: Final = 0.3
-_BOOTSTRAP_SHARE: Final = 0.15
 
 _Drawn = tuple[float, str, dict[str, Any]]
 
@@ -49,13 +47,7 @@ def generate(seed: int, storm_s: float = STORM_S) -> RunPlan:
 
 
 def _draw_drill(rng: Random) -> dict[str, Any]:
-    roll = rng.random()
-    if roll < _OUTAGE_SHARE:
-        name = "outage"
-    elif roll > 1 - _BOOTSTRAP_SHARE:
-        name = "bootstrap"
-    else:
-        name = rng.choice(list(DRILLS))
+    name = "outage" if rng.random() < _OUTAGE_SHARE else rng.choice(list(DRILLS))
     return {"action": name, **draw(DRILLS[name].choices, rng)}
 
 

@@ -76,6 +76,10 @@ class Oracle:
             if process.is_alive and user.is_stalled(since_s)
         ]
 
+    def stop_users(self) -> None:
+        for user in self._users:
+            self.truth.world.power_off(user.name)
+
     def check(self) -> Violation | None:
         """Return the run's earliest violation, if any. Call this once, at the end."""
         Audit(self.truth, self.requested).run()
