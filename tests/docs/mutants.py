@@ -12,15 +12,13 @@ from tests.docs.tables import REFERENCE
 
 PAGE = REFERENCE / "mutants.md"
 LIST = re.compile(r"(?<=\n\n)- `(?!liveness`)[a-z-]+`: .*?\n\n", re.DOTALL)  # skips the list of checks
-MEAN_RUNS = re.compile(r"^- `([a-z-]+)`: .*( Mean runs: .*)$", re.MULTILINE)
 
 
 def text() -> str:
-    """Return the expected text of the page. The mean numbers of runs are measurements, so they're left unchanged."""
+    """Return the expected text of the page."""
     page = PAGE.read_text()
     (old_list,) = LIST.findall(page)
-    mean_runs = dict(MEAN_RUNS.findall(old_list.replace("\n  ", " ")))
-    entries = (_entry(mutant) + mean_runs.get(mutant.id, "") for mutant in CATALOGUE.values())
+    entries = map(_entry, CATALOGUE.values())
     wrapped = (fill(entry, 120, subsequent_indent="  ", break_on_hyphens=False) for entry in entries)
     return page.replace(old_list, "\n".join(wrapped) + "\n\n")
 
