@@ -66,6 +66,15 @@ class GossipActivity:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class RaftTimings:
+    """How long a server's Raft operations took on average in its last metrics interval."""
+
+    heartbeats_s: dict[str, float] = field(default_factory=dict)  # a leader's round trips, by follower ID
+    appends_s: dict[str, float] = field(default_factory=dict)  # these also include the follower's disk writes
+    log_write_s: float | None = None  # None if it didn't write to its own log
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Alarm:
     """A condition that makes the whole cluster reject writes."""
 
@@ -140,6 +149,7 @@ class Observation:
     read_confirmed: bool | None = None  # whether a quorum confirmed a read that was sent to this server
     forwarding_timed_out: bool = False  # it didn't respond to a request that it has to forward to the leader
     heartbeat_counts: dict[str, int] = field(default_factory=dict)  # a leader's recent successful heartbeats, by ID
+    timings: RaftTimings | None = None
 
     members: tuple[Member, ...] = ()  # its own copy of the configuration, which can be stale
     neighbors: tuple[Neighbor, ...] = ()

@@ -92,6 +92,7 @@ class Repairs:
 
     permissions: str  # which credentials are needed to list the members
     log_access: str  # how to get access to the log indexes, as an imperative
+    timing_access: str = ""  # what else reading the leader's `RaftTimings` takes, as a lowercase imperative
     inspect: str = ""  # shows the servers at `{addresses}` without needing a quorum; defaults to `status_command`
     unseal: str = ""  # unseals the server at `{address}`
     join: str = ""  # makes the server at `{address}` join through the API address `{leader}`
@@ -113,6 +114,7 @@ class Observer:
     drops_silent_leader: ClassVar[bool] = False  # a follower only reports a leader that it has recently heard from
     leader_can_hang: ClassVar[bool] = False  # a leader whose disk hangs stays the leader, and its log looks idle
     apply_can_hang: ClassVar[bool] = False  # writes wait for the leader's state machine, which waits for a disk
+    reports_timings: ClassVar[bool] = False  # the leader's metrics show how quickly each follower responds
     # The leader reports on its followers firsthand, so there's no need to look further while it reports no problems.
     leader_knows_all: ClassVar[bool] = False
     guesses_api_addresses: ClassVar[bool] = False  # its servers don't always list each other's API addresses

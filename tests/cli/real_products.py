@@ -193,6 +193,10 @@ class Servers:
         """Return the environment variables that point the product's CLI at this server."""
         return {**_ENVIRONMENT, **dict(zip(self.variables, (self.address(name), self.token), strict=True))}
 
+    def address_option(self, *names: str) -> str:
+        """Return -address for these servers. Their ports differ, so raftsim can't guess the leader's address."""
+        return f"-address={','.join(map(self.address, dict.fromkeys(names)))}"
+
     def type(self, command: str, name: str) -> str:
         """Run a command against this server and return its output. Raises Refused."""
         done = subprocess.run(command.split(), env=self.environment(name), capture_output=True, text=True, check=False)

@@ -16,6 +16,7 @@ def load_survey(text: str) -> Survey:
     document = json.loads(text)
     if document["product"] == "nomad":
         _assume_working_gossip(document)
+    _assume_fast_heartbeats(document)
     survey: Survey = _convert(document, Survey)
     return survey
 
@@ -26,6 +27,15 @@ def _assume_working_gossip(document: dict[str, Any]) -> None:
         for seen in past["observations"]:
             if seen.get("leader"):
                 seen.setdefault("gossip", {"received": True, "probe_succeeded": True, "saw_failure": False})
+
+
+def _assume_fast_heartbeats(document: dict[str, Any]) -> None:
+    """Complete the recordings that have no `timings` field, so that their verdicts depend on the other evidence."""
+    for past in document["rounds"]:
+        for seen in past["observations"]:
+            if report := seen.get("report"):
+                followers = {member["id"] for member in report["members"]} - {report["leader"]}
+                seen.setdefault("timings", {"heartbeats_s": dict.fromkeys(followers, 0.001)})
 
 
 def _convert(value: Any, kind: Any) -> Any:

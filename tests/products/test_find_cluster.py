@@ -39,7 +39,11 @@ CONFIGURATION, HEALTH = "/v1/operator/raft/configuration", "/v1/operator/autopil
 HEALTHY = "3/3 servers up, tolerates 1 failure\n\nNo commit was observed, but every member has the committed entries.\n"
 MEMBERS = "/v3/cluster/member/list"
 MEASURED = {"measured": json.loads(samples.RAFTSIM_STATUS)["measured"]}
-LEADER_METRICS = {"Samples": [{"Name": "product.raft.leader.lastContact", "Count": 8}]}
+LEASE_CHECKS = {"Name": "product.raft.leader.lastContact", "Count": 8}
+HEARTBEATS = [
+    {"Name": f"product.raft.replication.heartbeat.{id}", "Count": 30, "Mean": 1.5} for id in (*samples.IDS[1:], "v2")
+]
+LEADER_METRICS = {"Samples": [LEASE_CHECKS, *HEARTBEATS]}
 GOSSIP_METRICS = {"Counters": [{"Name": "nomad.memberlist.udp.received", "Count": 4}]}
 TOKENS = {
     "NOMAD_TOKEN": "for-nomad",
@@ -590,9 +594,9 @@ def test_sealed_vaults_have_probably_lost_quorum(servers: Callable[[], Stub], ca
     [
         ({"v2": 30, "v3": 30}, "11:00:00", "Healthy"),
         ({"v2": 30}, "11:00:00", "Degraded"),
-        ({"v2": 30}, "12:00:11", "Healthy"),
-        ({"v2": 1}, "11:00:00", "Healthy"),
-        ({"": 30}, "11:00:00", "Healthy"),
+        ({"v2": 30}, "12:00:11", "Unknown"),
+        ({"v2": 1}, "11:00:00", "Unknown"),
+        ({"": 30}, "11:00:00", "Unknown"),
     ],
 )
 def test_idle_vault_must_send_heartbeats_to_every_standby(
@@ -608,8 +612,10 @@ def test_idle_vault_must_send_heartbeats_to_every_standby(
     leader = {"leader_cluster_address": "https://10.3.0.1:8201", "raft_committed_index": 9, "raft_applied_index": 9}
     nodes = [{"cluster_address": f"https://10.3.0.{n}:8201", "api_address": standbys[n - 2].address} for n in (2, 3)]
     metric = "vault.raft.replication.heartbeat"
-    heartbeats = [{"Name": metric, "Count": count, "Labels": {"peer_id": id}} for id, count in counts.items()]
-    heartbeats += LEADER_METRICS["Samples"]
+    heartbeats = [
+        {"Name": metric, "Count": count, "Mean": 1, "Labels": {"peer_id": id}} for id, count in counts.items()
+    ]
+    heartbeats.append(LEASE_CHECKS)
     active.on("GET", VAULT_CONFIGURATION, {"data": {"config": {"servers": peers}}})
     active.on("GET", "/v1/sys/leader", leader | {"is_self": True})
     active.on("GET", "/v1/sys/ha-status", {"nodes": nodes})

@@ -1,11 +1,11 @@
-"""A leader's metrics show whether its main loop runs."""
+"""A leader's metrics show whether its main loop runs, and how quickly its followers respond."""
 
 from __future__ import annotations
 
 import pytest
 
-from raftsim.products.hashicorp.raft_metrics import with_main_loop_state
-from raftsim.products.observation import Observation
+from raftsim.products.hashicorp.raft_metrics import timings_in, with_main_loop_state
+from raftsim.products.observation import Observation, RaftTimings
 
 
 @pytest.mark.parametrize(
@@ -24,3 +24,16 @@ from raftsim.products.observation import Observation
 def test_main_loop_state(counts: dict[str, int], is_active: bool | None) -> None:
     samples = [{"Name": f"nomad.raft.{name}", "Count": count} for name, count in counts.items()]
     assert with_main_loop_state(Observation(address=""), {"Samples": samples}).main_loop_active is is_active
+
+
+def test_timings_are_read_by_label_or_by_name() -> None:
+    samples = [
+        {"Name": "consul.raft.replication.heartbeat", "Mean": 500, "Labels": {"peer_id": "a"}},
+        {"Name": "consul.raft.replication.heartbeat.b.example", "Mean": 250},
+        {"Name": "consul.raft.replication.heartbeat", "Mean": 1},
+        {"Name": "consul.raft.replication.appendEntries.rpc", "Mean": 2000, "Labels": {"peer_id": "a"}},
+        {"Name": "consul.raft.rpc.appendEntries.storeLogs", "Mean": 750},
+    ]
+    expected = RaftTimings(heartbeats_s={"a": 0.5, "b.example": 0.25}, appends_s={"a": 2.0}, log_write_s=0.75)
+    assert timings_in({"Samples": samples}) == expected
+    assert timings_in({}) is None

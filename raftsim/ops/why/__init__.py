@@ -3,8 +3,8 @@
 1. Collect. `watch.py` repeats the observations of `products/survey.py` until the diagnosis is stable, and adds the
    processes from `local_processes.py`. All later stages are pure functions of the resulting `Survey`.
 2. Group. `grouping.py` separates the clusters, and `roster.py` matches observations to members.
-3. Prove. `leadership.py`, `log_progress.py`, `gossip_pool.py`, `server_state.py`, `reliability.py`, and
-   `cluster_state.py` derive only what the evidence shows. Any fact can be unknown.
+3. Prove. `leadership.py`, `log_progress.py`, `gossip_pool.py`, `server_state.py`, `latency.py`, `reliability.py`,
+   and `cluster_state.py` derive only what the evidence shows. Any fact can be unknown.
 4. Run every rule in `cluster_rules.py`, `commit_rules.py`, `server_rules.py`, `status_rules.py`, and
    `transfer_rules.py`. Rules return the data in `findings.py`, with text from `evidence.py` and `repair_steps.py`.
    `diagnosis.py` combines the results.

@@ -1,4 +1,4 @@
-"""The rules about entries that don't commit. For raftsim, `status_rules.py` has more precise ones."""
+"""The rules about entries that commit late or never. For raftsim, `status_rules.py` has more precise ones."""
 
 from __future__ import annotations
 
@@ -6,13 +6,15 @@ from collections.abc import Iterator
 
 from raftsim.ops.why.case import Case, keys_of
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
+from raftsim.ops.why.latency import latency_of
+from raftsim.ops.why.reliability import Risk
 from raftsim.ops.why.server_state import State
 from raftsim.ops.why.status_rules import leader_status
 
 
 def commit_findings(case: Case) -> Iterator[Finding]:
     if case.cluster.has_quorum and not leader_status(case):
-        for rule in (_stuck_entries, _unapplied_entries, _slow_commits, _stalled_leader):
+        for rule in (_stuck_entries, _unapplied_entries, _slow_commits, _slow_members, _stalled_leader):
             yield from rule(case)
 
 
@@ -64,6 +66,22 @@ def _slow_commits(case: Case) -> Iterator[Finding]:
             evidence=(f"An entry in the leader's log waited for at least {wait_s:.1f} s.",),
             confidence=Confidence.SYMPTOM,
             steps=(Step("Check the servers' disks and the network between them"),),
+        )
+
+
+def _slow_members(case: Case) -> Iterator[Finding]:
+    claim = case.cluster.claim
+    if claim is None:
+        return
+    for server in case.cluster.with_risk(Risk.SLOW):
+        name = case.name(server)
+        yield Finding(
+            cause=Cause.LAGGING,
+            servers=(server.key,),
+            summary=f"{name} is slow, so writes may stop if the quorum depends on it.",
+            evidence=latency_of(server, claim).problems,
+            confidence=Confidence.SYMPTOM,
+            steps=(Step(f"Check {name}'s CPU, disk, and network. If every follower is slow, also check the leader"),),
         )
 
 

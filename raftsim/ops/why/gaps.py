@@ -87,3 +87,8 @@ def _unverified_reliability(diagnosis: Diagnosis) -> Iterator[Step]:
             f"Gossip with {case.names(servers)} couldn't be verified, and autopilot removes servers whose gossip fails."
             " Pass every server's address to -address, allow /v1/metrics, and check again"
         )
+    if servers := case.cluster.with_risk(Risk.LATENCY_UNVERIFIED):
+        yield Step(
+            f"The leader's metrics are needed to show that {case.names(servers)} can respond in time for a quorum."
+            f" Pass the leader's address to -address, {case.repairs.timing_access}, and check again"
+        )

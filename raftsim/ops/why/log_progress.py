@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from statistics import median_low
 from typing import Final
 
 from raftsim.ops.why.leadership import LAG_S, Claim
@@ -102,6 +103,8 @@ class LogProgress:
         earlier = [sample for sample in self.samples if self.samples[-1].at_s - sample.at_s >= LAG_S + age_s]
         if any(index < sample.committed for sample in earlier):
             return False
+        if acknowledged is None and self._usually_trails(server):
+            return False
         if age_s and self._always_trails(server, age_s):
             return None
         return True if any(sample.target is not None and index >= sample.target for sample in self.samples) else None
@@ -124,6 +127,20 @@ class LogProgress:
         complete = [sample.indexes for sample in self.samples if keys <= sample.indexes.keys()]
         gaps = [_quorum_index(indexes, self.voters) - indexes[server.key] for indexes in complete]
         return min(gaps, default=0) > entries_per_s * LAG_S
+
+    def _usually_trails(self, server: Server) -> bool:
+        """Return whether a server's own index was more than LAG_S worth of entries behind the leader's in most rounds.
+
+        If the rounds are far apart, even such a server has all the entries from the previous round.
+        """
+        first, last = self.samples[0], self.samples[-1]
+        rounds = zip(reversed(self.samples), reversed(server.history), strict=False)
+        gaps = [sample.committed - own.commit_index for sample, own in rounds if own and own.commit_index is not None]
+        if len(gaps) <= 1 or last.at_s - first.at_s < LAG_S:
+            return False
+        entries_per_s = (self.committed - first.committed) / (last.at_s - first.at_s)
+        # A follower only learns of a commit from the next message, so a gap of one entry is normal at any rate.
+        return min(gaps) > 0 and median_low(gaps) > max(1, entries_per_s * LAG_S)
 
     def _waiting_s(self, until: _Sample) -> float:
         waiting = (sample for sample in self.samples if until.committed <= sample.committed < (sample.last_index or 0))

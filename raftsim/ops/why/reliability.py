@@ -1,7 +1,8 @@
 """Finds the members that replicate now, but that the cluster may not be able to rely on after a failure.
 
 Replication only uses the leader's existing connections. An election needs new ones, which a server that's out of file
-descriptors can't accept. And autopilot removes a server whose gossip fails, however well it replicates.
+descriptors can't accept. Autopilot removes a server whose gossip fails, however well it replicates. And a slow server
+can have every entry, yet respond too late to elect or keep a leader.
 """
 
 from __future__ import annotations
@@ -10,10 +11,11 @@ from collections.abc import Mapping, Sequence
 from enum import Enum, auto
 from typing import Final
 
+from raftsim.ops.why.latency import latency_of
 from raftsim.ops.why.leadership import Claim
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import WORKING, State, follower_report
-from raftsim.products.observation import GossipActivity, Observation, Reachability, Survey, host_in
+from raftsim.products.observation import Observation, Reachability, Survey
 from raftsim.products.observer import Observer
 
 _MAY_GOSSIP: Final = (*WORKING, State.LAGGING, State.UNKNOWN)
@@ -22,7 +24,9 @@ _MAY_GOSSIP: Final = (*WORKING, State.LAGGING, State.UNKNOWN)
 class Risk(Enum):
     FAILED_IN_GOSSIP = auto()
     RECEIVES_NO_GOSSIP = auto()
+    SLOW = auto()
     GOSSIP_UNVERIFIED = auto()
+    LATENCY_UNVERIFIED = auto()
     LISTENER_UNVERIFIED = auto()
 
 
@@ -39,15 +43,21 @@ def find_risks(
     is_pool_verified = _is_pool_verified(history, expects_failures=expects_failures)
 
     def risk_of(server: Server) -> Risk | None:
-        report, gossip = follower_report(server, claim), _own_gossip(server)
+        report = follower_report(server, claim)
+        gossip = server.direct_response.gossip if server.direct_response else None
+        latency = latency_of(server, claim) if claim and observer.reports_timings and len(members) > 1 else None
         if observer.uses_gossip and (server.lost_by_cluster or (report and report.connected is False)):
             return Risk.FAILED_IN_GOSSIP
         if needs_metrics and gossip and not gossip.received:
             return Risk.RECEIVES_NO_GOSSIP
+        if latency and latency.problems:
+            return Risk.SLOW
         if len(members) > 1 and not _accepts_connections(server, history):
             return Risk.LISTENER_UNVERIFIED
         if needs_metrics and not is_pool_verified and not (gossip and gossip.probe_succeeded):
             return Risk.GOSSIP_UNVERIFIED
+        if latency and latency.heartbeat_s is None and states[server.key] is State.FOLLOWER:
+            return Risk.LATENCY_UNVERIFIED
         return None
 
     return {server.key: risk for server in members if states[server.key] in WORKING and (risk := risk_of(server))}
@@ -57,14 +67,6 @@ def _accepts_connections(server: Server, history: Sequence[Observation]) -> bool
     """Return whether the server handled a new connection. A load balancer can pick another server in each round."""
     responded_earlier = any(seen.id == server.member.id != "" for seen in history)
     return bool(server.response) or server.port is Reachability.OK or responded_earlier
-
-
-def _own_gossip(server: Server) -> GossipActivity | None:
-    """Return the server's gossip activity, unless a load balancer may have substituted another server's."""
-    own = server.response
-    if own and (server.port is Reachability.OK or host_in(own.address) == host_in(server.member.address)):
-        return own.gossip
-    return None
 
 
 def _is_pool_verified(history: Sequence[Observation], *, expects_failures: bool) -> bool:

@@ -16,6 +16,7 @@ class Server:
     member: Member
     listed: bool  # it's in the configuration
     observation: Observation | None = None  # from its API address, whether or not it responded
+    history: tuple[Observation | None, ...] = ()  # its observation in each round, oldest first
     foreign: Observation | None = None  # from a server of another cluster that has this server's address
     port: Reachability | None = None  # the state of its Raft port
     process: LocalProcess | None = None
@@ -31,6 +32,13 @@ class Server:
     @property
     def response(self) -> Observation | None:
         return self.observation if self.observation and self.observation.responded else None
+
+    @property
+    def direct_response(self) -> Observation | None:
+        """Its response, unless a load balancer may have substituted another server's metrics."""
+        own = self.response
+        is_direct = own and (self.port is Reachability.OK or host_in(own.address) == host_in(self.member.address))
+        return own if is_direct else None
 
     @property
     def error(self) -> str:
@@ -91,12 +99,21 @@ def build_roster(
     return [
         replace(
             server,
+            history=_history(server.observation, survey) if server.observation else (),
             port=ports.get(server.member.address),
             just_timed_out=_just_timed_out(server.observation, survey),
             process=_process_of(server, survey.processes),
         )
         for server in servers
     ]
+
+
+def _history(latest: Observation, survey: Survey) -> tuple[Observation | None, ...]:
+    """Return the same server's observation in each round. A load balancer can lead to another ID in each."""
+    return tuple(
+        next((seen for seen in past.observations if (seen.address, seen.id) == (latest.address, latest.id)), None)
+        for past in survey.rounds
+    )
 
 
 def _failed_in_gossip(member: Member, observations: Sequence[Observation]) -> bool:

@@ -16,6 +16,7 @@ from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.leadership import LEASE_S
 from raftsim.ops.why.local_processes import local_processes
+from raftsim.ops.why.reliability import Risk
 from raftsim.ops.why.server_state import State
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.observation import LocalProcess, Source, Survey
@@ -93,8 +94,11 @@ def _is_settled(diagnosis: Diagnosis, previous: Diagnosis | None) -> bool:
 
 
 def _awaits_metrics(diagnosis: Diagnosis) -> bool:
-    """Return whether the leader looks idle, and its next metrics will show whether it hangs."""
+    """Return whether the leader's next metrics will show a new follower's latency, or whether an idle leader hangs."""
     claim, progress = diagnosis.case.cluster.claim, diagnosis.case.cluster.progress
+    has_timings = claim and any(seen.is_leader and seen.timings for seen in claim.current)
+    if has_timings and diagnosis.writable and diagnosis.case.cluster.with_risk(Risk.LATENCY_UNVERIFIED):
+        return True
     return bool(claim and claim.has_outdated_metrics and progress.commits and not progress.saw_commit)
 
 

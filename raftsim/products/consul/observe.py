@@ -6,8 +6,9 @@ from dataclasses import replace
 from http import HTTPStatus
 from typing import Final
 
-from raftsim.products.consul.endpoints import AUTOPILOT_STATE, SERVER_CATALOG
+from raftsim.products.consul.endpoints import AUTOPILOT_STATE, METRICS, SERVER_CATALOG
 from raftsim.products.hashicorp.observe import AgentObserver, with_autopilot_details
+from raftsim.products.hashicorp.raft_metrics import timings_in
 from raftsim.products.observation import LeaderReport, Observation
 from raftsim.products.observer import REQUEST_TIMEOUT_S, Repairs, ServerSession, document_of
 
@@ -16,8 +17,15 @@ class ConsulObserver(AgentObserver):
     repairs = Repairs(
         permissions="Consul needs a token with operator:read: set CONSUL_HTTP_TOKEN",
         log_access=f"Allow {SERVER_CATALOG}, and use a token with operator:read and agent:read",
+        timing_access=f"use a token with agent:read for {METRICS}",
     )
     stats_key = "consul"
+
+    def observe(self, session: ServerSession) -> Observation:
+        observation = super().observe(session)
+        if not (observation.id and observation.leader):  # the metrics need the same permission as the ID
+            return observation
+        return replace(observation, timings=timings_in(document_of(session.request(METRICS))))
 
     def with_leader_check(self, observation: Observation, session: ServerSession) -> Observation:
         had_time = session.remaining_s >= REQUEST_TIMEOUT_S

@@ -49,6 +49,7 @@ class AgentObserver(Observer):
     uses_gossip = True
     drops_silent_leader = True
     leader_can_hang = True
+    reports_timings = True
     stats_key: ClassVar[str]  # the section of the agent's statistics that has the leader's address
 
     def observe(self, session: ServerSession) -> Observation:

@@ -7,12 +7,15 @@ the heartbeats. So if the leader's disk hangs, only the metrics differ from an i
 from __future__ import annotations
 
 from dataclasses import replace
+from itertools import islice
 from typing import Any, Final
 
-from raftsim.products.observation import Observation
-from raftsim.products.observer import text_of
+from raftsim.products.observation import Observation, RaftTimings
+from raftsim.products.observer import MAX_MEMBERS, text_of
 
 HEARTBEAT_METRIC: Final = ".raft.replication.heartbeat"
+_APPENDS: Final = ".raft.replication.appendEntries.rpc"
+_LOG_WRITES: Final = (".raft.leader.dispatchLog", ".raft.rpc.appendEntries.storeLogs")
 _COMMITS: Final = ".raft.commitTime"
 _LEASE_CHECKS: Final = ".raft.leader.lastContact"
 _PROPOSALS: Final = (".raft.apply", ".raft.barrier")
@@ -33,3 +36,27 @@ def with_main_loop_state(observation: Observation, metrics: dict[str, Any]) -> O
         main_loop_active=is_active if count(_FROM_LEADER) else None,
         metrics_interval=text_of(metrics.get("Timestamp")),
     )
+
+
+def timings_in(metrics: dict[str, Any]) -> RaftTimings | None:
+    """Return the mean durations of the server's Raft operations, or None if the metrics have no timers at all."""
+    samples = [sample for sample in metrics.get("Samples") or () if "Mean" in sample]
+    if not samples:
+        return None
+    log_writes_s = [sample["Mean"] / 1000 for sample in samples if sample["Name"].endswith(_LOG_WRITES)]
+    return RaftTimings(
+        heartbeats_s=_means_by_peer(samples, HEARTBEAT_METRIC),
+        appends_s=_means_by_peer(samples, _APPENDS),
+        log_write_s=max(log_writes_s, default=None),
+    )
+
+
+def _means_by_peer(samples: list[dict[str, Any]], metric: str) -> dict[str, float]:
+    """Return a timer's means in seconds. Depending on the release, the peer's ID is a label or ends the name."""
+    means_s = {}
+    for sample in samples:
+        _, found, suffix = sample["Name"].partition(metric)
+        peer = text_of((sample.get("Labels") or {}).get("peer_id")) or suffix.removeprefix(".")
+        if found and peer:
+            means_s[peer] = sample["Mean"] / 1000
+    return dict(islice(means_s.items(), MAX_MEMBERS))

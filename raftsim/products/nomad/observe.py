@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import Final
 
 from raftsim.products.hashicorp.observe import AgentObserver
-from raftsim.products.hashicorp.raft_metrics import with_main_loop_state
+from raftsim.products.hashicorp.raft_metrics import timings_in, with_main_loop_state
 from raftsim.products.nomad.endpoints import METRICS
 from raftsim.products.nomad.gossip_metrics import gossip_activity_in
 from raftsim.products.observation import Observation
@@ -17,6 +17,7 @@ class NomadObserver(AgentObserver):
     repairs = Repairs(
         permissions="Nomad needs a token with operator:read: set NOMAD_TOKEN",
         log_access=f"Pass the leader's address, allow {METRICS}, and use a token with operator:read and agent:read",
+        timing_access=f"allow {METRICS}",
     )
     stats_key = "nomad"
     gossip_fails_late = True
@@ -32,7 +33,8 @@ class NomadObserver(AgentObserver):
 
 def _with_metrics(observation: Observation, session: ServerSession) -> Observation:
     metrics = document_of(session.request(METRICS))
-    return replace(with_main_loop_state(observation, metrics), gossip=gossip_activity_in(metrics))
+    observation = with_main_loop_state(observation, metrics)
+    return replace(observation, gossip=gossip_activity_in(metrics), timings=timings_in(metrics))
 
 
 OBSERVER: Final = NomadObserver()

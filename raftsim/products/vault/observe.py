@@ -11,7 +11,7 @@ from urllib.parse import urlsplit
 
 from raftsim.api_client.client import Response
 from raftsim.products.hashicorp.observe import REPORT_INTERVAL_S, autopilot_settings_in
-from raftsim.products.hashicorp.raft_metrics import HEARTBEAT_METRIC, with_main_loop_state
+from raftsim.products.hashicorp.raft_metrics import HEARTBEAT_METRIC, timings_in, with_main_loop_state
 from raftsim.products.observation import FollowerReport, LeaderReport, Member, Neighbor, Observation
 from raftsim.products.observer import (
     MAX_MEMBERS,
@@ -48,6 +48,7 @@ def vault_repairs(title: str, program: str, token_variable: str) -> Repairs:
     log_paths = " and ".join(path.removeprefix("/v1/") for path in (AUTOPILOT_STATE, METRICS))
     return Repairs(
         permissions=f'{title} needs a token whose policy has "read" for {policy_path}: set {token_variable}',
+        timing_access=f"use a token that can read {METRICS.removeprefix('/v1/')}",
         log_access=f'Pass the active server\'s address, and use a token whose policy has "read" for {log_paths}',
         unseal=f"{program} operator unseal -address={{address}}",
         join=f"{join_template(program)} -address={{address}} {{leader}}",
@@ -60,6 +61,7 @@ class VaultObserver(Observer):
     guesses_api_addresses = True
     leader_can_hang = True
     apply_can_hang = True
+    reports_timings = True
     standby_lists_members: ClassVar[bool] = False  # instead of forwarding that request to the active server
 
     def observe(self, session: ServerSession) -> Observation:
@@ -158,6 +160,7 @@ def _with_report(observation: Observation, session: ServerSession, *, standby_li
         id=leaders[0] if observation.is_leader else "",
         neighbors=observation.neighbors + neighbors,
         heartbeat_counts=_count_heartbeats(metrics, states),
+        timings=timings_in(metrics),
         log_indexes={id: index for id, index in indexes.items() if index},
         log_indexes_age_s=_INDEX_AGE_S,
         report=LeaderReport(

@@ -133,7 +133,12 @@ def readdress(folder: Path, product: str) -> Iterator[Row]:
 
 def readdress_without_a_majority(folder: Path, product: str) -> Iterator[Row]:
     with PRODUCTS[product](folder) as servers:
-        raftsim("twin", f"-out={folder / 'twin.yaml'}", env=servers.environment("n1"))
+        raftsim(
+            "twin",
+            f"-out={folder / 'twin.yaml'}",
+            servers.address_option(*servers.processes),
+            env=servers.environment("n1"),
+        )
         _, moved, down = roles(servers)
         servers.signal(signal.SIGTERM, down, moved)
         servers.hosts[moved] = "127.0.0.2"

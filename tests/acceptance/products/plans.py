@@ -73,7 +73,12 @@ def after_a_death(servers: Servers) -> str:
 
 
 def _copy(servers: Servers, folder: Path) -> None:
-    raftsim("twin", f"-out={folder / 'twin.yaml'}", env=servers.environment("n1"))
+    raftsim(
+        "twin",
+        f"-out={folder / 'twin.yaml'}",
+        servers.address_option(*servers.processes),
+        env=servers.environment("n1"),
+    )
 
 
 def _holds(pause_s: float, foretold_s: list[float]) -> bool:

@@ -59,15 +59,17 @@ def _electing(name: str) -> str:
 
 def _settle(servers: Servers) -> None:
     """Wait until the autopilot calls all servers healthy."""
-    wait_until(lambda: re.search(HEALTHY, raftsim("why", env=servers.environment("n1"))))
+    addresses = servers.address_option(*servers.processes)
+    wait_until(lambda: re.search(HEALTHY, raftsim("why", addresses, env=servers.environment("n1"))))
 
 
 def followers(folder: Path, product: str) -> Iterator[Row]:
     with PRODUCTS[product](folder) as servers:
         _settle(servers)
         leader, other, broken = roles(servers)
-        for place, name in (("the leader", leader), ("a follower", other)):
-            yield asked(f"healthy, asked at {place}", "3 run", HEALTHY, servers.environment(name))
+        for place, name in (("the leader", leader), ("a follower and the leader", other)):
+            addresses = servers.address_option(name, leader)
+            yield asked(f"healthy, asked at {place}", "3 run", HEALTHY, servers.environment(name), addresses)
         facts = FACTS[product].at(servers.type(f"{product} version", leader))
         started = facts.started.format(members=facts.members, health=facts.health)
         for command in (facts.members, facts.status_command, facts.health, started):
@@ -78,7 +80,8 @@ def followers(folder: Path, product: str) -> Iterator[Row]:
         _settle(servers)
         leader, other, broken = roles(servers)
         servers.signal(signal.SIGTERM, broken)
-        yield (row := asked("follower stopped", "2 run", without(broken), servers.environment(other)))
+        addresses = servers.address_option(other, leader)
+        yield (row := asked("follower stopped", "2 run", without(broken), servers.environment(other), addresses))
         if advice := re.search(r"permanently lost, .*:\n +(.*) \(", row.said):
             with suppress(Refused):  # the autopilot of Consul may have been faster, which the next line accepts
                 servers.type(advice[1], other)
@@ -94,7 +97,13 @@ def leaders(folder: Path, product: str, fault: str) -> Iterator[Row]:
         wait_until(lambda: servers.leader(other) in (other, third))
         yield asked(f"leader {fault}, just after the election", "a new leader", _electing(leader), env)
         assert servers.writes()
-        yield asked(f"a {fault} server under a new leader", "2 answer", without(leader), env)
+        yield asked(
+            f"a {fault} server under a new leader",
+            "2 answer",
+            without(leader),
+            env,
+            servers.address_option(other, third),
+        )
 
 
 def majority(folder: Path, product: str) -> Iterator[Row]:
@@ -150,7 +159,11 @@ def tokens(folder: Path, product: str) -> Iterator[Row]:
             ['operator {policy = "read"}', 'node {policy = "read"}'],
             "operator:read",
         ),
-        "consul": ({"acl": CONSUL_ACL}, ['operator = "read"', 'node_prefix "" {policy = "read"}'], "operator:read"),
+        "consul": (
+            {"acl": CONSUL_ACL},
+            ['operator = "read"\nagent_prefix "" {policy = "read"}', 'node_prefix "" {policy = "read"}'],
+            "operator:read",
+        ),
         "vault": ({}, ["configuration", "autopilot/state"], "sys/storage/raft/configuration"),
     }[product]
     with PRODUCTS[product](folder, **options) as servers:
@@ -162,8 +175,9 @@ def tokens(folder: Path, product: str) -> Iterator[Row]:
 
         for case, token in (("none", ""), ("wrong", "11111111-2222-3333-4444-555555555555")):
             yield asked(f"token: {case}", "403", f"(?s)403.*{needed}", env(token))
-        yield asked(f"token: {needed}", "it is enough", HEALTHY, env(least))
-        yield asked("token: also the second right", "it is enough", HEALTHY, env(more))
+        addresses = servers.address_option(*servers.processes)
+        yield asked("token: the required permissions", "it is enough", HEALTHY, env(least), addresses)
+        yield asked("token: also the second right", "it is enough", HEALTHY, env(more), addresses)
         if product != "vault":
             servers.signal(signal.SIGKILL, "n1", "n2")
             yield asked(f"token: {needed}, two of 3 killed", "1 runs", "^No leader: ", env(least))

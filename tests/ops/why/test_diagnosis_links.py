@@ -16,6 +16,7 @@ from raftsim.products.observation import (
     Member,
     Neighbor,
     Observation,
+    RaftTimings,
     Reachability,
     Round,
     Survey,
@@ -33,6 +34,7 @@ WITH_LEARNER = (*PAIR, member(3, voter=False))
 
 
 def view(own: Member, members: Sequence[Member], leader: str = "", lost: Collection[str] = ()) -> Observation:
+    heartbeats_s = {other.id: 0.01 for other in members if other != own}
     return Observation(
         address=own.api_address,
         id=own.id,
@@ -40,6 +42,7 @@ def view(own: Member, members: Sequence[Member], leader: str = "", lost: Collect
         is_leader=leader == own.id,
         leader_contact_s=0.0 if leader else None,
         gossip=GossipActivity(received=True, probe_succeeded=True, saw_failure=False),
+        timings=RaftTimings(heartbeats_s=heartbeats_s) if leader == own.id else None,
         members=tuple(members),
         neighbors=tuple(Neighbor(member=other, alive=other.id not in lost) for other in members),
     )

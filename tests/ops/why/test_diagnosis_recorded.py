@@ -25,6 +25,8 @@ VERDICTS = {
     "leader-out-of-files": (Health.DEGRADED, None),
     "follower-out-of-files": (Health.DEGRADED, 0),
     "follower-disk-slow": (Health.DEGRADED, 0),
+    "follower-trails": (Health.DEGRADED, 0),
+    "cpu-starved": (Health.DEGRADED, None),
     "large-packets-dropped": (Health.DEGRADED, 0),
     "partial-partition": (Health.DEGRADED, 0),
     "gossip-blocked": (Health.DEGRADED, None),

@@ -38,6 +38,7 @@ OPTIONAL_FIELDS = (
     "read_confirmed",
     "report",
     "term",
+    "timings",
     "version",
 )
 
@@ -69,7 +70,7 @@ REMOVALS: dict[str, Removal] = {
     "filtered address": blocked(Reachability.UNREACHABLE),
     "time": lambda seen: Observation(address=seen.address, source=seen.source, reach=Reachability.UNKNOWN),
     "agent permission": without("term", "commit_index", "last_index", "leader_contact_s"),
-    "metrics permission": without("gossip", "heartbeat_counts", "main_loop_active", "metrics_interval"),
+    "metrics permission": without("gossip", "heartbeat_counts", "main_loop_active", "metrics_interval", "timings"),
     "autopilot permission": without_autopilot,
     **{name: without(name) for name in OPTIONAL_FIELDS},
 }
