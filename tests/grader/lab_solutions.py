@@ -172,6 +172,34 @@ DEPARTURES = {
     ),
 }
 
+# A correct solution in which n1, like a busy event loop, votes and then appends before its RequestVote handler returns
+QUEUED_VOTES = (
+    *(") RequestVote(", ") vote(", ") AppendEntries(", ") appendEntries("),
+    "// Elections",
+    """
+    var queued []func()
+    func (rf *Raft) RequestVote(args *RequestVoteArgs, reply *RequestVoteReply) {
+        done := make(chan bool)
+        queued = append(queued, func() { rf.vote(args, reply); close(done) })
+        if rf.me == 0 {
+            time.AfterFunc(250*time.Millisecond, drain)
+        } else {
+            drain()
+        }
+        <-done
+    }
+    func (rf *Raft) AppendEntries(args *AppendEntriesArgs, reply *AppendEntriesReply) {
+        if len(args.Entries) > 0 { drain() }
+        rf.appendEntries(args, reply)
+    }
+    func drain() {
+        votes := queued
+        queued = nil
+        for _, vote := range votes { vote() }
+    }
+    """,
+)
+
 # A correct solution that truncates by lowering a field, and leaves the old entries in the slice
 DEAD_TAIL = (
     *(

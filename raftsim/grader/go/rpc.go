@@ -105,6 +105,7 @@ func handle(sender string, incoming envelope, number int) {
 	if reply["voteGranted"] == true && isHarmlessSecondVote(request["term"].(int), sender) {
 		reply = customForm(incoming.Method+"Reply", call.reply.Interface()) // hides it from the checkers
 	} else if reply["voteGranted"] == true {
+		backdateVote(request["term"].(int), sender)
 		noteVote(request["term"].(int), sender, replyPlace)
 	}
 	reply["_"] = envelope{Call: incoming.Call, Gob: content, IsLate: number != received, Missing: missing}

@@ -199,6 +199,31 @@ func noteVote(term int, candidate, place string) {
 	}
 }
 
+// backdateVote adds a vote that a reply has just revealed to the saves in this call that already held it. An event loop
+// can append entries before the RequestVote handler returns, and the vote must be checked against the earlier log.
+func backdateVote(term int, candidate string) {
+	var saves []map[string]any // newest first
+	for _, action := range slices.Backward(actions) {
+		if action[0] != "save" {
+			continue
+		}
+		saved := action[1].(map[string]any)
+		then := saved["persister"].(disk).Seen
+		if voteField == nil || then.Term != term || then.Vote != "" || then.VoteField != number(voteField.in(rf)) {
+			break
+		}
+		saves = append(saves, saved)
+	}
+	if len(saves) == 0 || reflect.DeepEqual(saves[0]["log"], saves[len(saves)-1]["log"]) {
+		return // the log hasn't changed, so noteVote can report the vote at the line that granted it
+	}
+	for _, saved := range saves {
+		contents := saved["persister"].(disk)
+		contents.Seen.Vote = candidate
+		saved["vote"], saved["persister"] = candidate, contents
+	}
+}
+
 // readLog returns the entries that follow the snapshot, along with the index of the first one.
 func readLog() (first int, entries []entry) {
 	if logField == nil {

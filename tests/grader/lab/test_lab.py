@@ -27,6 +27,7 @@ from tests.grader.lab_solutions import (
     HIDDEN_DEAD_TAIL,
     MISTAKES,
     OVERSIZED_QUORUMS,
+    QUEUED_VOTES,
     SENDS_BEFORE_SAVING,
     STALE_LOG_END,
     UNSAVED,
@@ -102,6 +103,22 @@ def test_harmless_departure_from_figure_2_passes(tmp_path, edits) -> None:
     assert user.facts == ALL_FACTS
     ending = first_violation(user, 8)
     assert ending is None, ending.violation.sentence
+
+
+@needs_go
+def test_vote_is_checked_against_the_log_that_it_was_saved_with(tmp_path) -> None:
+    user = loaded(solution(tmp_path, *QUEUED_VOTES))
+    assert user.facts == ALL_FACTS
+    ending = first_violation(user, 4)
+    assert ending is None, ending.violation.sentence
+
+
+@needs_go
+def test_queued_vote_for_an_outdated_log_fails(tmp_path) -> None:
+    only_n1_ignores_the_log = (" && upToDate {", " && (upToDate || rf.me == 0) {")
+    appends_first = ("{ drain() }", "{ defer drain() }")
+    user = loaded(solution(tmp_path, *QUEUED_VOTES, *only_n1_ignores_the_log, *appends_first))
+    assert first_violation(user, 4).violation.invariant == "up-to-date votes"
 
 
 @needs_go
