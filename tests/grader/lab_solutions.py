@@ -161,6 +161,36 @@ DEPARTURES = {
         ),
         *("300+rand.Intn(300)", "300+rand.Intn(50)"),
     ),
+    "an event loop handles requests and replies": (
+        *(") RequestVote(", ") vote(", ") AppendEntries(", ") appendEntries("),
+        "&args, &reply) {\n\t\treturn\n\t}",
+        (
+            "&args, &reply) { return }\nevents <- func() { rf.count(args, reply, votes) }\n}\n"
+            "func (rf *Raft) count(args RequestVoteArgs, reply RequestVoteReply, votes *int) {"
+        ),
+        "method, args, &reply) {\n\t\treturn\n\t}",
+        (
+            "method, args, &reply) { return }\nevents <- func() { rf.track(reply, peer, term, last) }\n}\n"
+            "func (rf *Raft) track(reply AppendEntriesReply, peer, term, last int) {"
+        ),
+        "go rf.ticker()",
+        "events = make(chan func())\ngo func() { for event := range events { event() } }()\ngo rf.ticker()",
+        "// Elections",
+        """
+        var events chan func()
+        func inLoop(event func()) {
+            done := make(chan bool)
+            events <- func() { event(); close(done) }
+            <-done
+        }
+        func (rf *Raft) RequestVote(args *RequestVoteArgs, reply *RequestVoteReply) {
+            inLoop(func() { rf.vote(args, reply) })
+        }
+        func (rf *Raft) AppendEntries(args *AppendEntriesArgs, reply *AppendEntriesReply) {
+            inLoop(func() { rf.appendEntries(args, reply) })
+        }
+        """,
+    ),
     "a handler returns when the next request arrives": (
         "reply *AppendEntriesReply) {\n\trf.mu.Lock()\n\tdefer rf.mu.Unlock()\n\tif !rf.follows",
         "reply *AppendEntriesReply) {\ndefer awaitNext()\nrf.mu.Lock()\ndefer rf.mu.Unlock()\nif !rf.follows",

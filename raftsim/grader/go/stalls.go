@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"reflect"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -17,8 +18,9 @@ const (
 )
 
 type stall struct {
-	timer   *time.Timer
-	isWorst func(stateChanged bool) bool
+	timer     *time.Timer
+	isWorst   func(stateChanged bool) bool
+	isHandler bool
 }
 
 type lock interface {
@@ -29,6 +31,9 @@ type lock interface {
 var (
 	locks   []lock
 	stalled []*stall
+
+	hasEventLoop bool      // whether a handler has had to wait while another goroutine was stalled
+	resumedAt    time.Time // when a delayed goroutine last continued
 )
 
 // findLocks collects the locks in a struct and in the solution's structs that it contains or points to.
@@ -65,10 +70,39 @@ func isLocked() bool {
 // BeforeLock occasionally stalls a goroutine, as a busy machine would, so that the state can change between two
 // critical sections. It never stalls while one of Raft's locks is held, because the state may be only partly updated.
 func BeforeLock() {
+	paceBacklog()
 	if current.Stall == 0 || !blockedSince.IsZero() || len(locks) == 0 || !chance(stallOdds) || isLocked() || hasUnsentGrant() {
 		return
 	}
 	wait(rand.Float64()*current.Stall, "the lock", func(changed bool) bool { return changed && chance(2) })
+}
+
+// paceBacklog makes an event loop use a separate call for each event that queued up during a stall. The role and the
+// commit index are only read between calls, so the checkers would miss a leader that's elected and deposed in one call.
+func paceBacklog() {
+	if hasEventLoop && time.Now().Equal(resumedAt) && blockedSince.IsZero() && !isLocked() && !isInHandler() {
+		time.Sleep(time.Microsecond)
+		resumedAt = time.Now()
+	}
+}
+
+// isInHandler reports whether the current goroutine is the one that was started for an incoming request.
+func isInHandler() bool {
+	var callers [64]uintptr
+	return slices.ContainsFunc(callers[:runtime.Callers(0, callers[:])], func(caller uintptr) bool {
+		return runtime.FuncForPC(caller-1).Entry() == reflect.ValueOf(handle).Pointer()
+	})
+}
+
+// hasQueuedRequest reports whether a handler is waiting for something other than its own stall or a lock.
+func hasQueuedRequest() bool {
+	queued := len(handling)
+	for _, waiter := range stalled {
+		if waiter.isHandler {
+			queued--
+		}
+	}
+	return queued > 0 && !isLocked()
 }
 
 // hasUnsentGrant reports whether a handler has granted a request but hasn't returned yet. Stalling it would make the
@@ -89,9 +123,10 @@ func holdReply(request form) {
 
 // wait blocks until isWorst reports the worst possible time to continue. It gives up after longest seconds.
 func wait(longest float64, what string, isWorst func(stateChanged bool) bool) {
-	waiter, start := &stall{time.NewTimer(seconds(longest)), isWorst}, time.Now()
+	waiter, start := &stall{time.NewTimer(seconds(longest)), isWorst, isInHandler()}, time.Now()
 	stalled = append(stalled, waiter)
 	<-waiter.timer.C
+	hasEventLoop, resumedAt = hasEventLoop || hasQueuedRequest(), time.Now()
 	stalled = slices.DeleteFunc(stalled, func(other *stall) bool { return other == waiter })
 	fmt.Printf("(raftsim: waited %.3f s for %s at %s)\n", time.Since(start).Seconds(), what, place())
 }

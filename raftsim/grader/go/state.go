@@ -214,7 +214,7 @@ func backdateVote(term int, candidate string) {
 		}
 		saves = append(saves, saved)
 	}
-	if len(saves) == 0 || reflect.DeepEqual(saves[0]["log"], saves[len(saves)-1]["log"]) {
+	if len(saves) == 0 || slices.Equal(saves[len(saves)-1]["persister"].(disk).log, persister.log) {
 		return // the log hasn't changed, so noteVote can report the vote at the line that granted it
 	}
 	for _, saved := range saves {
