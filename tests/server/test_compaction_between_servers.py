@@ -140,7 +140,6 @@ def receiving() -> Station:
 
 def test_unresponsive_follower_does_not_block_compaction() -> None:
     station = sending(snapshot_threshold_entries=5)
-    station.wait(2.1)
     do(station, *[b"x"] * 6)
     assert len(station.saving) == 1
 

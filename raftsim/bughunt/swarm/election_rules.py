@@ -106,7 +106,7 @@ class ElectionRules(Rules):
         if not self._unanswered[server]:
             return
         request = self._unanswered[server][-1]
-        is_only_input = self._last_delivery[server] is request.delivery and request.delivery.time == self._world.now
+        is_only_input = self._last_delivery[server] == request.delivery and request.delivery.time == self._world.now
         if is_only_input and request.follower_deadline is not None:
             request.restarted_timer = self._raft(server).timeout_deadline > request.follower_deadline
 

@@ -76,7 +76,7 @@ class StorageRules(Rules):
         index = progress.transfer.meta.index
         if progress.transfer.acknowledged:
             self._sending[message.term, message.dst] = _Sending(index, progress, progress.match)
-        if previous is None or previous.progress is not progress or previous.match != progress.match:
+        if previous is None or previous.progress != progress or previous.match != progress.match:
             return
         if previous.index != index and self._world.hosts[leader].disk.store.read(previous.index, 0, 1) is not None:
             self._report(leader, "restarted a snapshot transfer that it could have finished")
