@@ -25,7 +25,7 @@ FOUND = [  # (mutant, expected checkers, first seed to try); earlier seeds don't
     ("count-own-unsynced", {"committed is durable", "commit quorum"}, 1),
     ("commit-beyond-verified", {"state machine safety", "ordering"}, 288),
     ("force-without-a-word", {"leadership transfer"}, 0),
-    ("early-change", {"configuration safety"}, 2),
+    ("early-change", {"configuration safety", "leader rules"}, 2),
     ("snapshot-of-config-in-force", {"snapshots are committed", "convergence"}, 9),
     ("snapshot-not-frozen", {"equal snapshots"}, 2),
     ("log-without-limit", {"bounded queues"}, 4),
