@@ -43,7 +43,7 @@ class Raft(Protocol):
     applied entry at `index`. The implementation may then discard its log up to that index. It passes the state to
     `node.restore` on any server that needs it, including the same server after a restart.
 
-    A `raftsim_features` attribute opts in to more calls. See `docs/how-to/test-more-raft-features.md`.
+    A `raftsim_features` attribute opts in to more calls. See `docs/reference/raft-contract.md`.
     """
 
     def receive(self, sender: str, message: Any) -> object:

@@ -1,7 +1,7 @@
 """Adapt a program written in any language to the Python `Raft` contract.
 
 Each call and each response is one line of JSON. Every server has its own process, which stays alive between runs and is
-reset by the `start` call. `docs/how-to/write-your-own-raft.md` describes all the calls and responses.
+reset by the `start` call. `docs/reference/raft-contract.md` describes all the calls and responses.
 
     {"call":"receive","now":1.25,"sender":"n2","message":{"type":"RequestVote","term":3}}
     {"do":[["save",{"term":3}],["send","n2",{"type":"RequestVoteReply"}]],"state":{"term":3,"role":"follower"}}

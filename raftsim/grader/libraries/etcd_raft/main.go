@@ -1,5 +1,5 @@
 // This program runs one etcd-io/raft server under `raftsim test`. It reads one call per line and writes one response,
-// as docs/how-to/write-your-own-raft.md describes.
+// as docs/reference/raft-contract.md describes.
 //
 // RawNode has no goroutines, clock, or I/O, so each call maps directly to one of its methods. Only the files named
 // library_*.go depend on the library's version, which a build tag such as v3_7 selects.
