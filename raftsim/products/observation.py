@@ -71,6 +71,7 @@ class RaftTimings:
 
     heartbeats_s: dict[str, float] = field(default_factory=dict)  # a leader's round trips, by follower ID
     appends_s: dict[str, float] = field(default_factory=dict)  # these also include the follower's disk writes
+    entry_appends_s: dict[str, float] = field(default_factory=dict)  # only the appends that had entries
     log_write_s: float | None = None  # None if it didn't write to its own log
 
 

@@ -37,3 +37,20 @@ def test_timings_are_read_by_label_or_by_name() -> None:
     expected = RaftTimings(heartbeats_s={"a": 0.5, "b.example": 0.25}, appends_s={"a": 2.0}, log_write_s=0.75)
     assert timings_in({"Samples": samples}) == expected
     assert timings_in({}) is None
+
+
+@pytest.mark.parametrize(
+    ("appends_ms", "entries", "expected"),
+    [
+        pytest.param([1] * 100 + [800] * 2, 2, {"a": 0.8}, id="slow disk"),
+        pytest.param([80] * 100, 1, {"a": 0.08}, id="long round trip"),
+        pytest.param([1] * 99 + [901], 500, {"a": 0.01}, id="one outlier under load"),
+        pytest.param([1] * 100, 0, {}, id="no entries"),
+    ],
+)
+def test_appends_with_entries_are_timed_separately(appends_ms, entries, expected):
+    prefix = "vault.raft.replication.appendEntries"
+    total_ms = sum(appends_ms)
+    timer = {"Name": f"{prefix}.rpc.a", "Sum": total_ms, "Max": max(appends_ms), "Mean": total_ms / len(appends_ms)}
+    counter = {"Name": f"{prefix}.logs.a", "Sum": entries}
+    assert timings_in({"Samples": [timer], "Counters": [counter]}).entry_appends_s == expected

@@ -45,9 +45,14 @@ def latency_of(server: Server, claim: Claim) -> Latency:
     # Metrics with heartbeats to the current leader come from a former leader.
     from_leader = [timings for timings in reported if claim.keys.isdisjoint(timings.heartbeats_s)]
     own = [seen.timings for seen in server.history if seen and seen.timings] if server.direct_response else []
+    appends_s = (
+        _latest([timings.appends_s.get(server.member.id) for timings in from_leader]),
+        # Empty appends don't use the disk, so a later idle interval doesn't show that it has recovered.
+        _latest([timings.entry_appends_s.get(server.member.id) for timings in from_leader]),
+    )
     return Latency(
         heartbeat_s=_latest([timings.heartbeats_s.get(server.member.id) for timings in from_leader]),
-        append_s=_latest([timings.appends_s.get(server.member.id) for timings in from_leader]),
+        append_s=max(filter(None, appends_s), default=None),
         log_write_s=_latest([timings.log_write_s for timings in own]),
     )
 

@@ -15,6 +15,7 @@ from raftsim.products.observer import MAX_MEMBERS, text_of
 
 HEARTBEAT_METRIC: Final = ".raft.replication.heartbeat"
 _APPENDS: Final = ".raft.replication.appendEntries.rpc"
+_SENT_ENTRIES: Final = ".raft.replication.appendEntries.logs"
 _LOG_WRITES: Final = (".raft.leader.dispatchLog", ".raft.rpc.appendEntries.storeLogs")
 _COMMITS: Final = ".raft.commitTime"
 _LEASE_CHECKS: Final = ".raft.leader.lastContact"
@@ -47,16 +48,37 @@ def timings_in(metrics: dict[str, Any]) -> RaftTimings | None:
     return RaftTimings(
         heartbeats_s=_means_by_peer(samples, HEARTBEAT_METRIC),
         appends_s=_means_by_peer(samples, _APPENDS),
+        entry_appends_s=_entry_appends(samples, metrics.get("Counters") or []),
         log_write_s=max(log_writes_s, default=None),
     )
 
 
+def _entry_appends(samples: list[dict[str, Any]], counters: list[dict[str, Any]]) -> dict[str, float]:
+    """Estimate how long each follower took for an append with entries.
+
+    A quiet leader sends about a hundred empty appends per interval, which hide a few slow ones in the mean.
+    """
+    sent = _by_peer(counters, _SENT_ENTRIES)
+    estimates_s = {}
+    for peer, timer in _by_peer(samples, _APPENDS).items():
+        if entries := sent.get(peer, {}).get("Sum"):
+            mean_ms = max(timer["Mean"], timer["Sum"] / entries)
+            # The sum includes the empty appends, which add up on a link with a long round trip.
+            estimates_s[peer] = min(mean_ms, timer["Max"]) / 1000
+    return estimates_s
+
+
 def _means_by_peer(samples: list[dict[str, Any]], metric: str) -> dict[str, float]:
-    """Return a timer's means in seconds. Depending on the release, the peer's ID is a label or ends the name."""
-    means_s = {}
-    for sample in samples:
-        _, found, suffix = sample["Name"].partition(metric)
-        peer = text_of((sample.get("Labels") or {}).get("peer_id")) or suffix.removeprefix(".")
+    """Return a timer's means in seconds."""
+    return {peer: timer["Mean"] / 1000 for peer, timer in _by_peer(samples, metric).items()}
+
+
+def _by_peer(series: list[dict[str, Any]], metric: str) -> dict[str, dict[str, Any]]:
+    """Return a metric's values by peer ID. Depending on the release, the ID is a label or ends the name."""
+    by_peer = {}
+    for values in series:
+        _, found, suffix = values["Name"].partition(metric)
+        peer = text_of((values.get("Labels") or {}).get("peer_id")) or suffix.removeprefix(".")
         if found and peer:
-            means_s[peer] = sample["Mean"] / 1000
-    return dict(islice(means_s.items(), MAX_MEMBERS))
+            by_peer[peer] = values
+    return dict(islice(by_peer.items(), MAX_MEMBERS))

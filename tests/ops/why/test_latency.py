@@ -44,6 +44,13 @@ def test_only_a_faster_write_clears_a_slow_disk(next_write_s: float | None, heal
     assert diagnosis_of(*rounds).health is health
 
 
+@pytest.mark.parametrize(("next_appends_s", "health"), [({}, Health.DEGRADED), (FAST, Health.HEALTHY)])
+def test_empty_appends_do_not_clear_a_slow_follower(next_appends_s, health):
+    fast = RaftTimings(heartbeats_s=FAST, appends_s=FAST)
+    rounds = (views(n1=replace(fast, entry_appends_s=appends_s)) for appends_s in (SLOW, next_appends_s))
+    assert diagnosis_of(*rounds).health is health
+
+
 def test_former_leaders_metrics_are_ignored() -> None:
     latest = views(n2=RaftTimings(heartbeats_s={"n1": 0.8, "n3": 0.8}))
     assert diagnosis_of(latest, latest).health is Health.HEALTHY
