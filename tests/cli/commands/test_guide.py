@@ -150,7 +150,7 @@ def test_partial_topic_name_matches(capsys: pytest.CaptureFixture[str]) -> None:
         ("virtual time", "Test a program in virtual time"),
         # a protocol engineer
         ("shrink", "Sweep seeds and shrink failures"),
-        ("linearizability", "Read and check a trace"),
+        ("linearizability", "Check a history for linearizability"),
     ],
 )
 def test_search_terms_open_the_matching_page(words: str, title: str, capsys: pytest.CaptureFixture[str]) -> None:

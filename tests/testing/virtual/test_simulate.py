@@ -9,6 +9,8 @@ from pathlib import Path
 
 import aiohttp
 import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
 
 from raftsim.machine.variable_commands import decode_command
 from raftsim.testing import ClusterError, RaftsimCluster, VirtualCluster, simulate
@@ -19,6 +21,7 @@ from raftsim.trace.highlights import highlights
 from raftsim.trace.record import Record
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
+from tests.hypothesis_profiles import scaled_examples
 
 BRIEF = aiohttp.ClientTimeout(total=2)
 
@@ -266,3 +269,15 @@ def test_wait_until_awaits_an_async_condition() -> None:
 
     with pytest.raises(ClusterError, match="still false"):
         simulate(main)
+
+
+@settings(max_examples=scaled_examples(20))
+@given(st.integers(0, 200))
+def test_simulate_runs_inside_a_property_test(milliseconds: int) -> None:
+    async def main(cluster: VirtualCluster) -> None:
+        old = cluster.leader
+        cluster.after(milliseconds / 1000, cluster.kill, old)
+        new = await cluster.wait_for_leader(other_than=old)
+        assert await leader_of(cluster, new) == cluster.rpc_address(new)
+
+    simulate(main, seed=1, servers=5)
