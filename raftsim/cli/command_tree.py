@@ -87,9 +87,9 @@ COMMANDS = {
     },
 }
 OVERVIEW = {  # the commands in `raftsim -help`, which must fit on an 80x24 screen
-    "Start here:": ("demo", "drill", "ui"),
-    "Break and repair a cluster:": ("cluster", "operator", "why"),
-    "Simulate, test, and analyze:": ("run", "plan", "test", "explain"),
+    "Break and repair a local cluster:": ("demo", "cluster", "operator", "why", "drill"),
+    "Script failovers:": ("new", "run", "ui"),
+    "Test with random faults:": ("sweep", "test"),
 }
 # The commands that have subcommands. Listing them here lets suggestions search the tree without importing the rest.
 GROUPS = ("acl", "cluster", "config", "namespace", "operator", "server", "system", "tls", "var")

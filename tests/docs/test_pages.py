@@ -22,6 +22,9 @@ NOTHING_TO_RUN = {
     "reference/scenarios.md",
     "benchmarks.md",
 }
+# The README's examples use the demo from its first command, which test_first_command.py runs.
+START_DEMO = "```console terminal=1 varies\n$ raftsim demo\n…\n==> …Ctrl-C to stop…\n```\n"
+STOP_DEMO = "```console terminal=1 varies\n^C\n…\n==> Stopping...\n```\n"
 
 
 def play(page: Path, directory: Path) -> None:
@@ -41,8 +44,10 @@ def test_page(page: Path, tmp_path: Path) -> None:
 
 @pytest.mark.integration
 @pytest.mark.live
-def test_readme_quick_start(tmp_path: Path) -> None:
-    play(REPOSITORY / "README.md", tmp_path)
+def test_readme_examples(tmp_path: Path) -> None:
+    page = tmp_path / "README.md"
+    page.write_text(START_DEMO + (REPOSITORY / "README.md").read_text() + STOP_DEMO)
+    play(page, tmp_path)
 
 
 def test_only_known_pages_have_nothing_to_run() -> None:
