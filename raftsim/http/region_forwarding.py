@@ -16,6 +16,7 @@ _FORWARDED_PREFIXES: Final = (  # all other paths refer to the agent that receiv
     "/v1/agent/health",
     "/v1/agent/monitor",
     "/v1/event/stream",
+    "/v1/namespace",
     "/v1/nodes",
     "/v1/operator/",
     "/v1/raftsim/members",

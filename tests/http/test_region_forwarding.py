@@ -16,7 +16,7 @@ from raftsim.http.server_interface import OtherRegion
 from raftsim.network.file_budget import FileBudget
 from raftsim.network.resolver import Resolver
 from raftsim.network.tls.contexts import client_context
-from raftsim.server.requests import OK, Command, Outcome
+from raftsim.server.requests import NO_LEADER, OK, REFUSED, Command, Outcome
 from tests.http.fakes import FakeAgent
 from tests.network.fake_dns import FakeDns
 
@@ -58,6 +58,14 @@ def region(name: str, urls: tuple[str, ...]) -> OtherRegion:
 
 def agent_with_region_b(*urls: str) -> FakeAgent:
     return FakeAgent(region="a", regions={"b": region("b", urls)})
+
+
+@pytest.mark.parametrize("path", ["/v1/namespaces", "/v1/namespace/prod"])
+async def test_namespace_requests_are_forwarded(there, path):
+    agent, url = there
+    agent.outcome = Outcome(REFUSED, reason=NO_LEADER)
+    await send(agent_with_region_b(url), f"{path}?region=b")
+    assert agent.asked
 
 
 async def test_request_is_forwarded_to_remote_region(there: tuple[FakeAgent, str]) -> None:
