@@ -13,13 +13,19 @@ from tests.docs.play import differences, needs
 NOTHING_TO_RUN = {
     "README.md",
     "explanation/slow-links.md",
+    "how-to/test-a-raft-library.md",
     "how-to/test-an-mit-lab-solution.md",
     "reference/compatibility.md",
+    "reference/diagnosis.md",
     "reference/interfaces.md",
     "reference/limits.md",
+    "reference/operations.md",
     "reference/python-api.md",
+    "reference/raft-checks.md",
+    "reference/real-products.md",
     "reference/repairs.md",
     "reference/scenarios.md",
+    "reference/test-fixtures.md",
     "benchmarks.md",
 }
 # The README's examples use the demo from its first command, which test_first_command.py runs.

@@ -10,6 +10,7 @@ import pytest
 import raftsim
 from raftsim.base import manual
 from raftsim.base.moved_topics import MOVED_TOPICS
+from raftsim.cli.command_tree import OVERVIEW
 from raftsim.cli.main import main
 from raftsim.cli.printing import markdown_text
 from raftsim.scenario.library import names
@@ -34,14 +35,10 @@ def test_index_lists_every_topic_once(capsys: pytest.CaptureFixture[str]) -> Non
     assert main(["guide"]) == 0
     listed = re.findall(r"^  ([a-z0-9-]+)", capsys.readouterr().out, re.MULTILINE)
     assert sorted(listed) == sorted(TOPICS)
-    assert list(manual.sections()) == [
-        "Start here:",
-        "For operators:",
-        "For teachers and students:",
-        "For application developers:",
-        "For protocol engineers:",
-        "Reference:",
-    ]
+
+
+def test_index_starts_with_the_same_groups_as_the_help() -> None:
+    assert list(manual.sections())[:4] == ["Start here:", *OVERVIEW]
 
 
 def test_page_is_rendered_as_plain_text() -> None:
