@@ -168,7 +168,7 @@ class Background:
     """Faults that are injected at random times.
 
     With `use_all`, every run uses all the faults in `menu`. Otherwise, each seed picks a subset. With
-    `keep_quorum`, a majority of servers always stays up and connected. With `keep_copies`, no disk is wiped while
+    `keep_quorum`, a majority of the voters always stays in service. With `keep_copies`, no disk is wiped while
     another server is down or lagging.
 
     After a fault, a server is spared from further faults for `min_up_s`. Every fault lasts at least `min_down_s`.

@@ -110,12 +110,13 @@ class BackgroundFaults:
         return name
 
     def _keeps_quorum_without(self, name: str) -> bool:
-        """Return whether a majority of the members would stay in service without this server."""
+        """Return whether a majority of the voters would stay in service without this server."""
         view = self._context.view()
-        leader = view.leader()
-        members = set(view.members(leader)) if leader is not None else set()
-        remaining = members & set(self._context.server_groups.in_service()) - out_of_service(self._active) - {name}
-        return len(remaining) > len(members) // 2
+        status = view.leader_status()
+        servers = status["configuration"]["servers"] if status is not None else ()
+        voters = [view.names_by_id.get(server["id"]) for server in servers if server["voter"]]
+        remaining = set(self._context.server_groups.in_service()) - out_of_service(self._active) - {name}
+        return len(remaining.intersection(voters)) > len(voters) // 2
 
 
 def drift_clock(context: RunContext, clock: ClockDrift) -> None:

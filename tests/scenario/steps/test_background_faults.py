@@ -81,3 +81,22 @@ def test_fault_active_until_calm_is_not_vacuous() -> None:
     """This seed's only fault is a partition that is still active when the background faults stop."""
     storm = load(str(names()["storm"]))
     assert run_simulated(storm, 176, lambda _: None).verdict == PASS
+
+
+@pytest.mark.parametrize(
+    ("nodes", "fault"),
+    [
+        ("[{id: a}, {id: b}, {id: c}, {id: d, voter: false}, {id: e, voter: false}]", "crash"),
+        ("[{id: a}, {id: b}, {id: c}, {id: d}, {id: e}]", "wipe"),
+    ],
+    ids=["keep_quorum only counts voters", "keep_copies counts a dead server that was caught up"],
+)
+def test_fault_waits_until_a_needed_server_is_back(nodes, fault):
+    _, output = simulate(f"""
+        name: x
+        cluster: {{nodes: {nodes}, leader: a}}
+        background: {{every: 3s, {fault}: {{node: c, for: 1s}}}}
+        steps: [put: 3, run: 200ms, crash: b, run: 4s, restart: b, run: 3s]
+    """)
+    actions = [line.split()[0] for line in output if line.startswith(("restart b", f"background {fault} "))]
+    assert actions == ["restart", "background"]
