@@ -77,7 +77,8 @@ class Snapshots:
 
     def save(self, meta: SnapshotMeta, state: Iterable[bytes]) -> None:
         """Durably save a local snapshot. A failure leaves nothing behind."""
-        name = name_of(meta.term, meta.index) + TEMPORARY
+        final_name = name_of(meta.term, meta.index)
+        name = final_name + TEMPORARY
         try:
             with closing(Writer(self._directory, name, meta, self._block_bytes)) as writer:
                 for part in state:
@@ -87,6 +88,10 @@ class Snapshots:
         except BaseException:
             with suppress(OSError):
                 self._directory.remove(name)
+            # If the directory couldn't be synced, the file has a final name that may not be durable.
+            with self._lock, suppress(OSError):
+                if (meta.term, meta.index) not in self._kept and final_name in self._directory.names():
+                    self._directory.remove(final_name)
             raise
 
     def receive(self, chunk: Chunk) -> bool:

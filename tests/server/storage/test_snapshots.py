@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 from threading import Thread
-from unittest.mock import ANY
+from unittest.mock import ANY, Mock
 
 import pytest
 
@@ -120,6 +120,18 @@ def test_snapshots_are_saved_concurrently_with_appends(tmp_path: Path) -> None:
     data.close()
     assert data.restored.entries == model(written).entries
     assert b"".join(data.load_snapshot(meta_of(1, 1))) == b"part" * 48
+
+
+@pytest.mark.parametrize("index", [1, 2], ids=["same name", "new name"])
+def test_failed_directory_sync_leaves_only_durable_snapshots(tmp_path, monkeypatch, index):
+    data = open_dir(tmp_path)
+    data.append([vote(1, "n1"), put(1, "a", "b")])
+    data.save_snapshot(meta_of(1, 1), iter([STATE]))
+    with closing(data), monkeypatch.context() as patch:
+        patch.setattr(OsDirectory, "sync", Mock(side_effect=OSError(errno.ENOSPC, "No space left")))
+        with pytest.raises(StorageError, match="No space left"):
+            data.save_snapshot(meta_of(index, 1), iter([STATE]))
+    assert names(tmp_path) == [name_of(1, 1)]
 
 
 def test_failed_save_leaves_no_files_and_the_log_usable() -> None:
