@@ -103,6 +103,9 @@ class Product:
     # How to confirm that a server has started. Gossip is unreliable for this, because it reports a dead server as alive
     # for a while.
     started: str = "{members} -stale"
+    progress: str  # shows how much of the log each member has, even if the cluster is unhealthy
+    progress_field: str = "last_log_index"  # the index's name in that output
+    progress_is_local: bool = True  # whether the output only describes the server that the CLI points at
     restore: str = "see: raftsim guide lost-quorum"  # how to recover from quorum loss
     member_columns: MemberColumns  # the layout of the output of `members`
 

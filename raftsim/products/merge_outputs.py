@@ -6,6 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import fields, replace
 from typing import Final
 
+from raftsim.products.log_lag import compare_across, compare_within
 from raftsim.products.observed_cluster import Assumption, Observed, Server, Unreadable
 from raftsim.products.registry import FALLBACK, PRODUCTS
 
@@ -23,16 +24,19 @@ def merge(outputs: Sequence[Observed]) -> Observed:
     cluster_ids = {output.cluster_id for output in outputs} - {""}
     if len(cluster_ids) > 1:
         raise Unreadable("describes different clusters: the cluster IDs don't match")
-    first, *others = sorted(outputs, key=_precedence)
+    first, *others = sorted(map(compare_within, outputs), key=_precedence)
     roster = _Roster(first)
     for output in others:
         roster.add(output)
     product, product_assumed = _product(outputs)
     return Observed(
         product,
-        roster.conclude(),
+        compare_across(roster.conclude()),
         lists_members=first.lists_members and not roster.has_conflict,
         has_conflict=roster.has_conflict,
+        may_be_split=any(output.may_be_split for output in outputs),
+        is_diagnosed=all(output.is_diagnosed for output in outputs),
+        warnings=tuple(dict.fromkeys(warning for output in outputs for warning in output.warnings)),
         product_assumed=product_assumed,
         alarms=tuple(dict.fromkeys(alarm for output in outputs for alarm in output.alarms)),
         cluster_id="".join(cluster_ids),
@@ -183,6 +187,8 @@ def _combine(server: Server, detail: Server) -> Server:
         combined,
         up=False if detail.up is False else combined.up,
         healthy=False if detail.healthy is False else combined.healthy,
+        log_index=max((index for index in (server.log_index, detail.log_index) if index is not None), default=None),
+        unapplied=max(server.unapplied, detail.unapplied),
         sealed=detail.sealed or combined.sealed,
         endpoints=tuple(dict.fromkeys(server.endpoints + detail.endpoints))[:_MAX_ENDPOINTS],
     )

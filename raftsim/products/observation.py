@@ -92,6 +92,7 @@ class FollowerReport:
     contact_s: float | None  # the time since their last contact, or None if the follower never responded
     index: int | None = None  # the last log index that the follower acknowledged
     connected: bool | None = None  # whether any messages arrive from it, even if it doesn't acknowledge entries
+    was_delayed: bool = False  # some of its recent responses were late
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -25,6 +25,7 @@ class Assumption(StrEnum):
     NO_LEADER = "the cluster has no leader"
     UNHEALTHY = "it's reported as unhealthy"
     BEHIND = "it isn't keeping up with the leader's log"
+    SLOW = "it's too slow for a quorum to depend on"
     REPLACED = "a server with another ID has its name or address"
 
 
@@ -47,6 +48,8 @@ class Server:
     sealed: bool | None = None  # a sealed server doesn't take part in Raft, even if it's up
     left: bool = False  # it left the gossip pool gracefully
     endpoints: tuple[str, ...] = ()  # the host:port of each of its API addresses
+    log_index: int | None = None  # its last or committed index, whichever the saved output has
+    unapplied: int = 0  # the number of committed entries that it hasn't applied
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,6 +61,9 @@ class Observed:
     lists_members: bool = True  # `servers` are exactly the Raft members
     may_list_others: bool = False  # `servers` can include non-members, as gossip does
     has_conflict: bool = False  # the outputs disagree about the members or their votes
+    may_be_split: bool = False  # servers that should be members may have formed another cluster
+    is_diagnosed: bool = False  # it comes from the running cluster rather than from saved output
+    warnings: tuple[str, ...] = ()  # sentences about the cluster's problems, and about what couldn't be verified
     product_assumed: bool = False  # nothing in the output identifies the product
     alarms: tuple[str, ...] = ()  # active alarms that make the cluster reject writes, such as NOSPACE
     autopilot: AutopilotSettings | None = None

@@ -115,8 +115,8 @@ class Observer:
     leader_can_hang: ClassVar[bool] = False  # a leader whose disk hangs stays the leader, and its log looks idle
     apply_can_hang: ClassVar[bool] = False  # writes wait for the leader's state machine, which waits for a disk
     reports_timings: ClassVar[bool] = False  # the leader's metrics show how quickly each follower responds
-    # The leader reports on its followers firsthand, so there's no need to look further while it reports no problems.
-    leader_knows_all: ClassVar[bool] = False
+    # The leader reports on its followers firsthand, and each server's status shows whether its own disk is slow.
+    has_detailed_status: ClassVar[bool] = False
     guesses_api_addresses: ClassVar[bool] = False  # its servers don't always list each other's API addresses
 
     def observe(self, session: ServerSession) -> Observation:

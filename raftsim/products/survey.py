@@ -39,6 +39,7 @@ class Surveyor:
         self._first_client = servers.clients[0]
         self._targets = {client.address.rstrip("/"): (client, Source.GIVEN) for client in servers.clients}
         self._raft_addresses: set[str] = set()
+        self._located: set[str] = set()  # a server logs a warning for each request for its API address
         self._known: set[str] = set()  # the IDs and Raft addresses that the given servers reported
         # These haven't identified themselves as the product that the token is for.
         self._unconfirmed = set(servers.clients[1:] if servers.is_first_confirmed else servers.clients)
@@ -69,8 +70,11 @@ class Surveyor:
             self._targets[key] = (client, source)
         return key
 
-    def collect(self, until_s: float, *, discover: bool = True) -> tuple[Round, bool]:
-        """Observe all addresses. Return the round, and whether it finished before `elapsed_s` reached `until_s`."""
+    def collect(self, until_s: float, *, discover: bool = True, guess: bool = True) -> tuple[Round, bool]:
+        """Observe all addresses. Return the round, and whether it finished before `elapsed_s` reached `until_s`.
+
+        `discover` adds the addresses that the servers list, and `guess` adds the same API port on the members' hosts.
+        """
         tasks = ParallelTasks()
         observations: dict[str, Observation] = {}
         port_states: dict[str, Reachability] = {}
@@ -84,21 +88,22 @@ class Surveyor:
 
         def probe_and_locate(raft_address: str) -> None:
             port_states[raft_address] = ports.probe_port(raft_address)
-            if port_states[raft_address] is Reachability.OK:
-                observe(self.add(self.observer.locate_api(raft_address), Source.LISTED))
+            if port_states[raft_address] is Reachability.OK and raft_address not in self._located:
+                api_address = self.observer.locate_api(raft_address)
+                if api_address:
+                    self._located.add(raft_address)
+                observe(self.add(api_address, Source.LISTED))
 
         def observe_and_discover(key: str) -> None:
             observation = observations[key] = self._observe(*self._targets[key])
-            if not discover:
-                return
             members = [*observation.known_members, *(peer.member for peer in observation.neighbors if peer.alive)]
-            for member in members:
+            for member in members if discover else ():
                 if not lists_remote_loopback(observation, member):
                     observe(self.add(member.api_address, Source.LISTED))
                 if member.address and len(self._raft_addresses) < MAX_ADDRESSES:
                     self._raft_addresses.add(member.address)
                     probe(member.address)
-            if self.observer.guesses_api_addresses:
+            if guess and self.observer.guesses_api_addresses:
                 for address in guess_api_addresses(observation, members):
                     observe(self.add(address, Source.GUESSED))
 

@@ -47,6 +47,11 @@ async def test_no_false_alarms_under_load(cluster: LocalCluster, calls: int) -> 
     assert [summaries(diagnosis) for diagnosis in found if diagnosis.health is not Health.HEALTHY] == []
 
 
+def test_followers_are_queried_although_the_leader_reports_no_problem(cluster: LocalCluster) -> None:
+    wait_until(partial(is_healthy, cluster, "n1"))
+    assert len(why(cluster, "n1").seen_from) == len(cluster.nodes)
+
+
 def test_faulty_server_is_identified(new_cluster: Callable[..., LocalCluster]) -> None:
     cluster = new_cluster(faults=True)
     faults: list[tuple[Callable[[str], str], Callable[[str], object]]] = [

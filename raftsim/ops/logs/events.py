@@ -44,6 +44,7 @@ class Event:
     product: str
     voters: tuple[str, ...] = ()
     distribution: str = ""
+    copy_of: str = ""  # the server whose log this line's file repeats under another name
 
     @property
     def facts(self) -> Product:

@@ -30,6 +30,8 @@ class LogLine:
     """Seconds since the epoch, corrected for the server's clock. A line without a timestamp gets its neighbor's."""
     server: str = ""
     """The name of the server that wrote the line."""
+    copy_of: str = ""
+    """The server whose log this line's file repeats under another name, or "" if there's none."""
     product: str = ""
     """The product's key in the registry, or "" if it's unknown."""
     distribution: str = ""

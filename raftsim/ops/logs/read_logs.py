@@ -23,6 +23,7 @@ from raftsim.ops.logs.context_lines import (
     ContextLines,
     hints_at_trouble,
 )
+from raftsim.ops.logs.copies import mark_copies
 from raftsim.ops.logs.events import UNNAMED, Event, Logs, clusters
 from raftsim.ops.logs.log_line import Level, LogLine
 from raftsim.ops.logs.matches import catalog_literals
@@ -217,6 +218,7 @@ def _resolve_servers(logs: Logs, lines: list[LogLine], collector: _Collector) ->
         assign_servers(lines_by_log[log], events)
         events[:] = without_setup(events)
     logs.events = [event for events in events_by_log.values() for event in events]
+    mark_copies(everything, {origin.host for origin in collector.origins.values()})
     logs.names = name_peers(logs.events, collector.timeline.addresses)
 
 

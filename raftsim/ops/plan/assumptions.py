@@ -22,6 +22,7 @@ def assumptions_of(plan: Plan, forecast: Forecast, checked_rows: int) -> list[st
     sentences = [
         "Each step starts only after the previous one has taken effect, as the checks in -runbook ensure.",
         *_about_model(cluster),
+        *_about_repairs(cluster, moves),
         *_about_leader(plan, predictions),
         *_about_release(cluster.product),
         *_about_autopilot(cluster, predictions),
@@ -33,6 +34,7 @@ def assumptions_of(plan: Plan, forecast: Forecast, checked_rows: int) -> list[st
 
 
 def _about_model(cluster: ScenarioCluster) -> Iterator[str]:
+    yield "Every running server keeps up with the leader. Saved output can't prove that, so check with 'raftsim why'."
     if not cluster.membership_known:
         yield "The cluster has no other members than those in the model."
     if cluster.assumed_up:
@@ -41,6 +43,12 @@ def _about_model(cluster: ScenarioCluster) -> Iterator[str]:
         yield f"The servers with an unknown role are voters: {', '.join(cluster.assumed_voters)}."
     if cluster.sealed:
         yield f"Sealed servers are treated as down until a 'start' step unseals them: {', '.join(cluster.sealed)}."
+
+
+def _about_repairs(cluster: ScenarioCluster, moves: Sequence[Move]) -> Iterator[str]:
+    for move in moves:
+        if move.operation == "start" and move.server in cluster.down:
+            yield f"{move.server} works normally after it starts. A restart doesn't fix a slow or full disk."
 
 
 def _about_leader(plan: Plan, predictions: Sequence[Prediction]) -> Iterator[str]:

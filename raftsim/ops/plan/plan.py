@@ -13,6 +13,9 @@ from raftsim.scenario.model.scenario_model import ScenarioCluster
 from raftsim.scenario.steps.basic_actions import Run
 
 HEAD: Final = ("name", "vary", "cluster", "settings", "network", "disks", "clock")
+# After these steps, both the simulation and the runbook wait for every running member to catch up. `join` isn't one of
+# them, because a new server only has to be listed.
+STARTING: Final = frozenset({"start", "restart", "readdress"})
 # verbs that don't change the cluster
 WAITING: Final = frozenset({"until", "run", "check", "pick", "put", "get", "say", "ask", "note"})
 REQUESTS: Final = frozenset({"remove", "leave", "change", "transfer", "promote", "demote", "join"})

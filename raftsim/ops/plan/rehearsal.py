@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from raftsim.ops.plan.further_failures import Failure, further_failures, lost_zones
-from raftsim.ops.plan.plan import ELECTIONS, WAITING
+from raftsim.ops.plan.plan import ELECTIONS, STARTING, WAITING
 from raftsim.scenario.language.load import parse, resolve_vary
 from raftsim.scenario.language.yaml_output import Step
 from raftsim.scenario.model import scenario_model
@@ -26,8 +26,6 @@ from raftsim.scenario.steps.run_report import Report
 from raftsim.server.requests import OK
 
 RETRY_DELAY_S: Final = 0.05  # between write attempts
-# `join` isn't one of these, because the runbook only waits for a new server to be listed.
-_STARTING_VERBS: Final = frozenset({"start", "restart", "readdress"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,10 +129,10 @@ class _Simulation:
 
     def execute(self, step: scenario_model.Step) -> None:
         """Run one of the plan's steps. Raises Ended."""
-        follows_start = bool(self._steps) and self._steps[-1].verb in _STARTING_VERBS
+        follows_start = bool(self._steps) and self._steps[-1].verb in STARTING
         self._steps.append(step)
         run_until_complete(run_phases.execute(self._context, step))
-        if follows_start:  # `step` has waited for a leader, and the runbook also waits for the servers that started
+        if follows_start:  # `step` has waited for a leader, and the runbook also waits for the members to catch up
             self._target.wait(self._members_follow_leader, self._scenario.cluster.settings.election_timeout_max_s)
 
     def _members_follow_leader(self) -> bool:

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from typing import Final, TypedDict
 
 from raftsim.ops.plan.cluster_state import ClusterState
 from raftsim.ops.plan.forecast import Prediction, States, forecast_plan
-from raftsim.ops.plan.plan import Plan, Stage, format_step
+from raftsim.ops.plan.plan import STARTING, Plan, Stage, format_step
 from raftsim.ops.plan.server_ids import ServerId, if_leader, new_id, original_id
 from raftsim.ops.plan.step_effects import Move
 from raftsim.products.procedures import Action, Instruction, Procedure
+from raftsim.scenario.language.yaml_output import verb_of
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 ANY_LEADER: Final = "any"
@@ -28,6 +29,7 @@ class Expectation(TypedDict, total=False):
     non_voters: list[str]
     absent: list[str]
     up: list[str]
+    caught_up: list[str]
     leader: str
 
 
@@ -101,6 +103,8 @@ class _Writer:
         # Servers that start together may need each other for quorum, so the checks come last.
         checks = [self._check(move, prediction.after_step) for move in prediction.moves]
         steps += [check for index, check in enumerate(checks) if check not in checks[:index]]
+        if verb_of(stage.step) in STARTING:
+            steps += self._catch_up_checks(prediction.after_step)
         return Section(self._number, title, (*steps, *self._waits(stage, prediction)), tuple(dict.fromkeys(notes)))
 
     def _instructions(self, move: Move, procedure: Procedure) -> Iterator[RunbookStep]:
@@ -178,6 +182,7 @@ class _Writer:
         yield self._verify(description, expect, self._product.states_command)
         voters = ", ".join(self._id(name).label for name in state.in_order(state.voters))
         yield self._verify(f"the voters are exactly these: {voters}", {"voters": expect["voters"]})
+        yield from self._catch_up_checks([state])
         if self._product.alarm_command:
             yield self._verify("no alarm is listed", {}, self._product.alarm_command)
 
@@ -214,6 +219,22 @@ class _Writer:
         # An etcd learner rejects requests about the cluster.
         target = name if name in move.before.voters else _other_voter(move)
         return self._verify(description, expect, command, server=target)
+
+    def _catch_up_checks(self, states: Collection[ClusterState]) -> Iterator[RunbookStep]:
+        """Yield a check that the running members have the leader's entries, unless there may be no leader."""
+        product = self._product
+        running = sorted(frozenset.intersection(*(state.members - state.down for state in states)))
+        if len(running) <= 1 or any(state.tolerance < 0 for state in states):
+            return
+        where = " on each server" if product.progress_is_local else ""
+        description = (
+            f"these servers have caught up: {', '.join(running)}. Note the leader's `{product.progress_field}`, and"
+            f" repeat this command{where} until the others have reached that number"
+        )
+        # An etcd learner rejects requests about the cluster.
+        voters = (name for name in running if all(name in state.voters for state in states))
+        target = "" if product.progress_is_local else next(voters, "")
+        yield self._verify(description, {"caught_up": running}, product.progress, server=target)
 
     def _waits(self, stage: Stage, prediction: Prediction) -> Iterator[RunbookStep]:
         """Yield the plan's own wait, and a check for each change by autopilot that later steps can rely on."""

@@ -19,6 +19,7 @@ from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 MAX_VARIANTS: Final = 1024  # with more possible clusters than this, the missing facts are assumed to matter
 _MODEL_AGAIN: Final = "run 'raftsim twin' again, adding the output of:"
+_RESOLVE: Final = "Resolve any warnings at the top of the model."
 _VERBS: Final = ("stop", "start", "add", "promote", "transfer", "leave", "remove")
 
 
@@ -36,7 +37,7 @@ def missing_facts(plan: Plan, baseline: Forecast) -> Iterator[Unknown]:
     cluster = plan.cluster
     product = cluster.product
     if not cluster.membership_known:
-        advice = "List the members, and pass the output to 'raftsim twin' along with your other files:"
+        advice = f"{_RESOLVE} Then list the members, and pass the output to 'raftsim twin' along with your other files:"
         yield Unknown("the model's membership is unknown", advice, product.members)
     if "vary" in plan.head and any(USE.search(str(word)) for step in plan.steps for word in scalars(step)):
         yield Unknown("the steps use values from 'vary'", "Write the values in the steps, and check each combination.")
@@ -51,10 +52,11 @@ def missing_facts(plan: Plan, baseline: Forecast) -> Iterator[Unknown]:
                 f"the outcome depends on whether {_are(cluster.assumed_voters)} a voter", advice, product.members
             )
         if cluster.assumed_up:
-            advice = f"Replace each 'up: unknown' in the model with 'up: true' or 'up: false', or {_MODEL_AGAIN}"
-            yield Unknown(
-                f"the outcome depends on whether {_are(cluster.assumed_up)} up", advice, product.states_command
+            advice = (
+                f"{_RESOLVE} Then run 'raftsim twin' again as it advised, or replace each 'up: unknown'."
+                " A running server that's slow or behind needs 'up: false'. To find those servers, run:"
             )
+            yield Unknown(f"the outcome depends on whether {_are(cluster.assumed_up)} up", advice, "raftsim why")
     configurations = (replace(start, autopilot=rules) for rules in other_possible_rules(cluster))
     if baseline.outcome != UNKNOWN and _changes_outcome(configurations, plan, baseline):
         advice = "Replace 'autopilot: unknown' in the model with the settings from:"

@@ -16,6 +16,7 @@ class Uncertainty(Enum):
 
     NOT_LISTED = auto()  # no output lists the members
     CONFLICT = auto()  # the outputs disagree
+    SPLIT = auto()  # other servers may have formed a separate cluster
     NO_LEADER = auto()  # a quorum seems to be up but has no leader, so the list can't explain the cluster's state
 
 
@@ -82,6 +83,8 @@ def _as_modeled(server: Server, observed: Observed) -> Server:
 
 
 def _uncertainty(observed: Observed, voters: Sequence[Server]) -> Uncertainty | None:
+    if observed.may_be_split:
+        return Uncertainty.SPLIT
     if observed.has_conflict:
         return Uncertainty.CONFLICT
     if not observed.lists_members:

@@ -7,6 +7,7 @@ from typing import Final
 
 from raftsim.base.phrases import counted
 from raftsim.ops.twin.cluster_model import ClusterModel, Uncertainty
+from raftsim.products.log_lag import lag_of, newest_index
 from raftsim.products.observed_cluster import Server
 from raftsim.trace.sentences import printable
 
@@ -15,6 +16,7 @@ _MAX_ERROR_CHARS: Final = 200
 _UNCERTAINTIES: Final = {
     Uncertainty.NOT_LISTED: "the input doesn't list the Raft members",
     Uncertainty.CONFLICT: "the outputs disagree about the members or their votes",
+    Uncertainty.SPLIT: "the servers may form more than one cluster",
     Uncertainty.NO_LEADER: "the cluster has no leader, so its list of members may be out of date",
 }
 
@@ -40,10 +42,16 @@ def summary(model: ClusterModel) -> Iterator[str]:
         yield f"    {assumption}"
     for error in list(dict.fromkeys(observed.errors))[:_MAX_ERRORS]:
         yield f"Warning: the input contains an error message: {printable(error[:_MAX_ERROR_CHARS])}"
+    for warning in observed.warnings:
+        yield f"Warning: {printable(warning)}"
     for alarm in observed.alarms:
         yield f"Warning: the {alarm} alarm is active, so the cluster rejects writes."
     if model.uncertainty:
         yield f"Warning: {_UNCERTAINTIES[model.uncertainty]}."
+    if model.uncertainty is Uncertainty.SPLIT:
+        yield "'raftsim plan' can't tell whether a plan is safe. Diagnose the cluster first:"
+        yield "    raftsim why"
+    elif model.uncertainty:
         yield "'raftsim plan' can't tell whether a plan is safe. Run 'raftsim twin' again with the current output of:"
         yield f"    {observed.facts.members}"
 
@@ -73,8 +81,12 @@ def _assumptions(model: ClusterModel) -> Iterator[str]:
         if server.up is False and server.assumption and not server.sealed:
             yield f"{model.names[server.id]} is down, because {printable(server.assumption)}."
     if names := _names(model, lambda server: server.up is None and not server.sealed):
-        advice = f"To confirm that, add the output of '{product.states_command}'."
-        yield f"These servers are up: {', '.join(names)}. {advice}"
+        advice = f"add the output of '{product.all_statuses or product.health}'"
+        if model.observed.is_diagnosed or model.observed.warnings:
+            advice = "resolve what 'raftsim why' reports, and create the model again"
+        yield f"These servers are up: {', '.join(names)}. To confirm that, {advice}."
+    if not model.observed.is_diagnosed:
+        yield from _assumed_progress(model)
     if names := _names(model, lambda server: server.voter is None):
         yield f"These servers are voters: {', '.join(names)}."
     if model.omitted:
@@ -86,6 +98,20 @@ def _assumptions(model: ClusterModel) -> Iterator[str]:
     yield f"The timeouts are the defaults for {product.timeouts_source}."
     if model.observed.delay_s is None:
         yield "A message takes 0.5 to 2 ms."
+
+
+def _assumed_progress(model: ClusterModel) -> Iterator[str]:
+    """Describe the followers that saved output shows as running, but not as caught up."""
+    if names := _names(model, lambda server: _is_running_follower(server) and server.log_index is None):
+        yield f"These servers keep up with the leader, although the input has no index for them: {', '.join(names)}."
+    newest = newest_index(model.servers)
+    for server in filter(_is_running_follower, model.servers):
+        if lag := lag_of(server, newest):
+            yield f"{model.names[server.id]} keeps up with the leader, although its index trails by {lag}."
+
+
+def _is_running_follower(server: Server) -> bool:
+    return bool(server.up) and not server.leader and not server.sealed
 
 
 def _names(model: ClusterModel, matches: Callable[[Server], bool]) -> list[str]:

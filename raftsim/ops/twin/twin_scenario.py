@@ -9,7 +9,7 @@ from typing import Any
 from raftsim.http import go_values
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.network.addresses import is_address
-from raftsim.ops.twin.cluster_model import ClusterModel
+from raftsim.ops.twin.cluster_model import ClusterModel, Uncertainty
 from raftsim.products.observed_cluster import Server
 from raftsim.scenario.language.read_cluster import UNKNOWN, VERSION
 from raftsim.scenario.language.yaml_fields import MAX_NUMBER
@@ -22,6 +22,7 @@ def format_scenario(model: ClusterModel, name: str, source: str) -> str:
     product = model.observed.facts
     lines = [
         f"# A model of {product.article} {product.title} cluster, from {printable(source)}.",
+        *(f"# Warning: {printable(warning)}" for warning in model.observed.warnings),
         *(f"# {line}" for line in _defaults(model)),
         f"name: {flow(name)}",
         "cluster:",
@@ -40,7 +41,9 @@ def _cluster_lines(model: ClusterModel) -> Iterator[str]:
     yield f"product: {product.key}"
     if VERSION.fullmatch(product.version):
         yield f"version: {flow(product.version)}"
-    if model.uncertainty:
+    if model.uncertainty is Uncertainty.SPLIT:
+        yield f"membership: {UNKNOWN}  # the servers may form more than one cluster, so run: raftsim why"
+    elif model.uncertainty:
         yield f"membership: {UNKNOWN}  # to list the members, run: {product.members}"
     if model.observed.alarms:
         yield f"alarms: {flow(list(model.observed.alarms))}"
@@ -121,6 +124,6 @@ def _defaults(model: ClusterModel) -> Iterator[str]:
     if not model.zones:
         yield "The zones are unknown. To select servers by zone, add a key such as 'zone: eu' to each one."
     if any(server.up is None for server in model.servers):
-        yield "A server with 'up: unknown' is treated as up. Change it to true or false if you know its state."
+        yield "A server with 'up: unknown' is treated as up. Only change it to true if it keeps up with the leader."
     if model.omitted:
         yield f"Non-voters omitted because a scenario has no room for them: {model.omitted}."

@@ -78,12 +78,21 @@ class ClusterState:
         return False if self.alarms else self.has_quorum and self.commits
 
     @property
+    def bypassed(self) -> list[Server]:
+        """The slow followers, unless the quorum depends on one of them. They're treated as if they had failed."""
+        slow = self.in_state([State.FOLLOWER], self.with_risk(Risk.SLOW))
+        others = [voter for voter in self.in_state([*WORKING, State.UNKNOWN], self.voters) if voter not in slow]
+        return slow if len(others) >= self.quorum else []
+
+    @property
     def tolerance(self) -> int | None:
         """How many more voters can fail, or None unless writes commit and the state of every voter is known."""
         if not self.writable or not self.voters or self.in_state([State.UNKNOWN], self.voters):
             return None
-        spare = max(0, len(self.in_state(WORKING, self.voters)) - self.quorum)
-        return None if spare and any(voter.key in self.risks for voter in self.voters) else spare
+        bypassed = self.bypassed
+        working = [voter for voter in self.in_state(WORKING, self.voters) if voter not in bypassed]
+        spare = max(0, len(working) - self.quorum)
+        return None if spare and any(voter.key in self.risks for voter in working) else spare
 
     @property
     def is_fully_verified(self) -> bool:

@@ -92,3 +92,8 @@ def _unverified_reliability(diagnosis: Diagnosis) -> Iterator[Step]:
             f"The leader's metrics are needed to show that {case.names(servers)} can respond in time for a quorum."
             f" Pass the leader's address to -address, {case.repairs.timing_access}, and check again"
         )
+    if servers := case.cluster.with_risk(Risk.DISK_UNVERIFIED):
+        yield Step(
+            f"{case.names(servers)} recently responded late to the leader, which can indicate a slow disk."
+            " Pass every server's address to -address"
+        )

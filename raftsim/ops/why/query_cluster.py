@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from raftsim.api_client.client import ApiError
 from raftsim.ops.why.case import Case
-from raftsim.ops.why.diagnosis import Diagnosis
+from raftsim.ops.why.diagnosis import ACCESS_PROBLEMS, Diagnosis
+from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.gaps import missing_evidence
 from raftsim.ops.why.report import unreachable_error
 from raftsim.ops.why.roster import Server
@@ -14,6 +17,8 @@ from raftsim.ops.why.watch import watch
 from raftsim.products import observed_cluster
 from raftsim.products.observed_cluster import Assumption, Observed
 from raftsim.products.servers import Servers
+
+_ALARMS: Final = (Cause.QUOTA, Cause.ALARM)  # a model has a key for these
 
 
 def query_cluster(servers: Servers) -> list[Observed]:
@@ -33,6 +38,12 @@ def describe_cluster(diagnosis: Diagnosis) -> Observed:
     return Observed(
         case.product.title,
         tuple(_describe_server(server, diagnosis) for server in cluster.members),
+        may_be_split=_may_be_split(diagnosis),
+        is_diagnosed=True,
+        warnings=(
+            *(finding.summary for finding in diagnosis.findings if finding.cause not in _ALARMS),
+            *(step.as_line() for step in missing_evidence(diagnosis)),
+        ),
         alarms=tuple(sorted({alarm.name for alarm in cluster.alarms})),
         autopilot=next((report.autopilot for _, report in reports if report.autopilot), None),
         status=next(iter(statuses(case)), None),
@@ -47,17 +58,32 @@ def _explanation(diagnosis: Diagnosis) -> list[str]:
     return sentences + [step.as_line() for step in missing_evidence(diagnosis)]
 
 
+def _may_be_split(diagnosis: Diagnosis) -> bool:
+    """Return whether servers outside the configuration may form a cluster. A member that does is treated as down."""
+    cluster = diagnosis.case.cluster
+    splits = (finding for finding in diagnosis.findings if finding.cause is Cause.SEVERAL_CLUSTERS)
+    outsiders = {key for finding in splits for key in finding.servers} - {server.key for server in cluster.members}
+    return bool(outsiders or cluster.strays) or cluster.may_be_split
+
+
+def _is_in_doubt(server: Server, diagnosis: Diagnosis) -> bool:
+    """Return whether the server has a risk or a problem. A problem that lists no servers can affect any of them."""
+    problems = (finding for finding in diagnosis.findings if finding.cause not in (*ACCESS_PROBLEMS, *_ALARMS))
+    has_problem = any(server.key in problem.servers or not problem.servers for problem in problems)
+    return has_problem or server.key in diagnosis.case.cluster.risks
+
+
 def _is_up(server: Server, diagnosis: Diagnosis) -> bool | None:
     """Return whether a plan can count on the server. Being in contact only counts if writes are known to commit."""
     cluster = diagnosis.case.cluster
     state = cluster.state(server)
-    if _is_behind(server, diagnosis.case):
+    if _is_behind(server, diagnosis.case) or server in cluster.bypassed:
         return False
     if state is State.LEADERLESS:
         return True if cluster.has_quorum is False else None
     if state is State.FOLLOWER:
         # A model's leader is always up, so the followers stand in for any doubt about the leader.
-        is_at_risk = any(member and member.key in cluster.risks for member in (server, cluster.leader))
+        is_at_risk = any(member and _is_in_doubt(member, diagnosis) for member in (server, cluster.leader))
         return True if (diagnosis.writable or cluster.alarms) and not is_at_risk else None
     return None if state is State.UNKNOWN else state is State.LEADER
 
@@ -78,6 +104,8 @@ def _describe_server(server: Server, diagnosis: Diagnosis) -> observed_cluster.S
         report is not None and (contact_s is None or report.connected is False)
     )
     assumption = Assumption.NO_RESPONSE if state is State.UNREACHABLE and not is_reported_down else ""
+    if server in case.cluster.bypassed:
+        assumption = Assumption.SLOW
     endpoint = server.api_address.partition("://")[2].partition("/")[0]  # a listed address may not be a valid URL
     return observed_cluster.Server(
         member.id or member.address,

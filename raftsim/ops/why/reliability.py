@@ -28,15 +28,17 @@ class Risk(Enum):
     GOSSIP_UNVERIFIED = auto()
     LATENCY_UNVERIFIED = auto()
     LISTENER_UNVERIFIED = auto()
+    DISK_UNVERIFIED = auto()
 
 
 def find_risks(
     survey: Survey, servers: Sequence[Server], states: Mapping[str, State], claim: Claim | None, observer: Observer
 ) -> dict[str, Risk]:
     """Return the most serious risk of each working member that has one, by server key."""
-    if observer.leader_knows_all:
-        return {}
     members = [server for server in servers if server.listed]
+    if observer.has_detailed_status:
+        working = (server for server in members if states[server.key] in WORKING)
+        return {server.key: risk for server in working if (risk := _disk_risk(server, claim))}
     history = [seen for past in survey.rounds for seen in past.observations]
     needs_metrics = observer.gossip_fails_late and len(members) > 1
     expects_failures = any(states[server.key] not in _MAY_GOSSIP for server in members)
@@ -61,6 +63,15 @@ def find_risks(
         return None
 
     return {server.key: risk for server in members if states[server.key] in WORKING and (risk := risk_of(server))}
+
+
+def _disk_risk(server: Server, claim: Claim | None) -> Risk | None:
+    """Return the risk that a raftsim server's own status shows, or else the one that the leader's status suggests."""
+    sources = (server.response, claim.report if claim and claim.is_by(server.member) else None)
+    if any(source.status["why"].get("slow_disk") for source in sources if source and source.status):
+        return Risk.SLOW
+    report = follower_report(server, claim)
+    return Risk.DISK_UNVERIFIED if report and report.was_delayed and not server.response else None
 
 
 def _accepts_connections(server: Server, history: Sequence[Observation]) -> bool:

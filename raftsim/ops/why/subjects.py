@@ -75,10 +75,10 @@ def describe_server(diagnosis: Diagnosis, subject: str) -> list[str]:
 def _observe(servers: Servers) -> Observation:
     """Observe the first given server that responds, or else the best-informed server of its local cluster."""
     surveyor = Surveyor(servers, RAFTSIM)
-    observations = surveyor.collect(TIME_LIMIT_S, discover=False)[0].observations
+    observations = surveyor.collect(TIME_LIMIT_S, discover=False, guess=False)[0].observations
     responses = [observation for observation in observations if observation.responded]
     if not responses and add_local_servers(surveyor, servers):
-        others = surveyor.collect(TIME_LIMIT_S, discover=False)[0].observations
+        others = surveyor.collect(TIME_LIMIT_S, discover=False, guess=False)[0].observations
         responses = sorted((seen for seen in others if seen.responded), key=lambda seen: not seen.is_leader)
     if not responses:
         raise unreachable_error(observations)

@@ -36,11 +36,11 @@ def watch(servers: Servers) -> Diagnosis:
     survey = Survey(product=servers.product or RAFTSIM, rounds=())
     surveyor = Surveyor(servers, survey.product)
     patience_s = max(PATIENCE_S, surveyor.observer.silence_s * PATIENCE_S / LEASE_S)
-    discover = not surveyor.observer.leader_knows_all
+    discover = not surveyor.observer.has_detailed_status
     previous: Diagnosis | None = None
     while True:
         started_s = surveyor.elapsed_s
-        processes = add_local_servers(surveyor, servers) if discover and survey.product == RAFTSIM else ()
+        processes = add_local_servers(surveyor, servers) if survey.product == RAFTSIM else ()
         latest, is_complete = surveyor.collect(TIME_LIMIT_S, discover=discover)
         if previous and not is_complete:  # requests that were cut short would look like failures
             diagnosis = previous
@@ -49,11 +49,12 @@ def watch(servers: Servers) -> Diagnosis:
         with reading_statuses(survey.product):
             diagnosis = diagnose(survey)
         is_overdue = previous is not None and started_s >= patience_s
-        is_final = is_overdue or _is_settled(diagnosis, previous if discover else None)
+        has_unqueried_members = not discover and not all(server.response for server in diagnosis.case.cluster.members)
+        is_final = is_overdue or (not has_unqueried_members and _is_settled(diagnosis, previous if discover else None))
         awaits_gossip = surveyor.observer.gossip_fails_late and _awaits_gossip(diagnosis, survey)
         if (is_final and not awaits_gossip and not _awaits_metrics(diagnosis)) or surveyor.elapsed_s >= TIME_LIMIT_S:
             break
-        discover = discover or bool(diagnosis.findings) or diagnosis.case.cluster.claim is None
+        discover = discover or has_unqueried_members or bool(diagnosis.findings) or diagnosis.case.cluster.claim is None
         time.sleep(_INTERVAL_S if previous else _FIRST_INTERVAL_S)
         previous = diagnosis
     _record(survey)

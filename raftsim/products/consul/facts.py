@@ -23,6 +23,7 @@ FACTS: Final = gossip_product(
     status_command="consul members",
     health="consul operator autopilot state",
     autopilot_command="consul operator autopilot get-config",
+    progress="consul info",
     remove_by_id=_REMOVE,
     remove_by_address="consul operator raft remove-peer -address={id}",
     procedures=agent_procedures(

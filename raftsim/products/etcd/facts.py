@@ -137,6 +137,9 @@ FACTS: Final = Product(
     },
     member_columns=MemberColumns(id=1, has_name="$3 == key", has_address='index($4 ",", "//" key ",")', separator=", "),
     started=_STATUS_TABLE,  # `endpoint health` always fails for a learner
+    progress=_STATUS_TABLE,
+    progress_is_local=False,
+    progress_field="RAFT APPLIED INDEX",
     # `etcdctl snapshot save` hangs on a member that started without quorum. `--force-new-cluster` can drop log entries
     # that the database has already applied, and then members that join later never get those writes.
     restore="stop all members. On the most up-to-date survivor, run `etcdutl snapshot restore FILE --skip-hash-check"

@@ -100,6 +100,8 @@ def _status(record: Fields, base: int) -> dict[str, Any]:
         "version": record["Version"][0],
         "leader": int(record["Leader"][0]),  # decimal, even with --hex
         "isLearner": record.get("IsLearner") == ["true"],
+        "raftIndex": record.get("RaftIndex", [""])[0],
+        "raftAppliedIndex": record.get("RaftAppliedIndex", [""])[0],
         "errors": record["Errors"],
     }
     return {"Endpoint": record["Endpoint"][0], "Status": status}

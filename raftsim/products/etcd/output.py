@@ -12,6 +12,7 @@ from raftsim.products.etcd.facts import FACTS
 from raftsim.products.etcd.fields_output import take_fields
 from raftsim.products.etcd.table_output import take_rows
 from raftsim.products.line_cursor import LineCursor
+from raftsim.products.log_lag import parse_index
 from raftsim.products.observed_cluster import Observed, Server, Unreadable, host_and_port
 from raftsim.products.output_reader import OutputReader
 from raftsim.products.terminal_text import Line
@@ -128,6 +129,7 @@ def _read_statuses(items: Sequence[Mapping[str, Any]]) -> Observed:
 def _responder(status: Mapping[str, Any], endpoint: Any, *, knows_leaders: bool) -> Server:
     id = _id(status["header"]["member_id"])
     leader_id = _leader_id(status)
+    committed, applied = parse_index(status.get("raftIndex")), parse_index(status.get("raftAppliedIndex"))
     return Server(
         id,
         voter=_is_voter(status),
@@ -136,6 +138,8 @@ def _responder(status: Mapping[str, Any], endpoint: Any, *, knows_leaders: bool)
         version=str(status.get("version") or ""),
         healthy=False if leader_id == _NO_LEADER_ID else None,
         endpoints=_addresses([endpoint]),
+        log_index=committed,
+        unapplied=max(committed - applied, 0) if committed and applied else 0,  # before 3.4, there's no applied index
     )
 
 

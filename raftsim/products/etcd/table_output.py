@@ -137,6 +137,8 @@ def _status(cells: Cells) -> Item | None:
         "version": version,
         "isLeader": is_leader == "true",
         "isLearner": rest[0] == "true",
+        "raftIndex": rest[2],
+        "raftAppliedIndex": rest[3],
         "errors": _STATUS_ERROR.findall(last_columns),
     }
     return {"Endpoint": endpoint, "Status": status}

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from raftsim.agent.config_values import parse_duration
 from raftsim.network.addresses import is_address
+from raftsim.products.log_lag import parse_index
 from raftsim.products.observed_cluster import UNKNOWN, Observed, Server, Unreadable
 from raftsim.products.output_reader import OutputReader, Record, readers
 from raftsim.products.registry import FALLBACK, load
@@ -98,6 +99,7 @@ def _server(record: Record, reader: OutputReader) -> Server:
         version=str(record.get("version") or ""),
         last_contact=str(record.get("lastcontact") or ""),
         healthy=_flag(record, "healthy", None),
+        log_index=parse_index(record.get("lastindex")) or None,  # 0 means that autopilot hasn't queried it yet
     )
     # A new leader calls every follower unhealthy until its first heartbeat, whether or not it's running.
     awaits_first_heartbeat = server.up and server.healthy is False and _has_no_log(record) and not leader

@@ -7,6 +7,7 @@ from typing import Final
 
 from raftsim.network.addresses import is_address
 from raftsim.products.line_cursor import LineCursor
+from raftsim.products.log_lag import parse_index
 from raftsim.products.observed_cluster import UNKNOWN, Observed, Server
 from raftsim.products.output_reader import readers
 from raftsim.products.registry import FALLBACK
@@ -17,7 +18,7 @@ _STATE: Final = r"(?P<address>\S++)\s++(?P<state>leader|follower)\s++(?P<voter>t
 # The optional columns are the Raft protocol, and Consul's commit index and lag.
 _ROW_WITH_ID: Final = re.compile(
     rf"(?P<name>\S++)\s++(?P<id>\S++)\s++{_STATE}"
-    r"(?:\s++(?:\d|<=1|unknown|<none>)(?:\s++\d++(?:\s++(?:-|\d++ commits?))?)?)?"
+    r"(?:\s++(?:\d|<=1|unknown|<none>)(?:\s++(?P<index>\d++)(?:\s++(?:-|\d++ commits?))?)?)?"
 )
 _ROW_WITHOUT_ID: Final = re.compile(rf"(?P<id>(?P<name>\S++))\s++{_STATE}")
 
@@ -52,4 +53,5 @@ def _server(row: re.Match[str]) -> Server:
         voter=row["voter"] == "true",
         leader=is_leader,
         up=False if is_unnamed and not is_leader else None,
+        log_index=parse_index(row.groupdict().get("index")) or None,  # 0 means that autopilot hasn't queried it yet
     )

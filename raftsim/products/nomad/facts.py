@@ -33,6 +33,7 @@ FACTS: Final = gossip_product(
     status_command="nomad server members",
     health="nomad operator autopilot health",
     autopilot_command="nomad operator autopilot get-config",
+    progress="nomad agent-info",
     remove_by_id=_REMOVE,
     remove_by_address="nomad operator raft remove-peer -peer-address={id}",
     procedures=agent_procedures(

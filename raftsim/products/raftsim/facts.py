@@ -28,6 +28,7 @@ FACTS: Final = Product(
     members="raftsim operator raft list-peers",
     status_command="raftsim server members",
     health="raftsim operator autopilot health",
+    progress="raftsim agent-info",
     remove_by_id=_REMOVE,
     remove_by_address="raftsim operator raft remove-peer -peer-address={id}",
     member_columns=PEER_COLUMNS,

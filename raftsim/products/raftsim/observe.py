@@ -22,6 +22,7 @@ from raftsim.products.observer import (
     text_of,
 )
 from raftsim.products.raftsim.endpoints import STATUS
+from raftsim.products.raftsim.round_trips import delayed_followers
 from raftsim.server.status_types import ServerStatus
 
 _API_ADDRESS: Final = re.compile(rf"{API_ADDRESS_MARKER} (https?://\S+)")
@@ -35,7 +36,8 @@ class RaftsimObserver(Observer):
     )
     silence_s = 1.0
     commit_s = 1.0
-    leader_knows_all = True
+    has_detailed_status = True
+    guesses_api_addresses = True
 
     def observe(self, session: ServerSession) -> Observation:
         response = session.first_request(STATUS)
@@ -106,6 +108,7 @@ def _members(status: ServerStatus) -> tuple[Member, ...]:
 
 def _report(status: ServerStatus) -> LeaderReport:
     alive = {server["id"]: server.get("alive") for server in status["configuration"]["servers"]}
+    delayed = delayed_followers(status)
     followers = tuple(
         FollowerReport(
             id=text_of(follower["id"]),
@@ -114,6 +117,7 @@ def _report(status: ServerStatus) -> LeaderReport:
             # A wiped voter's acknowledgments don't count until the leader has given it a new vote.
             index=0 if follower.get("lost_data") else int(follower["match_index"]),
             connected=alive.get(follower["id"]),
+            was_delayed=follower["id"] in delayed,
         )
         for follower in status["followers"][:MAX_MEMBERS]
     )

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final, cast
 
-from raftsim.products.observed_cluster import Observed, Server, Unreadable
+from raftsim.products.log_lag import parse_index
+from raftsim.products.observed_cluster import Assumption, Observed, Server, Unreadable
 from raftsim.products.output_reader import OutputReader
 from raftsim.products.raftsim.facts import FACTS
+from raftsim.products.raftsim.round_trips import delayed_followers
 from raftsim.server.status_types import ServerStatus
 
 
@@ -19,8 +22,12 @@ class RaftsimReader(OutputReader):
             return None
         status = cast("ServerStatus", document)
         try:
-            return Observed(FACTS.title, _servers(status), status=status)
-        except (KeyError, OverflowError, TypeError, ValueError) as error:
+            servers = tuple(_with_progress(server, status) for server in _servers(status))
+            delayed = delayed_followers(status) & {server.id for server in servers if server.up}
+            servers = tuple(replace(server, up=None) if server.id in delayed else server for server in servers)
+            warnings = tuple(f"{id} recently responded late, so its disk may be slow." for id in sorted(delayed))
+            return Observed(FACTS.title, servers, warnings=warnings, status=status)
+        except (AttributeError, KeyError, OverflowError, TypeError, ValueError) as error:
             raise not_a_status(error) from None
 
 
@@ -33,6 +40,23 @@ def not_a_status(error: Exception) -> Unreadable:
 
 def _flag(value: object) -> bool | None:
     return value if isinstance(value, bool) else None
+
+
+def _has_slow_disk(status: ServerStatus) -> bool:
+    return "why" in status and bool(status["why"].get("slow_disk"))
+
+
+def _with_progress(server: Server, status: ServerStatus) -> Server:
+    """Add what the status shows about the server's log and disk."""
+    if server.id == status.get("id"):
+        server = replace(server, log_index=parse_index(status.get("commit_index")))
+        return replace(server, up=False, assumption=Assumption.SLOW) if _has_slow_disk(status) else server
+    follower = next((follower for follower in status["followers"] if follower["id"] == server.id), None)
+    if follower is None:
+        return server
+    if server.up and follower.get("lost_data"):
+        return replace(server, up=False, assumption=Assumption.BEHIND)
+    return replace(server, log_index=parse_index(follower.get("match_index")))
 
 
 def _servers(status: ServerStatus) -> tuple[Server, ...]:

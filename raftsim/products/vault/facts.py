@@ -103,6 +103,9 @@ def vault_product(title: str, program: str) -> Product:
         member_columns=MemberColumns(id=1, has_name="$1 == key", has_address="$2 == key", is_leader='$3 == "leader"'),
         all_statuses=f"{program} operator raft autopilot state",
         started="{health}",
+        progress=f"{program} operator raft autopilot state",
+        progress_is_local=False,
+        progress_field="Last Index",
         restore=peers_json_recovery(directory="raft", id_source="its node_id", restart="start and unseal"),
         logs_listen_address=True,
     )

@@ -13,6 +13,7 @@ from raftsim.products.embedded_documents import take_yaml
 from raftsim.products.hashicorp.json_output import normalize_keys, read_servers
 from raftsim.products.hashicorp.peers_table import RULE
 from raftsim.products.line_cursor import LineCursor
+from raftsim.products.log_lag import parse_index
 from raftsim.products.observed_cluster import Observed, Server, Unreadable, host_and_port
 from raftsim.products.output_reader import OutputReader, Record
 from raftsim.products.terminal_text import Line
@@ -23,7 +24,8 @@ _SEALED_ERROR: Final = "* Vault is sealed"
 _LAST_YAML_KEY: Final = {"data": "warnings", "FailureTolerance": "Voters", "active_time": "version", "Nodes": "Nodes"}
 _STATUS_HEADER: Final = re.compile(r"Key\s++Value")
 _STATUS_ROW: Final = re.compile(
-    r"(?P<key>Sealed|Initialized|Version|Cluster ID|HA Cluster|HA Mode|Storage Type|Removed From Cluster)"
+    r"(?P<key>Sealed|Initialized|Version|Cluster ID|HA Cluster|HA Mode|Storage Type|Removed From Cluster"
+    r"|Raft Applied Index)"
     r"\s++(?P<value>\S++)"
     r"|(?:Seal|Recovery|Total|Threshold|Unseal|Build|Commit|Cluster|HA|Active|Raft|Performance|Last|Warnings)\s.*"
 )
@@ -97,6 +99,7 @@ def _take_status_table(lines: LineCursor) -> Observed:
             "version": values.get("Version"),
             "storage_type": values.get("Storage Type"),
             "cluster_id": values.get("Cluster ID"),
+            "raft_applied_index": values.get("Raft Applied Index"),
             "is_self": values.get("HA Mode") == "active",
             "leader_cluster_address": values.get("HA Cluster"),
         }
@@ -119,6 +122,7 @@ def _read_status(status: Mapping[str, Any]) -> Observed:
         version=str(status.get("version") or ""),
         has_real_id=False,
         sealed=status["sealed"] and has_cluster,  # otherwise, unsealing it wouldn't bring it back
+        log_index=parse_index(status.get("raft_applied_index")) or None,
     )
     return Observed(FACTS.title, (server,), lists_members=False, cluster_id=str(status.get("cluster_id") or ""))
 

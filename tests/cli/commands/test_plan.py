@@ -148,7 +148,7 @@ def test_verdict_is_conditional_on_servers_in_an_unknown_state(mine: str, capsys
     assert main(["plan", mine, "-seeds=1", "-j=1"]) == 3
     out = capsys.readouterr().out
     assert out.startswith("CAN'T TELL: the outcome depends on whether each of b, c is up")
-    assert "\n    raftsim server members\n" in out
+    assert "\n    raftsim why\n" in out
     assert main(["plan", mine, "-seeds=1", "-j=1", "-json"]) == 3
     result = json.loads(capsys.readouterr().out)
     assert (result["assumed_up"], result["outcome"], result["safe"]) == (["b", "c"], "unknown", False)
@@ -266,7 +266,7 @@ def test_runbook_steps_match_the_printed_runbook(mine: str, capsys: Capture) -> 
     result = json.loads(capsys.readouterr().out)
     assert result["runbook_for"] == "plan"
     assert [(step["step"], step["action"]) for step in result["runbook_steps"]] == [
-        (0, "verify"), (0, "verify"), (0, "verify"), (1, "wait"), (1, "command"), (1, "verify"),
+        (0, "verify"), (0, "verify"), (0, "verify"), (0, "verify"), (1, "wait"), (1, "command"), (1, "verify"),
     ]  # fmt: skip
     (removal,) = (step for step in result["runbook_steps"] if step["action"] == "command")
     assert shlex.split(removal["command"]) == ["etcdctl", "member", "remove", "x\x1b[2J; y"]

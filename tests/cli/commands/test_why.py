@@ -64,7 +64,8 @@ def test_why_waits_for_contact_with_every_voter(stub: Stub, why: Why) -> None:
         serve(stub, leader_status(contact_s))
         stub.requests.clear()
         assert why("-check")[0] == 0
-        assert (sum(request.target == PATH for request in stub.requests) > 1) == needs_another_round
+        # The second round looks for the followers' APIs.
+        assert (sum(request.target == PATH for request in stub.requests) > 2) == needs_another_round
 
 
 def test_degraded_cluster_output(stub: Stub, why: Why) -> None:

@@ -131,17 +131,10 @@ def test_unknown_servers_only_matter_if_they_can_change_the_outcome(
     assert assessed(model("vault", 4, "", **nodes), do).outcome == outcome
 
 
-@pytest.mark.parametrize(
-    ("product", "command"),
-    [
-        ("consul", "consul members"),
-        ("etcd", "etcdctl endpoint status --cluster -w table"),
-        ("vault", "vault operator raft autopilot state"),
-    ],
-)
-def test_unknown_state_suggests_a_status_command(product: str, command: str) -> None:
+@pytest.mark.parametrize("product", ["consul", "etcd", "vault"])
+def test_unknown_state_suggests_a_diagnosis(product: str) -> None:
     (unknown,) = assessed(model(product, 4, n3=UNKNOWN_STATE), "leave n2").unknowns
-    assert unknown.command == command
+    assert unknown.command == "raftsim why"
 
 
 def test_version_dependent_step_requires_a_version() -> None:

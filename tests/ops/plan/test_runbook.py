@@ -74,7 +74,7 @@ def test_etcd_promotion_is_sent_to_the_leader() -> None:
 
 def test_no_command_is_sent_to_an_etcd_learner() -> None:
     steps = steps_of(model("etcd", n2={"voter": False}), "restart n2")
-    assert steps[-1].expect == {"up": ["n2"]}
+    assert steps[-2].expect == {"up": ["n2"]}
     assert "n2" not in {step.server for step in steps if step.command}
 
 
@@ -109,7 +109,7 @@ def test_missing_id_is_looked_up(product: str, node: dict[str, str], do: str) ->
 
 
 def test_etcd_voter_starts_after_it_is_added() -> None:
-    _, add, check, start, _ = steps_of(model("etcd"), "add n4 voter; start n4")
+    _, add, check, start, _, _ = steps_of(model("etcd"), "add n4 voter; start n4")
     assert (add.command, check.expect) == ("etcdctl member add n4 --peer-urls=URL", {"voters": ["n4"]})
     assert (start.action, start.server) == ("provision", "n4")
 
@@ -151,7 +151,7 @@ def test_active_vault_server_steps_down_before_it_is_removed() -> None:
 
 
 def test_sealed_server_is_only_unsealed() -> None:
-    assert actions(model("vault", n3={"sealed": True}), "start n3") == "unseal verify"
+    assert actions(model("vault", n3={"sealed": True}), "start n3") == "unseal verify verify"
 
 
 def test_former_member_is_wiped_before_it_rejoins() -> None:
@@ -166,11 +166,11 @@ def test_runbook_waits_for_autopilot() -> None:
         {"absent": ["n5"]},
     ]
     assert sections[4].steps[0].expect == {"voters": ["n4"]}
-    assert actions(model("vault", 5), "stop n4; wait 60s; start n4") == "stop verify wait start unseal verify"
+    assert actions(model("vault", 5), "stop n4; wait 60s; start n4") == "stop verify wait start unseal verify verify"
 
 
 def test_runbook_verifies_voter_status_after_restart() -> None:
-    assert steps_of(model("consul", 5), "restart n2")[-1].expect == {"up": ["n2"], "voters": ["n2"], "leader": "any"}
+    assert steps_of(model("consul", 5), "restart n2")[-2].expect == {"up": ["n2"], "voters": ["n2"], "leader": "any"}
 
 
 @pytest.mark.parametrize("product", ["nomad", "consul"])
@@ -217,3 +217,19 @@ def test_runbook_succeeds_on_real_etcd(tmp_path: Path) -> None:
             elif step.action == "verify":
                 wait_until(lambda step=step: holds(step))
         assert cluster.writes()
+
+
+@pytest.mark.parametrize(
+    ("product", "command"),
+    [
+        ("nomad", "nomad agent-info"),
+        ("consul", "consul info"),
+        ("vault", "vault operator raft autopilot state"),
+        ("etcd", "etcdctl endpoint status --cluster -w table"),
+        ("raftsim", "raftsim agent-info"),
+    ],
+)
+def test_running_members_must_catch_up_before_the_next_stop(product, command):
+    steps = runbook_steps(plan(model(product, 5, n5={"up": False}), "restart n2 n3"))
+    checks = [(step.step, step.command, step.expect) for step in steps if "caught_up" in (step.expect or {})]
+    assert checks == [(number, command, {"caught_up": ["n1", "n2", "n3", "n4"]}) for number in (0, 2, 4)]

@@ -35,6 +35,7 @@ VERDICTS = {
     "three-leaders": (Health.UNKNOWN, None),
 }
 EXCEPTIONS = {
+    "vault.cpu-starved.full": (Health.DEGRADED, 0),  # the two other voters are verified
     "nomad.leader-out-of-files.no-token": (Health.UNKNOWN, None),
     # An etcd follower acknowledges a write after applying it locally.
     "etcd.leader-apply-hangs.full": (Health.DEGRADED, 1),

@@ -34,7 +34,7 @@ def views(**timings: RaftTimings) -> list[Observation]:
 )
 def test_slow_voter_is_reported(timings: dict[str, RaftTimings], slow_server: str) -> None:
     diagnosis = diagnosis_of(views(), views(**timings))
-    assert (diagnosis.health, diagnosis.tolerance) == (Health.DEGRADED, None)
+    assert (diagnosis.health, diagnosis.tolerance) == (Health.DEGRADED, None if slow_server == "n1" else 0)
     assert [finding.servers for finding in diagnosis.findings] == [(slow_server,)]
 
 
@@ -58,7 +58,7 @@ def test_former_leaders_metrics_are_ignored() -> None:
 
 def test_model_does_not_count_starved_voters() -> None:
     observed = describe_cluster(diagnose(recorded("vault.cpu-starved.full")))
-    assert {server.name for server in observed.servers if not server.up} == {"Node-X"}
+    assert {server.name for server in observed.servers if server.up is False} == {"Node-X"}
 
 
 @pytest.mark.parametrize(

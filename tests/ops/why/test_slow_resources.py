@@ -2,16 +2,23 @@
 
 from __future__ import annotations
 
+import json
+from dataclasses import replace
+
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.cli.printing.why_output import format_diagnosis
 from raftsim.ops.why import status_reasons
-from raftsim.ops.why.diagnosis import Health
+from raftsim.ops.why.diagnosis import Health, diagnose
 from raftsim.ops.why.findings import Cause
+from raftsim.ops.why.query_cluster import describe_cluster
 from raftsim.ops.why.report import diagnosis_json
+from raftsim.products.observation import Round, Survey
+from raftsim.products.raftsim.observe import observation_of
 from tests.ops.why.simulated import diagnosed
 from tests.ops.why.test_diagnosis_simulated import running_cluster
+from tests.products.saved import model_of
 from tests.server.transfers import transferring
 
 
@@ -64,3 +71,31 @@ def test_lookup_problem_is_a_remark(error, result):
     document = diagnosis_json(diagnosed(world, "n1"), "", "")
     assert document["Health"] == "healthy"
     assert document["Reasons"] == [f"Check DNS on n1. The lookup of a.test {result}."]
+
+
+@pytest.mark.parametrize(
+    ("slow", "tolerance", "states"),
+    [
+        ("n5", 1, [True, True, True, True, False]),
+        ("n4 n5", 0, [True, True, True, False, False]),
+        ("n3 n4 n5", None, [True, True, None, None, None]),
+        ("n1", None, [True, None, None, None, None]),
+    ],
+)
+def test_slow_disks_do_not_count_toward_the_tolerance(slow, tolerance, states):
+    world = running_cluster(5)
+    for name in slow.split():
+        world.hosts[name].node.view.disk_problem = lambda: {"sync_s": 3.0, "limit_s": 0.5, "stuck": False}
+    diagnosis = diagnosed(world, "n1")
+    assert diagnosis.tolerance == tolerance
+    assert [server.up for server in describe_cluster(diagnosis).servers] == states
+
+
+@pytest.mark.parametrize(("min_ms", "p99_ms", "is_suspect"), [(1, 965, True), (1, 80, False), (280, 320, False)])
+def test_late_responses_need_the_followers_own_status(min_ms, p99_ms, is_suspect):
+    status = running_cluster(3).status("n1")
+    status["measured"] = {"round_trips": [{"id": status["followers"][0]["id"], "min_ms": min_ms, "p99_ms": p99_ms}]}
+    seen = replace(observation_of("http://n1", status), at_s=0.5)
+    diagnosis = diagnose(Survey(product="raftsim", rounds=(Round(observations=(seen,)),)))
+    assert (diagnosis.health, diagnosis.tolerance) == ((Health.UNKNOWN, None) if is_suspect else (Health.HEALTHY, 1))
+    assert model_of(json.dumps(status)).assumed_up == (("n2",) if is_suspect else ())

@@ -36,6 +36,7 @@ def unmet_expectations(expect: Json, state: State | None, indexes: Mapping[str, 
         # Autopilot can promote a server before anyone sees it as a non-voter.
         "non_voters": (state.non_voters if product == "etcd" else state.members, "isn't a non-voter"),
         "up": (state.replicating, "doesn't replicate"),
+        "caught_up": (state.replicating, "hasn't caught up"),
         "absent": ([index for index in indexes.values() if index not in state.members], "is still a member"),
     }
     problems = [

@@ -76,13 +76,13 @@ def _checked(conclusion: Conclusion, same_cause: Sequence[Conclusion]) -> Conclu
 
 
 def _are_independent(first: Quote, second: Quote) -> bool:
-    """Check that neither line is a retry of the other, or the same error as logged by a caller."""
-    if first.server != second.server:
+    """Check that neither line is a copy or a retry of the other, or the same error as logged by a caller."""
+    if (first.copy_of or first.server) != (second.copy_of or second.server):
         return True
     if isinstance(first, Event) and isinstance(second, Event):
         return first.kind != second.kind
     if isinstance(first, Event) or isinstance(second, Event):
-        return (first.file, first.number) != (second.file, second.number)
+        return first.number != second.number if first.file == second.file else first.time != second.time
     shorter, longer = sorted((_NUMBER.sub("0", line.error or line.message) for line in (first, second)), key=len)
     return shorter not in longer and opening(template(first.message)) != opening(template(second.message))
 

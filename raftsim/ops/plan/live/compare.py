@@ -15,6 +15,8 @@ def unmet(expect: Expectation, seen: Observation) -> list[str]:
     problems += [f"{name} isn't a non-voter" for name in expect.get("non_voters", ()) if name not in seen.non_voters]
     problems += [f"{name} is still a member" for name in expect.get("absent", ()) if name in seen.members]
     problems += [f"{name} isn't up" for name in expect.get("up", ()) if name not in seen.up]
+    caught_up = seen.up - seen.behind if seen.leader else frozenset()
+    problems += [f"{name} hasn't caught up" for name in expect.get("caught_up", ()) if name not in caught_up]
     leader = expect.get("leader")
     if leader and not seen.leader:
         problems.append("there's no leader")

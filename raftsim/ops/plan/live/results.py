@@ -24,6 +24,7 @@ class Observation:
     non_voters: frozenset[str] = frozenset()
     up: frozenset[str] = frozenset()
     leader: str = ""
+    behind: frozenset[str] = frozenset()  # the servers that lack entries that were committed at the last observation
 
     @property
     def members(self) -> frozenset[str]:

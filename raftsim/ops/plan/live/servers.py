@@ -67,6 +67,7 @@ class Servers:
         self._nodes = {name: cluster.nodes[local_name] for name, local_name in names.items()}
         self._next_ports: dict[str, int] = {}  # the Raft ports of servers that are about to move
         self._observed = Observation()
+        self._commit_index = 0  # the leader's, at the last observation
         for node in self._nodes.values():
             if isinstance(node, ProductNode):
                 node.auto_unseal = False  # Unsealing is a step of the runbook.
@@ -98,7 +99,13 @@ class Servers:
                 name_of.get(response["id"], response["id"]) for response in responses if response["leader"] == leader_id
             ),
             leader=name_of.get(leader_id, leader_id),
+            behind=frozenset(
+                name_of.get(response["id"], response["id"])
+                for response in responses
+                if response["commit_index"] < self._commit_index
+            ),
         )
+        self._commit_index = leader.raft["commit_index"]
         return self._observed
 
     def write(self, name: str) -> bool:

@@ -40,7 +40,8 @@ def test_symptom_with_an_unknown_error_blames_no_server(tmp_path):
 
 def test_connection_error_does_not_blame_the_reporter(tmp_path):
     for inner_error in ("x509: certificate signed by unknown authority", "lookup b: no such host"):
-        conclusions = explained(tmp_path, {server: [at(0, failed(2, inner_error))] for server in "ac"})
+        logs = {server: [at(second, failed(2, inner_error))] for second, server in enumerate("ac")}
+        conclusions = explained(tmp_path, logs)
         assert conclusions[0].confidence is Confidence.LIKELY
         assert all(set(conclusion.servers) <= {address(2)} for conclusion in conclusions)
 

@@ -57,6 +57,22 @@ def test_exit_supports_only_a_phrase_with_one_meaning(reason, confidence, tmp_pa
     assert conclusion.confidence is confidence
 
 
+@pytest.mark.parametrize("prefix", ["", "Mar 01 10:00:00 host-1 nomad[7]: "], ids=["file", "journal"])
+@pytest.mark.parametrize(("original", "copy"), [([0], [0]), ([0, 5], [0, 5]), ([0, 5], [5]), ([0, 5], [5, 9])])
+def test_copy_of_a_log_is_no_support(original, copy, prefix, tmp_path):
+    logs = {
+        "a": [error(second, TOO_LARGE) for second in original],
+        "b": [prefix + error(second, TOO_LARGE) for second in copy],
+    }
+    assert {conclusion.confidence for conclusion in explained(tmp_path, logs)} == {Confidence.SYMPTOM}
+
+
+def test_one_simultaneous_line_does_not_make_a_copy(tmp_path):
+    seconds = {"a": (0, 40, 100, 200), "b": (0, 60, 130, 220)}
+    logs = {name: [error(second, TOO_LARGE) for second in own] for name, own in seconds.items()}
+    assert explained(tmp_path, logs)[0].confidence is Confidence.LIKELY
+
+
 def test_specific_error_needs_no_support(tmp_path):
     [conclusion] = explained(tmp_path, {"a": [error(0, "write /srv/raft.db: no space left on device")]})
     assert conclusion.confidence is Confidence.LIKELY

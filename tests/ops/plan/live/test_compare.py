@@ -68,3 +68,8 @@ def test_worse_differences_are_printed_first_and_escaped():
     assert text.startswith("REHEARSAL FAILED")
     assert text.index("denied") < text.index("five")
     assert "\x1b" not in text
+
+
+def test_server_that_is_behind_or_down_has_not_caught_up():
+    seen = Observation(voters=frozenset("abc"), up=frozenset("ab"), leader="a", behind=frozenset("b"))
+    assert unmet({"caught_up": ["a", "b", "c"]}, seen) == ["b hasn't caught up", "c hasn't caught up"]
