@@ -265,6 +265,10 @@ class Node:
 
     def stop(self) -> None:
         """Finish all pending requests with an `unknown` or `refused` outcome."""
+        # No turn will report the last inputs' events, but the final responses show their term and commit index.
+        unreported, self.raft.events = self.raft.events, []
+        for event in unreported:
+            self._observe(KINDS[type(event)], event)
         self.snapshot_restore.stop()
         self.restore_buffer.forget()
         self.router.stop()

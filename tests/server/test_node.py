@@ -262,3 +262,15 @@ def test_bulk_replay_skips_the_batch_that_a_client_waits_for(requested: int, rep
     acknowledge(station)
     assert outcomes == [Outcome(OK, (requested, b"mine"))]
     assert [first for first, _ in calls] == replayed
+
+
+def test_stopping_reports_a_commit_from_after_the_last_turn() -> None:
+    station = Station("a", of("a"))
+    station.wait(2)
+    while station.disk.unsynced:
+        station.sync()
+    station.ask(Command(b"x"))
+    station.told.clear()
+    station.node.synced(station.disk.unsynced[-1].seq)
+    station.node.stop()
+    assert [subject.index for kind, subject in station.told if kind == COMMIT] == [station.node.raft.log.last_index]
