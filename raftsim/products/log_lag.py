@@ -14,6 +14,7 @@ from raftsim.products.observed_cluster import Assumption, Observed, Server
 _MAX_INDEX: Final = 2**64 - 1
 _SMALL_LAG: Final = 250  # the default max_trailing_logs of Nomad and Consul
 _LARGE_LAG: Final = 5000  # the entries that etcd keeps for a slow follower after a snapshot
+_HUGE_LAG: Final = 100_000  # several minutes of writes in a busy cluster
 _LAG_PERCENT: Final = 10  # etcd doesn't promote a learner that lacks more of the log
 
 
@@ -36,7 +37,7 @@ def compare_within(output: Observed) -> Observed:
 def compare_across(servers: Sequence[Server]) -> tuple[Server, ...]:
     """Treat merged servers that are far behind as down. Their outputs may have been saved minutes apart."""
     newest = newest_index(servers)
-    limit = max(newest * _LAG_PERCENT // 100, _LARGE_LAG)
+    limit = min(max(_LARGE_LAG, newest * _LAG_PERCENT // 100), _HUGE_LAG)
     return tuple(_checked(server, newest, limit) for server in servers)
 
 
@@ -52,4 +53,6 @@ def lag_of(server: Server, newest: int) -> int:
 
 def _checked(server: Server, newest: int, limit: int) -> Server:
     is_behind = server.up is not False and lag_of(server, newest) > limit
+    if is_behind and server.leader:  # If it were down, a model would replace it with a healthy leader.
+        return replace(server, may_be_slow=True)
     return replace(server, up=False, assumption=Assumption.BEHIND) if is_behind else server

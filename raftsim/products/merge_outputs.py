@@ -29,14 +29,19 @@ def merge(outputs: Sequence[Observed]) -> Observed:
     for output in others:
         roster.add(output)
     product, product_assumed = _product(outputs)
+    servers = compare_across(roster.conclude())
+    warnings = [warning for output in outputs for warning in output.warnings]
+    warnings += (
+        f"{server.name or server.id} may be too slow for a quorum." for server in servers if server.may_be_slow
+    )
     return Observed(
         product,
-        compare_across(roster.conclude()),
+        _without_doubtful_states(servers),
         lists_members=first.lists_members and not roster.has_conflict,
         has_conflict=roster.has_conflict,
         may_be_split=any(output.may_be_split for output in outputs),
         is_diagnosed=all(output.is_diagnosed for output in outputs),
-        warnings=tuple(dict.fromkeys(warning for output in outputs for warning in output.warnings)),
+        warnings=tuple(dict.fromkeys(warnings)),
         product_assumed=product_assumed,
         alarms=tuple(dict.fromkeys(alarm for output in outputs for alarm in output.alarms)),
         cluster_id="".join(cluster_ids),
@@ -44,6 +49,16 @@ def merge(outputs: Sequence[Observed]) -> Observed:
         autopilot=next((output.autopilot for output in outputs if output.autopilot), None),
         delay_s=next((output.delay_s for output in outputs if output.delay_s), None),
     )
+
+
+def _without_doubtful_states(servers: Sequence[Server]) -> tuple[Server, ...]:
+    """Mark slow followers as unknown. A model's leader is always up, so the followers also stand in for a slow one."""
+    has_slow_leader = any(server.leader and server.may_be_slow for server in servers)
+
+    def is_doubtful(server: Server) -> bool:
+        return not server.leader and (server.may_be_slow or has_slow_leader)
+
+    return tuple(replace(server, up=None) if server.up and is_doubtful(server) else server for server in servers)
 
 
 def _precedence(output: Observed) -> tuple[bool, bool, bool]:
@@ -189,6 +204,7 @@ def _combine(server: Server, detail: Server) -> Server:
         healthy=False if detail.healthy is False else combined.healthy,
         log_index=max((index for index in (server.log_index, detail.log_index) if index is not None), default=None),
         unapplied=max(server.unapplied, detail.unapplied),
+        may_be_slow=server.may_be_slow or detail.may_be_slow,
         sealed=detail.sealed or combined.sealed,
         endpoints=tuple(dict.fromkeys(server.endpoints + detail.endpoints))[:_MAX_ENDPOINTS],
     )

@@ -25,7 +25,6 @@ class Assumption(StrEnum):
     NO_LEADER = "the cluster has no leader"
     UNHEALTHY = "it's reported as unhealthy"
     BEHIND = "it isn't keeping up with the leader's log"
-    SLOW = "it's too slow for a quorum to depend on"
     REPLACED = "a server with another ID has its name or address"
 
 
@@ -50,6 +49,7 @@ class Server:
     endpoints: tuple[str, ...] = ()  # the host:port of each of its API addresses
     log_index: int | None = None  # its last or committed index, whichever the saved output has
     unapplied: int = 0  # the number of committed entries that it hasn't applied
+    may_be_slow: bool = False  # saved output shows that it runs, but a quorum may not be able to depend on it
 
 
 @dataclass(frozen=True, slots=True)

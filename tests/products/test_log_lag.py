@@ -86,6 +86,12 @@ def test_lag_in_one_output(render, leader, busy, stuck):
 @pytest.mark.parametrize("render", [etcd_separate, vault_statuses])
 def test_lag_across_outputs(render):
     assert states(render({1: 900_000, 2: 880_000, 3: 13})) == [True, True, False]
+    assert states(render({1: 50_000_000, 2: 49_980_000, 3: 49_000_000})) == [True, True, False]
+
+
+def test_leader_that_does_not_apply_leaves_the_followers_unknown():
+    items = [etcd_item(1, 9000, 13), etcd_item(2, 9000, 9000), etcd_item(3, 9000, 9000)]
+    assert states([json.dumps(items)]) == [True, None, None]
 
 
 def test_unproven_progress_is_an_assumption():

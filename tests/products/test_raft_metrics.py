@@ -40,17 +40,20 @@ def test_timings_are_read_by_label_or_by_name() -> None:
 
 
 @pytest.mark.parametrize(
-    ("appends_ms", "entries", "expected"),
+    ("appends_ms", "batches", "expected"),
     [
-        pytest.param([1] * 100 + [800] * 2, 2, {"a": 0.8}, id="slow disk"),
-        pytest.param([80] * 100, 1, {"a": 0.08}, id="long round trip"),
-        pytest.param([1] * 99 + [901], 500, {"a": 0.01}, id="one outlier under load"),
-        pytest.param([1] * 100, 0, {}, id="no entries"),
+        pytest.param([1] * 100 + [800] * 2, [1, 1], {"a": 0.8}, id="slow disk"),
+        pytest.param([1] * 99 + [2000], [10], {"a": 2.0}, id="one slow batch"),
+        pytest.param([80] * 100, [1], {"a": 0.08}, id="long round trip"),
+        pytest.param([80] * 99 + [520], [1] * 10, {"a": 0.124}, id="one outlier on a long link"),
+        pytest.param([1] * 99 + [901], [5] * 100, {"a": 0.01}, id="one outlier under load"),
+        pytest.param([1] * 100, [0], {}, id="no entries"),
     ],
 )
-def test_appends_with_entries_are_timed_separately(appends_ms, entries, expected):
-    prefix = "vault.raft.replication.appendEntries"
-    total_ms = sum(appends_ms)
-    timer = {"Name": f"{prefix}.rpc.a", "Sum": total_ms, "Max": max(appends_ms), "Mean": total_ms / len(appends_ms)}
-    counter = {"Name": f"{prefix}.logs.a", "Sum": entries}
-    assert timings_in({"Samples": [timer], "Counters": [counter]}).entry_appends_s == expected
+def test_appends_with_entries_are_timed_separately(appends_ms, batches, expected):
+    def metric(name, values):
+        summary = {"Count": len(values), "Sum": sum(values), "Min": min(values), "Max": max(values)}
+        return {"Name": f"vault.raft.replication.appendEntries.{name}.a", "Mean": sum(values) / len(values), **summary}
+
+    metrics = {"Samples": [metric("rpc", appends_ms)], "Counters": [metric("logs", batches)]}
+    assert timings_in(metrics).entry_appends_s == expected

@@ -77,7 +77,7 @@ def _is_up(server: Server, diagnosis: Diagnosis) -> bool | None:
     """Return whether a plan can count on the server. Being in contact only counts if writes are known to commit."""
     cluster = diagnosis.case.cluster
     state = cluster.state(server)
-    if _is_behind(server, diagnosis.case) or server in cluster.bypassed:
+    if _is_behind(server, diagnosis.case):
         return False
     if state is State.LEADERLESS:
         return True if cluster.has_quorum is False else None
@@ -104,8 +104,6 @@ def _describe_server(server: Server, diagnosis: Diagnosis) -> observed_cluster.S
         report is not None and (contact_s is None or report.connected is False)
     )
     assumption = Assumption.NO_RESPONSE if state is State.UNREACHABLE and not is_reported_down else ""
-    if server in case.cluster.bypassed:
-        assumption = Assumption.SLOW
     endpoint = server.api_address.partition("://")[2].partition("/")[0]  # a listed address may not be a valid URL
     return observed_cluster.Server(
         member.id or member.address,

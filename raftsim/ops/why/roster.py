@@ -78,7 +78,7 @@ def build_roster(
         if member and member not in observed:
             observed[member] = observation
         elif observation.responded:
-            if not member:
+            if not member and not _is_wrong_guess(observation, members):
                 outsiders.setdefault(observation.id or observation.raft_address or observation.address, observation)
         elif observation.source is Source.GIVEN or (not members and observation.source is Source.LISTED):
             outsiders.setdefault(observation.raft_address or observation.address, observation)
@@ -140,6 +140,12 @@ def _just_timed_out(current: Observation | None, survey: Survey) -> bool:
     if current.server_error:
         return any(seen.responded and not seen.server_error for seen in previous)
     return current.read_confirmed is False and any(seen.read_confirmed for seen in previous)
+
+
+def _is_wrong_guess(observation: Observation, members: Sequence[Member]) -> bool:
+    """Return whether guessing a member's API address led to another raftsim server on the same host."""
+    has_members_address = any(member.address == observation.raft_address for member in members)
+    return observation.source is Source.GUESSED and observation.status is not None and not has_members_address
 
 
 def _balancers(survey: Survey) -> set[str]:

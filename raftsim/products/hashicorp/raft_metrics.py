@@ -62,9 +62,11 @@ def _entry_appends(samples: list[dict[str, Any]], counters: list[dict[str, Any]]
     estimates_s = {}
     for peer, timer in _by_peer(samples, _APPENDS).items():
         if entries := sent.get(peer, {}).get("Sum"):
-            mean_ms = max(timer["Mean"], timer["Sum"] / entries)
-            # The sum includes the empty appends, which add up on a link with a long round trip.
-            estimates_s[peer] = min(mean_ms, timer["Max"]) / 1000
+            # One append had the largest batch, and at most one append carried each remaining entry.
+            appends = max(1, min(timer["Count"], entries - sent[peer]["Max"] + 1))
+            round_trip_ms = timer["Min"]
+            extra_ms = timer["Sum"] - timer["Count"] * round_trip_ms
+            estimates_s[peer] = min(round_trip_ms + extra_ms / appends, timer["Max"]) / 1000
     return estimates_s
 
 

@@ -24,9 +24,8 @@ class RaftsimReader(OutputReader):
         try:
             servers = tuple(_with_progress(server, status) for server in _servers(status))
             delayed = delayed_followers(status) & {server.id for server in servers if server.up}
-            servers = tuple(replace(server, up=None) if server.id in delayed else server for server in servers)
-            warnings = tuple(f"{id} recently responded late, so its disk may be slow." for id in sorted(delayed))
-            return Observed(FACTS.title, servers, warnings=warnings, status=status)
+            servers = tuple(replace(server, may_be_slow=True) if server.id in delayed else server for server in servers)
+            return Observed(FACTS.title, servers, status=status)
         except (AttributeError, KeyError, OverflowError, TypeError, ValueError) as error:
             raise not_a_status(error) from None
 
@@ -50,7 +49,7 @@ def _with_progress(server: Server, status: ServerStatus) -> Server:
     """Add what the status shows about the server's log and disk."""
     if server.id == status.get("id"):
         server = replace(server, log_index=parse_index(status.get("commit_index")))
-        return replace(server, up=False, assumption=Assumption.SLOW) if _has_slow_disk(status) else server
+        return replace(server, may_be_slow=_has_slow_disk(status))
     follower = next((follower for follower in status["followers"] if follower["id"] == server.id), None)
     if follower is None:
         return server

@@ -58,7 +58,7 @@ def test_former_leaders_metrics_are_ignored() -> None:
 
 def test_model_does_not_count_starved_voters() -> None:
     observed = describe_cluster(diagnose(recorded("vault.cpu-starved.full")))
-    assert {server.name for server in observed.servers if server.up is False} == {"Node-X"}
+    assert {server.name for server in observed.servers if not server.up} == {"Node-X"}
 
 
 @pytest.mark.parametrize(

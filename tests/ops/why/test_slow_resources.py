@@ -14,7 +14,7 @@ from raftsim.ops.why.diagnosis import Health, diagnose
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.query_cluster import describe_cluster
 from raftsim.ops.why.report import diagnosis_json
-from raftsim.products.observation import Round, Survey
+from raftsim.products.observation import Round, Source, Survey
 from raftsim.products.raftsim.observe import observation_of
 from tests.ops.why.simulated import diagnosed
 from tests.ops.why.test_diagnosis_simulated import running_cluster
@@ -76,8 +76,8 @@ def test_lookup_problem_is_a_remark(error, result):
 @pytest.mark.parametrize(
     ("slow", "tolerance", "states"),
     [
-        ("n5", 1, [True, True, True, True, False]),
-        ("n4 n5", 0, [True, True, True, False, False]),
+        ("n5", 1, [True, True, True, True, None]),
+        ("n4 n5", 0, [True, True, True, None, None]),
         ("n3 n4 n5", None, [True, True, None, None, None]),
         ("n1", None, [True, None, None, None, None]),
     ],
@@ -99,3 +99,22 @@ def test_late_responses_need_the_followers_own_status(min_ms, p99_ms, is_suspect
     diagnosis = diagnose(Survey(product="raftsim", rounds=(Round(observations=(seen,)),)))
     assert (diagnosis.health, diagnosis.tolerance) == ((Health.UNKNOWN, None) if is_suspect else (Health.HEALTHY, 1))
     assert model_of(json.dumps(status)).assumed_up == (("n2",) if is_suspect else ())
+
+
+def test_slow_leaders_saved_status_leaves_the_followers_unknown():
+    world = running_cluster(3)
+    world.hosts["n1"].node.view.disk_problem = lambda: {"sync_s": 3.0, "limit_s": 0.5, "stuck": False}
+    model = model_of(json.dumps(world.status("n1")))
+    assert not model.down
+    assert model.assumed_up == ("n2", "n3")
+
+
+@pytest.mark.parametrize(("source", "health"), [(Source.GUESSED, Health.HEALTHY), (Source.GIVEN, Health.DEGRADED)])
+def test_guessing_a_followers_address_does_not_add_a_stranger(source, health):
+    world = running_cluster(3)
+    world.add("n4")
+    leader, stranger = (
+        replace(observation_of(f"http://{name}", world.status(name)), at_s=0.5) for name in ("n1", "n4")
+    )
+    observations = (leader, replace(stranger, source=source))
+    assert diagnose(Survey(product="raftsim", rounds=(Round(observations=observations),))).health is health
