@@ -156,3 +156,4 @@ class ClusterStateMachine(RuleBasedStateMachine):
             note(f"Can't save this example as a scenario: {error}")
         else:
             note(f"To replay: {command}")
+            note("The scenario doesn't include your Python assertions. If one of them failed, rerun this test instead.")

@@ -92,7 +92,7 @@ def test_final_checks_run_inside_an_except_block(tmp_path):
     try:
         int("not a number")
     except ValueError:
-        with pytest.raises(AssertionError, match="final check"):
+        with pytest.raises(AssertionError, match=r"(?s)final check.*rerun this test"):
             run_state_machine_as_test(Failing, settings=settings(Failing.TestCase.settings, phases=[Phase.generate]))
     assert (tmp_path / "Failing.yaml").exists()
 
