@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from raftsim.base import system
+from raftsim.cli.printing.terminal import reset_color_flags
 
 # Rewriting covers the helper modules, so their assertions also show the values that they compared.
 _PACKAGES = {f"tests.{path.parent.name}" for path in Path(__file__).parent.glob("*/__init__.py")}
@@ -37,6 +38,12 @@ def socket_directory() -> Iterator[Path]:
     """Return a directory for Unix sockets. Their paths must fit in 104 bytes on macOS, so `tmp_path` is too long."""
     with tempfile.TemporaryDirectory(prefix="raftsim-", dir="/tmp") as directory:
         yield Path(directory)
+
+
+@pytest.fixture(autouse=True)
+def _default_colors() -> None:
+    """Keep `-force-color` in one test from coloring the output of the next."""
+    reset_color_flags()
 
 
 @pytest.fixture(scope="session", autouse=True)

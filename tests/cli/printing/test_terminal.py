@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import sys
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -15,7 +14,7 @@ from raftsim.cli.printing.error_output import show_error
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import suggestion
-from raftsim.cli.printing.terminal import Style, reset_color_flags, styled, wrapped
+from raftsim.cli.printing.terminal import Style, styled, wrapped
 from raftsim.cli.printing.word_wrap import clipped, wrap_line
 
 LONG_ERROR = "the cluster wasn't found in the state directory. Run 'raftsim cluster start' to create it."
@@ -27,12 +26,9 @@ class Terminal(io.StringIO):
 
 
 @pytest.fixture(autouse=True)
-def _narrow_and_plain(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+def _narrow_and_plain(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "30")
     monkeypatch.setenv("NO_COLOR", "1")
-    reset_color_flags()
-    yield
-    reset_color_flags()
 
 
 def use_terminal(monkeypatch: pytest.MonkeyPatch) -> Terminal:
