@@ -60,4 +60,7 @@ def _mkdocstrings_block(entry: re.Match[str]) -> str:
         "members": API_MEMBER.findall(members),
         "merge_init_into_class": description.startswith(f"`{entry['name']}("),
     }
-    return f"::: {module}.{entry['name']}\n    options: {json.dumps(options)}\n\n"
+    # mkdocstrings uses the qualified name as the anchor, but the manual links to the heading's anchor on GitHub.
+    is_first = f"### `{entry['name']}`" not in entry.string[: entry.start()]
+    anchor = f'<a id="{entry["name"].lower()}"></a>\n\n' if is_first else ""
+    return f"{anchor}::: {module}.{entry['name']}\n    options: {json.dumps(options)}\n\n"
