@@ -69,7 +69,8 @@ def find(name: str) -> tuple[Path, str]:
     stem = name.removesuffix(_YAML)
     path = known.get(stem)
     if path is None:
-        raise BadScenario(name, [Problem(1, 1, f"scenario not found{_hint(stem, known)}")])
+        message = f"scenario not found{_hint(stem, known)}. Run 'raftsim list' to see the available scenarios"
+        raise BadScenario(name, [Problem.without_position(message)])
     return path, str(path) if is_user_scenario(path) else stem
 
 
@@ -82,7 +83,7 @@ def shell_quote(name: str) -> str:
 
 
 def _hint(stem: str, known: Collection[str]) -> str:
-    """Return a hint that suggests a matching file in the working directory or a similar scenario name."""
+    """Return a hint that suggests a matching file in the working directory or a similar scenario name, if any."""
     file = f"{stem}{_YAML}"
     matches = [file] if Path(file).is_file() else get_close_matches(stem, known, n=1)
-    return f" (did you mean {matches[0]}?)" if matches else ". Run 'raftsim list' to see the available scenarios"
+    return f" (did you mean {matches[0]}?)" if matches else ""

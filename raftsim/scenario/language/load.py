@@ -74,11 +74,16 @@ def text_of(file: str) -> str:
     try:
         return normalize_newlines(decode_text(read_file(file, MAX_BYTES)))
     except LimitExceeded as error:
-        raise BadScenario(file, [Problem(1, 1, str(error))]) from None
+        raise BadScenario(file, [Problem.without_position(str(error))]) from None
     except UnicodeDecodeError as error:
-        raise BadScenario(file, [Problem(1, 1, f"invalid UTF-8: {error.reason} at byte {error.start}")]) from None
+        raise BadScenario(file, [_encoding_problem(error)]) from None
     except OSError as error:
-        raise BadScenario(file, [Problem(1, 1, f"can't read the file: {error.strerror}")]) from None
+        raise BadScenario(file, [Problem.without_position(f"can't read the file: {error.strerror}")]) from None
+
+
+def _encoding_problem(error: UnicodeDecodeError) -> Problem:
+    valid_text = error.object[: error.start].decode(error.encoding).removeprefix("\N{BYTE ORDER MARK}")
+    return Problem.after(valid_text, f"invalid {error.encoding.upper()}: {error.reason}. Save the file as UTF-8")
 
 
 def is_swarm_plan(text: str) -> bool:

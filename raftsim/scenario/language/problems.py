@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.base.input.error_list import abridged
+from raftsim.base.text_files import normalize_newlines
 from raftsim.scenario.language.suggestions import equivalent, intended
 
 PROGRAM: Final = "program"  # name used for a scenario that has no file
@@ -14,11 +15,26 @@ PROGRAM: Final = "program"  # name used for a scenario that has no file
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """A single error in a file. Lines and columns are 1-based."""
+    """A single error in a file. Lines and columns are 1-based, or 0 if the error has no position."""
 
     line: int
     column: int
     text: str
+
+    @classmethod
+    def without_position(cls, text: str) -> Problem:
+        """Return an error about a file that couldn't be found or read."""
+        return cls(0, 0, text)
+
+    @classmethod
+    def after(cls, prefix: str, text: str) -> Problem:
+        """Return an error at the character that follows `prefix`, which is the start of the file."""
+        lines = normalize_newlines(prefix).split("\n")
+        return cls(len(lines), len(lines[-1]) + 1, text)
+
+    def describe(self, file: str) -> str:
+        location = f"{file}:{self.line}:{self.column}" if self.line else file
+        return f"{location}: error: {self.text}"
 
 
 class FieldError(Exception):
@@ -38,8 +54,8 @@ class BadScenario(ValueError):
         super().__init__(self.summary() if file == PROGRAM else "\n".join(abridged(self.lines())))
 
     def lines(self) -> list[str]:
-        """Format each problem as `file:line:column: error: text`."""
-        return [f"{self.file}:{p.line}:{p.column}: error: {p.text}" for p in self.problems]
+        """Format each problem as `file:line:column: error: text`, omitting the position if it has none."""
+        return [problem.describe(self.file) for problem in self.problems]
 
     def summary(self) -> str:
         """Return the messages without their positions, for callers that report the location themselves."""

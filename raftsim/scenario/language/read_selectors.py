@@ -35,11 +35,12 @@ def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) 
         return selectors.named(text)
     if member := member_of(text, bound):
         return member
+    choices = {*selectors.WORDS, "follower:N", *known}
     if not text:
-        raise field.problem(f"expected a server (choose from: {', '.join(sorted({*selectors.WORDS, *known}))})")
+        raise field.problem(f"expected a server (choose from: {', '.join(sorted(choices))})")
     if "," in text:
         raise field.problem(f"use a list to select multiple servers: [{text:.40}]")
-    raise field.problem(f"unknown server {text!r}{field.hint(text, {*selectors.WORDS, *known})}")
+    raise field.problem(f"unknown server {text!r}{field.hint(text, choices)}")
 
 
 def member_of(name: str, bound: Collection[str]) -> Selector | None:

@@ -8,6 +8,8 @@ from raftsim.base.data_files import bundled_directory
 from raftsim.cli.main import main
 from raftsim.scenario.library import names
 
+LIST_HINT = "Run 'raftsim list' to see the available scenarios"
+
 
 def test_do_and_set_are_checked_and_repeated_in_the_replay_line(capsys: pytest.CaptureFixture[str]) -> None:
     again = "-do='crash leader; until leader one' -seed=3 -set=cluster.nodes=5"
@@ -31,11 +33,11 @@ def test_bundled_scenarios_are_found_by_name_in_any_directory(folder: Path, caps
 def test_unknown_scenario_suggests_the_closest_name(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (folder / "outage.yaml").write_text("name: outage\nsteps: [{run: 1s}]\n")
     for name, error in (
-        ("remove-laeder", "remove-laeder:1:1: error: scenario not found (did you mean remove-leader?)"),
-        ("outage", "outage:1:1: error: scenario not found (did you mean outage.yaml?)"),
-        ("zzz", "zzz:1:1: error: scenario not found. Run 'raftsim list' to see the available scenarios"),
-        ("none.py", "none.py:1:1: error: can't read the file: No such file or directory"),
-        ("some/none.yaml", "some/none.yaml:1:1: error: can't read the file: No such file or directory"),
+        ("remove-laeder", f"remove-laeder: error: scenario not found (did you mean remove-leader?). {LIST_HINT}"),
+        ("outage", f"outage: error: scenario not found (did you mean outage.yaml?). {LIST_HINT}"),
+        ("zzz", f"zzz: error: scenario not found. {LIST_HINT}"),
+        ("none.py", "none.py: error: can't read the file: No such file or directory"),
+        ("some/none.yaml", "some/none.yaml: error: can't read the file: No such file or directory"),
     ):
         assert main(["run", name]) == 2
         assert capsys.readouterr().err.splitlines() == [error, "1 error, nothing was run"]

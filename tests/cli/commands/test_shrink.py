@@ -144,7 +144,7 @@ def test_shrink_command_suggested_by_a_sweep_works(tmp_path: Path, monkeypatch: 
     ("args", "code", "message"),
     [
         (["too-much.yaml"], 2, "Missing option -seed"),
-        (["none.yaml", "-seed=1"], 2, "none.yaml:1:1: error: scenario not found"),
+        (["none.yaml", "-seed=1"], 2, "none.yaml: error: scenario not found"),
         (["too-much.yaml", "-seed=1", "-budget=0"], 2, "0 is not in the range"),
         (
             ["too-much.yaml", "-seed=1", "-budget=1", "-o", "no/such/folder"],

@@ -28,7 +28,7 @@ CLIENTS = "name: x\nclients: [{name: app}]\nsteps:\n"
 LINK = "(choose from: bandwidth, delay, duplicate, loss, queue_bytes, reorder)"
 DISK = "(choose from: cut_power, fail, fill, lie, misdirect, read_only, repair, rot, slow, stall)"
 KNOWN = f"(choose from: {', '.join(sorted(VERBS))})"
-SERVERS = "(choose from: all, any, follower, leader, majority, minority, n1, n2, n3)"
+SERVERS = "(choose from: all, any, follower, follower:N, leader, majority, minority, n1, n2, n3)"
 
 # file contents -> the position of each problem, and the part of its message that identifies it
 BROKEN = {
@@ -45,7 +45,8 @@ BROKEN = {
         "2:1: unknown key 'step' in a scenario (did you mean 'steps'?)",
     ],
     "name: x\n---\nname: y\n": ["2:1: invalid YAML: found another document"],
-    "name: \0": ["1:1: invalid YAML: unacceptable character #x0000: special characters are not allowed"],
+    "name: \0": ["1:7: invalid YAML: found a non-printable character (U+0000)"],
+    HEAD + "  - say: a\x1b[0m\n": ["3:11: invalid YAML: found a non-printable character (U+001B)"],
     "a: &b 1\nc: *b\n": ["2:4: aliases aren't allowed in a scenario"],
     "[" * 40: ["1:17: nested more than 16 levels deep"],
     HEAD + "  - until: {leader: one\n": ["3:12: invalid YAML: missing closing '}' for this bracket"],
@@ -263,16 +264,26 @@ def test_every_error_is_reported_with_its_position(
 def test_unreadable_files(tmp_path: Path) -> None:
     large = tmp_path / "large.yaml"
     large.write_text("#" * (MAX_BYTES + 1))
-    binary = tmp_path / "binary.yaml"
-    binary.write_bytes(b"name: \xff")
     for path, reason in [
         (tmp_path / "none.yaml", "can't read the file: No such file or directory"),
         (tmp_path, "can't read the file: Is a directory"),
         (large, "larger than 256 KiB"),
-        (binary, "invalid UTF-8: invalid start byte at byte 6"),
     ]:
         with pytest.raises(BadScenario, match=reason):
             load(str(path))
+
+
+@pytest.mark.parametrize("start", ["", "\N{BYTE ORDER MARK}"])
+@pytest.mark.parametrize("encoding", ["UTF-8", "UTF-16-LE", "UTF-16-BE"])
+@pytest.mark.parametrize(("valid_text", "position"), [("about: é", "1:9"), ("name: x\r\n\rabout: é", "3:9")])
+def test_invalid_encoding_is_reported_with_its_position(
+    start: str, encoding: str, valid_text: str, position: str, tmp_path: Path
+) -> None:
+    file = tmp_path / "a.yaml"
+    file.write_bytes(f"{start}{valid_text}\udc00\n".encode(encoding, "surrogatepass"))
+
+    with pytest.raises(BadScenario, match=f"a.yaml:{position}: error: invalid {encoding}: "):
+        load(str(file))
 
 
 def test_lookalike_characters_are_reported_with_their_position() -> None:
