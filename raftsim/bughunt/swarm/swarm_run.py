@@ -61,9 +61,9 @@ Verdict = Literal["pass", "violated", "undecided", "unrecoverable", "blocked"]
 class RunResult:
     """The result of a run. `failed_check` is the check that failed or was undecided, and `text` explains why.
 
-    Two verdicts don't indicate a bug. `unrecoverable` means that the failure came after too many disks were lost to
-    leave a quorum, and `text` lists those disks. `blocked` means that a membership change depends on a server that
-    failed right after confirming it (see blocks.py).
+    Only the verdict `violated` indicates a bug. `undecided` means that the linearizability check was inconclusive.
+    `unrecoverable` means that the failure came after too many disks were lost to leave a quorum, and `text` lists those
+    disks. `blocked` means that a membership change depends on a server that failed right after confirming it.
 
     `facts` counts rare events, and `drawn` holds the run's random choices as plain data. A given seed always produces
     the same result, including `digest`.

@@ -158,7 +158,9 @@ class VirtualCluster:
 
     @_recorded
     def disk(self, name: str, **fault: Unpack[DiskOptions]) -> str:
-        """Inject a fault into a server's disk, specified by one of these keyword arguments.
+        """Inject a disk fault (`stall`, `slow`, `fail`, `read_only`, `fill`, or `rot`), or `repair` the disk.
+
+        Pass exactly one keyword argument:
 
         - `stall=5.0` stalls the disk for that many seconds, or indefinitely with `math.inf`.
         - `slow=20` makes it that many times slower.
@@ -166,7 +168,7 @@ class VirtualCluster:
         - `read_only=True` makes it read-only.
         - `fill=1000` leaves that many bytes of free space.
         - `rot=100` flips a bit at that offset in the oldest log file.
-        - `repair=True`, or its alias `mend=True`, clears all of these faults.
+        - `repair=True`, or its alias `mend=True`, clears the disk's faults, but doesn't restore a flipped bit.
         """
         name = self._select(name)
         change_disk(self._faults, name, fault, self._seconds)
