@@ -31,16 +31,18 @@ def merge(outputs: Sequence[Observed]) -> Observed:
     product, product_assumed = _product(outputs)
     servers = compare_across(roster.conclude())
     warnings = [warning for output in outputs for warning in output.warnings]
-    warnings += (
-        f"{server.name or server.id} may be too slow for a quorum." for server in servers if server.may_be_slow
-    )
+    is_diagnosed = all(output.is_diagnosed for output in outputs)
+    if not is_diagnosed:  # a diagnosis already warns about slow servers
+        warnings += (
+            f"{server.name or server.id} may be too slow for a quorum." for server in servers if server.may_be_slow
+        )
     return Observed(
         product,
         _without_doubtful_states(servers),
         lists_members=first.lists_members and not roster.has_conflict,
         has_conflict=roster.has_conflict,
         may_be_split=any(output.may_be_split for output in outputs),
-        is_diagnosed=all(output.is_diagnosed for output in outputs),
+        is_diagnosed=is_diagnosed,
         warnings=tuple(dict.fromkeys(warnings)),
         product_assumed=product_assumed,
         alarms=tuple(dict.fromkeys(alarm for output in outputs for alarm in output.alarms)),

@@ -49,7 +49,7 @@ class Server:
     endpoints: tuple[str, ...] = ()  # the host:port of each of its API addresses
     log_index: int | None = None  # its last or committed index, whichever the saved output has
     unapplied: int = 0  # the number of committed entries that it hasn't applied
-    may_be_slow: bool = False  # saved output shows that it runs, but a quorum may not be able to depend on it
+    may_be_slow: bool = False  # it's running, but a quorum may not be able to depend on it
 
 
 @dataclass(frozen=True, slots=True)

@@ -138,7 +138,7 @@ def _worse_row(row: Row, prediction: Prediction) -> Row:
     if lowest.tolerance >= row.members.tolerance:
         return row
     if lowest.tolerance == 0 and problem is None:
-        crash = Failure(0, DIES, lowest.in_order(lowest.voters_up)[:1])
+        crash = Failure(0, DIES, lowest.in_order(lowest.voters_up - lowest.slow or lowest.voters_up)[:1])
         row = replace(row, problem=Problem(None, crash, recovers=True), with_failure=None)
     return replace(row, members=_members(lowest))
 
@@ -157,11 +157,11 @@ def _lost_zone(prediction: Prediction) -> Problem | None:
         failure
         for state in prediction.after_step
         for failure in lost_zones(state.in_order(state.voters_up), state.zone_of)
-        if len(failure.servers) > state.tolerance
+        if len(set(failure.servers) - state.slow) > state.tolerance
     )
     failure = min(fatal_failures, default=None)
     return None if failure is None else Problem(None, failure)
 
 
 def _members(state: ClusterState) -> Members:
-    return Members(state.in_order(state.voters), state.in_order(state.voters_up))
+    return Members(state.in_order(state.voters), state.in_order(state.voters_up), slow=state.slow & state.voters_up)

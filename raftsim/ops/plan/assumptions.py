@@ -39,6 +39,8 @@ def _about_model(cluster: ScenarioCluster) -> Iterator[str]:
         yield "The cluster has no other members than those in the model."
     if cluster.assumed_up:
         yield f"The servers in an unknown state are up: {', '.join(cluster.assumed_up)}."
+    if cluster.slow:
+        yield f"Servers with 'slow: true' add no fault tolerance, even after a restart: {', '.join(cluster.slow)}."
     if cluster.assumed_voters:
         yield f"The servers with an unknown role are voters: {', '.join(cluster.assumed_voters)}."
     if cluster.sealed:

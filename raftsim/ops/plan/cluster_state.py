@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import reduce
 from itertools import chain, combinations
@@ -26,6 +26,7 @@ class ClusterState:
     down: frozenset[str] = frozenset()
     leader: str = ""  # empty if it can be any voter that is up
     sealed: frozenset[str] = frozenset()
+    slow: frozenset[str] = frozenset()
     wiped: frozenset[str] = frozenset()
     unstarted: frozenset[str] = frozenset()  # members that have never run
     joined: frozenset[str] = frozenset()  # servers that have joined or rejoined during the plan
@@ -48,7 +49,7 @@ class ClusterState:
     @property
     def tolerance(self) -> int:
         """The number of further voter failures that leave a quorum. It's negative if quorum is already lost."""
-        return len(self.voters_up) - (len(self.voters) // 2 + 1)
+        return fault_tolerance(self.voters, self.voters_up, self.slow)
 
     def in_order(self, names: Iterable[str]) -> tuple[str, ...]:
         """Return the names in the order of the model, followed by new servers."""
@@ -87,6 +88,12 @@ class ClusterState:
         )
 
 
+def fault_tolerance(voters: Collection[str], up: Collection[str], slow: frozenset[str]) -> int:
+    """Return the number of spare voters. A slow voter can complete a quorum, but it never counts as a spare."""
+    spare = len(up) - (len(voters) // 2 + 1)
+    return spare if spare < 0 else max(0, spare - len(slow.intersection(up)))
+
+
 def without_timer(timers: Timers, name: str) -> Timers:
     return frozenset(timer for timer in timers if timer[0] != name)
 
@@ -102,6 +109,7 @@ def initial_state(cluster: ScenarioCluster) -> ClusterState:
         down=frozenset(cluster.down),
         leader=cluster.leader,
         sealed=frozenset(cluster.sealed),
+        slow=frozenset(cluster.slow),
     )
 
 

@@ -7,6 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final
 
+from raftsim.ops.plan.cluster_state import fault_tolerance
 from raftsim.ops.plan.further_failures import Failure, further_failures, lost_zones
 from raftsim.ops.plan.plan import ELECTIONS, STARTING, WAITING
 from raftsim.scenario.language.load import parse, resolve_vary
@@ -36,11 +37,12 @@ class Members:
     working: tuple[str, ...] = ()
     term: int = 0
     zones: tuple[str, ...] = ()  # the zone of each working voter, or "" if it has none
+    slow: frozenset[str] = frozenset()  # the working voters that are slow in the real cluster
 
     @property
     def tolerance(self) -> int:
         """The number of further voter failures that leave a quorum. It's negative if quorum is already lost."""
-        return len(self.working) - (len(self.voters) // 2 + 1)
+        return fault_tolerance(self.voters, self.working, self.slow)
 
 
 @dataclass(frozen=True, slots=True)

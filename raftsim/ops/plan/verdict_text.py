@@ -94,6 +94,8 @@ def consequence(row: Row, when: str = "now") -> str:
             f"{condition}, no write is acknowledged within {ELECTIONS} election timeouts."
             " The network may be partitioned, or too slow for these timeouts."
         )
+    if members.slow:
+        return f"{condition}, writes may stall, because the quorum needs a slow server."
     repair = "the link is restored" if failure.kind == LINK else f"{failure.servers[0]} is back up"
     if problem.recovers:
         return f"{condition}, writes stop until {repair}."

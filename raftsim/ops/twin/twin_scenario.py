@@ -91,6 +91,8 @@ def _node(server: Server, model: ClusterModel) -> dict[str, Any]:
         node["sealed"] = True
     elif server.up is not True:
         node["up"] = UNKNOWN if server.up is None else False
+    if server.may_be_slow and server.up is None:
+        node["slow"] = True
     return node
 
 

@@ -115,6 +115,7 @@ def _describe_server(server: Server, diagnosis: Diagnosis) -> observed_cluster.S
         leader=None if case.cluster.has_quorum is None else state is State.LEADER,
         up=_is_up(server, diagnosis),
         assumption=Assumption.BEHIND if _is_behind(server, case) else assumption,
+        may_be_slow=server in case.cluster.bypassed,
         sealed=True if state is State.SEALED else None,
         zone=member.zone,
         version=(own.version if own else "") or member.version,

@@ -21,6 +21,7 @@ class _Server(TypedDict, total=False):
     voter: bool | str
     up: bool | str
     sealed: bool
+    slow: bool
 
 
 class _Snapshot(TypedDict, total=False):

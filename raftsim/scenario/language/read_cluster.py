@@ -43,7 +43,7 @@ NODE_KEYS: Final = {
     "id": schemas.NAME,
     **dict.fromkeys(("zone", "address", "raft_id", "product_id", "product_name"), schemas.TEXT),
     **dict.fromkeys(("voter", "up"), one_of(schemas.BOOLEAN, {"const": UNKNOWN})),
-    "sealed": schemas.BOOLEAN,
+    **dict.fromkeys(("sealed", "slow"), schemas.BOOLEAN),
 }
 _SNAPSHOT_KEYS: Final = {"threshold": schemas.AMOUNT, "trailing": schemas.AMOUNT}
 KEYS: Final[dict[str, Schema]] = {
@@ -77,6 +77,7 @@ class _Node:
     voter: bool | None = True  # None means unknown
     up: bool | None = True
     sealed: bool = False
+    slow: bool = False
     product_id: str = ""
     product_name: str = ""
 
@@ -151,6 +152,7 @@ def read_cluster(field: Field, twin_defaults: Mapping[str, str]) -> ScenarioClus
         product_ids={node.name: node.product_id for node in nodes if node.product_id},
         product_names={node.name: node.product_name for node in nodes if node.product_name},
         sealed=tuple(node.name for node in nodes if node.sealed),
+        slow=tuple(node.name for node in nodes if node.slow),
         assumed_up=tuple(node.name for node in nodes if node.up is None and not node.sealed),
         assumed_voters=tuple(node.name for node in nodes if node.voter is None),
     )
@@ -220,6 +222,7 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
             voter=block.get("voter", _boolean_or_unknown, default=True),
             up=block.get("up", _boolean_or_unknown, default=True),
             sealed=block.get("sealed", Field.boolean, default=False),
+            slow=block.get("slow", Field.boolean, default=False),
             product_id=block.get("product_id", _product_text, ""),
             product_name=block.get("product_name", _product_text, ""),
         )

@@ -102,6 +102,7 @@ class ScenarioCluster:
     product_ids: Mapping[str, str] = field(default_factory=dict)  # only those specified in the file
     product_names: Mapping[str, str] = field(default_factory=dict)  # only those specified in the file
     sealed: tuple[str, ...] = ()  # also in `down`, because a sealed server doesn't take part in Raft
+    slow: tuple[str, ...] = ()  # servers that add no fault tolerance to a plan
     assumed_up: tuple[str, ...] = ()  # servers with `up: unknown`
     assumed_voters: tuple[str, ...] = ()  # servers with `voter: unknown`
     autopilot: AutopilotSettings | None = None  # as specified in the file; `node_settings` has their effect

@@ -15,6 +15,8 @@ def model_notes(cluster: ScenarioCluster) -> Iterator[str]:
         yield f"note: ignoring alarms ({', '.join(cluster.alarms)}), although they make the real cluster reject writes"
     if cluster.sealed:
         yield f"note: treating sealed servers as down: {', '.join(cluster.sealed)}"
+    if cluster.slow:
+        yield f"note: running slow servers at normal speed: {', '.join(cluster.slow)}"
     if cluster.assumed_voters:
         yield f"note: treating servers with 'voter: unknown' as voters: {', '.join(cluster.assumed_voters)}"
     if cluster.assumed_up:

@@ -154,3 +154,22 @@ def test_any_voter_may_be_the_leader_if_the_model_has_none(server: str) -> None:
     assert row.downtime.median_s > 1
     assert row.pause.least_s == 0
     assert any("leader isn't known before step 1," in sentence for sentence in assessment.assumptions)
+
+
+@pytest.mark.parametrize(
+    ("count", "up", "do", "outcome", "tolerances"),
+    [
+        (3, "unknown", "stop n2", "unknown", [0, 0]),
+        (5, "unknown", "stop n2", "no-fault-tolerance", [1, 0]),
+        (5, "unknown", "stop n3; start n3; stop n2", "unknown", [1, 1, 1, 0]),
+        (5, True, "stop n3", "safe", [1, 1]),
+        (5, True, "stop n3; start n3; stop n2", "no-fault-tolerance", [1, 1, 1, 0]),
+    ],
+)
+def test_slow_voter_adds_no_fault_tolerance(
+    count: int, up: bool | str, do: str, outcome: str, tolerances: list[int]
+) -> None:
+    assessment = assessed(model("etcd", count, n3={"up": up, "slow": True}), do)
+    assert [row.tolerance for row in assessment.rows] == tolerances
+    assert assessment.outcome == outcome
+    assert any("needs a slow server" in line for line in details(assessment)) == (outcome != "safe")

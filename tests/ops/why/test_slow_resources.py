@@ -9,6 +9,7 @@ import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.cli.printing.why_output import format_diagnosis
+from raftsim.ops.plan.cluster_state import initial_state
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.diagnosis import Health, diagnose
 from raftsim.ops.why.findings import Cause
@@ -16,9 +17,10 @@ from raftsim.ops.why.query_cluster import describe_cluster
 from raftsim.ops.why.report import diagnosis_json
 from raftsim.products.observation import Round, Source, Survey
 from raftsim.products.raftsim.observe import observation_of
+from raftsim.scenario.language.load import parse
 from tests.ops.why.simulated import diagnosed
 from tests.ops.why.test_diagnosis_simulated import running_cluster
-from tests.products.saved import model_of
+from tests.products.saved import model_of, scenario_of
 from tests.server.transfers import transferring
 
 
@@ -89,6 +91,9 @@ def test_slow_disks_do_not_count_toward_the_tolerance(slow, tolerance, states):
     diagnosis = diagnosed(world, "n1")
     assert diagnosis.tolerance == tolerance
     assert [server.up for server in describe_cluster(diagnosis).servers] == states
+    if tolerance is not None:
+        model = parse(scenario_of(describe_cluster(diagnosis)), "").cluster
+        assert initial_state(model).tolerance == tolerance
 
 
 @pytest.mark.parametrize(("min_ms", "p99_ms", "is_suspect"), [(1, 965, True), (1, 80, False), (280, 320, False)])
