@@ -173,7 +173,7 @@ class Inbound(Connection):
         self._port = listener.port
         self._listener = listener
         self._paused = False
-        self._held: bytearray | None = None  # data received from a peer while its identity is being checked
+        self._held: list[bytes] | None = None  # payloads received from a peer while its identity is being checked
         self._closing = False
         self._deadline: asyncio.TimerHandle | None = None
 
@@ -191,9 +191,6 @@ class Inbound(Connection):
 
     def data_received(self, data: bytes) -> None:
         self._received_at = self._loop.time()
-        if self._held is not None:
-            self._held += data
-            return
         try:
             for payload in self.frames.feed(data):
                 self._take(payload)
@@ -300,8 +297,9 @@ class Inbound(Connection):
     def _identify(self, hello: Hello) -> None:
         """Accept the peer after confirming that no other process is running as the same server."""
         self._cancel_deadline()
-        self._take = self._reject_payload
-        self._held = bytearray()
+        self.frames.max_frame_bytes = self.limits.max_frame_bytes
+        self._held = []
+        self._take = self._held.append  # The peer's first messages may have arrived together with its proof.
         self._port.check_identity(hello.info, hello.process, partial(self._identified, hello))
         if self._held is not None:  # the previous process is still being queried
             self._paused = True
@@ -313,20 +311,23 @@ class Inbound(Connection):
         if self._closing or self.transport.is_closing():
             return
         if conflict:
+            self._take = self._reject_payload
             self.transport.write(encode_refusal(conflict, identity_taken=True))
             self.refuse(conflict)
             return
         self.peer_hello = hello
         peer = self.peer = hello.info
         self._take = partial(self._port.deliver, peer)
-        self.frames.max_frame_bytes = self.limits.max_frame_bytes
         self._listener.greeted_peer(self, peer)
         self._port.greeted(peer)
         if self._paused:
             self._paused = False
             self.transport.resume_reading()
-        if held:
-            self.data_received(bytes(held))
+        try:
+            for payload in held or ():
+                self._take(payload)
+        except ProtocolViolation as violation:
+            self.refuse(str(violation))
 
     def pause_writing(self) -> None:
         if self.client is not None:

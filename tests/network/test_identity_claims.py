@@ -17,6 +17,7 @@ from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.network.wire.handshake import Hello, encode_hello
+from raftsim.network.wire.message_codec import encode
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery_view import LEADERLESS, DiscoveryView
 from raftsim.server.roster import MAX_SEEN
@@ -198,3 +199,15 @@ async def test_slow_lookup_does_not_hide_a_duplicate(monkeypatch) -> None:
         claims.check(replace(info_of("n2", 5), address="n2:5"), process, results.append)
     await asyncio.sleep(20)
     assert "two servers" in results[1]
+
+
+async def test_messages_that_arrive_with_the_handshake_wait_for_the_check(pair, ports) -> None:
+    first, second = pair
+    await second.network.stop()
+    _, writer = await asyncio.open_connection("127.0.0.1", ports[0])
+    message = vote("n2", "n1")
+    writer.write(encode_hello(Hello("c", second.info, process="restarted")) + encode(message))
+    try:
+        await eventually(lambda: message in first.received)
+    finally:
+        writer.close()
