@@ -160,7 +160,9 @@ class ListeningPort:
             sock.close()
             self._release(sock)
             if not task.cancelled():
-                self._warnings.log_persistent(f"can't set up a connection to port {self.number}: {task.exception()!r}")
+                error = task.exception()
+                reason = repr(error) if isinstance(error, OSError) else f"internal error: {error!r}"
+                self._warnings.log_persistent(f"can't set up a connection to port {self.number}: {reason}")
 
     def _release(self, sock: socket.socket) -> None:
         if sock in self._open:

@@ -131,11 +131,18 @@ class AgentRun:
             self._report_exit(event, event.subject)
         elif event.kind == START:
             self._started.add(event.node)
-        elif event.kind == CRASH and event.node in self._started:
-            self._started.remove(event.node)
-            code = self.world.servers[event.node].exit_code
-            if code not in (0, 1, -SIGKILL):
-                self._report_exit(event, f"its exit status was {code}")
+        elif event.kind == CRASH:
+            self._check_exit(event)
+
+    def _check_exit(self, event: Event) -> None:
+        host = self.world.servers[event.node]
+        has_cause = host.is_stopping or event.node in self.deployment.interrupted
+        code = host.exit_code or 0
+        was_killed = code == -SIGKILL or (code < 0 and event.node not in self._started)
+        if not was_killed and not (has_cause and code in (0, 1)):
+            self._report_exit(event, f"its exit status was {code}")
+        self._started.discard(event.node)
+        self.deployment.interrupted.discard(event.node)
 
     def _report_exit(self, event: Event, reason: str) -> None:
         message = f"{event.node} exited unexpectedly: {reason}"

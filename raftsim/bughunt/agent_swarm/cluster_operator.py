@@ -14,6 +14,7 @@ from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.oracle.oracle import HttpApi, Oracle, Reply
 from raftsim.check.violation import InvariantViolated, Violation
+from raftsim.server.requests import UNKNOWN
 from raftsim.server.status_types import MemberStatus
 
 DRILL: Final = "drill"
@@ -101,7 +102,14 @@ class Operator:
             {"op": op, "id": self.deployment.id_of(name), "address": self.world.rpc_address(name)}
             for op, name in changes
         ]
-        return await self.request("PUT", _MEMBERS, {"changes": body})
+        return await self._request_change("PUT", _MEMBERS, {"changes": body})
+
+    async def _request_change(self, method: str, path: str, body: Any = None) -> Reply:
+        self.deployment.unsettled_changes += 1  # The procedure may be abandoned during the request.
+        reply = await self.request(method, path, body)
+        if reply.outcome != UNKNOWN:
+            self.deployment.unsettled_changes -= 1
+        return reply
 
     async def change_until_done(self, *changes: tuple[str, str]) -> None:
         async def find_problem() -> str:
@@ -117,7 +125,7 @@ class Operator:
         return await self.request("PUT", f"/v1/agent/join?address={self.world.rpc_address(name)}", via=via)
 
     async def remove(self, id: str, address: str) -> Reply:
-        return await self.request("DELETE", f"/v1/operator/raft/peer?{self.peer_query(id, address)}")
+        return await self._request_change("DELETE", f"/v1/operator/raft/peer?{self.peer_query(id, address)}")
 
     # Membership
 
@@ -166,8 +174,10 @@ class Operator:
     async def _help_to_elect(self) -> str:
         deployment = self.deployment
         self._start_disabled_members()
-        if self.world.leader() is None:
-            for name in filter(deployment.has_outdated_settings, deployment.running):
+        outdated = list(filter(deployment.has_outdated_settings, deployment.running))
+        # A needless restart could hide a stuck election.
+        if outdated and self.world.leader() is None and not deployment.can_elect_unaided():
+            for name in outdated:
                 deployment.restart(name)
         if deployment.setup.bootstrap == BY_HAND and not deployment.has_had_leader:
             for name in deployment.members[1:]:

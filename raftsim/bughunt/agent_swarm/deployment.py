@@ -12,7 +12,7 @@ from raftsim.agent_sim.disk import Disk
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.bughunt.agent_swarm import exits
 from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND, DNS, LISTED, LOCAL, SEED, SERF, SERF_PORT, Setup
-from raftsim.bughunt.agent_swarm.stored_logs import logs_by_history
+from raftsim.bughunt.agent_swarm.stored_logs import can_elect, logs_by_history
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.network.addresses import RPC_PORT
 
@@ -44,7 +44,8 @@ class Deployment:
         self.changing: list[str] = []
         self.last_faulted: list[str] = []
         self.removed: set[str] = set()
-        self.unanswered_removals: set[str] = set()  # These requests may still arrive after the repair.
+        self.unsettled_changes = 0  # These membership requests may still take effect after the repair.
+        self.interrupted: set[str] = set()  # These servers have received SIGINT since they last started.
         self.disk_errors: defaultdict[str, set[str]] = defaultdict(set)
         self.refusals: dict[str, tuple[str, ...]] = {}
         self.old_disks: dict[str, Disk] = {}
@@ -83,6 +84,11 @@ class Deployment:
             "all": shuffled,
         }
         return list(groups[group])
+
+    def can_elect_unaided(self) -> bool:
+        """Return whether the running servers have the logs and the addresses that they need to elect a leader."""
+        logs = next(iter(logs_by_history(self.world, self.running)), [])
+        return can_elect([log for log in logs if log.has_had_leader and log.name not in self._moved])
 
     def may_exit(self, name: str, message: str) -> bool:
         return exits.is_explained(message, (*self.disk_errors[name], *self.refusals.get(name, ())))

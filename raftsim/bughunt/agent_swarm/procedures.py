@@ -314,7 +314,5 @@ async def start_retired_server(operator: Operator) -> None:
 async def remove_wrong_peer(operator: Operator, server: str) -> None:
     for name in _choose(operator, server):
         operator.deployment.removed.add(name)
-        operator.deployment.unanswered_removals.add(name)
-        if (await operator.remove(operator.deployment.id_of(name), operator.world.rpc_address(name))).status:
-            operator.deployment.unanswered_removals.discard(name)
+        await operator.remove(operator.deployment.id_of(name), operator.world.rpc_address(name))
     await asyncio.sleep(2)

@@ -46,7 +46,7 @@ async def repair(operator: Operator) -> None:
 
     async with operator.within(REPAIR_S, CONVERGENCE, "the repair"):
         await operator.until(find_problem)
-    if deployment.unanswered_removals:
+    if deployment.unsettled_changes:
         await asyncio.sleep(requests_end_s - world.now)
         async with operator.within(REPAIR_S, CONVERGENCE, "the repair"):
             await operator.until(find_problem)

@@ -73,6 +73,8 @@ def stop(deployment: Deployment, names: list[str]) -> Iterator[None]:
 def send_signal(deployment: Deployment, names: list[str], kind: str) -> Iterator[None]:
     number = {"SIGHUP": system.SIGHUP, "SIGUSR1": system.SIGUSR1, "SIGINT": signal.SIGINT}[kind]
     for name in filter(deployment.world.is_up, names):
+        if number == signal.SIGINT:
+            deployment.interrupted.add(name)
         deployment.world.signal(name, number)
     yield
     deployment.revive(names)

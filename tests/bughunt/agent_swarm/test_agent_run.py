@@ -83,6 +83,20 @@ def test_unplanned_exit_fails():
     assert run.execute().failed_check == STAYS_UP
 
 
+@pytest.mark.parametrize("code", [0, 1])
+def test_silent_exit_fails(code):
+    run = AgentRun(plan_of(storm_s=4))
+    run.world.timeline.at(3, lambda host: host.process.end(code), run.world.servers["n1"])
+    assert run.execute().failed_check == STAYS_UP
+
+
+def test_operator_does_not_restart_servers_that_can_elect_a_leader():
+    steps = [(3, "grow", {"count": 1}), fault(3.01, "cut", "all", 4, peers="servers", direction="both")]
+    events = []
+    assert execute(plan_of(*steps, storm_s=8), [events.append]).verdict == "pass"
+    assert not [event for event in events if event.kind == "crash" and event.time < 8]
+
+
 def test_failed_recovery_is_not_excused(monkeypatch):
     def refuse(*_, **__):
         raise StorageError("corrupt log")
@@ -102,12 +116,13 @@ def test_drill_fails_if_only_autopilot_removes_the_server(monkeypatch):
     assert "is still a peer" in execute(plan_of(drill=drill, short_waits=False)).text
 
 
-def test_drill_waits_for_a_removal_that_the_operator_abandoned():
-    steps = [fault(2, "cut", "all", 8, peers="clients", direction="in"), (3, "remove_wrong_peer", {"server": "any"})]
+@pytest.mark.parametrize("action", ["remove_wrong_peer", "demote"])
+def test_drill_waits_for_a_change_that_the_operator_abandoned(action):
+    steps = [fault(2, "cut", "all", 8, peers="clients", direction="in"), (3, action, {"server": "any"})]
     events = []
     run = AgentRun(plan_of(*steps, drill={"action": "back_up", "stale": False}), [events.append])
     assert run.execute().verdict == "pass"
-    assert run.deployment.unanswered_removals
+    assert run.deployment.unsettled_changes
     assert not run.deployment.removed
     drill_s = next(event.time for event in events if event.kind == "fault" and "drill" in event.subject)
     assert all(event.time < drill_s for event in events if event.kind == "config")

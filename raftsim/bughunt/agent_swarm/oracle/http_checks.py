@@ -63,8 +63,9 @@ def check_response(truth: Truth, reply: Reply, *, has_acls: bool) -> None:
     is_limited = reply.status == 429 and reply.path != "/v1/operator/autopilot/health"
     is_turned_away = is_limited and "server is busy" not in reply.text
     has_few_connections = truth.peak_unanswered[reply.call.user] < _FEW_REQUESTS
-    if is_turned_away and has_few_connections:
-        truth.fail(RESPONSES, reply.call, f"hit a connection limit, although it has few connections: {reply}")
+    is_transfer_limit = not is_turned_away and reply.path == "/v1/operator/snapshot"
+    if is_limited and has_few_connections and not is_transfer_limit:
+        truth.fail(RESPONSES, reply.call, f"hit a limit, although it has few connections: {reply}")
     if reply.status != 408 and not is_turned_away:
         _check_headers(truth, reply)
     if has_acls:

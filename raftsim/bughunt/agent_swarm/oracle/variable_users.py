@@ -29,11 +29,12 @@ from raftsim.client.client import Client
 from raftsim.client.errors import Conflict, Refused, Unknown
 from raftsim.client.settings import ClientSettings
 from raftsim.client.variables import Variable
-from raftsim.machine.sessions import FORGOTTEN, UNKNOWN_SESSION
+from raftsim.machine.sessions import FORGOTTEN, UNKNOWN_SESSION, Limits
 from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 DATA: Final = f"{PREFIX}data/"
 KEYS: Final = (*(Key("default", DATA + name) for name in ("a", "ab", "c")), Key("team", DATA + "a"))
+_SMALL_RESULT_BYTES: Final = Limits().result_bytes // Limits().results
 
 
 class VariableUser(User):
@@ -218,7 +219,9 @@ class ClientUser(VariableUser):
             if error.reason == UNKNOWN_SESSION:
                 return len(self.truth.histories(self._creation)) > 1 or bool(self.shared.requested.restores)
             if error.reason == FORGOTTEN:  # Large results evict the results of other pending writes.
-                return self.habits.value_bytes > 0
+                # The result of a conflict is the current variable, which another user may have written.
+                writes = self.shared.requested.writes
+                return any(len(write.items.get("padding", "")) > _SMALL_RESULT_BYTES for write in writes)
         return has_timed_out(self, call.sent_at)
 
 
