@@ -94,6 +94,11 @@ def on_chunk_reply(raft: RaftState, message: InstallReply, progress: Progress, n
     transfer = progress.transfer
     if transfer is None or transfer.meta.index != message.index:
         return
+    is_first_reply = transfer.acknowledged == 0 and transfer.first_round == 0
+    if is_first_reply and transfer.meta.index < raft.log.base_index:
+        # The first chunk waited out an outage. After this snapshot, the follower would still need the latest one.
+        _rewind(raft, progress, 0, now)
+        return
     if message.offset > transfer.acknowledged:
         transfer.advance(message.offset)
         progress.window.acknowledge(message.offset, message, now, raft.settings)

@@ -89,9 +89,9 @@ class Window:
             self.acknowledged_at = now
             # A reply from an earlier round answers an earlier copy of the data, so it doesn't time this message.
             if reply.round >= message.round:
-                self._resize(message, max(0.0, now - message.sent_at - sync_s), settings)
+                self._resize(message, max(0.0, now - message.sent_at - sync_s), sync_s, settings)
 
-    def _resize(self, message: InFlight, trip_s: float, settings: Settings) -> None:
+    def _resize(self, message: InFlight, trip_s: float, sync_s: float, settings: Settings) -> None:
         was_alone = message.bytes_ahead == 0
         delivered = message.bytes_ahead + message.size
         if was_alone or trip_s < self.idle_trip_s:
@@ -104,9 +104,10 @@ class Window:
             limit = min(self.limit_bytes, int(factor * max(delivered, self.limit_bytes)))
         else:
             limit = max(self.limit_bytes, int(factor * delivered))
-        # Frequent losses, or a follower on an earlier release, keep the window from filling. Messages must still grow
-        # for as long as their size adds little delay.
-        if was_alone and not self.inflight and abs(trip_s - self.fastest_trip_s) <= settings.heartbeat_interval_s / 2:
+        # Frequent losses, slow disks, or a follower on an earlier release keep the window from filling.
+        # Messages must still grow for as long as their size adds little delay.
+        is_sparse = (was_alone and not self.inflight) or (sync_s > trip_s and 2 * delivered <= self.limit_bytes)
+        if is_sparse and abs(trip_s - self.fastest_trip_s) <= settings.heartbeat_interval_s / 2:
             limit = max(limit, 2 * min(self.limit_bytes, MESSAGES_PER_WINDOW * message.size))
         self.fastest_trip_s = min(self.fastest_trip_s, trip_s)
         self.limit_bytes = max(MIN_WINDOW_BYTES, min(limit, settings.max_inflight_bytes))

@@ -159,6 +159,7 @@ class Node:
             machine=autopilot_machine,
             clock=clock,
             seen=seen,
+            last_heard=self.failure_detector.last_heard,
             settings=node_settings,
             submit=self.router.submit,
             observe=self._observe,
@@ -248,7 +249,7 @@ class Node:
 
     def snapshot_saved(self, meta: SnapshotMeta | None) -> None:
         """Record that this server's own snapshot is durable. `meta` is None if there was no space for it."""
-        self.compaction.saved(meta)
+        self.compaction.saved(meta, self.clock.now())
         self.clock.schedule_turn()
 
     def chunk_read(self, request: ChunkRequest, chunk: StoredChunk | None) -> None:

@@ -232,11 +232,12 @@ def test_a_transfer_is_finished_even_if_a_newer_snapshot_was_taken() -> None:
     start_transfer(cluster, leader)
     old = leader.raft.snapshot
     leader.slow_reads = True
-    leader.propose(b"five")
-    cluster.deliver(lambda message: message.src != "c" and message.dst != "c")
-    cluster.deliver(lambda message: message.src != "c" and message.dst != "c")
-    assert leader.snapshot().index == 7
     for offset in CHUNKS:
+        if offset == CHUNKS[1]:
+            leader.propose(b"five")
+            cluster.deliver(lambda message: message.src != "c" and message.dst != "c")
+            cluster.deliver(lambda message: message.src != "c" and message.dst != "c")
+            assert leader.snapshot().index == 7
         assert [(wanted.index, wanted.offset) for wanted in leader.wanted] == [(6, offset)]
         leader.read_chunks()
         cluster["c"].receive(leader.only(Install))

@@ -251,6 +251,7 @@ class ManualAutopilot:
             WithAutopilot(Recorder()),
             self.station,
             {"d": PeerInfo("d", "d.example.global", "d", 3)},
+            self.station.node.failure_detector.last_heard,
             NodeSettings(autopilot=True, **settings),
             self._submit,
             lambda *_: None,
@@ -279,6 +280,16 @@ def test_check_runs_every_two_seconds_unless_the_leader_was_suspended(elapsed_s:
     assert leader.planned() == ["remove d", "remove e"]
     leader.tick(100 + elapsed_s, responders="bcd")
     assert leader.planned() == ["promote d" if checks else "remove d", "remove e"]
+
+
+def test_server_that_only_sends_pings_is_not_removed() -> None:
+    leader = ManualAutopilot()
+    leader.station.node.failure_detector.heard["d"] = 99
+    leader.tick(100)
+    assert leader.requested == ["e"]
+    leader.callbacks[0](Outcome(OK))
+    leader.tick(103)
+    assert leader.requested == ["e", "d"]
 
 
 def test_next_change_waits_for_the_previous_outcome() -> None:

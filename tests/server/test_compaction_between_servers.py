@@ -144,6 +144,16 @@ def test_unresponsive_follower_does_not_block_compaction() -> None:
     assert len(station.saving) == 1
 
 
+def test_chunk_that_waited_out_an_outage_does_not_start_an_outdated_transfer() -> None:
+    station = sending(snapshot_threshold_entries=5, snapshot_chunk_bytes=6)
+    station.read()
+    station.wait(3)
+    do(station, *[b"x"] * 5)
+    latest = station.save()
+    station.receive(InstallReply(1, "c", "a", 5, 6, done=False))
+    assert [(wanted.index, wanted.offset) for wanted, _ in station.reading] == [(latest.index, 0)]
+
+
 def test_snapshot_is_read_in_chunks_of_the_configured_size() -> None:
     station = sending(snapshot_threshold_entries=5, snapshot_chunk_bytes=6)
     assert [(wanted.follower, wanted.index, wanted.offset) for wanted, _ in station.reading] == [("c", 5, 0)]

@@ -171,7 +171,7 @@ def test_postponed_snapshot_is_taken_without_another_write():
     assert cluster.world.run_until(lambda: raft.snapshot != sent_snapshot, 10)
 
 
-def test_follower_catches_up_after_receiving_an_outdated_snapshot():
+def test_snapshot_that_is_saved_during_a_transfer_does_not_outdate_it():
     cluster = Lagging(20, 20_000, snapshot=True)
     world = cluster.world
     cluster.limit(1)
@@ -180,7 +180,15 @@ def test_follower_catches_up_after_receiving_an_outdated_snapshot():
         world.request(cluster.leader, put("small", "x"))
     cluster.repeat(0.1, lambda _: put("small", "x"))
     assert cluster.catches_up(30)
-    assert len({message.meta.index for message in cluster.sent if isinstance(message, Install)}) == 2
+    assert len({message.meta.index for message in cluster.sent if isinstance(message, Install)}) == 1
+
+
+def test_follower_catches_up_if_its_link_is_faster_than_many_small_writes():
+    cluster = Lagging(10, 60_000, snapshot=True)
+    cluster.limit(1)
+    cluster.repeat(0.02, lambda _: put("small", "x"))
+    assert cluster.catches_up(15)
+    assert cluster.traffic < 1.5
 
 
 def test_window_recovers_after_the_latency_increases():

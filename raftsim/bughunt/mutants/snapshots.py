@@ -88,7 +88,7 @@ def log_cut_beyond_snapshot() -> None:
         compact(raft, meta, trailing)
         raft.log.compact(raft.applying)
 
-    def saved(self: Compaction, meta: SnapshotMeta) -> None:
+    def saved(self: Compaction, meta: SnapshotMeta, _now: float) -> None:
         self._saving = False
         self._raft.compacted(meta, self.settings.trailing_entries)
         self._disk.compact(min(meta.index, self._raft.log.base_index))

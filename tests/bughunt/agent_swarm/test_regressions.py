@@ -3,6 +3,7 @@
 import pytest
 
 from raftsim.bughunt.agent_swarm.agent_run import AgentRun
+from raftsim.raft.messages import Install
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
 
 
@@ -52,3 +53,17 @@ def test_servers_stop_dialing_an_id_whose_address_was_taken():
     lines = run.world.recorder.output
     replaced_at = next(line.time for line in lines if "non-voters=" in line.text)
     assert [line for line in lines if "but reached" in line.text and line.time > replaced_at + 0.05] == []
+
+
+def test_autopilot_keeps_a_server_whose_disk_is_stalled():
+    steps = [fault(3, "stall_disk", "follower", 12), (4, "load_data", {"count": 2, "size": 500})]
+    passes(plan_of(*steps, storm_s=16))
+
+
+def test_snapshot_chunks_grow_on_slow_disks():
+    steps = [(8, "load_data", {"count": 12, "size": 60_000}), (20, "grow", {"count": 1})]
+    events = []
+    plan = plan_of(*steps, servers=1, sync_s=0.4, delay_s=0.04, snapshot_threshold=4)
+    assert AgentRun(plan, [events.append]).execute().verdict == "pass"
+    chunks = [event.subject for event in events if event.kind == "send" and isinstance(event.subject, Install)]
+    assert 0 < len(chunks) < 25
