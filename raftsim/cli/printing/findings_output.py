@@ -29,7 +29,9 @@ def show(report: SweepReport) -> None:
         return
     for number, finding in enumerate(report.findings[:MAX_FINDINGS], start=1):
         print("\n".join(_finding_lines(report, number, finding)), end="\n\n")
-    print("\n".join([*_baseline_lines(report), *_summary_lines(report)]))
+    print("\n".join([*_baseline_lines(report), *_summary_lines(report), *grader_output.warning_lines(report.warnings)]))
+    if not report.findings:
+        print("\n".join(grader_output.not_checked_lines(report.result)))
 
 
 def announcement(symptom: Symptom, result: FailedResult) -> str:
@@ -110,7 +112,7 @@ def _verdict(report: SweepReport) -> str:
         failures = sum(len(finding.group.seeds) for finding in report.findings)
         return verdict_paragraph("FAIL", Style.BAD, f"{name}: {findings}, {failures:,} of {seeds} failed")
     summary = f"{name}: no {'new findings' if report.baseline else 'violations found'} in {seeds}"
-    if report.is_complete and not report.result.undecided:
+    if report.is_conclusive:
         return verdict_paragraph("PASS", Style.GOOD, summary)
     return verdict_paragraph("UNKNOWN", Style.WARNING, summary)
 

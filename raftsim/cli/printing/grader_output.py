@@ -46,19 +46,24 @@ def junit(result: GraderResult) -> str:
     return document(f"raftsim test {name}", cases, sum(seed.wall_s for seed in results))
 
 
+def warning_lines(warnings: Sequence[str]) -> list[str]:
+    return [prose(f"Warning: {warning}") for warning in warnings]
+
+
+def not_checked_lines(result: GraderResult) -> list[str]:
+    """Return the paragraph that lists what a result without failures says nothing about."""
+    omissions = [prose(omission, indent="    ") for omission in result.out_of_scope]
+    return ["", "Not checked:", *_unchecked(result, failed=False), *omissions]
+
+
 def _lines(result: GraderResult, reported: ReportedRun | None) -> list[str]:
     violation = reported and reported.run.ending.violation
     if reported is None or violation is None:
-        omissions = [prose(omission, indent="    ") for omission in result.out_of_scope]
-        warnings = [prose(f"Warning: {warning}") for warning in result.warnings]
         return [
             _pass_line(result),
             *_lab_check_lines(result),
-            *warnings,
-            "",
-            "Not checked:",
-            *_unchecked(result, failed=False),
-            *omissions,
+            *warning_lines(result.warnings),
+            *not_checked_lines(result),
         ]
     if step := next_step(reported.run.missing, result.subject.language):
         return _next_step_lines(result, reported.run, step)

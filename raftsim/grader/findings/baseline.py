@@ -15,6 +15,9 @@ from raftsim.grader.findings.symptoms import Kind, Symptom
 from raftsim.grader.results.grading import SCHEMA
 
 MAX_BASELINE_BYTES: Final = 64 << 20
+# A finding is much more frequent if it exceeds the number of seeds that the baseline predicts by both of these.
+SURGE_FACTOR: Final = 3
+SURGE_SEEDS: Final = 5  # a rare finding often triples by chance
 _EXAMPLE: Final = """{"schema": "raftsim.test/1", "findings": [{"text": "stuck", "matches": [{"reference": "#1"}],
 "symptom": {"invariant": "service", "kind": "blocked", "message": "", "function": "", "blockage": "vote_denied"}}]}"""
 
@@ -27,6 +30,7 @@ class BadBaseline(ValueError):
 class KnownFinding:
     symptom: Symptom
     text: str
+    failure_count: int = 0  # the seeds that had it, or 0 if the file doesn't list them
 
     def matches(self, symptom: Symptom) -> bool:
         """Compare symptoms. One shared issue is enough, because a fork also matches the issues of other releases."""
@@ -38,9 +42,21 @@ class KnownFinding:
 @dataclass(frozen=True, slots=True)
 class Baseline:
     findings: tuple[KnownFinding, ...]
+    seed_count: int = 0  # the seeds that ran, or 0 if the file doesn't say
 
     def has(self, symptom: Symptom) -> bool:
         return any(finding.matches(symptom) for finding in self.findings)
+
+    def failure_count(self, symptom: Symptom) -> int:
+        return sum(finding.failure_count for finding in self.findings if finding.matches(symptom))
+
+    def is_surge(self, symptom: Symptom, failure_count: int, seed_count: int) -> bool:
+        """Return whether `failure_count` of `seed_count` seeds is far above this symptom's rate in the baseline."""
+        known_count = self.failure_count(symptom)
+        if not 0 < known_count <= self.seed_count:
+            return False
+        expected = known_count * seed_count / self.seed_count
+        return failure_count >= max(SURGE_FACTOR * expected, expected + SURGE_SEEDS)
 
     def gone(self, symptoms: Collection[Symptom]) -> list[KnownFinding]:
         """Return the findings that have none of these symptoms."""
@@ -61,7 +77,10 @@ def parse_baseline(text: str) -> Baseline:
     findings = document.get("findings", [] if document.get("verdict") == "pass" else None)
     if not isinstance(findings, list):
         raise BadBaseline("it has no list of findings")
-    return Baseline(tuple(_finding(finding, number) for number, finding in enumerate(findings, start=1)))
+    seed_count = document.get("seeds", 0)
+    if type(seed_count) is not int:
+        raise BadBaseline("its number of seeds isn't an integer")
+    return Baseline(tuple(_finding(finding, number) for number, finding in enumerate(findings, start=1)), seed_count)
 
 
 def _finding(finding: Any, number: int) -> KnownFinding:
@@ -75,7 +94,7 @@ def _finding(finding: Any, number: int) -> KnownFinding:
             blockage=_string(fields.get("blockage", "")),
             issues=tuple(_string(match["reference"]) for match in finding.get("matches", ())),
         )
-        return KnownFinding(symptom, _string(finding.get("headline") or finding["text"]))
+        return KnownFinding(symptom, _string(finding.get("headline") or finding["text"]), len(finding.get("seeds", ())))
     except (KeyError, TypeError, ValueError):
         raise BadBaseline(f"finding {number} is malformed") from None
 

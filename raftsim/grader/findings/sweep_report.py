@@ -45,9 +45,28 @@ class SweepReport:
         return len(self.sweep.results) == len(self.sweep.seeds)
 
     @property
+    def is_conclusive(self) -> bool:
+        """Whether every seed ran, and either passed or failed."""
+        return self.is_complete and not self.result.undecided
+
+    @property
     def gone(self) -> list[KnownFinding]:
-        """The baseline's findings that no seed had. An incomplete sweep can't show that any are gone."""
-        return self.baseline.gone(self.sweep.first_failures) if self.baseline and self.is_complete else []
+        """The baseline's findings that no seed had. An inconclusive sweep can't show that any are gone."""
+        return self.baseline.gone(self.sweep.first_failures) if self.baseline and self.is_conclusive else []
+
+    @property
+    def warnings(self) -> list[str]:
+        """The known findings that have become much more frequent, followed by the warnings from passing seeds."""
+        baseline = self.baseline
+        seed_count = len(self.sweep.results)
+        surges = [
+            f"a known finding is much more frequent ({len(finding.group.seeds):,} of {seed_count:,} seeds, up from "
+            f"{baseline.failure_count(finding.group.symptom):,} of {baseline.seed_count:,}), so a new bug may have the "
+            f"same symptom: {finding.headline}"
+            for finding in self.known
+            if baseline and baseline.is_surge(finding.group.symptom, len(finding.group.seeds), seed_count)
+        ]
+        return [*surges, *self.result.warnings]
 
     def write_files(self) -> None:
         """Write the Markdown text and the full log of each finding that has details. Raises OSError."""
@@ -68,7 +87,7 @@ class SweepReport:
             document["verdict"] = "unknown"
         findings += [self._finding_document(finding, is_new=False) for finding in self.known]
         gone = [{"symptom": finding.symptom.document(), "headline": finding.text} for finding in self.gone]
-        return {**document, "complete": self.is_complete, "findings": findings, "gone": gone}
+        return {**document, "complete": self.is_complete, "findings": findings, "gone": gone, "warnings": self.warnings}
 
     def _finding_document(self, finding: Finding, *, is_new: bool) -> dict[str, Any]:
         group = finding.group

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from itertools import count
 from pathlib import Path
 
 import pytest
 
+from raftsim.bughunt.sweep.seed_result import VACUOUS
 from raftsim.cli.main import main
-from raftsim.grader.findings.baseline import KnownFinding, parse_baseline
+from raftsim.grader.findings.baseline import Baseline, KnownFinding, parse_baseline
 from raftsim.grader.findings.symptoms import Kind, Symptom
+from raftsim.grader.results.sweep_subject import UserRaft
 from tests.grader.injected_bugs import MY_RAFT
 
 DENIES_VOTES = (" and up_to_date", " and False")
@@ -55,6 +58,47 @@ def test_only_a_new_finding_fails(sweep) -> None:
     assert code == 0
     assert output.startswith("Gone")
     assert "denies it" in output
+    assert "client commands" in output.partition("Not checked:")[2]
+
+
+@pytest.mark.integration
+def test_known_finding_that_becomes_much_more_frequent_is_a_warning(sweep) -> None:
+    _, known = sweep(DENIES_VOTES, "-keep-going", "-no-shrink", "-seeds=1", "-json")
+    Path("common.json").write_text(known)
+    Path("rare.json").write_text(json.dumps(json.loads(known) | {"seeds": 100}))
+    assert "Warning" not in sweep(DENIES_VOTES, "-baseline=common.json", "-seeds=6")[1]
+
+    code, output = sweep(DENIES_VOTES, "-baseline=rare.json", "-seeds=6")
+    (warning,) = json.loads(sweep(DENIES_VOTES, "-baseline=rare.json", "-seeds=6", "-json")[1])["warnings"]
+    assert code == 0
+    assert "6 of 6 seeds, up from 1 of 100" in warning
+    assert f"Warning: {warning}" in output
+
+
+@pytest.mark.parametrize(
+    ("known_count", "known_seeds", "count", "is_surge"),
+    [
+        (1, 2000, 5, False),
+        (1, 2000, 6, True),
+        (10, 100, 89, False),
+        (10, 100, 90, True),
+        (0, 9, 90, False),
+        (1, 0, 90, False),
+    ],
+)
+def test_surge_needs_a_higher_rate_and_enough_seeds(known_count, known_seeds, count, is_surge) -> None:
+    symptom = Symptom("ordering", Kind.VIOLATION)
+    baseline = Baseline((KnownFinding(symptom, "", known_count),), known_seeds)
+    assert baseline.is_surge(symptom, count, 300) == is_surge
+
+
+@pytest.mark.integration
+def test_no_finding_is_gone_if_a_seed_is_undecided(sweep, monkeypatch) -> None:
+    Path("known.json").write_text(sweep(DENIES_VOTES, "-keep-going", "-no-shrink", "-seeds=1", "-json")[1])
+    decide = UserRaft.result
+    monkeypatch.setattr(UserRaft, "result", lambda *arguments: replace(decide(*arguments), verdict=VACUOUS))
+    code, output = sweep(FIXED, "-baseline=known.json", "-seeds=1", "-json")
+    assert (code, json.loads(output)["gone"]) == (3, [])
 
 
 @pytest.mark.integration
@@ -79,8 +123,9 @@ def test_first_screen_explains_the_failure(sweep) -> None:
         ("[]", "isn't a raftsim.test/1 result"),
         ('{"schema": "raftsim.test/1", "verdict": "fail"}', "no list of findings"),
         ('{"schema": "raftsim.test/1", "findings": [{"symptom": []}]}', "finding 1 is malformed"),
+        ('{"schema": "raftsim.test/1", "findings": [], "seeds": "9"}', "number of seeds"),
     ],
-    ids=range(6),
+    ids=range(7),
 )
 def test_unusable_baseline_is_bad_input(text, problem, tmp_path, capsys) -> None:
     file = tmp_path / "known.json"
