@@ -17,7 +17,7 @@ from raftsim.grader.invariants.applied_membership import AppliedCommitQuorum, Sa
 from raftsim.grader.invariants.feature_invariants import ChangingCommitQuorum, FreshReads, SafeChanges
 from raftsim.grader.invariants.own_votes import DurableBeforePromise, OneBindingVotePerTerm
 from raftsim.grader.loading.contract import SNAPSHOT
-from raftsim.grader.loading.feature_declaration import MEMBERSHIP, ON_APPLY, READS, TRANSFER
+from raftsim.grader.loading.feature_declaration import MEMBERSHIP, MONOTONIC, ON_APPLY, READS, STABLE_LEADER, TRANSFER
 from raftsim.grader.loading.state_facts import COMMIT, LOG, ROLE, TERM, VOTE
 
 SERVICE: Final = "service"
@@ -31,6 +31,7 @@ MATCH_RISES: Final = "match index rises"
 STABLE_LEADERSHIP: Final = "stable leadership"
 INDEXES_RISE: Final = (COMMIT_RISES, MATCH_RISES)
 OPERATION_LIVENESS: Final = {MEMBERSHIP: CHANGES_COMPLETE, TRANSFER: TRANSFERS_COMPLETE}  # keyed by feature
+OPT_IN_CHECKS: Final = {STABLE_LEADER: (STABLE_LEADERSHIP,), MONOTONIC: INDEXES_RISE}  # keyed by feature
 ALL_LIVENESS: Final = (*LIVENESS, *OPERATION_LIVENESS.values())
 
 MESSAGES: Final = "messages"
@@ -199,7 +200,8 @@ def unchecked(facts: Collection[str], exercised: Collection[str]) -> list[Unchec
             lacks = tuple(fact for fact in ENABLED_BY if fact in needed - {*facts})
             groups.setdefault(lacks, []).append(invariant.name)
     liveness = [name for feature, name in OPERATION_LIVENESS.items() if feature in facts]
-    for name in (*(invariant.name for invariant in _added_invariants(facts)), *liveness):
+    opted_in = [name for feature, names in OPT_IN_CHECKS.items() if feature in facts for name in names]
+    for name in (*(invariant.name for invariant in _added_invariants(facts)), *liveness, *opted_in):
         if name not in exercised:
             groups.setdefault((), []).append(name)
     return [Unchecked((*rules,), lacks) for lacks, rules in groups.items()]

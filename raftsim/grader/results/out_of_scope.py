@@ -8,11 +8,17 @@ from typing import Final
 from raftsim.grader.loading.contract import SNAPSHOT
 from raftsim.grader.loading.feature_declaration import (
     CONNECTIONS,
+    FAILED_WRITES,
     FREEZES,
     JOINT,
     MEMBERSHIP,
+    MONOTONIC,
     NONVOTERS,
+    PAUSED_APPLY,
     READS,
+    SLOW_WRITES,
+    STABLE_LEADER,
+    THREAD_STALLS,
     TRANSFER,
 )
 from raftsim.grader.results.sweep_subject import UserRaft
@@ -31,6 +37,13 @@ _FEATURES: Final = {
     READS: "reads that bypass the log",
     FREEZES: "frozen machines",
 }
+_OPT_IN_FAULTS: Final = {
+    FAILED_WRITES: "failed writes",
+    SLOW_WRITES: "slow writes",
+    PAUSED_APPLY: "delayed applying",
+    THREAD_STALLS: "stalled threads",
+}
+_OPT_IN_CHECKS: Final = {STABLE_LEADER: "needless elections", MONOTONIC: "decreasing commit and match indexes"}
 _NEVER_TESTED_IN_LABS: Final = ("data races and real-time speed (run the lab's own tests with 'go test -race')",)
 
 
@@ -71,6 +84,9 @@ def _untested_features(subject: UserRaft) -> list[str]:
         for features, hint in groups
         if features
     ]
+    for kind, descriptions in (("checks", _OPT_IN_CHECKS), ("faults", _OPT_IN_FAULTS)):
+        if missing := [text for feature, text in descriptions.items() if feature not in declared]:
+            omissions.append(f"these opt-in {kind}: {', '.join(missing)}")
     if MEMBERSHIP in declared - skipped:
         omissions.append("whether requests to remove or demote a server take effect")
     if CONNECTIONS in declared:

@@ -8,6 +8,7 @@ import pytest
 
 from raftsim.grader.loading.implementation import implementation
 from raftsim.grader.simulating.faults import Plan
+from raftsim.grader.simulating.liveness import Recovery
 from raftsim.grader.simulating.minorities import choose_minority
 from raftsim.grader.simulating.run import Options, Run
 from tests.grader import full_raft, my_raft
@@ -65,3 +66,28 @@ def test_every_minority_can_be_chosen() -> None:
     run.simulate()
     minorities = {tuple(choose_minority(run.monitor.state(), Random(seed))) for seed in range(300)}
     assert sorted(map(len, minorities)) == [1] * 5 + [2] * 10
+
+
+@pytest.mark.parametrize("raft_class", [my_raft.Raft, full_raft.Raft])
+@pytest.mark.parametrize("only", ["", "elections", "replication", "persistence"])
+def test_every_drawn_plan_has_its_own_minority(raft_class, only) -> None:
+    options = Options(only=only)
+    plans = [Run(implementation(raft_class), seed, options).plan for seed in range(20)]
+    assert len({plan.late_minority for plan in plans} - {0}) == len(plans)
+    assert {bool(plan.early_minority) for plan in plans} == {False, options.crashes}
+
+
+def test_drawn_runs_kill_different_minorities(monkeypatch) -> None:
+    minorities = []
+    kill_minority = Recovery.kill_minority
+
+    def record(recovery, names):
+        minorities.append(names)
+        kill_minority(recovery, names)
+
+    monkeypatch.setattr(Recovery, "kill_minority", record)
+    for seed in range(30):
+        assert Run(implementation(my_raft.Raft), seed, Options(5, "elections")).simulate().violation is None
+    assert len(minorities) == 30
+    assert set(map(len, minorities)) == {1, 2}
+    assert len(set().union(*minorities)) == 5
