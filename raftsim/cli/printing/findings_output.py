@@ -37,7 +37,8 @@ def show(report: SweepReport) -> None:
 def announcement(symptom: Symptom, result: FailedResult) -> str:
     """Describe the first seed with a symptom in one line, while the sweep is still running."""
     label = f" (looks like {', '.join(symptom.issues)})" if symptom.issues else ""
-    return printable(f"Seed {result.seed} failed: {describe_symptom(symptom, result.blockage) or result.text}{label}")
+    headline = describe_symptom(symptom, result.blockage, result.message) or result.text
+    return printable(f"Seed {result.seed} failed: {headline}{label}")
 
 
 def _finding_lines(report: SweepReport, number: int, finding: Finding) -> list[str]:

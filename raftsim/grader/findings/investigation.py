@@ -86,7 +86,8 @@ class Finding:
         """The best one-line explanation of the example run."""
         blockage = self.details.reported.run.ending.blockage if self.details else None
         sentence = blockage.sentence if blockage else self.group.example.blockage
-        return describe_symptom(self.group.symptom, sentence) or self.description
+        message = self.details.observation.message if self.details else self.group.example.message
+        return describe_symptom(self.group.symptom, sentence, message) or self.description
 
 
 @dataclass(frozen=True, slots=True)

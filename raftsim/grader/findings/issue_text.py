@@ -119,7 +119,8 @@ def _faults(details: Details) -> list[str]:
         introduction += " The search stopped at its limit, so some of them may still be irrelevant."
         introduction += " To search longer, replay with a higher `-shrink-effort`."
     elif details.is_shrunk and details.result.plan.faults:
-        introduction += " The failure disappears if any one of them is removed."
+        introduction += " The search tried removing each one, and didn't see the same symptom."
+        introduction += " Those runs may have failed in other ways, and a fault may only matter for its timing."
     schedule = _block_of_last([f"{time:9.3f}s  {step}" for time, step in steps], 2 * MAX_BLOCK_LENGTH)
     return ["## Faults", f"{introduction} Times are in seconds of virtual time.", schedule]
 

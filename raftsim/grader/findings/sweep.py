@@ -102,6 +102,7 @@ class FailedResult(Result):
     symptom: Symptom | None = None
     fault_count: int = 0  # the faults that started before the violation
     blockage: str = ""  # a sentence, if the final state shows why the cluster is stuck
+    message: str = ""  # the crash message or repeating log line, unmasked
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +126,13 @@ class _ObservedRaft:
         symptom = observation.symptom or described_symptom(result.failed_check, result.text)
         ending = observation.ending
         blockage = ending.blockage.sentence if ending.blockage else ""
-        return FailedResult(**values, symptom=symptom, fault_count=len(ending.plan.faults), blockage=blockage)
+        return FailedResult(
+            **values,
+            symptom=symptom,
+            fault_count=len(ending.plan.faults),
+            blockage=blockage,
+            message=observation.message,
+        )
 
 
 def _seed_of(result: Result) -> int:

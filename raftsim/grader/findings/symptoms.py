@@ -57,13 +57,17 @@ class Symptom:
 
 @dataclass(frozen=True, slots=True)
 class Observation:
-    """A finished run. `symptom` is None if it passed. `stacks` and `repeating` are only set for a liveness failure."""
+    """A finished run. `symptom` is None if it passed. `stacks` and `repeating` are only set for a liveness failure.
+
+    `message` is this run's crash message or repeating log line, with the details that the symptom masks.
+    """
 
     ending: RunResult
     symptom: Symptom | None = None
     logs: tuple[LogLine, ...] = ()
     stacks: tuple[Stack, ...] = ()
     repeating: tuple[LogLine, ...] = ()
+    message: str = ""
 
 
 def observe(run: Run, library: PinnedLibrary | None) -> Observation:
@@ -91,25 +95,30 @@ def _simulate(run: Run) -> Observation:
     if violation is None:
         return Observation(ending)
     lines = (*logs.lines,)
+    if violation.invariant == NoException.name and ending.tracebacks:
+        crash = read_crash(ending.tracebacks[-1])
+        symptom = Symptom(violation.invariant, Kind.CRASH, _signature(crash.message), crash.function)
+        return Observation(ending, symptom, lines, message=crash.message[:MAX_SIGNATURE_LENGTH])
     if violation.invariant not in ALL_LIVENESS:
-        return Observation(ending, _safety_symptom(violation, ending), lines)
+        return Observation(ending, described_symptom(violation.invariant, violation.sentence), lines)
     stacks = read_stacks(ending.stacks)
     settled_s = violation.time - RECENT * run.cluster.timeout_s  # well after the last fault
     repeating = repeating_lines((line for line in lines if line.time >= settled_s), violation.node)
     symptom = _liveness_symptom(violation, ending.blockage.cause.value if ending.blockage else "", stacks, repeating)
-    return Observation(ending, symptom, lines, (*stacks,), (*repeating,))
+    message = repeating[0].text[:MAX_SIGNATURE_LENGTH] if repeating else ""
+    return Observation(ending, symptom, lines, (*stacks,), (*repeating,), message)
 
 
-def describe_symptom(symptom: Symptom, blockage: str) -> str:
-    """Describe a symptom in one line, given one run's `blockage`. Return "" if the violation is all there is."""
+def describe_symptom(symptom: Symptom, blockage: str, message: str) -> str:
+    """Describe a symptom with one run's `blockage` and `message`. Return "" if the violation is all there is."""
     match symptom.kind:
         case Kind.CRASH:
-            return f"{symptom.message} in {symptom.function}" if symptom.function else symptom.message
+            return f"{message} in {symptom.function}" if symptom.function else message
         case Kind.STUCK:
             stuck = f"a goroutine is stuck in {symptom.function} ({symptom.message})"
             return f"{blockage}, and {stuck}" if blockage else stuck
         case Kind.LOOP:
-            return f"a server keeps logging: {symptom.message}"
+            return f"a server keeps logging: {message}"
     return blockage
 
 
@@ -117,13 +126,6 @@ def described_symptom(invariant: str, description: str) -> Symptom:
     """Return the symptom for a violation whose only evidence is the checker's description."""
     message = "" if invariant in HISTORY_RULES else _signature(description)  # these quote a different history each time
     return Symptom(invariant, Kind.VIOLATION, message)
-
-
-def _safety_symptom(violation: Violation, ending: RunResult) -> Symptom:
-    if violation.invariant == NoException.name and ending.tracebacks:
-        crash = read_crash(ending.tracebacks[-1])
-        return Symptom(violation.invariant, Kind.CRASH, _signature(crash.message), crash.function)
-    return described_symptom(violation.invariant, violation.sentence)
 
 
 def _liveness_symptom(

@@ -34,7 +34,10 @@ Identify = Callable[[Run], tuple[RunResult, object]]
 
 
 class Shrunk(NamedTuple):
-    """A failing plan. If `is_minimal` is true, the failure disappears when any one fault is removed."""
+    """A failing plan. If `is_minimal` is true, the search didn't see the same failure with any one fault removed.
+
+    Those runs may have failed differently, and may have had the earlier deadline or ended after recovery.
+    """
 
     plan: Plan
     is_minimal: bool

@@ -34,6 +34,22 @@ class Raft(Raft):
             raise KeyError(self.node.now)
         raise ValueError(f"bad time {self.node.now}")
 """
+ON_EVERY_TIMEOUT = """
+class Raft:
+    def __init__(self, node, saved):
+        self.node = node
+        node.set_timer(0.2)
+
+    def receive(self, sender, message):
+        pass
+
+    def request(self, command):
+        return False
+
+    def timeout(self):
+        self.node.set_timer(0.2)
+        {}
+"""
 MISREAD_AND_BUGGY = """
 class Raft:
     def __init__(self, node, saved):
@@ -97,7 +113,20 @@ def test_each_symptom_is_announced_once_on_stderr(tmp_path, capsys) -> None:
     findings = sorted(json.loads(output.out)["findings"], key=lambda finding: finding["seeds"])
     assert len(findings) == 2
     for line, finding in zip(output.err.splitlines(), findings, strict=True):
-        assert line.startswith(f"Seed {finding['seeds'][0]} failed: {finding['symptom']['message']}")
+        assert line.startswith(f"Seed {finding['seeds'][0]} failed: {finding['symptom']['message'].rstrip('#')}")
+        assert "#" not in line
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("statement", ['raise IndexError("no entry 97")', 'print("no entry 97")'])
+def test_headline_has_the_numbers_that_the_symptom_masks(statement, tmp_path, capsys) -> None:
+    file = tmp_path / "buggy.py"
+    file.write_text(ON_EVERY_TIMEOUT.format(statement))
+    assert main(["test", str(file), "-servers=1", "-keep-going", "-seeds=1", "-json", f"-dir={tmp_path}"]) == 1
+    (finding,) = json.loads(capsys.readouterr().out)["findings"]
+    assert finding["symptom"]["message"].endswith("no entry #")
+    assert "no entry 97" in finding["headline"]
+    assert "no entry 97" in Path(finding["markdown"]).read_text().splitlines()[0]
 
 
 @pytest.mark.integration

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from pathlib import Path
 
 import pytest
 
@@ -35,6 +36,13 @@ class Raft(Raft):
     def request(self, command):
         assert command["id"] > 1 or command["key"] != "last"
         return True
+"""
+CRASHES_ON_RESTART = """
+class Raft(Raft):
+    def __init__(self, node, saved):
+        assert not saved
+        node.save({"term": 1})
+        super().__init__(node, saved)
 """
 
 
@@ -73,6 +81,16 @@ def test_higher_shrink_effort_completes_search(tmp_path, monkeypatch, capsys) ->
 
     assert is_cut_short("-shrink-effort=1")
     assert not is_cut_short("-shrink-effort=1000")
+
+
+@pytest.mark.integration
+def test_report_does_not_claim_that_a_run_with_fewer_faults_passes(tmp_path, capsys) -> None:
+    file = tmp_path / "two_bugs.py"
+    file.write_text(NEVER_APPLIES + CRASHES_ON_RESTART)  # without the restart, it's stuck instead
+    main(["test", str(file), "-keep-going", "-seeds=6", "-j=1", "-json", f"-dir={tmp_path}"])
+    findings = json.loads(capsys.readouterr().out)["findings"]
+    (crash,) = (finding for finding in findings if finding["symptom"]["kind"] == "crash")
+    assert "may have failed in other ways" in Path(crash["markdown"]).read_text()
 
 
 @pytest.mark.parametrize(
