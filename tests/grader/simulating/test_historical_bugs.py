@@ -8,6 +8,7 @@ from raftsim.grader.loading.implementation import implementation
 from raftsim.grader.simulating.faults import Plan, PlannedFault
 from raftsim.grader.simulating.features.operations import PATTERNS
 from raftsim.grader.simulating.run import Run
+from tests.docs.pages import DOCS
 from tests.grader import historical_bugs, my_raft
 
 
@@ -25,6 +26,8 @@ def test_seed_fails_with_the_bug_and_passes_with_its_fix(bug, invariant) -> None
         if violation := Run(implementation(bug), seed).simulate().violation:
             assert violation.invariant == invariant
             assert Run(implementation(bug.__base__), seed).simulate().violation is None
+            manual = (DOCS / "reference/raft-checks.md").read_text(encoding="utf-8")
+            assert f"| `{bug.__name__}` | {seed} | {invariant} |" in manual
             return
     pytest.fail("no seed found the bug")
 
