@@ -79,7 +79,7 @@ def send_chunk(raft: RaftState, request: ChunkRequest, chunk: StoredChunk | None
     end = request.offset + len(chunk.data)
     last = end >= chunk.snapshot_size
     transfer.reading = None
-    transfer.size = chunk.snapshot_size
+    transfer.size = progress.snapshot_bytes = chunk.snapshot_size
     transfer.next_offset = end
     transfer.sent_last = last
     progress.window.add(end, len(chunk.data), raft.round, now)

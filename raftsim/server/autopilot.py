@@ -25,7 +25,6 @@ from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot
 from raftsim.raft.config import Config
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER, REMOVE, VOTER
-from raftsim.server.failure_detector import SILENCE_S
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock, Observer
@@ -41,8 +40,7 @@ class Autopilot:
     """Tracks server health on the leader and requests promotions and removals.
 
     `submit` sends a request to the local node. `seen` maps addresses to all the servers that this server has ever seen.
-    `last_heard` returns when a server's last message of any kind arrived. `observe` receives an AUTOPILOT_CHANGE event
-    for each completed change.
+    `observe` receives an AUTOPILOT_CHANGE event for each completed change.
     """
 
     def __init__(
@@ -51,7 +49,7 @@ class Autopilot:
         machine: WithAutopilot,
         clock: Clock,
         seen: Mapping[str, PeerInfo],
-        last_heard: Callable[[str], float],
+        is_returning: Callable[[str, float], bool],
         settings: NodeSettings,
         submit: Submit,
         observe: Observer,
@@ -60,7 +58,7 @@ class Autopilot:
         self._machine = machine
         self._clock = clock
         self._seen = seen
-        self._last_heard = last_heard
+        self._is_returning = is_returning
         self._settings = settings
         self._submit = submit
         self._observe = observe
@@ -89,19 +87,18 @@ class Autopilot:
         self._servers = self._check_health(config, now)
         changes = plan_changes(self._raft.config, config, self._servers, now)
         self._planned = [change for change in changes if change.op != VOTER or self._may_promote(change.id)]
-        self._spare_running_servers(now)
+        self._spare_returning_servers(now)
         if self._settings.autopilot and self._in_progress is None and self._raft.open_to_change:
             self._start_next_change()
 
-    def _spare_running_servers(self, now: float) -> None:
-        """Don't remove a server that has just come back, or whose disk is stalled.
+    def _spare_returning_servers(self, now: float) -> None:
+        """Don't remove a server that has just announced its return.
 
         It would receive its own removal, and so it wouldn't rejoin, as if an operator had removed it.
         """
-        recent_s = min(SILENCE_S, self._settings.dead_after_s)
         for change in self._planned:
-            if change.op == REMOVE and now - self._last_heard(change.id) < recent_s:
-                change.held_back = "it's still sending messages"
+            if change.op == REMOVE and not change.held_back and self._is_returning(change.id, now):
+                change.held_back = "it has just announced its return"
 
     def _may_promote(self, id: str) -> bool:
         info = self._seen.get(self._raft.config.address(id) or "")

@@ -21,6 +21,7 @@ from raftsim.server.roster import LEAVING, PRUNED, Roster
 PING_INTERVAL_S: Final = 1.0
 SILENCE_S: Final = 3.0  # maximum silence before a server is considered failed
 REJECTION_S: Final = 60.0  # how long the reason for a rejected connection is shown
+RETURN_S: Final = 15.0  # how long a member that has announced its return may take to reconnect
 
 ALIVE: Final = "alive"
 FAILED: Final = "failed"  # an unresponsive member
@@ -50,6 +51,7 @@ class FailureDetector:
         self.heard: dict[str, float] = {}  # arrival time of the last message of any kind, by server ID
         self._local_marks: dict[str, str] = {}  # marks that aren't shared with other servers, by server ID
         self._rejected: dict[str, tuple[str, float]] = {}  # reason and time of the last rejection, by member ID
+        self._announced: dict[str, float] = {}  # when each member asked this leader to join
 
     def link_opened(self, info: PeerInfo, now: float) -> None:
         """Record that a link to the given server has opened."""
@@ -62,6 +64,22 @@ class FailureDetector:
     def process_died(self, id: str) -> None:
         """Record that a server's process has exited. Its next message marks it as alive again."""
         self.heard.pop(id, None)
+
+    def announced(self, id: str, now: float) -> None:
+        """Record a request to join. Only a member's first one counts until it responds, which limits the wait."""
+        followers = self._raft.progress
+        self._announced = {
+            member: announced_at
+            for member, announced_at in self._announced.items()
+            if member in followers and followers[member].contact <= announced_at
+        }
+        if id in followers:
+            self._announced.setdefault(id, now)
+
+    def is_returning(self, id: str, now: float) -> bool:
+        """Return whether a member has recently asked this leader to join, and hasn't responded to it since."""
+        announced_at = self._announced.get(id, float("-inf"))
+        return now - announced_at < RETURN_S and self._raft.progress[id].contact <= announced_at
 
     def link_rejected(self, id: str, reason: str, now: float) -> None:
         """Record that a connection between this server and server `id` was rejected by either side."""

@@ -159,7 +159,7 @@ class Node:
             machine=autopilot_machine,
             clock=clock,
             seen=seen,
-            last_heard=self.failure_detector.last_heard,
+            is_returning=self.failure_detector.is_returning,
             settings=node_settings,
             submit=self.router.submit,
             observe=self._observe,

@@ -83,6 +83,11 @@ class NodeView:
         return raft.leader is None and raft.config.address(raft.id) is not None
 
     @property
+    def disk_stall_s(self) -> float:
+        """How long the oldest pending write has been waiting for the disk."""
+        return self._node.raft.durable.stalled(self._node.clock.now())
+
+    @property
     def waits_to_be_added(self) -> bool:
         """Whether this server has no leader, and hasn't been in its own configuration since it started."""
         return self._node.raft.leader is None and not self._node.has_been_member

@@ -39,6 +39,7 @@ class Member:
             id=view_of(OWN).info.id,
             unresolved={},
             lacks_leader=False,
+            disk_stall_s=0.0,
             waits_to_be_added=False,
             status=lambda **_: {"why": {"waits_for": None}, "configuration": {"servers": self.live.node.members()}},
             members=lambda: [{"id": view_of(address).info.id, "address": address} for address in (A, OWN, B)],

@@ -16,7 +16,7 @@ from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.autopilot import CHECK_INTERVAL_S, Autopilot, plan_changes
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo
-from raftsim.server.requests import INVALID, OK, REFUSED, TIMED_OUT, UNKNOWN, ChangeMembership, Command, Outcome
+from raftsim.server.requests import INVALID, OK, REFUSED, TIMED_OUT, UNKNOWN, ChangeMembership, Command, Join, Outcome
 from raftsim.server.server_health import Health, failure_tolerance, health
 from raftsim.server.status_types import AutopilotStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
@@ -251,7 +251,7 @@ class ManualAutopilot:
             WithAutopilot(Recorder()),
             self.station,
             {"d": PeerInfo("d", "d.example.global", "d", 3)},
-            self.station.node.failure_detector.last_heard,
+            self.station.node.failure_detector.is_returning,
             NodeSettings(autopilot=True, **settings),
             self._submit,
             lambda *_: None,
@@ -282,14 +282,15 @@ def test_check_runs_every_two_seconds_unless_the_leader_was_suspended(elapsed_s:
     assert leader.planned() == ["promote d" if checks else "remove d", "remove e"]
 
 
-def test_server_that_only_sends_pings_is_not_removed() -> None:
-    leader = ManualAutopilot()
-    leader.station.node.failure_detector.heard["d"] = 99
-    leader.tick(100)
-    assert leader.requested == ["e"]
-    leader.callbacks[0](Outcome(OK))
-    leader.tick(103)
-    assert leader.requested == ["e", "d"]
+def test_removal_waits_once_for_a_server_that_announces_its_return() -> None:
+    station = leader_with_non_voters(dead_after_s=5)
+    members = []
+    for _ in range(12):
+        station.ask(Join("d", "d"))
+        run_next_check(station, "e")
+        members.append("d" in station.node.raft.config.members())
+    assert all(members[:6])
+    assert not all(members)
 
 
 def test_next_change_waits_for_the_previous_outcome() -> None:

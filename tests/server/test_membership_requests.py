@@ -113,6 +113,16 @@ def test_shared_address_does_not_select_a_running_member_for_removal(change) -> 
     assert station.node.raft.config.members() == ("a", "b", "mistyped")
 
 
+def test_shared_address_does_not_select_a_running_member_for_demotion() -> None:
+    station = leader_of_three()
+    station.ask(ChangeMembership(((LEARNER, "mistyped", "a"),)))
+    station.sync()
+    acknowledge(station)
+    outcomes = station.ask(ChangeMembership(((LEARNER, "", "a"),)))
+    acknowledge(station)
+    assert [outcome.reason for outcome in outcomes] == [INVALID]
+
+
 def test_remove_peer_by_address_or_id() -> None:
     config = initial([Server("one", "host:1"), Server("two", "host:2")])
     assert (

@@ -235,3 +235,12 @@ def test_distant_link_delays_neither_frequent_reads_nor_repeated_bursts():
     assert latencies(world, [get("k")] * 1500, 0.00025)[-1] < 0.11
     slowest = [latencies(world, [put("k", "x" * 20_000)] * 50, 0)[-1] for _ in range(3)]
     assert slowest[-1] < 0.11
+
+
+def test_follower_gets_snapshots_if_they_are_smaller_than_its_missing_entries():
+    cluster = Lagging(10, 100, snapshot=True)
+    assert cluster.catches_up(5)
+    cluster.limit(1)
+    cluster.repeat(0.02, lambda _: put("large", "x" * 5000))
+    cluster.world.run(15)
+    assert leading(cluster.world).commit - cluster.world.hosts[cluster.follower].node.applied_index < 200

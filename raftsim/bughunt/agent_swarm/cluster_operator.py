@@ -114,7 +114,12 @@ class Operator:
     async def change_until_done(self, *changes: tuple[str, str]) -> None:
         async def find_problem() -> str:
             reply = await self.change(*changes)
-            roles = {peer["address"]: "voter" if peer["voter"] else "non-voter" for peer in await self.peers()}
+            peers = await self.peers()
+            roles = {peer["address"]: "voter" if peer["voter"] else "non-voter" for peer in peers}
+            if peers and self.deployment.setup.lookup_outlasts_dead_after:
+                for op, name in changes:
+                    if op == "voter" and self.world.rpc_address(name) not in roles:
+                        await self._admit(name, peers)
             is_done = all(roles.get(self.world.rpc_address(name), "remove") == op for op, name in changes)
             return "" if is_done or reply.status == 200 else f"the request {describe(reply)}"
 

@@ -89,6 +89,11 @@ class Setup:
         return 5.0 if self.short_waits else 60.0
 
     @property
+    def lookup_outlasts_dead_after(self) -> bool:
+        """Whether autopilot may rightly remove a new server before DNS lets it connect."""
+        return self.lookup_s > self.dead_after_s
+
+    @property
     def network(self) -> NetworkModel:
         return NetworkModel(Uniform(self.delay_s / 4, self.delay_s), bytes_per_s=self.kb_per_s * 1000 or inf)
 

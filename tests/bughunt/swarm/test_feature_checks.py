@@ -55,6 +55,7 @@ def test_correct_servers_pass(plan, fact):
         (DEAD_SERVER, "server.autopilot._removal_blocker", lambda *_: "never", "didn't remove"),
         (NEEDED_SERVER, "server.autopilot._removal_blocker", lambda *_: "", "min_quorum is 3"),
         (NON_VOTER, "server.autopilot._promotion_blocker", lambda *_: "never", "didn't promote n4"),
+        (NON_VOTER, "server.autopilot.health", impatient_health, "which responded"),
         (NON_VOTER, "sim.host.Host.ping", lambda _: None, "but it's healthy"),
     ],
 )
@@ -63,11 +64,3 @@ def test_bug_is_detected(monkeypatch, plan, target, bug, problem):
     result = execute(plan)
     assert result.verdict == "violated"
     assert problem in result.text
-
-
-def test_removal_of_a_responsive_server_is_detected(monkeypatch):
-    monkeypatch.setattr("raftsim.server.autopilot.health", impatient_health)
-    monkeypatch.setattr("raftsim.server.autopilot.SILENCE_S", 0)
-    result = execute(NON_VOTER)
-    assert result.verdict == "violated"
-    assert "which responded" in result.text

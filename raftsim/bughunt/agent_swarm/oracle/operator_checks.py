@@ -49,8 +49,8 @@ def check_peers(truth: Truth, reply: Reply) -> None:
 
 def check_removal(truth: Truth, reply: Reply) -> None:
     def removes_target(version: Version) -> bool:
-        removed = _targets(version.previous.config, reply).difference(version.config.members())
-        return bool(removed) and version.committed_at >= reply.call.sent_at
+        target = _target(version.previous.config, reply)
+        return target not in ("", *version.config.members()) and version.committed_at >= reply.call.sent_at
 
     truth.results.count("removal checked")
     if not truth.find(reply.call, removes_target):
@@ -58,7 +58,7 @@ def check_removal(truth: Truth, reply: Reply) -> None:
 
 
 def check_not_found(truth: Truth, reply: Reply) -> None:
-    if not truth.find(reply.call, lambda version: not _targets(version.config, reply)):
+    if not truth.find(reply.call, lambda version: not _target(version.config, reply)):
         truth.fail(MEMBERSHIP, reply.call, "didn't find the peer, which was a member throughout the request")
 
 
@@ -90,7 +90,7 @@ def _members(view: View) -> list[tuple[str, str, bool, bool]]:
     return [(peer.id, peer.address, peer.id in config.voters, peer.id == view.leader) for peer in config.servers]
 
 
-def _targets(config: Config, reply: Reply) -> set[str]:
-    """Return the IDs of the members that a request could refer to. Several members can have one address."""
+def _target(config: Config, reply: Reply) -> str:
+    """Return the ID of the oldest member that matches a request, or "". Several members can have one address."""
     id, address = reply.query.get("id"), reply.query.get("address")
-    return {peer.id for peer in config.servers if peer.id == id or peer.address == address}
+    return next((peer.id for peer in config.servers if peer.id == id or peer.address == address), "")
