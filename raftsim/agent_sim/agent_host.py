@@ -99,7 +99,6 @@ class AgentHost(Host):
         self.agent: Agent | None = None
         self.leader_term = 0  # 0 unless the server is a leader
         self.halted = ""
-        self.was_stopping = False  # whether the last process to exit had been told to stop, or had reported a failure
         self.apply_s = 0.0
         self.slow_applies = 0
         self.disk_traps: list[Callable[[str, int], None]] = []  # called with the path and size of each file operation
@@ -166,7 +165,6 @@ class AgentHost(Host):
 
     def on_exit(self) -> None:
         super().on_exit()
-        self.was_stopping = self._is_stopping
         self.agent = None
         self.leader_term = 0
         self._interrupt_workers()

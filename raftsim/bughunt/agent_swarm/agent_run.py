@@ -136,7 +136,9 @@ class AgentRun:
 
     def _check_exit(self, event: Event) -> None:
         host = self.world.servers[event.node]
-        has_cause = host.was_stopping or event.node in self.deployment.interrupted
+        if host.process is not None:
+            return  # A starting server repeats the event, to report the writes that survived.
+        has_cause = host.is_stopping or event.node in self.deployment.interrupted
         code = host.exit_code or 0
         was_killed = code == -SIGKILL or (code < 0 and event.node not in self._started)
         if not was_killed and not (has_cause and code in (0, 1)):

@@ -128,8 +128,8 @@ def test_drill_waits_for_a_change_that_the_operator_abandoned(action):
     assert all(event.time < drill_s for event in events if event.kind == "config")
 
 
-def test_restart_during_a_shutdown_is_not_an_unexpected_exit():
-    passes(plan_of(fault(3, "stop", "all", 0.01), sync_s=0.05))
+def test_shutdown_during_a_write_is_not_an_unexpected_exit():
+    passes(plan_of(fault(0, "send_signal", "all", 1, kind="SIGINT", trigger="write"), servers=1, sync_s=0.05))
 
 
 def test_shrunken_cluster_may_bootstrap_after_losing_every_disk():
