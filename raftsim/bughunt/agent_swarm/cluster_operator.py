@@ -60,9 +60,9 @@ class Operator:
         except TimeoutError:
             self.fail(check, f"{task} took more than {limit_s:.0f} s: {self.waiting_for or 'there was no response'}")
 
-    def promptly(self, task: str) -> AbstractAsyncContextManager[None]:
+    def promptly(self, task: str, extra_s: float = 0.0) -> AbstractAsyncContextManager[None]:
         """Limit the time for a task, unless faults may delay it."""
-        return self.within(PROMPT_S, DRILL, task) if self.is_calm else nullcontext()
+        return self.within(PROMPT_S + extra_s, DRILL, task) if self.is_calm else nullcontext()
 
     def fail(self, check: str, message: str) -> NoReturn:
         raise InvariantViolated(Violation(check, self.world.now, "", message))

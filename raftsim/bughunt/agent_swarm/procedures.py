@@ -17,7 +17,7 @@ from raftsim.agent_sim.disk import SERVER_DIR
 from raftsim.bughunt.agent_swarm import exits
 from raftsim.bughunt.agent_swarm.actions import Actions
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, Operator, describe
-from raftsim.bughunt.agent_swarm.cluster_setup import SOMETIMES
+from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND, SOMETIMES
 from raftsim.bughunt.agent_swarm.deployment import ONE
 from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, logs_by_history
 from raftsim.faults.kinds.disks import DiskFault
@@ -203,7 +203,9 @@ async def rebuild(operator: Operator, *, fresh_backup: bool) -> None:
 
 async def bootstrap(operator: Operator) -> None:
     await start_empty_cluster(operator)
-    async with operator.promptly("bootstrapping"):
+    setup = operator.deployment.setup
+    joins = len(operator.deployment.members) - 1 if setup.bootstrap == BY_HAND else 0  # Each waits for a lookup.
+    async with operator.promptly("bootstrapping", extra_s=joins * setup.lookup_s):
         await operator.wait_for_leader()
 
 

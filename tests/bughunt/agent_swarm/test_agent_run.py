@@ -132,6 +132,10 @@ def test_shutdown_during_a_write_is_not_an_unexpected_exit():
     passes(plan_of(fault(0, "send_signal", "all", 1, kind="SIGINT", trigger="write"), servers=1, sync_s=0.05))
 
 
+def test_bootstrap_by_hand_may_take_a_lookup_for_each_server():
+    passes(plan_of(servers=5, bootstrap="by_hand", hostnames=True, lookup_s=5.5, drill={"action": "bootstrap"}))
+
+
 def test_shrunken_cluster_may_bootstrap_after_losing_every_disk():
     removals = [(at_s, "remove", {"server": "follower", "how": "running", "times": 1}) for at_s in (3, 4)]
     passes(plan_of(*removals, fault(5, "wipe", "all"), servers=4, updates_expect=True))
