@@ -31,6 +31,8 @@ class Invariants:
     The checkers know a server by its first host's name. A host's later IDs get names such as `n1#2`, because a wiped
     server comes back as a different one in Raft protocol 3. Two servers with the same ID and history must not run
     simultaneously.
+
+    `superseded_disks` has the hosts that started from a disk whose vote had passed to its replacement.
     """
 
     def __init__(self) -> None:
@@ -40,6 +42,7 @@ class Invariants:
         )
         self.histories: dict[str, Checkers] = {}
         self.violations: list[Violation] = []
+        self.superseded_disks: list[str] = []
         self.first_checked: dict[str, float] = {}
         self._names: dict[str, str] = {}  # by server ID
         self._replicas: dict[Identity, _Replica] = {}  # in the order of their latest starts
@@ -50,12 +53,31 @@ class Invariants:
 
         The identity changes with every recovery and every kind of data loss, including a log that the agent discarded.
         """
+        if not self.violations and self._is_superseded(identity, restored):
+            self.superseded_disks.append(host)
         replica = self._replicas.pop(identity, None) or self._new_replica(host, identity)
         expected = replica.checkers.expected
         expected.swap_disk(replica.state)
         if not replica.state.known and (source := self._recovered_from(identity)):
             expected.add_survivor(source.checkers.expected, source.state, restored.snapshot, _latest_config(restored))
         self._replicas[identity] = self._running[host] = replica
+
+    def _is_superseded(self, identity: Identity, restored: Restored) -> bool:
+        """Return whether a founder's disk was replaced during the bootstrap, and the new disk became that founder.
+
+        The old disk is then like an outdated copy of the new one, which no server can detect.
+        """
+        replica = self._replicas.get(identity)
+        if replica is None or not restored.hard.founder or replica.state.durable_log.last > 1:
+            return False
+        founders = [
+            other
+            for other in self._replicas.values()
+            if other.checkers is replica.checkers
+            and other.identity.server_id == identity.server_id
+            and other.state.incarnation == 0
+        ]
+        return bool(founders) and founders[-1] is not replica
 
     def checkers_of(self, host: str) -> Checkers | None:
         """Return the checkers of the history that a host's server is running in, if any."""

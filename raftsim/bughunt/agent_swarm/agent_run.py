@@ -103,6 +103,9 @@ class AgentRun:
                 violation = self._find_logged_exception() or self.oracle.check() or stuck
         except InvariantViolated as error:
             violation = error.violation
+        if violation is not None and (hosts := self.world.recorder.invariants.superseded_disks):
+            cause = f"{hosts[0]} started from a disk that had been replaced during the bootstrap"
+            return self._result("unrecoverable", violation.invariant, f"{cause}; {violation.detail}")
         if violation is not None:
             return self._result("violated", violation.invariant, violation.detail)
         if self.oracle.undecided:

@@ -136,6 +136,19 @@ def test_bootstrap_by_hand_may_take_a_lookup_for_each_server():
     passes(plan_of(servers=5, bootstrap="by_hand", hostnames=True, lookup_s=5.5, drill={"action": "bootstrap"}))
 
 
+@pytest.mark.parametrize(("wiped_at_s", "superseded"), [(0.3, ["n1"]), (3, [])])
+def test_old_disk_is_only_excused_if_it_was_replaced_before_the_first_election(wiped_at_s, superseded):
+    run = AgentRun(plan_of((7, "start_old_disk", {"count": 1})))
+    timeline = run.world.timeline
+    for name in run.deployment.members:
+        timeline.at(0, run.deployment.start, name)
+    timeline.at(wiped_at_s, run.deployment.take_disk, "n1")
+    timeline.at(wiped_at_s + 0.01, run.deployment.start, "n1")
+    verdict = run.execute().verdict
+    assert run.world.recorder.invariants.superseded_disks == superseded
+    assert verdict == ("unrecoverable" if superseded else "pass")
+
+
 def test_shrunken_cluster_may_bootstrap_after_losing_every_disk():
     removals = [(at_s, "remove", {"server": "follower", "how": "running", "times": 1}) for at_s in (3, 4)]
     passes(plan_of(*removals, fault(5, "wipe", "all"), servers=4, updates_expect=True))
