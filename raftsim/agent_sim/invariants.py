@@ -23,6 +23,7 @@ class _Replica:
     identity: Identity
     checkers: Checkers
     state: ExpectedServer
+    predates_leader: bool  # whether it was created before any server in its history had an entry from a leader
 
 
 class Invariants:
@@ -53,7 +54,7 @@ class Invariants:
 
         The identity changes with every recovery and every kind of data loss, including a log that the agent discarded.
         """
-        if not self.violations and self._is_superseded(identity, restored):
+        if self._is_superseded(identity, restored):
             self.superseded_disks.append(host)
         replica = self._replicas.pop(identity, None) or self._new_replica(host, identity)
         expected = replica.checkers.expected
@@ -76,6 +77,7 @@ class Invariants:
             if other.checkers is replica.checkers
             and other.identity.server_id == identity.server_id
             and other.state.incarnation == 0
+            and other.predates_leader
         ]
         return bool(founders) and founders[-1] is not replica
 
@@ -95,7 +97,10 @@ class Invariants:
         history_id = identity.known_history.id
         if history_id not in self.histories:
             self.histories[history_id] = self._new_checkers()
-        return _Replica(identity, self.histories[history_id], ExpectedServer(self._name(host, identity.server_id)))
+        checkers = self.histories[history_id]
+        logs = [other.state.log for other in self._replicas.values() if other.checkers is checkers]
+        state = ExpectedServer(self._name(host, identity.server_id))
+        return _Replica(identity, checkers, state, predates_leader=all(log.last <= 1 for log in logs))
 
     def _recovered_from(self, identity: Identity) -> _Replica | None:
         """Return the data that peers.json was applied to. That's the disk's latest, unless a recovery was undone."""

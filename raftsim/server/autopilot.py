@@ -25,6 +25,7 @@ from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot
 from raftsim.raft.config import Config
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER, REMOVE, VOTER
+from raftsim.server.failure_detector import RETURN_S
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock, Observer
@@ -94,10 +95,12 @@ class Autopilot:
     def _spare_returning_servers(self, now: float) -> None:
         """Don't remove a server that has just announced its return.
 
-        It would receive its own removal, and so it wouldn't rejoin, as if an operator had removed it.
+        It would receive its own removal, and so it wouldn't rejoin, as if an operator had removed it. The wait is
+        limited, because a voter that can't receive entries endangers the quorum.
         """
         for change in self._planned:
-            if change.op == REMOVE and not change.held_back and self._is_returning(change.id, now):
+            may_wait = self._servers[change.id].contact_s < self._settings.dead_after_s + RETURN_S
+            if change.op == REMOVE and not change.held_back and may_wait and self._is_returning(change.id, now):
                 change.held_back = "it has just announced its return"
 
     def _may_promote(self, id: str) -> bool:

@@ -66,15 +66,9 @@ class FailureDetector:
         self.heard.pop(id, None)
 
     def announced(self, id: str, now: float) -> None:
-        """Record a request to join. Only a member's first one counts until it responds, which limits the wait."""
-        followers = self._raft.progress
-        self._announced = {
-            member: announced_at
-            for member, announced_at in self._announced.items()
-            if member in followers and followers[member].contact <= announced_at
-        }
-        if id in followers:
-            self._announced.setdefault(id, now)
+        """Record that a server has asked this leader to join."""
+        times = {**self._announced, id: now}
+        self._announced = {member: times[member] for member in self._raft.progress if member in times}
 
     def is_returning(self, id: str, now: float) -> bool:
         """Return whether a member has recently asked this leader to join, and hasn't responded to it since."""

@@ -282,14 +282,14 @@ def test_check_runs_every_two_seconds_unless_the_leader_was_suspended(elapsed_s:
     assert leader.planned() == ["promote d" if checks else "remove d", "remove e"]
 
 
-def test_removal_waits_once_for_a_server_that_announces_its_return() -> None:
+def test_removal_waits_briefly_for_a_server_that_announces_its_return() -> None:
     station = leader_with_non_voters(dead_after_s=5)
     members = []
     for _ in range(12):
         station.ask(Join("d", "d"))
         run_next_check(station, "e")
         members.append("d" in station.node.raft.config.members())
-    assert all(members[:6])
+    assert all(members[:9])
     assert not all(members)
 
 

@@ -10,6 +10,7 @@ from raftsim.bughunt.agent_swarm.agent_run import FACTS, STAYS_UP, AgentRun, exe
 from raftsim.bughunt.agent_swarm.cluster_setup import CHOICES
 from raftsim.bughunt.agent_swarm.drills import DRILLS
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS
+from raftsim.check.violation import Violation
 from raftsim.cli.arguments.sweep_arguments import load_subject
 from raftsim.server.storage.errors import StorageError
 from raftsim.trace.events import FAULT, PAUSE
@@ -147,6 +148,13 @@ def test_old_disk_is_only_excused_if_it_was_replaced_before_the_first_election(w
     verdict = run.execute().verdict
     assert run.world.recorder.invariants.superseded_disks == superseded
     assert verdict == ("unrecoverable" if superseded else "pass")
+
+
+def test_superseded_disk_does_not_excuse_an_earlier_failure(monkeypatch):
+    run = AgentRun(plan_of(fault(3, "crash", "any")))
+    run.world.timeline.at(3, run.world.recorder.invariants.superseded_disks.append, "n1")
+    monkeypatch.setattr(run.oracle, "check", lambda: Violation("durability", 2, "n1", "lost a write"))
+    assert run.execute().verdict == "violated"
 
 
 def test_shrunken_cluster_may_bootstrap_after_losing_every_disk():

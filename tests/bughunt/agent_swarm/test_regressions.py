@@ -2,7 +2,9 @@
 
 import pytest
 
+from raftsim.agent_sim.world import AgentWorld
 from raftsim.bughunt.agent_swarm.agent_run import AgentRun
+from raftsim.faults.kinds.disks import StallDisk
 from raftsim.raft.messages import Install
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
 
@@ -67,3 +69,20 @@ def test_snapshot_chunks_grow_on_slow_disks():
     assert AgentRun(plan, [events.append]).execute().verdict == "pass"
     chunks = [event.subject for event in events if event.kind == "send" and isinstance(event.subject, Install)]
     assert 0 < len(chunks) < 25
+
+
+def test_short_disk_stall_does_not_undo_an_operators_removal():
+    with AgentWorld(3, seed=1) as world:
+        world.run(3)
+        leader = world.leader()
+        follower = next(name for name in world.names if name != leader)
+        world.faults.inject(StallDisk(follower, 6))
+
+        async def remove(context):
+            url = f"{world.url(leader)}/v1/operator/raft/peer?address={world.rpc_address(follower)}"
+            async with context.http() as session, session.delete(url) as response:
+                return response.status
+
+        assert world.call(remove) == 200
+        world.run(15)
+        assert len(world.status(leader)["configuration"]["servers"]) == 2
