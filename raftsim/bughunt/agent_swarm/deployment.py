@@ -54,7 +54,8 @@ class Deployment:
         self.was_recovered = False
         self.facts: Counter[str] = Counter()
         self._initial_addresses: dict[str, str] = {}
-        self._moved: set[str] = set()
+        self._moved: set[str] = set()  # The logs may have an earlier address for these servers.
+        self._ever_moved: set[str] = set()
         self._loaded_settings: dict[str, dict[str, Any]] = {}
         self.plan_bootstrap()
 
@@ -138,6 +139,8 @@ class Deployment:
         self.take_disk(name)
         self.world.attach_disk(name, old_disk)
         self.refusals[name] = exits.OLD_DISK
+        if name in self._ever_moved:
+            self._moved.add(name)
 
     # Changes to the intended cluster
 
@@ -147,7 +150,7 @@ class Deployment:
         self.has_had_leader = False
         self.was_recovered = False
         self._initial_addresses = {name: self.world.rpc_address(name) for name in self.members}
-        self._moved.clear()
+        self._moved.intersection_update(self.refusals)  # An old disk takes no part in the bootstrap.
         self.publish_names()
 
     def add(self, count: int) -> list[str]:
@@ -179,6 +182,7 @@ class Deployment:
             self.take_disk(name)
             self.stop_founding(name)
         self._moved.add(name)
+        self._ever_moved.add(name)
         if not self.has_had_leader:
             if logs_by_history(self.world, self.members):
                 self.losses += 1  # Some servers may keep the old initial servers, while the others discard their logs.

@@ -157,6 +157,15 @@ def test_superseded_disk_does_not_excuse_an_earlier_failure(monkeypatch):
     assert run.execute().verdict == "violated"
 
 
+def test_old_disks_get_the_addresses_that_changed_before_a_rebuild():
+    steps = [
+        (3, "move", {"servers": "all"}),
+        (3.001, "rebuild", {"fresh_backup": False}),
+        (7, "start_old_disk", {"count": 2}),
+    ]
+    passes(plan_of(*steps, bootstrap="local", raft_protocol=3))
+
+
 def test_shrunken_cluster_may_bootstrap_after_losing_every_disk():
     removals = [(at_s, "remove", {"server": "follower", "how": "running", "times": 1}) for at_s in (3, 4)]
     passes(plan_of(*removals, fault(5, "wipe", "all"), servers=4, updates_expect=True))
