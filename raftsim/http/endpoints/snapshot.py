@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import base64
 from collections.abc import AsyncGenerator, Callable, Generator
-from typing import BinaryIO, Final
+from typing import Any, BinaryIO, Final
 
 from raftsim.http.background_work import BackgroundWork
+from raftsim.http.endpoints.stored_config import wait_for_initial_write
 from raftsim.http.errors import HttpError
 from raftsim.http.go_values import parse_uint, quote
 from raftsim.http.outcome_errors import failure_response
@@ -18,6 +19,9 @@ from raftsim.http.params import check_region, regional_params
 from raftsim.http.query import Query
 from raftsim.http.request_response import BackgroundResponse, HttpRequest, HttpResponse, ResponseHead, text_response
 from raftsim.http.server_interface import ServerInfo
+from raftsim.machine.autopilot_config import AUTOPILOT
+from raftsim.machine.replicated_config import ConfigKind
+from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.server.operator_restore import MAX_BYTES, Step, restore_steps
 from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState
 from raftsim.server.storage import snapshot_archive
@@ -65,6 +69,13 @@ async def _write_archive(
     work: BackgroundWork, file: BinaryIO, request: ReadState, info: ServerInfo
 ) -> HttpResponse | ResponseHead:
     """Write the archive to `file`, and return the response headers or an error response."""
+    # Restoring a backup from before the initial configurations would replace them with the defaults for good.
+    kinds: tuple[ConfigKind[Any], ...] = (AUTOPILOT, SCHEDULER)
+    for kind in kinds:
+        if info.node.has_initial_config(kind.name):
+            waited = await work.request(wait_for_initial_write(kind, stale=request.stale))
+            if waited.kind != OK:
+                return failure_response(waited)
     outcome = await work.request(request)
     if outcome.kind != OK:
         return failure_response(outcome)

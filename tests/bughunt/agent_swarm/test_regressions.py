@@ -6,6 +6,7 @@ from raftsim.agent_sim.world import AgentWorld
 from raftsim.bughunt.agent_swarm.agent_run import AgentRun
 from raftsim.faults.kinds.disks import StallDisk
 from raftsim.raft.messages import Install
+from raftsim.sim.disk import DiskModel
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
 
 
@@ -86,3 +87,19 @@ def test_short_disk_stall_does_not_undo_an_operators_removal():
         assert world.call(remove) == 200
         world.run(15)
         assert len(world.status(leader)["configuration"]["servers"]) == 2
+
+
+@pytest.mark.parametrize("query", ["", "?stale"])
+def test_backup_right_after_the_first_election_has_the_initial_autopilot_config(query):
+    disk = DiskModel(sync_min_s=0.2, sync_max_s=0.2)
+    with AgentWorld(1, seed=1, config={"autopilot.min_quorum": 3}, disk=disk) as world:
+        world.run(0.1)
+        url = f"{world.url('n1')}/v1/operator"
+
+        async def restore(context):
+            async with context.http(raise_for_status=True) as session:
+                archive = await (await session.get(f"{url}/snapshot{query}")).read()
+                await session.put(f"{url}/snapshot", data=archive)
+                return await (await session.get(f"{url}/autopilot/configuration")).json()
+
+        assert world.call(restore)["MinQuorum"] == 3
