@@ -34,7 +34,6 @@ REQUESTS = {
     "remove the leader": (3, lambda world, leader, _: RemovePeer(id=world.ids[leader])),
     "demote": (3, lambda world, _, others: changes(world, **{others[1]: LEARNER})),
     "joint": (5, lambda world, _, others: changes(world, **dict.fromkeys(others[1:], REMOVE))),
-    "join at a voter's address": (3, lambda world, _, others: Join("new", world.hosts[others[1]].info.address)),
 }
 
 
@@ -51,6 +50,19 @@ def test_change_that_needs_a_server_that_just_failed_is_never_appended(kind, unn
     assert (outcome.kind, outcome.reason) == (REFUSED, LAGGING)
     assert outcome.detail.startswith(f"no response from {world.ids[others[0]]},")
     assert leading(world).config_index == config_index
+
+
+@pytest.mark.parametrize("forwarded", [False, True])
+def test_replacement_that_needs_a_server_that_just_failed_is_never_appended(forwarded):
+    world, leader, others = settled_cluster(5)
+    config_index = leading(world).config_index
+    world.crash(others[0])
+    world.run(2)
+    for name in others[1:3]:
+        world.crash(name)
+    outcome = world.request(others[3] if forwarded else leader, Join("new", world.hosts[others[0]].info.address))
+    assert outcome.kind == REFUSED
+    assert world.hosts[leader].node.raft.config_index == config_index
 
 
 def test_non_voter_that_just_failed_is_not_promoted():

@@ -66,6 +66,16 @@ def test_removed_server_can_join_again() -> None:
     assert world.run_until(lambda: set(world.members(name).values()) == {"alive"}, SOON_S)
 
 
+@pytest.mark.parametrize("name", ["n1", "n2", "n3"])
+def test_delayed_join_does_not_replace_a_running_member(name: str) -> None:
+    world = started_world()
+    before = leading(world).config
+    outcome = world.request(world.leader() or "", Join(UUID, world.hosts[name].info.address))
+    assert outcome.kind == REFUSED
+    assert "is still running" in outcome.detail
+    assert leading(world).config == before
+
+
 def test_wiped_server_replaces_member_at_same_address() -> None:
     world = started_world()
     name = follower(world)

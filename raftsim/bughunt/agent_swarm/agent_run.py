@@ -79,6 +79,7 @@ class AgentRun:
         self._armed: list[tuple[Step, list[str]]] = []  # faults that wait for an event on one of their servers
         self._events = self._requests = 0
         self._superseded_at_s = inf  # when a superseded disk first started
+        self._repaired_at_s = inf
         names = [f"n{number + 1}" for number in range(setup.servers)]
         self.world = AgentWorld(
             names,
@@ -117,7 +118,7 @@ class AgentRun:
 
     def _is_excused(self, violation: Violation) -> bool:
         """Return whether a superseded disk may have caused this failure."""
-        return violation.time >= self._superseded_at_s and violation.invariant != NoException.name
+        return self._superseded_at_s <= violation.time < self._repaired_at_s and violation.invariant != NoException.name
 
     def _result(self, verdict: Verdict, check: str, text: str) -> RunResult:
         facts = dict(sorted((self.deployment.facts + self.oracle.facts).items()))
@@ -224,6 +225,7 @@ class AgentRun:
                 self._begin(operator, "repair", Random(f"{self.plan.seed}/repair"))
                 await repair.repair(operator)
                 operator.is_calm = True
+                self._repaired_at_s = self.world.now
                 if self.setup.drill:
                     self._begin(operator, "drill", Random(f"{self.plan.seed}/drill/choices"))
                     await run_drill(operator, self.setup.drill)
