@@ -76,6 +76,8 @@ def _keep_one_history(operator: Operator) -> None:
     histories = logs_by_history(operator.world, deployment.running)
     if len(histories) < 2 or not histories[0][0].has_had_leader:
         return
+    # No join list leads to a history that only retired servers have.
+    histories.sort(key=lambda logs: not any(log.has_had_leader and log.name in deployment.members for log in logs))
     kept, *others = ([log.name for log in logs] for logs in histories)
     if not deployment.losses and not deployment.refusals:
         operator.fail(ONE_CLUSTER, f"{kept[0]} and {others[0][0]} have different histories, but no disk was lost")
