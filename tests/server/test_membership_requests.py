@@ -123,6 +123,13 @@ def test_shared_address_does_not_select_a_running_member_for_demotion() -> None:
     assert [outcome.reason for outcome in outcomes] == [INVALID]
 
 
+def test_member_at_the_leaders_address_is_not_listed_as_a_leader() -> None:
+    station = leader_of_three()
+    station.ask(ChangeMembership(((LEARNER, "mistyped", "a"),)))
+    (outcome,) = station.ask(ReadMembership(stale=True))
+    assert [server["id"] for server in outcome.value["servers"] if server["leader"]] == ["a"]
+
+
 def test_remove_peer_by_address_or_id() -> None:
     config = initial([Server("one", "host:1"), Server("two", "host:2")])
     assert (
