@@ -10,8 +10,9 @@ from raftsim.sim.disk import DiskModel
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
 
 
-def test_replaced_server_is_listed_once():
-    passes(plan_of(fault(3, "wipe", "follower"), raft_protocol=3))
+@pytest.mark.parametrize("down_s", [0.1, 1.5])
+def test_replaced_server_is_listed_once(down_s):
+    passes(plan_of(fault(3, "wipe", "follower", down_s), raft_protocol=3))
 
 
 def test_server_join_on_a_member_adds_a_removed_server_back():

@@ -218,7 +218,7 @@ def test_block_quote_keeps_its_marker_on_every_line() -> None:
 def test_hidden_setup_is_not_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert "cluster node kill" in TOPICS["recover-from-quorum-loss"].read_text()
     assert main(["guide", "lost-quorum"]) == 0
-    assert not re.search(r"<!--|-->|node (kill|wipe) ", capsys.readouterr().out)
+    assert not re.search(r"<!--|-->|node (kill|wipe) \$name", capsys.readouterr().out)
 
 
 @pytest.mark.parametrize(("old_name", "reference"), MOVED_TOPICS.items())

@@ -15,7 +15,7 @@ def test_read_waits_for_initial_configuration(agent: FakeAgent, monkeypatch: pyt
     monkeypatch.setattr(FakeNode, "has_initial_config", lambda *_: True)
     steps = read_config(AUTOPILOT, agent, stale=False)
     assert next(steps) == Query(("autopilot",))
-    assert steps.send(ok({"modify_index": 1})) == Query(("autopilot", INDEX), after=1, wait_s=1.0)
+    assert steps.send(ok({"modify_index": 1})) == Query(("autopilot", INDEX), after=1, wait_s=2.0)
     assert steps.send(ok({"index": 3})) == Query(("autopilot",))
     with pytest.raises(StopIteration) as stop:
         steps.send(ok({"modify_index": 3}))

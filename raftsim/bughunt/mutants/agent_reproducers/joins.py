@@ -89,6 +89,8 @@ def transfer_to_hostname(seed: int) -> None:
 def follower_replaced(seed: int) -> None:
     with AgentWorld(seed=seed, config={**SHORT_WAITS, "server.raft_protocol": 3}) as world:
         leader, follower, _ = settle(world)
+        world.crash(follower)
+        world.run(1.5)  # The leader then adds the new ID at once, before the two servers have connected.
         restart_empty(world, follower)
         request(world, follower, KEY)
         world.run(5)
