@@ -96,33 +96,6 @@ def test_removal_succeeds_once_committed() -> None:
     assert station.node.raft.config.voters == ("a", "b")
 
 
-@pytest.mark.parametrize("change", [RemovePeer(address="c"), ChangeMembership(((REMOVE, "", "c"),))])
-def test_shared_address_does_not_select_a_running_member_for_removal(change) -> None:
-    station = leader_of_three()
-    station.ask(ChangeMembership(((LEARNER, "mistyped", "c"),)))
-    station.sync()
-    acknowledge(station)
-    station.node.peer_seen(PeerInfo("c", "c.global", "c", 3))
-    outcomes = station.ask(change)
-    acknowledge(station)
-    detail = "several members have the address c, so specify an ID: c, mistyped"
-    assert outcomes == [Outcome(REFUSED, reason=INVALID, detail=detail)]
-
-    station.node.failure_detector.process_died("c")
-    begin_change(station, change)
-    assert station.node.raft.config.members() == ("a", "b", "mistyped")
-
-
-def test_shared_address_does_not_select_a_running_member_for_demotion() -> None:
-    station = leader_of_three()
-    station.ask(ChangeMembership(((LEARNER, "mistyped", "a"),)))
-    station.sync()
-    acknowledge(station)
-    outcomes = station.ask(ChangeMembership(((LEARNER, "", "a"),)))
-    acknowledge(station)
-    assert [outcome.reason for outcome in outcomes] == [INVALID]
-
-
 def test_member_at_the_leaders_address_is_not_listed_as_a_leader() -> None:
     station = leader_of_three()
     station.ask(ChangeMembership(((LEARNER, "mistyped", "a"),)))

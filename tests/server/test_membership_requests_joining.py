@@ -7,9 +7,10 @@ import pytest
 from raftsim.bughunt.swarm.client_requests import put
 from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected
+from raftsim.raft.roles import LEARNER, REMOVE
 from raftsim.server.failure_detector import PING_INTERVAL_S, SILENCE_S
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.requests import INVALID, NO_LEADER, OK, REFUSED, Join, RemovePeer
+from raftsim.server.requests import INVALID, NO_LEADER, OK, REFUSED, ChangeMembership, Join, RemovePeer
 from raftsim.sim.world import World
 from tests.sim.scenes import follower
 
@@ -163,3 +164,18 @@ def test_only_server_removed_while_isolated_tries_to_rejoin() -> None:
     }
     assert world.request(world.leader() or "", join(world, away)).kind == OK
     assert world.run_until(lambda: not world.hosts[away].node.view.lacks_leader, SOON_S)
+
+
+@pytest.mark.parametrize("has_just_failed", [False, True])
+@pytest.mark.parametrize("op", ["remove peer", REMOVE, LEARNER])
+def test_shared_address_only_selects_a_member_that_is_not_running(op: str, has_just_failed: bool) -> None:
+    world = started_world()
+    leader, name = elected(world), follower(world)
+    address = world.hosts[name].info.address
+    assert world.request(leader, ChangeMembership(((LEARNER, UUID, address),))).kind == OK
+    if has_just_failed:
+        world.pause(name)
+    request = RemovePeer(address=address) if op == "remove peer" else ChangeMembership(((op, "", address),))
+    outcome = world.request(leader, request)
+    assert (outcome.kind, outcome.reason) == ((OK, "") if has_just_failed else (REFUSED, INVALID))
+    assert leading(world).config.is_voter(world.ids[name]) != has_just_failed
