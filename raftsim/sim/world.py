@@ -62,7 +62,8 @@ class World(Simulation[Host]):
     - `links` overrides `network` for individual one-way links, keyed by (src, dst) server names.
     - `founded` starts the initial servers as confirmed founders. Otherwise, they have to establish that first (see
       raft/disk_incarnation.py).
-    - `compared` checks every state machine result, as described in reference_machine.py.
+    - `compared` checks the servers' results against a reference state machine that never restarts. A query is only
+      checked if its server applied the latest command and hasn't restored a snapshot since.
     - `listener` creates a listener for state machine changes each time a server starts, given the server name.
     - `identities` maps server names to predefined IDs and addresses.
     - `slot_s` makes latencies, losses, and election timeouts depend on time slots of this length, instead of on earlier

@@ -80,7 +80,7 @@ def cluster() -> None:
     value="NAME",
     help=(
         "The cluster name. Default: the cluster of a running drill, then the only cluster if there's just one, "
-        "otherwise 'default'."
+        "otherwise 'default'. With options that configure a cluster, the default is always 'default'."
     ),
 )
 @option("nodes", value="N", type=int, help="Number of servers. Default: 3.")

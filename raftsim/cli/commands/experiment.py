@@ -33,7 +33,9 @@ NAMES = ("figure16", "availsim", "split-votes", "catch-up", "throughput")
     usage_code=BAD_INPUT,
 )
 @click.argument("name", metavar="EXPERIMENT", type=click.Choice(NAMES))
-@number_option("trials", 1, 1_000_000, help="Number of trials per series. Default: the published number.")
+@number_option(
+    "trials", 1, 1_000_000, help="Number of trials per series. Default: from 5 to 10,000, depending on the experiment."
+)
 @number_option("seed", 0, 1 << 32, default=0, help="Seed for the first trial.")
 @jobs_option
 @option("draw", help="Plot the curves in the terminal.")
