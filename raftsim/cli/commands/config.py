@@ -100,7 +100,8 @@ def _format_warnings(warnings: Iterable[str]) -> list[str]:
 def show(*, config: tuple[str, ...], dev: bool, origin: bool, as_json: bool, **values: Any) -> int:
     """Show an agent's effective configuration.
 
-    This lists every setting that results from the given files and options, including defaults.
+    This lists every setting that results from the given files and options, including defaults. It doesn't show what
+    -dev implies, such as server mode and Prometheus metrics.
     """
     paths, flags = sources(config, values)
     with failing(ConfigError, "Error loading configuration"):

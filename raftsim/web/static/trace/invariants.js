@@ -14,7 +14,7 @@ export const INVARIANTS = [
   {"name": "commit quorum", "says": "a leader commits only an entry from its own term, and only after a majority of voters has stored it durably and acknowledged it", "watches": ["commit"]},
   {"name": "committed is durable", "says": "every entry that a leader commits is on the leader's own disk", "watches": ["commit"]},
   {"name": "committed is immutable", "says": "a server never truncates or replaces a committed entry", "watches": ["write"]},
-  {"name": "ordering", "says": "terms, commit indexes, and applied indexes never decrease, and applied <= commit <= last", "watches": ["write", "role", "commit", "apply", "restore", "start", "snapshot"]},
+  {"name": "ordering", "says": "terms, commit indexes, and applied indexes never decrease while a server runs, and applied <= commit <= last", "watches": ["write", "role", "commit", "apply", "restore", "start", "snapshot"]},
   {"name": "configuration safety", "says": "the old and new majorities overlap in every membership change", "watches": ["write", "config", "restore"]},
   {"name": "voters only", "says": "only voters can become candidates, and only their votes count", "watches": ["role", "send"]},
   {"name": "up-to-date votes", "says": "a server votes only for a candidate that has requested votes and whose log is at least as up to date as its own", "watches": ["write", "synced", "start", "send"]},
