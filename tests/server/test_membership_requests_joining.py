@@ -179,3 +179,39 @@ def test_shared_address_only_selects_a_member_that_is_not_running(op: str, has_j
     outcome = world.request(leader, request)
     assert (outcome.kind, outcome.reason) == ((OK, "") if has_just_failed else (REFUSED, INVALID))
     assert leading(world).config.is_voter(world.ids[name]) != has_just_failed
+
+
+def test_shared_address_does_not_select_the_leader() -> None:
+    world = started_world()
+    leader = elected(world)
+    address = world.hosts[leader].info.address
+    assert world.request(leader, ChangeMembership(((LEARNER, UUID, address),))).kind == OK
+    assert world.request(leader, ChangeMembership(((LEARNER, "", address),))).reason == INVALID
+
+
+def test_waiting_removal_is_refused_if_the_other_member_at_its_address_is_removed() -> None:
+    world = started_world()
+    leader, name = elected(world), follower(world)
+    address = world.hosts[name].info.address
+    assert world.request(leader, ChangeMembership(((LEARNER, UUID, address),))).kind == OK
+    world.pause(name)
+    outcomes = []
+    world.hosts[leader].node.request(RemovePeer(address=address), outcomes.append)
+    assert world.request(leader, RemovePeer(id=UUID)).kind == OK
+    world.run(6)
+    assert [outcome.reason for outcome in outcomes] == [INVALID]
+
+
+@pytest.mark.parametrize("joins", [False, True])
+def test_member_that_responded_after_the_request_is_kept_even_if_it_then_fails(joins: bool) -> None:
+    world = started_world()
+    leader, name = elected(world), follower(world)
+    address = world.hosts[name].info.address
+    if not joins:
+        assert world.request(leader, ChangeMembership(((LEARNER, UUID, address),))).kind == OK
+    outcomes = []
+    world.hosts[leader].node.request(Join(UUID, address) if joins else RemovePeer(address=address), outcomes.append)
+    world.run(0.5)
+    world.pause(name)
+    world.run(6)
+    assert [outcome.kind for outcome in outcomes] == [REFUSED]
