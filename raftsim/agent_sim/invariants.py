@@ -23,7 +23,6 @@ class _Replica:
     identity: Identity
     checkers: Checkers
     state: ExpectedServer
-    predates_leader: bool  # whether it was created before any server in its history had an entry from a leader
 
 
 class Invariants:
@@ -32,8 +31,6 @@ class Invariants:
     The checkers know a server by its first host's name. A host's later IDs get names such as `n1#2`, because a wiped
     server comes back as a different one in Raft protocol 3. Two servers with the same ID and history must not run
     simultaneously.
-
-    `superseded_disks` has the hosts that started from a disk whose vote had passed to its replacement.
     """
 
     def __init__(self) -> None:
@@ -43,7 +40,6 @@ class Invariants:
         )
         self.histories: dict[str, Checkers] = {}
         self.violations: list[Violation] = []
-        self.superseded_disks: list[str] = []
         self.first_checked: dict[str, float] = {}
         self._names: dict[str, str] = {}  # by server ID
         self._replicas: dict[Identity, _Replica] = {}  # in the order of their latest starts
@@ -54,32 +50,12 @@ class Invariants:
 
         The identity changes with every recovery and every kind of data loss, including a log that the agent discarded.
         """
-        if self._is_superseded(identity, restored):
-            self.superseded_disks.append(host)
         replica = self._replicas.pop(identity, None) or self._new_replica(host, identity)
         expected = replica.checkers.expected
         expected.swap_disk(replica.state)
         if not replica.state.known and (source := self._recovered_from(identity)):
             expected.add_survivor(source.checkers.expected, source.state, restored.snapshot, _latest_config(restored))
         self._replicas[identity] = self._running[host] = replica
-
-    def _is_superseded(self, identity: Identity, restored: Restored) -> bool:
-        """Return whether a founder's disk was replaced during the bootstrap, and the new disk became that founder.
-
-        The old disk is then like an outdated copy of the new one, which no server can detect.
-        """
-        replica = self._replicas.get(identity)
-        if replica is None or not restored.hard.founder or replica.state.durable_log.last > 1:
-            return False
-        founders = [
-            other
-            for other in self._replicas.values()
-            if other.checkers is replica.checkers
-            and other.identity.server_id == identity.server_id
-            and other.state.incarnation == 0
-            and other.predates_leader
-        ]
-        return bool(founders) and founders[-1] is not replica
 
     def checkers_of(self, host: str) -> Checkers | None:
         """Return the checkers of the history that a host's server is running in, if any."""
@@ -97,10 +73,7 @@ class Invariants:
         history_id = identity.known_history.id
         if history_id not in self.histories:
             self.histories[history_id] = self._new_checkers()
-        checkers = self.histories[history_id]
-        logs = [other.state.log for other in self._replicas.values() if other.checkers is checkers]
-        state = ExpectedServer(self._name(host, identity.server_id))
-        return _Replica(identity, checkers, state, predates_leader=all(log.last <= 1 for log in logs))
+        return _Replica(identity, self.histories[history_id], ExpectedServer(self._name(host, identity.server_id)))
 
     def _recovered_from(self, identity: Identity) -> _Replica | None:
         """Return the data that peers.json was applied to. That's the disk's latest, unless a recovery was undone."""

@@ -306,11 +306,11 @@ class Inbound(Connection):
             self.transport.pause_reading()
 
     def _identified(self, hello: Hello, conflict: str) -> None:
-        """Accept the peer, or reject it if another process is running as the same server."""
+        """Accept the peer, or reject it if another process or disk has taken its place."""
         held, self._held = self._held, None
         if self._closing or self.transport.is_closing():
             return
-        if conflict:
+        if conflict := conflict or self._port.disk_conflict(hello):
             self._take = self._reject_payload
             self.transport.write(encode_refusal(conflict, identity_taken=True))
             self.refuse(conflict)
@@ -319,7 +319,7 @@ class Inbound(Connection):
         peer = self.peer = hello.info
         self._take = partial(self._port.deliver, peer)
         self._listener.greeted_peer(self, peer)
-        self._port.greeted(peer)
+        self._port.greeted(hello)
         if self._paused:
             self._paused = False
             self.transport.resume_reading()

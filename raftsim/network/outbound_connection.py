@@ -24,6 +24,7 @@ class Outbound(Connection):
         super().__init__(port)
         self._peer_hello: Hello  # set once it's accepted
         self._deliver_urgent = port.deliver_urgent
+        self._disk_conflict = port.disk_conflict
         self._is_accepted = False
         self.peer_id = peer_id
         self.greeted: asyncio.Future[PeerInfo] = asyncio.get_running_loop().create_future()
@@ -64,6 +65,8 @@ class Outbound(Connection):
             if self.key.secret and hello.nonce:
                 self.hellos = encode_hello(self.own_hello)[HEADER_BYTES:], payload
                 return
+        if conflict := self._disk_conflict(self._peer_hello):
+            raise ProtocolViolation(conflict)
         self._is_accepted = True
         self.greeted.set_result(self._peer_hello.info)
 

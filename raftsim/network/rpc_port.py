@@ -53,9 +53,10 @@ class RpcPort:
     tls: TlsPorts | None
     key: ClusterKey
     check_identity: CheckIdentity
-    greeted: Callable[[PeerInfo], None]
+    greeted: Callable[[Hello], None]
     deliver: Callable[[PeerInfo, bytes], None]
     deliver_urgent: Callable[[Hello, bytes], None]  # for payloads on a connection that this server dialed
+    disk_conflict: Callable[[Hello], str] = lambda _: ""  # returns why a peer's disk must be rejected
     service: Service = field(init=False)  # handles client requests, and is set before the port opens
     time_slices: TimeSlices = field(default_factory=TimeSlices)  # used to encode large client responses
     dialer: Dialer = field(default_factory=Dialer)

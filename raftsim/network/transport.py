@@ -49,6 +49,8 @@ class Receiver(Service, Protocol):
 
     def receive(self, message: PeerMessage) -> None: ...
     def peer_seen(self, info: PeerInfo) -> None: ...
+    def disk_conflict(self, hello: Hello) -> str: ...
+    def peer_accepted(self, hello: Hello) -> None: ...
     def link_lost(self, peer: str) -> None: ...
     def link_refused(self, peer: str) -> None: ...
     def link_rejected(self, peer: str, reason: str) -> None: ...
@@ -64,6 +66,8 @@ class TcpNetwork:
         cluster_id: str,
         *,
         history: History | None = None,
+        incarnation: int = 0,
+        is_empty_founder: bool = False,
         region: str = "",
         api_url: str = "",
         limits: RpcLimits | None = None,
@@ -78,7 +82,16 @@ class TcpNetwork:
     ) -> None:
         self.dropped = 0
         self.process = secrets.token_hex(8)
-        self._own_hello = Hello(cluster_id, info, region, self.process, history=history, reads_urgent=True)
+        self._own_hello = Hello(
+            cluster_id,
+            info,
+            region,
+            self.process,
+            history=history,
+            reads_urgent=True,
+            incarnation=incarnation,
+            is_empty_founder=is_empty_founder,
+        )
         self._limits = limits or RpcLimits()
         self._rng = rng or Random()
         self._faults = faults
@@ -114,6 +127,7 @@ class TcpNetwork:
     async def start(self, node: Receiver, listen: tuple[str, int]) -> None:
         """Listen for peers. Raises OSError with a user-facing message if the port can't be opened."""
         self._node = self._port.service = node
+        self._port.disk_conflict = node.disk_conflict
         await self._listener.start(*listen)
 
     async def stop(self) -> None:
@@ -290,8 +304,11 @@ class TcpNetwork:
 
     # Inbound connections and messages
 
-    def _greeted(self, peer: PeerInfo) -> None:
-        """Dial a server immediately after it dials in, since it's evidently up."""
+    def _greeted(self, hello: Hello) -> None:
+        """Report a server that has dialed in, and dial it immediately, since it's evidently up."""
+        assert self._node is not None
+        self._node.peer_accepted(hello)
+        peer = hello.info
         if peer.id in self._peers:
             self._peer_is_up(peer)
             return

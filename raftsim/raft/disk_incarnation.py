@@ -36,7 +36,8 @@ Once a server has seen a term, it stops recording new incarnations, and so it ne
 - If a cluster has grown and all of its initial servers are wiped at the same time, they can bootstrap a new cluster.
   The new cluster has a new history (server/history.py), so it never mixes with the old one. An initial server that
   missed the first election can't lead them back into the old history (server/found_members.py).
-- A disk that replaces a founder's before any term also becomes that founder. The old disk must then never return.
+- A disk that replaces a founder's before any term also becomes that founder. The other servers then reject the old
+  disk (server/initial_disks.py).
 - A confirmation specifies the incarnation that it applies to. A delayed confirmation from before a wipe has no effect.
 - A new cluster can't elect a leader until all of its initial servers have contacted each other. While a server is
   missing, the others can't know whether it's starting for the first time or was wiped. (Nomad's `bootstrap_expect` also

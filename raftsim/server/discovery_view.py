@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Final
 
 from raftsim.raft.config import Config
 from raftsim.server.history import History
+from raftsim.server.initial_disks import InitialDisks
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
 
@@ -36,7 +37,7 @@ class DiscoveryView:
     - `history`: a member's history.
     - `reported_stage`: see `stage`.
     - `configured_id`: the cluster ID in an undecided server's configuration.
-    - `started`: while a member is bootstrapping, the IDs of the other initial servers that it has had a link to.
+    - `started`: the initial servers that a member knows to have run before the first election (initial_disks.py).
 
     Releases before 0.3.0 don't send `coordinated` and the later fields. Releases before 0.4.0 don't send `history` and
     the later fields.
@@ -55,7 +56,7 @@ class DiscoveryView:
     history: History | None = None
     reported_stage: str = ""
     configured_id: str = ""
-    started: tuple[str, ...] = ()
+    started: InitialDisks = ()
 
     @property
     def stage(self) -> str:
@@ -87,8 +88,12 @@ class DiscoveryView:
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """The result of discovery. `first` is the initial configuration, or None to join with an empty log."""
+    """The result of discovery. `first` is the initial configuration, or None to join with an empty log.
+
+    `started` is copied from the view of the member that led to the decision, so it can differ between equal decisions.
+    """
 
     cluster_id: str
     history: History
     first: Config | None
+    started: InitialDisks = field(default=(), compare=False)

@@ -51,19 +51,20 @@ class FoundMembers:
         current = [view for view in led if not any(_supersedes(other, view) for other in members)]
         if len({view.known_history for view in current}) != 1:
             return None
-        return Decision(current[0].cluster_id, current[0].known_history, first=None)
+        return Decision(current[0].cluster_id, current[0].known_history, first=None, started=current[0].started)
 
     def _complete_bootstrap(self) -> Decision | None:
         for view in filter(self._awaits_this_server, self._views.values()):
             members = [other for other in self._views.values() if other.known_history == view.known_history]
             if any(other.has_term for other in members):
                 continue
-            # If this server has been a member, it was wiped since. It may then only start over if at least half of the
-            # initial servers are still waiting, because the rest can't have elected a leader.
-            was_wiped = any(self._own_info.id in other.started for other in members)
+            # If this server has been a member, it was wiped since. It may then only start over if a majority of the
+            # initial servers are still waiting. Half isn't enough, because replacements of their disks may have voted.
+            was_wiped = any(self._own_info.id in dict(other.started) for other in members)
             waiting = sum(other.stage == BOOTSTRAPPING for other in members)
-            if not was_wiped or 2 * waiting >= len(view.first):
-                return Decision(view.cluster_id, view.known_history, initial(Server(*server) for server in view.first))
+            if not was_wiped or 2 * waiting > len(view.first):
+                first = initial(Server(*server) for server in view.first)
+                return Decision(view.cluster_id, view.known_history, first, view.started)
         return None
 
     def _awaits_this_server(self, view: DiscoveryView) -> bool:

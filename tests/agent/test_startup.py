@@ -177,7 +177,8 @@ def test_initial_servers_record_each_other_before_the_first_election(tmp_path) -
     with running(*machines.agent(1, 2, expect=2)), running(*machines.agent(2, 1, expect=2)):
         wait_until(lambda: len(machines.peers(1)) == 2)
     first, second = (stored_identity(tmp_path / name / "server", OS_FILES) for name in ("n1", "n2"))
-    assert (first.started, second.started) == ((second.server_id,), (first.server_id,))
+    disks = {identity.server_id: identity.incarnation for identity in (first, second)}
+    assert dict(first.started) == dict(second.started) == disks
 
 
 def test_only_recovering_and_resuming_keep_the_log() -> None:

@@ -85,6 +85,11 @@ class FakeNode:
     def peer_seen(self, info: PeerInfo) -> None:
         self.seen.append(info)
 
+    def disk_conflict(self, _) -> str:
+        return ""
+
+    def peer_accepted(self, hello) -> None: ...
+
     def link_lost(self, peer: str) -> None:
         self.lost.append(peer)
 

@@ -397,5 +397,6 @@ async def test_proof_is_skipped_unless_both_servers_have_a_key(key: ClusterKey, 
     port = rpc_port()
     port.key = key
     greeted = port.greeted = Mock()
-    connect(Listener(port), encode_hello(Hello("c", info_of("n2", 2), nonce=nonce)))
-    greeted.assert_called_once_with(info_of("n2", 2))
+    hello = Hello("c", info_of("n2", 2), nonce=nonce)
+    connect(Listener(port), encode_hello(hello))
+    greeted.assert_called_once_with(hello)

@@ -24,6 +24,7 @@ from raftsim.network.live_server import LiveServer
 from raftsim.network.remote_log import LogRequest
 from raftsim.network.transport import TcpNetwork
 from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
+from raftsim.network.wire.handshake import Hello
 from raftsim.raft.config import Server, initial
 from raftsim.raft.errors import Diverged, EntriesLost, ProtocolViolation
 from raftsim.raft.log import bootstrapped
@@ -435,13 +436,13 @@ async def offline(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncItera
 async def test_discovery_view_follows_the_first_election(offline: OfflineServer) -> None:
     server = await offline.start()
     assert (server.view.stage, server.view.has_term, server.view.coordinated) == (BOOTSTRAPPING, False, True)
-    server.peer_seen(info_of("n2", 2))
-    server.peer_seen(info_of("n9", 9))  # not an initial server
+    server.peer_accepted(Hello("c", info_of("n2", 2), incarnation=7))
+    server.peer_accepted(Hello("c", info_of("n9", 9), incarnation=7))  # not an initial server
     server.receive(vote("n2", "n1"))
     assert (server.view.stage, server.view.has_term) == (LEADERLESS, True)
-    server.peer_seen(info_of("n3", 3))  # after the bootstrap
+    server.peer_accepted(Hello("c", info_of("n3", 3), incarnation=7))  # after the bootstrap
     server.receive(Append(1, "n2", "n1", 0, 0, []))
-    assert (server.view.stage, server.view.started) == (LED, ("n2",))
+    assert (server.view.stage, server.view.started) == (LED, (("n2", 7),))
 
 
 async def test_empty_server_responds_to_a_join_as_if_it_had_no_cluster(offline: OfflineServer) -> None:

@@ -85,7 +85,7 @@ class ServerGroup:
             has_term=has_leader,
             history=decision.history,
             reported_stage=LED if has_leader else BOOTSTRAPPING,
-            started=tuple(info(other).id for other in self.linked.get(name, ())),
+            started=(*decision.started, *((info(other).id, 1) for other in (name, *self.linked.get(name, ())))),
         )
 
     def ask(self, name: str, address: str, *, answered: bool = True) -> None:
@@ -396,7 +396,7 @@ def test_server_that_only_joins_ignores_other_clusters() -> None:
 def test_wiped_servers_cannot_restart_a_history_with_a_member_that_missed_its_election() -> None:
     """Server c confirmed a and b, which may then have elected a leader and added further servers without it."""
     server = searched(Discovery(info("a"), 3, ["c:1"]))
-    server.receive_view(replace(member("c", BOOTSTRAPPING, first="abc"), started=("id-a", "id-b")), "c:1")
+    server.receive_view(replace(member("c", BOOTSTRAPPING, first="abc"), started=(("id-a", 1), ("id-b", 2))), "c:1")
     assert server.decision is None
     assert "b:1" in server.others
     server.receive_view(member("b", BOOTSTRAPPING, first="abc"), "b:1")  # b wasn't wiped, so there was no majority

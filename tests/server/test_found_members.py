@@ -44,11 +44,12 @@ def test_election_in_another_history_does_not_block_a_bootstrap() -> None:
     assert members.decide() == Decision("x", History("new"), plan_of("ad"))
 
 
-@pytest.mark.parametrize(("first", "restarts"), [("abc", True), ("abcd", True), ("abcde", False)])
-def test_wiped_server_starts_over_only_if_half_the_initial_servers_wait(first: str, restarts: bool) -> None:
-    waiting = [replace(member(name, BOOTSTRAPPING, first=first), started=("id-a",)) for name in "bc"]
+@pytest.mark.parametrize(("first", "restarts"), [("abc", True), ("abcd", False), ("abcde", False)])
+def test_wiped_server_starts_over_only_if_most_initial_servers_wait(first: str, restarts: bool) -> None:
+    waiting = [replace(member(name, BOOTSTRAPPING, first=first), started=(("id-a", 1),)) for name in "bc"]
     joining = replace(member("z", LEADERLESS), has_term=False)
-    assert found(*waiting, joining).decide() == (Decision("x", History("x"), plan_of(first)) if restarts else None)
+    decision = Decision("x", History("x"), plan_of(first), waiting[0].started)
+    assert found(*waiting, joining).decide() == (decision if restarts else None)
 
 
 @pytest.mark.parametrize("cluster_id", ["w", "y"])

@@ -6,7 +6,6 @@ import asyncio
 from collections.abc import AsyncIterator, Iterable, Iterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
-from math import inf
 from random import Random
 from typing import Final
 
@@ -78,8 +77,6 @@ class AgentRun:
         self._started: set[str] = set()  # These servers have had time to install their signal handlers.
         self._armed: list[tuple[Step, list[str]]] = []  # faults that wait for an event on one of their servers
         self._events = self._requests = 0
-        self._superseded_at_s = inf  # when a superseded disk first started
-        self._repaired_at_s = inf
         names = [f"n{number + 1}" for number in range(setup.servers)]
         self.world = AgentWorld(
             names,
@@ -106,19 +103,11 @@ class AgentRun:
                 violation = self._find_logged_exception() or self.oracle.check() or stuck
         except InvariantViolated as error:
             violation = error.violation
-        if violation is not None and self._is_excused(violation):
-            hosts = self.world.recorder.invariants.superseded_disks
-            cause = f"{hosts[0]} started from a disk that had been replaced during the bootstrap"
-            return self._result("unrecoverable", violation.invariant, f"{cause}; {violation.detail}")
         if violation is not None:
             return self._result("violated", violation.invariant, violation.detail)
         if self.oracle.undecided:
             return self._result("undecided", "linearizability", self.oracle.undecided)
         return self._result("pass", "", "")
-
-    def _is_excused(self, violation: Violation) -> bool:
-        """Return whether a superseded disk may have caused this failure."""
-        return self._superseded_at_s <= violation.time < self._repaired_at_s and violation.invariant != NoException.name
 
     def _result(self, verdict: Verdict, check: str, text: str) -> RunResult:
         facts = dict(sorted((self.deployment.facts + self.oracle.facts).items()))
@@ -142,8 +131,6 @@ class AgentRun:
             self._report_exit(event, event.subject)
         elif event.kind == START:
             self._started.add(event.node)
-            if self.world.recorder.invariants.superseded_disks:
-                self._superseded_at_s = min(self._superseded_at_s, event.time)
         elif event.kind == CRASH:
             self._check_exit(event)
 
@@ -225,7 +212,6 @@ class AgentRun:
                 self._begin(operator, "repair", Random(f"{self.plan.seed}/repair"))
                 await repair.repair(operator)
                 operator.is_calm = True
-                self._repaired_at_s = self.world.now
                 if self.setup.drill:
                     self._begin(operator, "drill", Random(f"{self.plan.seed}/drill/choices"))
                     await run_drill(operator, self.setup.drill)

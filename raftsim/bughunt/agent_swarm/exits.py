@@ -11,7 +11,13 @@ from typing import Final
 DISK_ERROR: Final = os.strerror(errno.EIO)
 DISK_FULL: Final = os.strerror(errno.ENOSPC)
 NEWER_THAN_LEADER: Final = "recovered with peers.json from a server with an older log"
-OLD_DISK: Final = ("belongs to server", "but raftsim.servers specifies", "isn't listed", NEWER_THAN_LEADER)
+OLD_DISK: Final = (
+    "belongs to server",
+    "but raftsim.servers specifies",
+    "isn't listed",
+    "that was replaced before",
+    NEWER_THAN_LEADER,
+)
 
 
 def is_explained(message: str, reasons: Iterable[str]) -> bool:

@@ -65,9 +65,6 @@ class RunResult:
     `unrecoverable` means that the failure came after too many disks were lost to leave a quorum, and `text` lists those
     disks. `blocked` means that a membership change depends on a server that failed right after confirming it.
 
-    In the agent tier, `unrecoverable` means that the failure came after a server started from an outdated disk that no
-    server can recognize.
-
     `facts` counts rare events, and `drawn` holds the run's random choices as plain data. A given seed always produces
     the same result, including `digest`.
     """

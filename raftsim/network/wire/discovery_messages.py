@@ -12,7 +12,7 @@ from raftsim.network.wire import packing, records
 from raftsim.network.wire.frames import (
     frame,
 )
-from raftsim.network.wire.message_codec import ADDRESS, HISTORY, INFO
+from raftsim.network.wire.message_codec import ADDRESS, HISTORY, INCARNATION, INFO
 from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, TEXT, Family, Field, Form
 from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
@@ -57,6 +57,13 @@ def _read_initial_servers(value: Any) -> tuple[tuple[str, str], ...]:
     return servers
 
 
+def _read_disk(value: Any) -> tuple[str, int]:
+    match value:
+        case (id, incarnation):
+            return ID.read(id), INCARNATION.read(incarnation)
+    raise ProtocolViolation("expected an initial server's ID and incarnation")
+
+
 def _read_url(value: Any) -> str:
     url: str = TEXT.read(value)
     if not url.startswith(("http://", "https://")):
@@ -66,7 +73,7 @@ def _read_url(value: Any) -> str:
 
 _TOO_MANY: Final = "too many initial servers"
 _MET: Final = records.rows_of(ADDRESS, MAX_INITIAL_SERVERS + 1, _TOO_MANY)
-_IDS: Final = records.rows_of(ID, MAX_INITIAL_SERVERS, _TOO_MANY)
+_DISKS: Final = records.rows_of(Field(_read_disk), MAX_INITIAL_SERVERS + 1, _TOO_MANY)
 _SERVERS: Final = records.rows_of(Field(_read_server), MAX_INITIAL_SERVERS + 1, _TOO_MANY)
 _REGION_SERVERS: Final = Family[RegionServer](
     "a server in a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
@@ -92,7 +99,7 @@ _VIEWS: Final = Family[DiscoveryView](
         HISTORY,
         TEXT,
         TEXT,
-        _IDS,
+        _DISKS,
         later=((), "", False, False, None, "", "", ()),
     ),
 )

@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.network.wire.frames import frame
-from raftsim.network.wire.message_codec import HISTORY, INFO
+from raftsim.network.wire.message_codec import HISTORY, INCARNATION, INFO
 from raftsim.network.wire.packing import pack
 from raftsim.network.wire.records import DATA, FLAG, TEXT, Family, Form
 from raftsim.network.wire.refusal import OtherCluster, unpack_unless_refused
@@ -34,6 +34,7 @@ class Hello:
 
     `process` is a random string that's unique to each process, and `nonce` is used to prove the shared key.
     `reads_urgent` means that the sender accepts urgent messages on the connections that it dials (transport.py).
+    `incarnation` and `is_empty_founder` describe the sender's disk when it started (server/initial_disks.py).
     Earlier releases don't send these fields, `region`, or `history`.
     """
 
@@ -44,10 +45,26 @@ class Hello:
     nonce: bytes = b""
     history: History | None = None
     reads_urgent: bool = False
+    incarnation: int = 0
+    is_empty_founder: bool = False
 
 
 HELLOS: Final = Family[Hello](
-    "a hello", Form(1, Hello, TEXT, INFO, TEXT, TEXT, DATA, HISTORY, FLAG, later=("", "", b"", None, False))
+    "a hello",
+    Form(
+        1,
+        Hello,
+        TEXT,
+        INFO,
+        TEXT,
+        TEXT,
+        DATA,
+        HISTORY,
+        FLAG,
+        INCARNATION,
+        FLAG,
+        later=("", "", b"", None, False, 0, False),
+    ),
 )
 
 

@@ -34,7 +34,7 @@ from raftsim.network.wire.records import (
 from raftsim.raft import messages
 from raftsim.raft.entry_serialization import entry_from_plain, entry_to_plain, meta_from_plain, meta_to_plain
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.raft.log import COMMAND, Entry, SnapshotMeta
+from raftsim.raft.log import COMMAND, INCARNATIONS, Entry, SnapshotMeta
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server import requests
 from raftsim.server.history import History
@@ -64,6 +64,17 @@ HISTORY: Final = optional(Field(_HISTORIES.from_plain, _HISTORIES.to_plain))
 _MARK: Final = one_of("a member status", "", LEAVING, PRUNED)
 _KNOWN: Final = Family[Known]("a member record", Form(1, Known, INFO, _MARK, NUMBER))
 KNOWN: Final = rows_of(Field(_KNOWN.from_plain, _KNOWN.to_plain), MAX_SEEN, f"more than {MAX_SEEN} servers")
+
+
+def _read_incarnation(plain: Any) -> int:
+    """Read an incarnation that has to fit in the identity file."""
+    incarnation: int = NUMBER.read(plain)
+    if incarnation > INCARNATIONS:
+        raise ProtocolViolation(f"expected an incarnation of at most {INCARNATIONS}")
+    return incarnation
+
+
+INCARNATION: Final = Field(_read_incarnation)
 
 
 def _read_entries(plain: Any) -> list[Entry]:

@@ -14,7 +14,7 @@ _MAX_CHARS: Final = 500  # limits how much untrusted text ends up in the log
 
 
 class IdentityTaken(ProtocolViolation):
-    """A peer rejected this process because another process is running as the same server."""
+    """A peer rejected this process because another process or disk has taken its place."""
 
 
 class OtherCluster(ProtocolViolation):

@@ -20,6 +20,7 @@ from typing import Final
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.history import History
+from raftsim.server.initial_disks import InitialDisks, with_disk
 from raftsim.server.storage import errors
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem, HeldLock
@@ -63,11 +64,12 @@ class DataDir:
         server_id: str,
         incarnation: int = 0,
         history: History | None = None,
+        started: InitialDisks = (),
         settings: WalSettings | None = None,
         files: FileSystem = OS_FILES,
         with_faults: Callable[[Directory], Directory] | None = None,
     ) -> DataDir:
-        """Open this server's data under `path`, or create it with `history` and `incarnation` (see `Identity`).
+        """Open this server's data under `path`, or create it with the given fields of `Identity`.
 
         `with_faults` wraps each directory to inject disk faults.
 
@@ -84,7 +86,7 @@ class DataDir:
             directory = directory_at(raft)
             lock = files.lock(raft / "LOCK")
             try:
-                identity = Identity(cluster_id, server_id, incarnation, history)
+                identity = Identity(cluster_id, server_id, incarnation, history, started=started)
                 stored = read_identity(directory)
                 wal = open_wal(directory, directory_at(raft / WAL), directory_at(raft / SNAPSHOTS), identity, settings)
             except BaseException:
@@ -107,10 +109,10 @@ class DataDir:
             self.append([Write(0, restored.hard, 1, restored.entries)])
             self.restored = replace(restored, incarnation=incarnation)
 
-    def record_started(self, server_id: str) -> None:
-        """Durably add an initial server to `Identity.started`. Raises StorageError."""
-        if server_id not in self.identity.started:
-            identity = replace(self.identity, started=(*self.identity.started, server_id))
+    def record_started(self, server_id: str, incarnation: int) -> None:
+        """Durably record an initial server's disk in `Identity.started`. Raises StorageError."""
+        identity = replace(self.identity, started=with_disk(self.identity.started, server_id, incarnation))
+        if identity != self.identity:
             with as_storage_error(self._directory.path):
                 write_identity(self._directory, identity)
             self.identity = identity

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from raftsim.raft.log import INCARNATIONS
 from raftsim.server.history import History, Recovery
+from raftsim.server.initial_disks import InitialDisks
 from raftsim.server.storage import files
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.files import Directory, publish
@@ -24,8 +25,8 @@ class Identity:
 
     `incarnation` is the directory's random number (raft/disk_incarnation.py), or 0 if it doesn't have one.
     `history` may be None if it has the cluster's ID. `recovery` is the forced recovery that started the history,
-    if this server took part in it. `started` has the IDs of the initial servers that this server had a link to before
-    the first election. If one of them is found without data, it was wiped (server/found_members.py).
+    if this server took part in it. `started` has the initial servers that are known to have run before the first
+    election (server/initial_disks.py). If one of them is found without data, it was wiped (server/found_members.py).
     """
 
     cluster_id: str
@@ -33,7 +34,7 @@ class Identity:
     incarnation: int = 0
     history: History | None = None
     recovery: Recovery | None = None
-    started: tuple[str, ...] = ()
+    started: InitialDisks = ()
 
     @property
     def known_history(self) -> History:
@@ -54,8 +55,8 @@ def read_identity(directory: Directory) -> Identity | None:
             raise StorageError(f"{path}: unsupported format {number}; this release reads formats up to {FORMAT}")
         case {"format": int(number), "cluster_id": str(cluster_id), "server_id": str(server_id)}:
             incarnation = document.get("incarnation", 0)
-            if type(incarnation) is int and 0 <= incarnation <= INCARNATIONS:
-                started = _parse_started(document.get("started", []), path)
+            if _is_incarnation(incarnation):
+                started = _parse_started(document.get("started", {}), path)
                 if number == _FORMAT_WITHOUT_HISTORY:
                     return Identity(cluster_id, server_id, incarnation, started=started)
                 history = _parse_history(document.get("history"), path)
@@ -66,10 +67,16 @@ def read_identity(directory: Directory) -> Identity | None:
     )
 
 
-def _parse_started(document: Any, path: str) -> tuple[str, ...]:
-    if isinstance(document, list) and all(isinstance(id, str) and id for id in document):
-        return tuple(document)
-    raise StorageError(f"{path}: invalid identity file: expected a list of server IDs in started")
+def _is_incarnation(value: Any) -> bool:
+    return type(value) is int and 0 <= value <= INCARNATIONS
+
+
+def _parse_started(document: Any, path: str) -> InitialDisks:
+    if isinstance(document, list) and all(isinstance(id, str) for id in document):
+        document = dict.fromkeys(document, 0)  # Development versions of 0.4.0 stored only the IDs.
+    if isinstance(document, dict) and all(id and _is_incarnation(number) for id, number in document.items()):
+        return tuple(document.items())
+    raise StorageError(f"{path}: invalid identity file: expected server IDs and their incarnations in started")
 
 
 def _parse_history(document: Any, path: str) -> History:
@@ -98,7 +105,7 @@ def write_identity(directory: Directory, identity: Identity) -> None:
     if identity.incarnation:
         plain["incarnation"] = identity.incarnation
     if identity.started:
-        plain["started"] = identity.started
+        plain["started"] = dict(identity.started)
     if identity.known_history != History(identity.cluster_id):
         plain |= {"format": FORMAT, "history": asdict(identity.known_history)}
     if identity.recovery is not None:

@@ -10,7 +10,6 @@ from raftsim.bughunt.agent_swarm.agent_run import FACTS, STAYS_UP, AgentRun, exe
 from raftsim.bughunt.agent_swarm.cluster_setup import CHOICES
 from raftsim.bughunt.agent_swarm.drills import DRILLS
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS
-from raftsim.check.violation import Violation
 from raftsim.cli.arguments.sweep_arguments import load_subject
 from raftsim.server.storage.errors import StorageError
 from raftsim.trace.events import FAULT, PAUSE
@@ -137,24 +136,17 @@ def test_bootstrap_by_hand_may_take_a_lookup_for_each_server():
     passes(plan_of(servers=5, bootstrap="by_hand", hostnames=True, lookup_s=5.5, drill={"action": "bootstrap"}))
 
 
-@pytest.mark.parametrize(("wiped_at_s", "superseded"), [(0.3, ["n1"]), (3, [])])
-def test_old_disk_is_only_excused_if_it_was_replaced_before_the_first_election(wiped_at_s, superseded):
+@pytest.mark.parametrize(("wiped_at_s", "is_refused"), [(0.3, True), (3, False)])
+def test_old_disk_is_only_discarded_if_it_was_replaced_before_the_first_election(wiped_at_s, is_refused):
     run = AgentRun(plan_of((7, "start_old_disk", {"count": 1})))
     timeline = run.world.timeline
     for name in run.deployment.members:
         timeline.at(0, run.deployment.start, name)
     timeline.at(wiped_at_s, run.deployment.take_disk, "n1")
     timeline.at(wiped_at_s + 0.01, run.deployment.start, "n1")
-    verdict = run.execute().verdict
-    assert run.world.recorder.invariants.superseded_disks == superseded
-    assert verdict == ("unrecoverable" if superseded else "pass")
-
-
-def test_superseded_disk_does_not_excuse_an_earlier_failure(monkeypatch):
-    run = AgentRun(plan_of(fault(3, "crash", "any")))
-    run.world.timeline.at(3, run.world.recorder.invariants.superseded_disks.append, "n1")
-    monkeypatch.setattr(run.oracle, "check", lambda: Violation("durability", 2, "n1", "lost a write"))
-    assert run.execute().verdict == "violated"
+    result = run.execute()
+    assert result.verdict == "pass"
+    assert (repair.DISCARDED_DISK in result.facts) == is_refused
 
 
 def test_old_disks_get_the_addresses_that_changed_before_a_rebuild():

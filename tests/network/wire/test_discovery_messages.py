@@ -50,7 +50,7 @@ views = st.builds(
     history=st.none() | st.builds(History, strategies.ids, strategies.numbers),
     reported_stage=strategies.texts,
     configured_id=strategies.texts,
-    started=st.lists(strategies.ids, max_size=3).map(tuple),
+    started=st.lists(st.tuples(strategies.ids, st.integers(0, 2**48)), max_size=3).map(tuple),
 )
 
 
@@ -138,10 +138,10 @@ def test_wire_layout_is_stable() -> None:
         history=History("h", 2),
         reported_stage="stage",
         configured_id="id",
-        started=("n3",),
+        started=(("n3", 7),),
     )
     required = (1, PLAIN_INFO, "c", 3, ("a:1",), True, (("n2", "b:2"),))
-    plain = (*required, ((1, "eu", "c:3", "http://c:4"),), "p", False, True, (1, "h", 2), "stage", "id", ("n3",))
+    plain = (*required, ((1, "eu", "c:3", "http://c:4"),), "p", False, True, (1, "h", 2), "stage", "id", (("n3", 7),))
     assert payload_of(DiscoveryRequest(view)) == msgpack.packb(("raftsim-knock", 2, 1, plain, False, b""))
     assert payload_of(Answer(view, "full")) == msgpack.packb(("raftsim-knock", 2, 2, plain, "full"))
 
@@ -156,7 +156,7 @@ def test_fields_omitted_by_older_servers_get_defaults() -> None:
     [
         ("met", ["a:1"] * 40, 26),
         ("first", [(f"n{n}", "a:1") for n in range(40)], 26),
-        ("started", ["n1"] * 40, 25),
+        ("started", [("n1", 7)] * 40, 26),
         ("regional", [RegionServer("eu", "a:1", "http://a:2")] * 40, 33),
     ],
 )
@@ -168,3 +168,8 @@ def test_list_length_limits(field: str, items: list[Any], limit: int) -> None:
     assert decode_answer(payload_of(response(limit))) == response(limit)
     with pytest.raises(ProtocolViolation, match="too many"):
         decode_answer(payload_of(response(limit + 1)))
+
+
+def test_incarnation_that_would_not_fit_in_the_identity_file_is_rejected() -> None:
+    with pytest.raises(ProtocolViolation, match="incarnation"):
+        decode_answer(payload_of(Answer(DiscoveryView(INFO, started=(("n2", 2**48 + 1),)))))

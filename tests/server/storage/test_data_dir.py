@@ -139,7 +139,7 @@ def test_identity_mismatch_is_rejected(tmp_path: Path, ids: dict[str, str], mess
             "identity.json: unsupported format 3",
         ),
         ('{"format": 2, "cluster_id": "c1", "server_id": "n1"}', "invalid identity file: expected a history"),
-        ('{"format": 1, "cluster_id": "c1", "server_id": "n1", "started": 7}', "expected a list of server IDs"),
+        ('{"format": 1, "cluster_id": "c1", "server_id": "n1", "started": 7}', "expected server IDs"),
     ],
 )
 def test_corrupt_identity_is_rejected(tmp_path: Path, content: str, message: str) -> None:
@@ -278,11 +278,11 @@ def test_short_write_is_completed(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
 
 def test_started_servers_are_recorded_once_and_persisted(tmp_path: Path) -> None:
     with closing(open_dir(tmp_path)) as data:
-        for server_id in ("n2", "n3", "n2"):
-            data.record_started(server_id)
-        assert data.identity.started == ("n2", "n3")
+        for server_id, incarnation in (("n2", 1), ("n3", 2), ("n2", 3)):
+            data.record_started(server_id, incarnation)
+        assert data.identity.started == (("n2", 3), ("n3", 2))
     with closing(open_dir(tmp_path)) as data:
-        assert data.identity.started == ("n2", "n3")
+        assert data.identity.started == (("n2", 3), ("n3", 2))
 
 
 def test_refused_directory_cannot_be_reopened(tmp_path: Path) -> None:

@@ -21,14 +21,14 @@ RECOVERY = Recovery(History("h0"), History("h1", 1), 7)
     ("identity", "fields"),
     [
         (Identity("c1", "n1"), {}),
-        (Identity("c1", "n1", 2**48, started=("n2", "n3")), {"incarnation": 2**48, "started": ["n2", "n3"]}),
+        (Identity("c1", "n1", 2**48, started=(("n2", 7),)), {"incarnation": 2**48, "started": {"n2": 7}}),
         (Identity("c1", "n1", history=History("h0")), {"format": 2, "history": FIRST}),
         (
-            Identity("c1", "n1", 1, RECOVERY.history, RECOVERY, ("n2",)),
+            Identity("c1", "n1", 1, RECOVERY.history, RECOVERY, (("n2", 0),)),
             {
                 "format": 2,
                 "incarnation": 1,
-                "started": ["n2"],
+                "started": {"n2": 0},
                 "history": SECOND,
                 "recovery": {"previous": FIRST, "term": 7},
             },
@@ -41,6 +41,11 @@ def test_stored_format(tmp_path: Path, identity: Identity, fields: dict[str, obj
     assert read_identity(OsDirectory(tmp_path)) == identity
 
 
+def test_started_servers_may_lack_incarnations(tmp_path):
+    (tmp_path / "identity.json").write_text(json.dumps(MINIMAL | {"started": ["n2"]}))
+    assert read_identity(OsDirectory(tmp_path)).started == (("n2", 0),)
+
+
 def test_history_with_cluster_id_stays_readable_by_older_releases(tmp_path: Path) -> None:
     write_identity(OsDirectory(tmp_path), Identity("c1", "n1", history=History("c1")))
     assert json.loads((tmp_path / "identity.json").read_text()) == MINIMAL
@@ -51,6 +56,7 @@ def test_history_with_cluster_id_stays_readable_by_older_releases(tmp_path: Path
     [
         ({"format": 0}, "unsupported format 0"),
         ({"incarnation": 2**48 + 1}, "numeric incarnation"),
+        ({"started": {"n2": -1}}, "server IDs"),
         ({"started": "n2"}, "server IDs"),
         ({"started": ["n2", ""]}, "server IDs"),
         ({"started": ["n2", 3]}, "server IDs"),

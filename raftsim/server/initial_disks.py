@@ -1,0 +1,40 @@
+"""Keeps a founder's vote with one disk if a disk is replaced during the bootstrap (raft/disk_incarnation.py).
+
+Until the first election, an initial server's new disk can become a founder even though its old disk already is one. If
+the old disk returned later, it would vote without the entries that the new disk has acknowledged.
+
+Each initial server therefore records which disks the others have before it confirms them, and every new member copies
+that record. A founder that restarts without any entry from a leader is only accepted with the recorded disk. Rejecting
+it loses nothing, because it has acknowledged nothing.
+"""
+
+from __future__ import annotations
+
+from typing import TypeAlias
+
+from raftsim.raft.log import Restored
+from raftsim.server.cluster_id import printable
+from raftsim.server.peer_messages import PeerInfo
+
+# The IDs and incarnations of initial servers. The incarnation is 0 if the server's release doesn't report it.
+InitialDisks: TypeAlias = tuple[tuple[str, int], ...]
+
+
+def with_disk(disks: InitialDisks, server_id: str, incarnation: int) -> InitialDisks:
+    return tuple({**dict(disks), server_id: incarnation}.items())
+
+
+def is_empty_founder(restored: Restored) -> bool:
+    """Return whether a disk has a founder's vote, but nothing in its log besides the initial configuration."""
+    return restored.hard.founder and restored.snapshot is None and restored.base_index + len(restored.entries) <= 1
+
+
+def founder_conflict(disks: InitialDisks, founder: PeerInfo, incarnation: int) -> str:
+    """Return why an empty founder must be rejected, or "" if no other disk is known to have taken its place."""
+    if dict(disks).get(founder.id, 0) in (0, incarnation):
+        return ""
+    name = printable(founder.name)
+    return (
+        f"{name} has a data directory that was replaced before the cluster's first election. Move that directory "
+        f"aside and restart {name}"
+    )
