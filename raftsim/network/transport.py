@@ -152,6 +152,10 @@ class TcpNetwork:
         for link in self._links.values():
             link.flush()
 
+    def announce_entries(self) -> None:
+        """Stop introducing this server as an empty founder."""
+        self._port.own_hello = replace(self._own_hello, is_empty_founder=False)
+
     def reachable_peers(self) -> list[str]:
         """Return the addresses of the peers whose links are up."""
         links = (self._links[peer_id] for peer_id in self._peers if peer_id in self._links)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Final
 
 from raftsim.raft.config import Config
@@ -90,10 +90,10 @@ class DiscoveryView:
 class Decision:
     """The result of discovery. `first` is the initial configuration, or None to join with an empty log.
 
-    `started` is copied from the view of the member that led to the decision, so it can differ between equal decisions.
+    `started` is copied from a member of a running cluster. During a bootstrap, a copy could be outdated.
     """
 
     cluster_id: str
     history: History
     first: Config | None
-    started: InitialDisks = field(default=(), compare=False)
+    started: InitialDisks = ()

@@ -63,8 +63,7 @@ class FoundMembers:
             was_wiped = any(self._own_info.id in dict(other.started) for other in members)
             waiting = sum(other.stage == BOOTSTRAPPING for other in members)
             if not was_wiped or 2 * waiting > len(view.first):
-                first = initial(Server(*server) for server in view.first)
-                return Decision(view.cluster_id, view.known_history, first, view.started)
+                return Decision(view.cluster_id, view.known_history, initial(Server(*server) for server in view.first))
         return None
 
     def _awaits_this_server(self, view: DiscoveryView) -> bool:

@@ -3,7 +3,7 @@
 Until the first election, an initial server's new disk can become a founder even though its old disk already is one. If
 the old disk returned later, it would vote without the entries that the new disk has acknowledged.
 
-Each initial server therefore records which disks the others have before it confirms them, and every new member copies
+Each initial server therefore records which disks the others have before it confirms them, and later members copy
 that record. A founder that restarts without any entry from a leader is only accepted with the recorded disk. Rejecting
 it loses nothing, because it has acknowledged nothing.
 """

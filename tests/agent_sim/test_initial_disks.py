@@ -68,6 +68,25 @@ def test_founder_that_missed_the_first_election_keeps_its_vote():
         assert get_after_election(world) == "first"
 
 
+def test_outdated_record_does_not_stop_a_founder_that_has_entries():
+    with AgentWorld(config=CONFIG) as world:
+        run_until_founded(world)
+        old_disks = {}
+        for name in ("n1", "n2"):
+            old_disks[name] = world.detach_disk(name)
+            world.restart(name)
+            world.run(0.06)
+        assert world.servers["n2"].agent.node.parts.raft.hard.founder
+        world.crash("n2")
+        world.restart("n2")
+        settle(world)
+        world.power_off("n3")
+        world.attach_disk("n1", old_disks["n1"])
+        world.restart("n1")
+        world.run(3)
+        assert (world.is_up("n1"), world.is_up("n2")) == (False, True)
+
+
 def test_half_of_the_initial_servers_do_not_resume_a_bootstrap():
     with AgentWorld(2, config=CONFIG) as world:
         run_until_founded(world)

@@ -85,7 +85,7 @@ class ServerGroup:
             has_term=has_leader,
             history=decision.history,
             reported_stage=LED if has_leader else BOOTSTRAPPING,
-            started=(*decision.started, *((info(other).id, 1) for other in (name, *self.linked.get(name, ())))),
+            started=tuple((info(other).id, 1) for other in self.linked.get(name, ())),
         )
 
     def ask(self, name: str, address: str, *, answered: bool = True) -> None:

@@ -48,7 +48,7 @@ def test_election_in_another_history_does_not_block_a_bootstrap() -> None:
 def test_wiped_server_starts_over_only_if_most_initial_servers_wait(first: str, restarts: bool) -> None:
     waiting = [replace(member(name, BOOTSTRAPPING, first=first), started=(("id-a", 1),)) for name in "bc"]
     joining = replace(member("z", LEADERLESS), has_term=False)
-    decision = Decision("x", History("x"), plan_of(first), waiting[0].started)
+    decision = Decision("x", History("x"), plan_of(first))
     assert found(*waiting, joining).decide() == (decision if restarts else None)
 
 

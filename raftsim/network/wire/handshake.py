@@ -34,7 +34,7 @@ class Hello:
 
     `process` is a random string that's unique to each process, and `nonce` is used to prove the shared key.
     `reads_urgent` means that the sender accepts urgent messages on the connections that it dials (transport.py).
-    `incarnation` and `is_empty_founder` describe the sender's disk when it started (server/initial_disks.py).
+    `incarnation` and `is_empty_founder` describe the sender's disk (server/initial_disks.py).
     Earlier releases don't send these fields, `region`, or `history`.
     """
 
