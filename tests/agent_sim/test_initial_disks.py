@@ -1,11 +1,17 @@
 """A founder's disk that was replaced during the bootstrap never votes again."""
 
+from functools import partial
+
 import pytest
 
 from raftsim.agent_sim.world import AgentWorld
 from tests.agent_sim.steps import FAST_RETRIES, get, put, settle, voters, wait_for
 
 CONFIG = {**FAST_RETRIES, "autopilot.server_stabilization_time": "1s"}
+
+
+def is_founder(host):
+    return host.agent is not None and not host.agent.is_waiting and host.agent.node.parts.raft.hard.founder
 
 
 def run_until_founded(world):
@@ -75,8 +81,9 @@ def test_outdated_record_does_not_stop_a_founder_that_has_entries():
         for name in ("n1", "n2"):
             old_disks[name] = world.detach_disk(name)
             world.restart(name)
-            world.run(0.06)
-        assert world.servers["n2"].agent.node.parts.raft.hard.founder
+            agent_host = world.servers[name]
+            assert world.run_until(partial(is_founder, agent_host), 1)
+            world.run(0.01)
         world.crash("n2")
         world.restart("n2")
         settle(world)
