@@ -1,7 +1,9 @@
 """The Raft checkers follow data through recoveries, rebuilds, and moves to other hosts."""
 
+import errno
 import json
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
@@ -178,3 +180,18 @@ def test_old_disk_returns_after_a_rebuild_with_the_same_cluster_id():
         world.run(3)
         assert get(world, leader) == "first"
         assert len(world.recorder.invariants.histories) == 2
+
+
+@pytest.mark.parametrize("step", ["_swap_state", "_swap_directory", "_remove_ready"])
+def test_peers_json_that_was_changed_after_an_interrupted_recovery_is_applied(monkeypatch, step):
+    with AgentWorld(config=CONFIG) as world:
+        names = settle(world)
+        for name in names:
+            world.crash(name)
+        with monkeypatch.context() as patch:
+            patch.setattr(quorum_recovery, step, Mock(side_effect=OSError(errno.EIO, "interrupted")))
+            recover(world, ["n1"], names)
+        assert "interrupted" in world.servers["n1"].halted
+        recover(world, ["n1"], ["n1"])
+        assert voters(world, "n1") == ["n1"]
+        assert get(world, "n1") == "first"

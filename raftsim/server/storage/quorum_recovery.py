@@ -56,6 +56,7 @@ from raftsim.server.storage.wal import Wal, WalSettings
 _READY: Final = "recovering"
 _DRAFT: Final = _READY + TEMPORARY
 _ASIDE: Final = "aside"  # a file that holds the name of the backup directory for the old state
+_APPLIED: Final = "applied-peers"  # a copy of the file that the new state was made from
 # The IDs of the histories that recoveries have started. The file is next to raft/, so that it outlasts an undo.
 _ENTERED: Final = "recovered-histories"
 _PROBE: Final = "rename-probe" + TEMPORARY
@@ -116,6 +117,8 @@ def replace_members(
         identity = replace(stored, history=recovery.history, recovery=recovery)
         draft = files.directory(raft / _DRAFT)
         write_identity(draft, identity)
+        if files.exists(raft / order):
+            publish(draft, _APPLIED, files.read(raft / order))
         publish(draft, _ENTERED, "".join(f"{id}\n" for id in entered).encode())
         new = replace(old, hard=recovered_hard_state(old.hard, recovery))
         _write_new_state(raft, new, members, aside, files, settings)
@@ -126,7 +129,8 @@ def replace_members(
 def complete_replacement(path: Path, peers_file: str, files: FileSystem) -> Path | None:
     """Complete a replacement that was interrupted by a crash or an error.
 
-    If the old state is untouched and the operator has removed `peers_file`, the replacement is discarded instead.
+    If the old state is untouched and the operator has removed `peers_file`, the replacement is discarded instead. If
+    the operator has changed that file, it stays in place for another replacement.
 
     Return the directory that holds the old state, or None if there was nothing to complete. Raises StorageError.
     """
@@ -252,9 +256,17 @@ def _swap_state(path: Path, peers_file: str, files: FileSystem) -> Path:
     if files.exists(ready / FILE):
         _move(ready / FILE, raft / FILE, files)
     if files.exists(raft / peers_file):
-        _move(raft / peers_file, old / peers_file, files)
+        _retire_peers_file(raft / peers_file, ready / _APPLIED, old, files)
     _remove_ready(raft, files)
     return backup_dir
+
+
+def _retire_peers_file(current: Path, applied: Path, backup: Path, files: FileSystem) -> None:
+    """Move the file to `backup`, unless it has changed since it was applied. Earlier releases didn't keep a copy."""
+    if files.exists(applied) and files.read(applied) != files.read(current):
+        publish(files.directory(backup), current.name, files.read(applied))
+    else:
+        _move(current, backup / current.name, files)
 
 
 def _swap_directory(current: Path, new: Path, backup: Path, files: FileSystem) -> None:
