@@ -322,6 +322,21 @@ class LocalCluster:
         ids = {node.plan.name: node.plan.id for node in nodes}
         return with_membership(query_all(nodes, self.credentials), ids, self._was_member)
 
+    def entry_point(self) -> NodeStatus:
+        """Return the first server that can serve a client, or else the one that's most likely to."""
+        statuses = self.status()
+        members = selectable(statuses)
+        leader = leader_of(members)
+
+        def suitability(status: NodeStatus) -> tuple[bool, ...]:
+            raft = status.raft
+            # An isolated server still reports a leader until its election timeout expires.
+            reaches_majority = bool(raft) and 2 * len(self.nodes[status.name].blocked(self.credentials)) < len(statuses)
+            has_current_leader = bool(raft and raft["leader"] and leader and status.term == leader.term)
+            return status.process == RUNNING, status in members, reaches_majority, has_current_leader
+
+        return max(statuses, key=suitability)
+
     @cached_property
     def credentials(self) -> Credentials:
         """The credentials for requests to the servers. Raises ClusterError."""
@@ -531,10 +546,3 @@ def knows_all_members(leader: NodeStatus, statuses: Sequence[NodeStatus]) -> boo
     return all(
         server["name"] or server["address"] not in reachable for server in leader.raft["configuration"]["servers"]
     )
-
-
-def entry_point(statuses: Sequence[NodeStatus]) -> NodeStatus:
-    """Return the server that clients should use, preferring a running member."""
-    running = [status for status in statuses if status.process == RUNNING]
-    running_members = [status for status in selectable(statuses) if status.process == RUNNING]
-    return (running_members or running or statuses)[0]

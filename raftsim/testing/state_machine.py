@@ -17,6 +17,7 @@ from raftsim.base.tiers import PROTOCOL, Tier
 from raftsim.bughunt.mutants.mutant import flag
 from raftsim.machine.base import Machine
 from raftsim.scenario import Head
+from raftsim.scenario.incomplete_machine import require_methods
 from raftsim.testing.command_coverage import CommandCoverage
 from raftsim.testing.strategies import Step, TestedCluster, clusters, fault_steps, membership_changes
 
@@ -74,6 +75,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
 
     def __init__(self) -> None:
         super().__init__()
+        if callable(new_machine := type(self).machine):
+            require_methods(new_machine())
         self._write_count = 0
         self._outer_error = sys.exception()  # The test itself may be running in an `except` block.
 

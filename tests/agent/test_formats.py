@@ -147,7 +147,7 @@ def test_all_formats_are_equivalent(tmp_path: Path, extension: str) -> None:
         ("yaml", "? [a]\n: b\n", "a key must be a string", 1),
         ("yaml", "a: !!int x\n", "'x' isn't a number", 1),
         ("yaml", "\n\n\na: !!int x\n", "isn't a number", 4),
-        ("yaml", "a: \x01\n", "unacceptable character", None),
+        ("yaml", "a: 1\r\nb: \x01\n", "non-printable character", 2),
         ("yaml", "a: 1\n---\nb: 2\n", "YAML: found another document", 2),
         ("yaml", "\n\n\na: b: c\n", "': ' must be quoted", 4),
         ("yaml", "a: }\n\tb: 1\n", "expected a value", 1),

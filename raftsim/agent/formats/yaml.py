@@ -8,11 +8,12 @@ from typing import Any, Final
 
 from ruamel.yaml import YAML
 from ruamel.yaml.error import MarkedYAMLError, YAMLError
+from ruamel.yaml.reader import Reader
 
 from raftsim.agent.formats.document import MAX_DEPTH, Document, Unreadable, joined
 from raftsim.agent.formats.yaml_errors import error_at, explain_error, misread_word
 from raftsim.agent.formats.yaml_limits import LimitedParser, LimitedScanner
-from raftsim.base.text_files import lookalike
+from raftsim.base.text_files import lookalike, normalize_newlines
 
 MAX_VALUES: Final = 20_000  # The parser is pure Python, and it would need half a minute for the densest file.
 _TAG: Final = "tag:yaml.org,2002:"
@@ -23,6 +24,10 @@ def compose_yaml(text: str, what: str, max_depth: int, max_values: int) -> Any:
 
     `what` describes the document in error messages, for example "a scenario". Raises Unreadable.
     """
+    if match := Reader.NON_PRINTABLE.search(text):  # The parser's own error has no line or column.
+        lines = normalize_newlines(text[: match.start()]).split("\n")
+        message = f"invalid YAML: found a non-printable character (U+{ord(match[0]):04X})"
+        raise Unreadable(message, len(lines), len(lines[-1]) + 1)
     yaml = YAML(typ="safe", pure=True)
     yaml.Scanner = LimitedScanner
     yaml.Parser = partial(LimitedParser, what, max_depth, max_values)

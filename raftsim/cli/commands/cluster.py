@@ -11,8 +11,9 @@ from typing import Any
 
 import click
 
-from raftsim.agent.process import DEAD
+from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.base.errors import Failure, failing
+from raftsim.base.phrases import counted
 from raftsim.cli.arguments import cluster_arguments
 from raftsim.cli.arguments.cluster_arguments import custom_machine_settings
 from raftsim.cli.arguments.go_style_options import GoGroup, option
@@ -22,7 +23,7 @@ from raftsim.cli.printing.results import command_line, suggestion
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style, role_style, show, styled
 from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
-from raftsim.local_cluster.cluster import LocalCluster, entry_point, leader_of
+from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
@@ -124,7 +125,7 @@ def start(*, name: str | None, **settings: Any) -> None:
         if is_new:
             local.destroy()
         raise
-    show(f"==> Cluster {name}: {len(started)} of {len(local.nodes)} servers started, state in {local.directory}")
+    show(f"==> Cluster {name}: {_start_summary(local, len(started))}, state in {local.directory}")
     for node in local.plan.nodes:
         print(f"    {node.name:<3} http {node.http_address}  rpc {node.rpc_address}")
     leader = local.await_leader(_LEADER_WAIT_S)
@@ -138,6 +139,12 @@ def start(*, name: str | None, **settings: Any) -> None:
     print(command_line(export_line(local.environment(leader.http_address)), indent=""))
     if is_new and local.plan.spec.acl:
         print(suggestion("==> ACLs are enabled. To create the initial token, run", "raftsim acl bootstrap"))
+
+
+def _start_summary(local: LocalCluster, started: int) -> str:
+    states = [node.state() for node in local.nodes.values()]
+    counts = {"started": started, "already up": states.count(RUNNING) - started, "paused": states.count(PAUSED)}
+    return ", ".join(f"{counted(count, 'server')} {state}" for state, count in counts.items() if count > 0)
 
 
 @cluster.command("status", ("Get the status in a script", "raftsim cluster status -json"))
@@ -192,10 +199,11 @@ def destroy(*, name: str) -> None:
 def env(*, name: str | None) -> None:
     """Print the environment variables that clients need.
 
-    They contain the address of a running server and the paths of any TLS files.
+    They contain the address of a running server and the paths of any TLS files. If possible, the server is a member
+    that isn't isolated and has a current leader.
     """
     local = _open(name)
-    line = export_line(local.environment(entry_point(local.status()).http_address))
+    line = export_line(local.environment(local.entry_point().http_address))
     # The shell passes the paths on unchanged, so they need the file system's encoding.
     sys.stdout.buffer.write(os.fsencode(f"{line}\n"))
 

@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
 from raftsim.base.errors import Failure, NoServer
 from raftsim.cli.printing.cluster_output import export_line
-from raftsim.local_cluster.cluster import LocalCluster, entry_point
+from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
@@ -57,7 +57,7 @@ def _server_down_hint(cluster: LocalCluster, node: ClusterNode, *, has_flag: boo
 
 def _how_to_reach(cluster: LocalCluster, *, has_flag: bool) -> str:
     try:
-        server = entry_point(cluster.status())
+        server = cluster.entry_point()
         variables = export_line(cluster.environment(server.http_address))
     except ClusterError:
         return f"To check its servers, run:\n    raftsim cluster status -name={cluster.directory.name}"

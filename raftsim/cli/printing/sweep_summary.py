@@ -1,4 +1,4 @@
-"""The output of `raftsim sweep`: each distinct failure, the coverage of rare situations, and the totals."""
+"""The output of `raftsim sweep`: the coverage of rare situations, each distinct failure, and the totals."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from raftsim.bughunt.sweep import seed_result, sweep_output
 from raftsim.bughunt.sweep.seed_result import BLOCKED
 from raftsim.bughunt.sweep.subjects import EXCEPTION
 from raftsim.bughunt.sweep.sweep_job import SweepJob
+from raftsim.bughunt.sweep.tally import OTHERS
 from raftsim.cli.printing.fitted_table import described_list
 from raftsim.cli.printing.results import INDENT, result_line, suggestion
 from raftsim.cli.printing.terminal import wrapped
@@ -20,14 +21,15 @@ MAX_FAILURES_SHOWN: Final = 20  # maximum distinct failures to print (the JSON o
 
 def summary_lines(job: SweepJob, wall_s: float) -> list[str]:
     """Return the lines that summarize a finished or interrupted sweep."""
-    lines = [*_failure_lines(job), *_blocked_lines(job)]
+    lines = []
     if job.single_result is not None and job.single_result.drawn:
         lines += [
             wrapped(f"Random choices: {json.dumps(job.single_result.drawn)}", hanging=INDENT),
             f"Digest: {job.single_result.digest}",
             "",
         ]
-    return [*lines, *_coverage_lines(job), *_total_lines(job, wall_s)]
+    # Failures follow the long coverage list, so that they stay on the screen.
+    return [*lines, *_coverage_lines(job), *_blocked_lines(job), *_failure_lines(job), *_total_lines(job, wall_s)]
 
 
 def _failure_lines(job: SweepJob) -> list[str]:
@@ -36,7 +38,8 @@ def _failure_lines(job: SweepJob) -> list[str]:
     for name, group in groups[:MAX_FAILURES_SHOWN]:
         label = "FAIL" if group.verdict == seed_result.FAILED else "VACUOUS"
         first_seed = min(group.seeds)
-        lines += [result_line(label, f"{counted(len(group.seeds), 'seed')}: {name}")]
+        heading = name if name == OTHERS else group.failed_check
+        lines += [result_line(label, f"{counted(len(group.seeds), 'seed')}: {heading}")]
         if group.text:
             lines += [wrapped(f"    seed {first_seed}, " + "\n    ".join(group.text.splitlines()))]
         lines += [suggestion("Replay", job.replay(first_seed), indent=INDENT)]

@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from typing import Any, Final
 
-from ruamel.yaml.reader import Reader
-
 from raftsim.agent.formats.document import Unreadable
 from raftsim.agent.formats.yaml import compose_yaml
 from raftsim.scenario.language.problems import FieldError, Problem
@@ -21,9 +19,6 @@ def compose(text: str) -> Any:
 
     Raises FieldError if the YAML is malformed.
     """
-    if match := Reader.NON_PRINTABLE.search(text):  # The parser's own error has no line or column.
-        message = f"invalid YAML: found a non-printable character (U+{ord(match[0]):04X})"
-        raise FieldError(Problem.after(text[: match.start()], message))
     try:
         root = compose_yaml(text, "a scenario", MAX_DEPTH, MAX_VALUES)
     except Unreadable as error:

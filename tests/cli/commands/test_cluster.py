@@ -64,10 +64,27 @@ def test_status_and_roles_follow_membership_changes() -> None:
     assert {node["membership"] for node in nodes()} == {"unknown"}
 
 
+@pytest.mark.integration
+def test_env_avoids_a_server_that_cannot_reach_the_leader() -> None:
+    ok("start", "-http-port=0", "-rpc-port=0")
+    local = LocalCluster.open(existing_cluster("default"))
+    first, *others = (node.plan for node in local.nodes.values())
+    usable = [f"export NOMAD_ADDR=http://{plan.http_address}\n" for plan in others]
+    local.isolate("n1")
+    assert ok("env") in usable
+
+    # The other servers drop the messages now, so the only evidence is that n1 loses its leader.
+    for plan in others:
+        local.nodes[plan.name].block([first.id], NO_CREDENTIALS)
+    local.nodes["n1"].block([], NO_CREDENTIALS)
+    wait_until(lambda: leader() in {"n2", "n3"} and nodes()[0]["leader"] is None)
+    assert ok("env") in usable
+
+
 def test_cluster_lifecycle(home: Path) -> None:
     http, rpc = free_base_ports(3)
     started = ok("start", f"-http-port={http}", f"-rpc-port={rpc}").splitlines()
-    assert started[0].startswith("==> Cluster default: 3 of 3 servers started, state in ")
+    assert started[0].startswith("==> Cluster default: 3 servers started, state in ")
     assert started[2] == f"    n2  http 127.0.0.1:{http + 10}  rpc 127.0.0.1:{rpc + 10}"
     assert started[4].startswith("==> Leader elected: n")
     assert started[5].startswith("export NOMAD_ADDR=http://127.0.0.1:")
@@ -98,6 +115,7 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert ok("node", "restart", first) == f"Restarted {first}\n"
     assert ok("node", "pause", "n2") == "Paused n2\n"
     assert nodes()[1]["process"] == "paused"
+    assert ok("start").startswith("==> Cluster default: 2 servers already up, 1 server paused, state")
     assert ok("node", "resume", "n2") == "Resumed n2\n"
     assert "entering leader state" in ok("logs", first)
     message = error_of("logs", "n7")
@@ -105,7 +123,7 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert "n1, n2, n3" in message
 
     ok("node", "kill", "n3")
-    assert ok("start").startswith("==> Cluster default: 1 of 3 servers started")
+    assert ok("start").startswith("==> Cluster default: 1 server started, 2 servers already up, state")
     assert "already exists with different options (-nodes)" in error_of("start", "-nodes=5")
 
     pids = [node["pid"] for node in nodes()]
@@ -113,7 +131,7 @@ def test_cluster_lifecycle(home: Path) -> None:
     assert not any(alive(pid) for pid in pids)
     assert ok("stop") == "Stopped cluster default\n"
     assert "no leader" in error_of("node", "pause", "leader")
-    assert ok("start").startswith("==> Cluster default: 3 of 3 servers started")
+    assert ok("start").startswith("==> Cluster default: 3 servers started,")
     assert get(f"127.0.0.1:{http}", "/v1/raftsim/status")[0] == 200
     assert ok("destroy") == "Destroyed cluster default\n"
     assert not list((home / "clusters").iterdir())
@@ -125,7 +143,7 @@ def test_failed_first_start_leaves_no_cluster(home: Path) -> None:
     http, rpc = free_base_ports(1)
     ok("start", "-name=one", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}", "-raft-protocol=3")
     assert get(f"127.0.0.1:{http}", "/v1/operator/raft/configuration")[0] == 200
-    assert ok("start").startswith("==> Cluster one: 0 of 1 servers started")  # the only one
+    assert ok("start").startswith("==> Cluster one: 1 server already up, state")  # the only one
     message = error_of("start", "-name=two", "-nodes=1", f"-http-port={http}", f"-rpc-port={rpc}")
     assert f"port {min(http, rpc)}" in message
     assert "raftsim cluster stop -name=one" in message

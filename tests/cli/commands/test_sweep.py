@@ -73,7 +73,8 @@ def test_failures_include_a_replay_command(tmp_path: Path, capsys: Capture) -> N
     ]
     assert main(["sweep", SCENARIO, "-seeds=4..6", *arguments]) == 1
     out = capsys.readouterr().out
-    assert "FAIL  3 seeds: exception: RuntimeError: run # of # fell over" in out
+    assert "FAIL  3 seeds: exception\n    seed 4, RuntimeError: run 17 of n3 fell over" in out
+    assert out.rindex("never seen") < out.index("FAIL")
     assert f"Replay: raftsim run {SCENARIO} -seed=4\n" in out
     assert sorted(path.name for path in (tmp_path / "x").glob("seed-*")) == [f"seed-{seed}.json" for seed in (4, 5, 6)]
     kept = json.loads((tmp_path / "x" / "seed-5.json").read_text())
@@ -150,7 +151,7 @@ def test_vacuous_scenario_exits_with_3(tmp_path: Path, capsys: Capture) -> None:
     file = tmp_path / "double-crash.yaml"
     file.write_text(VACUOUS_SCENARIO)
     assert main(["sweep", str(file), "-seeds=0..2", "-j=1"]) == 3
-    assert "VACUOUS  3 seeds: vacuous: crash #: # is not running" in capsys.readouterr().out
+    assert "VACUOUS  3 seeds: vacuous\n    seed 0, crash n" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
