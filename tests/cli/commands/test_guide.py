@@ -171,7 +171,7 @@ def test_link_from_an_old_release_opens_the_moved_section(words, title, capsys) 
 
 
 def test_multiple_matches_are_listed(capsys: pytest.CaptureFixture[str]) -> None:
-    assert "\n  test-your-client " in shown("hypothesis", capsys)
+    assert "\n  script-a-failover-in-shell " in shown("script failover", capsys)
 
 
 @pytest.mark.parametrize("topic", OLD_TOPICS.split())
@@ -218,7 +218,7 @@ def test_block_quote_keeps_its_marker_on_every_line() -> None:
 def test_hidden_setup_is_not_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert "cluster node kill" in TOPICS["recover-from-quorum-loss"].read_text()
     assert main(["guide", "lost-quorum"]) == 0
-    assert not re.search(r"<!--|-->|node (kill|wipe) \$name", capsys.readouterr().out)
+    assert not re.search(r"<!--|-->|wait_for_catch_up|node wipe \$name", capsys.readouterr().out)
 
 
 @pytest.mark.parametrize(("old_name", "reference"), MOVED_TOPICS.items())
