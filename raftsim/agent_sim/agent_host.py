@@ -214,11 +214,14 @@ class AgentHost(Host):
         try:
             code = await self._run_agent(process, output)
         except STARTUP_ERRORS as error:
-            reason = describe_startup_error(error)
-            output.stdout.write(f"{ERROR_PREFIX}{reason}\n")
-            self._report_halt(process, reason)
+            self._report_startup_error(process, output, error)
             code = 1
         process.end(code)
+
+    def _report_startup_error(self, process: Process, output: AgentOutput, error: Exception) -> None:
+        reason = describe_startup_error(error)
+        output.stdout.write(f"{ERROR_PREFIX}{reason}\n")
+        self._report_halt(process, reason)
 
     async def _run_agent(self, process: Process, output: AgentOutput) -> int:
         config = self._load_config()
@@ -232,6 +235,7 @@ class AgentHost(Host):
                 create_agent=partial(self._create_agent, process),
                 notify=lambda _: None,
                 exit_now=process.exit,
+                report_startup_error=partial(self._report_startup_error, process, output),
             )
             return await runner.run()
 
