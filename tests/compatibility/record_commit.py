@@ -13,6 +13,7 @@ import sys
 import tarfile
 import tempfile
 import time
+from collections.abc import Iterable
 from io import BytesIO
 from pathlib import Path
 from typing import Any
@@ -23,6 +24,7 @@ from tests.compatibility.stored import COMMIT_INPUTS, HERE, PLAN_OPTIONS, STORED
 
 REPOSITORY = HERE.parents[1]
 SERVERS = {"n1": STORED_HTTP_PORT, "n2": STORED_HTTP_PORT + 10, "n3": STORED_HTTP_PORT + 20}  # with their HTTP ports
+PORT_OPTIONS = (f"-http-port={STORED_HTTP_PORT}", f"-rpc-port={STORED_HTTP_PORT + 1}")
 POLICY = 'namespace "default" { variables { path "app/*" { capabilities = ["read", "list"] } } }'
 
 # A trace only gets a .parts file at 100,000 events. Lower thresholds give the same format in a few kilobytes.
@@ -46,6 +48,31 @@ except ImportError:  # before 0.3.0
 
 spec = ClusterSpec(program="/usr/local/bin/nomad", pre_vote=False, raft_protocol=3, http_port=0, rpc_port=0)
 make_plan(spec, Path("HOME/clusters/nomad")).save(Path("."))
+"""
+
+SAVE_SWARM_PLANS = """
+import sys
+from pathlib import Path
+from raftsim.bughunt.agent_swarm import planning
+from raftsim.bughunt.plans.plan_file import plan_text
+from raftsim.bughunt.swarm import plan_generator
+
+for plan in (plan_generator.generate(1, 5), planning.generate(1, 5)):
+    name = f"swarm-{plan.tier}.yaml"
+    Path(sys.argv[1], name).write_text(plan_text(plan, name))
+"""
+
+WRITE_IN_A_SESSION = """
+import asyncio
+import sys
+from raftsim.client import Client
+
+async def main(address, count):
+    async with Client([address]) as client:
+        for number in range(int(count)):
+            await client.put("app/session", {"number": str(number)})
+
+asyncio.run(main(*sys.argv[1:]))
 """
 
 
@@ -79,6 +106,11 @@ class Recorder:
             self._python("-c", SAVE_PRODUCT_PLAN)
             (self._output / "product").mkdir()
             shutil.move(self._work / "cluster.json", self._output / "product")
+        if self._includes("f5c8ae564"):
+            self._python("-c", SAVE_SWARM_PLANS, self._output)
+            self._raftsim("run", "failover.yaml", "-tier=agent", "-seed=1", f"-trace={self._output}/agents.jsonl.gz")
+            self._raftsim("run", "model.yaml", "-seed=1", f"-trace={self._output}/model.jsonl.gz")
+            self._record_recovered_server()
 
     def _record_simulations(self) -> None:
         self._save("plan.json", self._raftsim("plan", "plan.yaml", *PLAN_OPTIONS))
@@ -92,15 +124,39 @@ class Recorder:
             self._raftsim("test", "my_raft.py", "-seed=0", "-only=replication", trace)
 
     def _record_cluster(self) -> None:
-        ports = f"-http-port={STORED_HTTP_PORT}", f"-rpc-port={STORED_HTTP_PORT + 1}"
-        self._raftsim("cluster", "start", "-name=stored", "-acl", "-raft-protocol=3", *ports)
+        self._raftsim("cluster", "start", "-name=stored", "-acl", "-raft-protocol=3", *PORT_OPTIONS)
         try:
             self._fill_cluster()
         finally:
             self._raftsim("cluster", "stop", "-name=stored")
         self._save("backup.json", self._raftsim("operator", "snapshot", "state", self._output / "backup.snap"))
-        contents = {name: self._describe_server(name) for name in SERVERS}
-        with tarfile.open(self._output / "home.tar.xz", "w:xz") as archive:
+        self._archive_home(self._output, SERVERS)
+
+    def _record_recovered_server(self) -> None:
+        """Record a server after a peers.json recovery, with sessions and restores in both its snapshot and its log."""
+        shutil.rmtree(self._home)
+        del self._environment["NOMAD_TOKEN"]
+        address = f"127.0.0.1:{STORED_HTTP_PORT + 1}"
+        raft_dir = self._data_of("n1") / "server/raft"
+        self._raftsim("cluster", "start", "-name=stored", "-nodes=1", *PORT_OPTIONS)
+        try:
+            (raft_dir / "peers.json").write_text(json.dumps([address]))
+            self._raftsim("cluster", "stop", "-name=stored")
+            self._raftsim("cluster", "start", "-name=stored")
+            self._raftsim("operator", "snapshot", "save", "early.snap")
+            for threshold, min_index, writes in ((20, 1000, 25), (10_000, 2000, 3)):
+                self._raftsim("operator", "raft", "compaction", f"-threshold-entries={threshold}")
+                self._raftsim("operator", "snapshot", "restore", f"-min-index={min_index}", "early.snap")
+                self._python("-c", WRITE_IN_A_SESSION, address, writes)
+                wait_until(lambda: any(raft_dir.glob("snapshots/*.snap")))
+        finally:
+            self._raftsim("cluster", "stop", "-name=stored")
+        (self._output / "recovered").mkdir()
+        self._archive_home(self._output / "recovered", ["n1"])
+
+    def _archive_home(self, directory: Path, servers: Iterable[str]) -> None:
+        contents = {name: self._describe_server(name) for name in servers}
+        with tarfile.open(directory / "home.tar.xz", "w:xz") as archive:
             for path in self._home.rglob("*.json"):
                 path.write_text(path.read_text().replace(str(self._home), "HOME"))
             (self._work / "servers.json").write_text(json.dumps(contents))

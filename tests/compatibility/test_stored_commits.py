@@ -32,9 +32,10 @@ from tests.compatibility.stored import (
     unpack_home,
 )
 
-SERVERS = ("n1", "n2", "n3")
 SINCE_F72E7D9F = [commit for commit in COMMITS if commit.name != "693641c2"]
 SINCE_71616699 = [commit for commit in SINCE_F72E7D9F if commit.name != "f72e7d9f"]
+RECOVERED = sorted(COMMIT_INPUTS.glob("*/recovered"))
+SWARM_PLANS = sorted(COMMIT_INPUTS.glob("*/swarm-*.yaml"))
 
 
 def for_commits(commits: list[Path]) -> pytest.MarkDecorator:
@@ -72,10 +73,11 @@ def records_of(trace: Path) -> list[Record]:
 # Data directories, cluster directories and snapshot archives
 
 
-@for_commits(COMMITS)
+@for_commits([*COMMITS, *RECOVERED])
 def test_stored_state_and_log_are_unchanged(cluster_dir: Path, tmp_path: Path) -> None:
     stored = read(tmp_path / "servers.json")
-    for name in SERVERS:
+    assert stored
+    for name in stored:
         data_dir = cluster_dir / name / "data"
         assert list(data_dir.glob("server/raft/snapshots/*.snap"))
         assert has_all_of(json.loads(raftsim("operator", "raft", "state", data_dir)), stored[name]["state"])
@@ -128,7 +130,8 @@ def running_cluster(commit: Path, cluster_dir: Path, monkeypatch: pytest.MonkeyP
     """Start the stored cluster on its stored ports, waiting while another test uses them."""
     wait_until(lambda: processes.raftsim("cluster", "start", "-name=stored").returncode == 0)
     monkeypatch.setenv("NOMAD_ADDR", f"http://127.0.0.1:{STORED_HTTP_PORT}")
-    monkeypatch.setenv("NOMAD_TOKEN", read(commit / "token.json")["SecretID"])
+    if commit not in RECOVERED:
+        monkeypatch.setenv("NOMAD_TOKEN", read(commit / "token.json")["SecretID"])
     yield cluster_dir
     assert processes.raftsim("cluster", "destroy", "-name=stored").returncode == 0
 
@@ -161,6 +164,26 @@ def test_stored_cluster_starts_and_restores_its_backup(commit: Path, running_clu
     raftsim("var", "purge", "app/last")
     raftsim("operator", "snapshot", "restore", commit / "backup.snap")
     assert raftsim("var", "get", "-item=number", "app/last") == "25"
+
+
+@pytest.mark.live
+@for_commits(RECOVERED)
+def test_recovered_server_keeps_its_history_and_raised_index(running_cluster: Path) -> None:
+    identity = read(running_cluster / "n1/data/server/raft/identity.json")
+    status = json.loads(raftsim("operator", "api", "/v1/raftsim/status"))
+    assert (identity["format"], identity["history"]["id"]) == (2, status["history_id"])
+    variable = json.loads(raftsim("operator", "api", "/v1/var/app/session"))
+    assert variable["Items"] == {"number": "2"}
+    assert variable["ModifyIndex"] > 2000
+
+
+@for_commits(SWARM_PLANS)
+def test_swarm_plan_runs(commit: Path) -> None:
+    assert "PASS" in raftsim("run", commit)
+
+
+def test_model_keeps_its_keys() -> None:
+    assert "PASS" in raftsim("run", COMMIT_INPUTS / "model.yaml", "-seed=1")
 
 
 # Traces and results
