@@ -184,9 +184,12 @@ class Deployment:
         self._moved.add(name)
         self._ever_moved.add(name)
         if not self.has_had_leader:
+            moved = set(self._moved)
+            self.plan_bootstrap()
             if logs_by_history(self.world, self.members):
                 self.losses += 1  # Some servers may keep the old initial servers, while the others discard their logs.
-            self.plan_bootstrap()
+                if self.setup.raft_protocol == 3:
+                    self._moved = moved
 
     def publish_names(self) -> None:
         world = self.world

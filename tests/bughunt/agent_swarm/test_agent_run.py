@@ -149,6 +149,19 @@ def test_old_disk_is_only_discarded_if_it_was_replaced_before_the_first_election
     assert (repair.DISCARDED_DISK in result.facts) == is_refused
 
 
+def test_servers_that_move_during_a_bootstrap_get_the_new_addresses():
+    run = AgentRun(plan_of(bootstrap="local", raft_protocol=3))
+    deployment = run.deployment
+    with run.world as world:
+        for name in deployment.members:
+            deployment.start(name)
+        world.run(0.3)
+        assert not deployment.has_had_leader
+        for name in deployment.members:
+            deployment.move(name)
+        assert all(map(deployment.joins_on_its_own, deployment.members))
+
+
 def test_old_disks_get_the_addresses_that_changed_before_a_rebuild():
     steps = [
         (3, "move", {"servers": "all"}),
