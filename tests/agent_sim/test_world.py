@@ -7,6 +7,7 @@ import sys
 import weakref
 
 import pytest
+from aiohttp import web
 
 from raftsim.agent.main import STOP_TIMEOUT_S
 from raftsim.agent_sim.disk import SERVER_DIR
@@ -16,6 +17,7 @@ from raftsim.check.all_checkers import INVARIANTS
 from raftsim.check.violation import InvariantViolated
 from raftsim.faults.kinds.disks import CorruptLog, MisdirectWrite, SkipSyncs
 from raftsim.faults.kinds.processes import Pause, Stop, Wipe
+from raftsim.http.responder import Responder
 from raftsim.server.node import Node
 from raftsim.sim.disk import DiskModel
 from raftsim.trace.events import CRASH
@@ -258,3 +260,25 @@ def test_snapshot_is_saved_and_restored_over_http():
         put(world, "second")
         request(world, "n2", "/v1/operator/snapshot", "PUT", archive)
         assert get(world, "n3") == "first"
+
+
+def test_shutdown_that_times_out_as_a_handler_ends_logs_no_traceback(monkeypatch):
+    async def respond_late(*_, **__):
+        await asyncio.sleep(1)
+        return web.Response()
+
+    async def send_request(context):
+        async with context.http() as http:
+            await asyncio.gather(http.get(world.url("n1")), return_exceptions=True)
+
+    monkeypatch.setattr(Responder, "respond", respond_late)
+    with AgentWorld(1) as world:
+        world.run(1)
+        world.spawn(send_request)
+        world.run(0.2)
+        world.stop("n1")
+        world.run(0.2)
+        world.set_clock("n1", jump_s=5)
+        world.run(1)
+        assert "forcing exit" in world.output("n1")
+        assert "Traceback" not in world.output("n1")

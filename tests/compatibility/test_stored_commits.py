@@ -17,6 +17,7 @@ from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.credentials import GOSSIP_KEY
 from raftsim.server.storage import durable_end
 from raftsim.server.storage.files import OsDirectory
+from raftsim.server.storage.identity import read_identity
 from raftsim.trace.file import Record, TraceReader
 from raftsim.web.trace_parts import TraceParts
 from tests.agent import processes
@@ -90,6 +91,13 @@ def test_durable_end_is_read(cluster_dir: Path) -> None:
     end = durable_end.read(OsDirectory(cluster_dir / "n1/data/server/raft/wal"))
     assert end.number == 1
     assert 0 < end.offset <= end.size
+
+
+@for_commits([recovered.parent for recovered in RECOVERED])
+def test_initial_servers_disks_are_read(cluster_dir: Path) -> None:
+    identities = [read_identity(OsDirectory(path)) for path in cluster_dir.glob("*/data/server/raft")]
+    disks = {identity.server_id: identity.incarnation for identity in identities}
+    assert [dict(identity.started) for identity in identities] == [disks] * 3
 
 
 @for_commits(SINCE_71616699)
