@@ -264,7 +264,7 @@ def test_snapshot_is_saved_and_restored_over_http():
 
 def test_shutdown_that_times_out_as_a_handler_ends_logs_no_traceback(monkeypatch):
     async def respond_late(*_, **__):
-        await asyncio.sleep(0.5)
+        await asyncio.sleep(2)
         return web.Response()
 
     async def send_request(context):
