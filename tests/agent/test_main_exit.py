@@ -16,8 +16,8 @@ from raftsim.network.tls import TlsError
 from raftsim.server.storage.errors import StorageError
 
 
-class ForcedExit(Exception):
-    pass
+class ForcedExit(SystemExit):
+    """Stands in for `os._exit`, so it must also end the event loop from a callback."""
 
 
 def force_exit(code):
