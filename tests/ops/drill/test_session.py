@@ -103,7 +103,7 @@ def test_live_outage_is_repaired(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     assert found.wrong == 0
     assert "quorum lost" in outputs[0]
     assert all(f"    raftsim cluster node restart {name}\n" in outputs[0] for name in down)
-    assert "drill-0: 2 of 3" in outputs[1]
+    assert "drill-0: 2 servers started" in outputs[1]
     assert {f"restarted {name}" for name in down} & {text for _, text in found.timeline}
 
 
