@@ -189,7 +189,7 @@ class Deployment:
             if logs_by_history(self.world, self.members):
                 self.losses += 1  # Some servers may keep the old initial servers, while the others discard their logs.
                 if self.setup.raft_protocol == 3:
-                    self._moved = moved
+                    self._moved = moved  # Their logs may have the old addresses, so these servers need `retry_join`.
 
     def publish_names(self) -> None:
         world = self.world
