@@ -9,12 +9,13 @@ from dataclasses import replace
 from random import Random
 from typing import Final
 
+from raftsim.agent.main import SHUTDOWN_TIMED_OUT, STOP_TIMEOUT_S
 from raftsim.agent_sim.client_context import ClientContext
 from raftsim.agent_sim.host import SIGKILL
 from raftsim.agent_sim.traced_events import TracedEvents
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.bughunt.agent_swarm import repair
-from raftsim.bughunt.agent_swarm.cluster_operator import Operator
+from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, Operator
 from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.drills import run_drill
@@ -100,7 +101,7 @@ class AgentRun:
                 self._schedule()
                 stuck = self.world.call(self._operate, "operator", self.plan.storm_s + _TIMEOUT_S)
                 # A wrong answer or an exception may be the reason that the operator got stuck.
-                violation = self._find_logged_exception() or self.oracle.check() or stuck
+                violation = self._find_logged_exception() or self.oracle.check() or self._find_hung_shutdown() or stuck
         except InvariantViolated as error:
             violation = error.violation
         if violation is not None:
@@ -154,6 +155,16 @@ class AgentRun:
         for line in self.world.recorder.output:
             if "internal error" in line.text or line.text.startswith("Traceback"):
                 return Violation(NoException.name, line.time, line.host, f"{line.host} logged: {line.text}")
+        return None
+
+    def _find_hung_shutdown(self) -> Violation | None:
+        """The exit code doesn't show this, because it's usually 1 after SIGTERM."""
+        if self.setup.has_slow_disks:
+            return None
+        for line in self.world.recorder.output:
+            began_after_storm = line.time - STOP_TIMEOUT_S > self.plan.storm_s
+            if began_after_storm and SHUTDOWN_TIMED_OUT in line.text:
+                return Violation(DRILL, line.time, line.host, f"{line.host} logged: {line.text}")
         return None
 
     # Users and faults

@@ -102,6 +102,10 @@ class Setup:
         return DiskModel(sync_min_s=0.9 * self.sync_s, sync_max_s=self.sync_s)
 
     @property
+    def has_slow_disks(self) -> bool:
+        return self.sync_s > _SLOW_SYNC_S
+
+    @property
     def slack_s(self) -> float:
         """The time that the conditions add to a task of a few lookups, round trips, and syncs."""
         return 3 * self.lookup_s + 50 * self.delay_s + 60 * self.sync_s
@@ -127,7 +131,7 @@ class Setup:
             config["raftsim.dead_after"] = f"{self.dead_after_s:g}s"
             config["autopilot.server_stabilization_time"] = "1s"
             config["server.server_join.retry_interval"] = "2s"
-        if self.sync_s > _SLOW_SYNC_S:  # as the manual advises
+        if self.has_slow_disks:  # as the manual advises
             config["autopilot.last_contact_threshold"] = f"{0.2 + 2 * self.sync_s:g}s"
         if self.debug_log:
             config["log_level"] = "DEBUG"

@@ -12,7 +12,7 @@ from raftsim.agent_sim.disk import Disk
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.bughunt.agent_swarm import exits
 from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND, DNS, LISTED, LOCAL, SEED, SERF, SERF_PORT, Setup
-from raftsim.bughunt.agent_swarm.stored_logs import can_elect, logs_by_history
+from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, can_elect, has_data, logs_by_history
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.network.addresses import RPC_PORT
 
@@ -89,7 +89,11 @@ class Deployment:
     def can_elect_unaided(self) -> bool:
         """Return whether the running servers have the logs and the addresses that they need to elect a leader."""
         logs = next(iter(logs_by_history(self.world, self.running)), [])
-        return can_elect([log for log in logs if log.has_had_leader and log.name not in self._moved])
+        return can_elect([log for log in logs if log.has_had_leader and not self._has_old_address(log, logs)])
+
+    def _has_old_address(self, server: StoredLog, logs: Iterable[StoredLog]) -> bool:
+        stored_addresses = {log.config.address(server.identity.server_id) for log in logs}
+        return server.name in self._moved and stored_addresses != {self.world.rpc_address(server.name)}
 
     def may_exit(self, name: str, message: str) -> bool:
         return exits.is_explained(message, (*self.disk_errors[name], *self.refusals.get(name, ())))
@@ -186,10 +190,11 @@ class Deployment:
         if not self.has_had_leader:
             moved = set(self._moved)
             self.plan_bootstrap()
-            if logs_by_history(self.world, self.members):
+            if histories := logs_by_history(self.world, self.members):
                 self.losses += 1  # Some servers may keep the old initial servers, while the others discard their logs.
-                if self.setup.raft_protocol == 3:
-                    self._moved = moved  # Their logs may have the old addresses, so these servers need `retry_join`.
+                keeps_addresses = any(has_data(self.world, log.name) for logs in histories for log in logs)
+                if keeps_addresses and self.setup.raft_protocol == 3:
+                    self._moved = moved  # These servers need `retry_join`.
 
     def publish_names(self) -> None:
         world = self.world

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+from raftsim.agent.stored_state import read_stored_state
 from raftsim.agent_sim.disk import SERVER_DIR
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.raft.config import Config
@@ -39,6 +40,11 @@ def logs_by_history(world: AgentWorld, names: Iterable[str]) -> list[list[Stored
         return logs[0].has_had_leader, can_elect(logs), logs[0].identity.known_history.recoveries
 
     return sorted(histories.values(), key=worth, reverse=True)
+
+
+def has_data(world: AgentWorld, name: str) -> bool:
+    """Return whether a server would resume from its log, whatever its bootstrap settings say."""
+    return read_stored_state(SERVER_DIR, world.disk(name).files, segment_bytes=0).has_data
 
 
 def can_elect(logs: Sequence[StoredLog]) -> bool:

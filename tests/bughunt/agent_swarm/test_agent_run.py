@@ -1,9 +1,12 @@
 """The agent swarm carries out its plans, repairs only what it must, and is deterministic."""
 
+import asyncio
 from random import Random
 
 import pytest
 
+from raftsim.agent.agent import Agent
+from raftsim.agent.main import SHUTDOWN_TIMED_OUT
 from raftsim.bughunt.agent_swarm import repair
 from raftsim.bughunt.agent_swarm.actions import draw
 from raftsim.bughunt.agent_swarm.agent_run import FACTS, STAYS_UP, AgentRun, execute, generate
@@ -159,7 +162,45 @@ def test_servers_that_move_during_a_bootstrap_get_the_new_addresses():
         assert not deployment.has_had_leader
         for name in deployment.members:
             deployment.move(name)
-        assert all(map(deployment.joins_on_its_own, deployment.members))
+        deployment.revive(deployment.members)
+        world.run(10)
+        assert world.leader()
+
+
+def test_server_that_moves_without_data_only_gets_a_corrected_list():
+    run = AgentRun(plan_of(bootstrap="local", raft_protocol=3))
+    deployment = run.deployment
+    with run.world as world:
+        deployment.start("n1")
+        world.run(1)
+        deployment.move("n1")
+        assert not deployment.joins_on_its_own("n1")
+        for name in deployment.members:
+            deployment.start(name)
+        world.run(10)
+        assert world.leader()
+
+
+def test_moved_servers_get_no_help_once_their_new_addresses_are_stored():
+    run = AgentRun(plan_of(bootstrap="local", raft_protocol=3))
+    deployment = run.deployment
+    with run.world as world:
+        for name in deployment.members:
+            deployment.start(name)
+        world.run(3)
+        for name in deployment.members:
+            deployment.move(name)
+        deployment.revive(deployment.members)
+        assert not deployment.can_elect_unaided()
+        world.run(15)
+        assert deployment.can_elect_unaided()
+
+
+def test_hung_shutdown_fails_the_drill(monkeypatch):
+    monkeypatch.setattr(Agent, "stop", lambda _: asyncio.Event().wait())
+    result = execute(plan_of(drill={"action": "rolling_restart", "graceful": True}))
+    assert result.verdict == "violated"
+    assert SHUTDOWN_TIMED_OUT in result.text
 
 
 def test_old_disks_get_the_addresses_that_changed_before_a_rebuild():
