@@ -7,6 +7,7 @@ from typing import Final
 
 from raftsim.base.phrases import counted
 from raftsim.ops.twin.cluster_model import ClusterModel, Uncertainty
+from raftsim.products.facts import Product
 from raftsim.products.log_lag import lag_of, newest_index
 from raftsim.products.observed_cluster import Server
 from raftsim.trace.sentences import printable
@@ -81,7 +82,7 @@ def _assumptions(model: ClusterModel) -> Iterator[str]:
         if server.up is False and server.assumption and not server.sealed:
             yield f"{model.names[server.id]} is down, because {printable(server.assumption)}."
     if names := _names(model, lambda server: server.up is None and not server.sealed):
-        advice = f"add the output of '{product.all_statuses or product.health}'"
+        advice = f"add the output of {_health_commands(product)}"
         if model.observed.is_diagnosed or model.observed.warnings:
             advice = "resolve what 'raftsim why' reports, and create the model again"
         yield f"These servers are up: {', '.join(names)}. To confirm that, {advice}."
@@ -98,6 +99,18 @@ def _assumptions(model: ClusterModel) -> Iterator[str]:
     yield f"The timeouts are the defaults for {product.timeouts_source}."
     if model.observed.delay_s is None:
         yield "A message takes 0.5 to 2 ms."
+
+
+def _health_commands(product: Product) -> str:
+    """Quote the command that shows every server's health. If the version is unknown, also cover older releases."""
+    if product.all_statuses:
+        return f"'{product.all_statuses}'"
+    alternatives = (
+        f"'{older.facts['health']}' before {product.title} {'.'.join(map(str, older.release))}"
+        for older in product.older
+        if "health" in older.facts and not product.version
+    )
+    return ", or ".join([f"'{product.health}'", *alternatives])
 
 
 def _assumed_progress(model: ClusterModel) -> Iterator[str]:

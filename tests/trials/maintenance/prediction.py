@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import json
+import re
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -18,15 +19,20 @@ MODEL_FILE = "model.yaml"
 _INVALID_INPUT = 2
 _IDENTITY_KEYS = frozenset({"address", "product_id", "product_name"})
 _NOMAD_REGION_SUFFIX = ".global"
+_TWIN_ADVICE = re.compile(r"To confirm that, add the output of (.*)")
 
 
 @dataclass(frozen=True)
 class User:
-    """`servers` describes the real servers in index order, each with its `name`, `id`, and `ip`."""
+    """`servers` describes the real servers in index order, each with its `name`, `id`, and `ip`.
+
+    `contact` is the index of the server that the user ran the product's commands against, if it's known.
+    """
 
     directory: Path
     environment: Mapping[str, str]
     servers: Sequence[Json]
+    contact: int | None = None
 
     def twin(self, files: Sequence[str], options: Sequence[str] = ()) -> Json:
         """Model the cluster. Each node of the model gains `server`, the index of the real server or None."""
@@ -58,12 +64,18 @@ class User:
         return {"text": text, "outcome": outcome, "errors": result.stderr, "report": report}
 
     def _real_servers(self, nodes: Sequence[Json]) -> list[int | None]:
-        """Match the nodes to real servers. A single node that has no identity is matched by elimination."""
+        """Match the nodes to real servers.
+
+        A single node that has no identity is matched by elimination. If it's the whole model, it must be the server
+        that the user queried. For example, a standby's `vault status` has neither its name nor its address.
+        """
         indexes = [self._real_server(node) for node in nodes]
         anonymous = [position for position, node in enumerate(nodes) if _IDENTITY_KEYS.isdisjoint(node)]
         unmatched = set(range(len(self.servers))) - set(indexes)
         if len(anonymous) == len(unmatched) == 1:
             indexes[anonymous[0]] = unmatched.pop()
+        elif len(anonymous) == len(nodes) == 1:
+            indexes[0] = self.contact
         return indexes
 
     def _real_server(self, node: Json) -> int | None:
@@ -95,10 +107,27 @@ class User:
         )
 
 
-def requested_commands(plan: Json) -> list[str]:
-    """Return the commands whose output `plan` asks for because it can't tell the outcome."""
-    unknowns = plan["report"].get("unknowns", []) if plan["outcome"] == "unknown" else []
-    return list(dict.fromkeys(unknown["command"] for unknown in unknowns if unknown["command"]))
+def requested_commands(twin: Json, plan: Json, succeeds: Callable[[str], bool]) -> list[str]:
+    """Return the commands whose output `plan` tells the user to pass to `twin`.
+
+    The user never edits the model, so the outcome stays unknown if that's the only advice. `succeeds` tries a command.
+    """
+    commands = []
+    for unknown in plan["report"].get("unknowns", []) if plan["outcome"] == "unknown" else []:
+        if "'raftsim twin' again as it advised" in unknown["advice"]:
+            commands.append(_advised_command(twin, succeeds))
+        elif "'raftsim twin'" in unknown["advice"]:
+            commands.append(unknown["command"])
+    return list(dict.fromkeys(filter(None, commands)))
+
+
+def _advised_command(twin: Json, succeeds: Callable[[str], bool]) -> str:
+    """Return the command whose output `twin` asked for, or "". If it offered several, prefer the first that works."""
+    advice = _TWIN_ADVICE.search(twin["output"])
+    if advice is None:
+        return ""
+    *preferred, last = re.findall(r"'([^']+)'", advice[1])
+    return next(filter(succeeds, preferred), last)
 
 
 def model_names(twin: Json) -> dict[str, int]:

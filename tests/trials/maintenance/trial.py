@@ -113,15 +113,19 @@ def _predict(case: Case, steps: list[Step], operations: Operations, monitor: Mon
     cluster = operations.cluster
     servers = [{"name": server.name, "id": server.ids[-1], "ip": server.ip} for server in cluster.servers]
     before = monitor.state()
-    contact = cluster.servers[rng.choice(before.replicating_voters)]
-    user = User(cluster.directory, cluster.cli_environment(contact), servers)
+    contact_index = rng.choice(before.replicating_voters)
+    contact = cluster.servers[contact_index]
+    user = User(cluster.directory, cluster.cli_environment(contact), servers, contact_index)
     files = capture(case.source, cluster, contact)
     twin = user.twin(files, [f"-address={cluster.api_url(contact)}"] if case.source.method == "address" else [])
     plan = user.plan(twin, case.zones, steps, ["-runbook"])
 
+    def succeeds(command: str) -> bool:
+        return cluster.run(command, contact).returncode == 0
+
     # If `plan` can't tell and asks for the output of a command, the user supplies it. Every answer is graded.
     earlier_answers: list[Json] = []
-    while files and (commands := requested_commands(plan)) and len(earlier_answers) < _MAX_FOLLOW_UPS:
+    while files and (commands := requested_commands(twin, plan, succeeds)) and len(earlier_answers) < _MAX_FOLLOW_UPS:
         earlier_answers.append({"twin": twin, "outcome": plan["outcome"], "requested": commands})
         files += capture(replace(case.source, commands=commands), cluster, contact)
         twin = user.twin(files)
@@ -131,6 +135,7 @@ def _predict(case: Case, steps: list[Step], operations: Operations, monitor: Mon
         "case": asdict(case),
         "description": case.spec.describe(),
         "servers": servers,
+        "contact": contact_index,
         "steps": [asdict(step) for step in steps],
         "files": files,
         "states_while_modeling": [asdict(before), asdict(after)],
