@@ -53,8 +53,14 @@ def without(name: str) -> str:
     return rf"^\w+: leader (?!{name})n\d, ({silent}|2/2 servers up)"
 
 
+def _without_at_follower(name: str) -> str:
+    """Each server has its own HTTP port, so one follower's address may give no evidence that the leader can commit."""
+    unverified = rf"^Unknown, .*: leader (?!{name})n\d, commits unverified\n\n{name} is(?s:.*)Pass the leader's address"
+    return f"{without(name)}|{unverified}"
+
+
 def _electing(name: str) -> str:
-    return without(name) + r"|^(No leader|Unknown)(?s:.*) election"
+    return _without_at_follower(name) + r"|^(No leader|Unknown)(?s:.*) election"
 
 
 def _settle(servers: Servers) -> None:
@@ -75,7 +81,7 @@ def followers(folder: Path, product: str) -> Iterator[Row]:
         for command in (facts.members, facts.status_command, facts.health, started):
             servers.type(command, other)
         servers.signal(signal.SIGSTOP, broken)
-        yield asked("follower frozen", "2 answer", without(broken), servers.environment(other))
+        yield asked("follower frozen", "2 answer", _without_at_follower(broken), servers.environment(other))
         servers.signal(signal.SIGCONT, broken)
         _settle(servers)
         leader, other, broken = roles(servers)
