@@ -28,8 +28,8 @@ PLANS = {  # L leads, A to D follow. The number of servers, the steps, and the p
     "remove a running follower": (3, "remove {A}", ("nomad", "consul")),
     "remove a running follower, stop it": (3, "remove {A}; stop {A}", ("vault",)),
     "5 to 3": (5, "leave {A}; leave {B}", ALL),
-    "stop two of 5, wait, stop a third": (5, "stop {A}; stop {B}; wait 60s; stop {C}", ALL),
-    "stop a follower, wait, start it": (3, "stop {A}; wait 70s; start {A}; wait 30s; stop {B}", ("nomad", "consul")),
+    "stop two of 5, wait, stop a third": (5, "stop {A}; stop {B}; wait 100s; stop {C}", ALL),
+    "stop a follower, wait, start it": (3, "stop {A}; wait 100s; start {A}; wait 30s; stop {B}", ("nomad", "consul")),
 }
 
 
@@ -140,7 +140,7 @@ def drawn(product: str, seed: int) -> tuple[int, str]:
         voters = [name for name in up if name not in new]
         choices = {"stop": up, "leave": voters, "transfer": voters, "add": [f"n{count + 1 + number}"]}
         choices |= {"start": down, "remove": down, "promote": [name for name in new if name in up]}
-        choices |= {"wait": ["70s"] if product == "nomad" and down else []}
+        choices |= {"wait": ["100s"] if product == "nomad" and down else []}
         verb = rng.choice([verb for verb in ("stop", "start", "promote", *choices) if choices[verb]])
         name = rng.choice(choices[verb])
         steps.append(f"{verb} {name}")

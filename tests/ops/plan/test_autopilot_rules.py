@@ -15,7 +15,7 @@ from raftsim.scenario.runner import run_simulated
 from raftsim.scenario.steps.run_report import PASS
 from tests.ops.plan.plans import model, plan
 
-THREE_STOPS = "stop n2; wait 85s; stop n3; wait 85s; stop n4"
+THREE_STOPS = "stop n2; wait 100s; stop n3; wait 100s; stop n4"
 
 
 def planned(product: str, autopilot: object, steps: str = THREE_STOPS, /, **settings: object) -> Plan:

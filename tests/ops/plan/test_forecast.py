@@ -122,7 +122,8 @@ def test_unknown_states_matter_exactly_if_they_can_change_the_outcome(states: li
         ("consul", 5, "stop n2; wait 10s; start n2; promote n2; restart n3", "safe"),
         ("nomad", 5, "stop n2; wait 10s; start n2; restart n3", "safe"),
         ("nomad", 5, "stop n2; stop n3; wait 45s; stop n4", "outage"),  # they may not have been removed yet
-        ("nomad", 5, "stop n2; stop n3; wait 60s; stop n4", "no-fault-tolerance"),
+        ("nomad", 5, "stop n2; stop n3; wait 60s; stop n4", "outage"),  # Real removals have taken 77 s.
+        ("nomad", 5, "stop n2; stop n3; wait 100s; stop n4", "no-fault-tolerance"),
         ("nomad", 5, "restart leader; restart leader; restart follower", "safe"),
     ],
 )
