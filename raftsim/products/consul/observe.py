@@ -15,7 +15,7 @@ from raftsim.products.observer import REQUEST_TIMEOUT_S, Repairs, ServerSession,
 
 class ConsulObserver(AgentObserver):
     repairs = Repairs(
-        permissions="Consul needs a token with operator:read: set CONSUL_HTTP_TOKEN",
+        permissions="Consul needs a token with operator:read and agent:read: set CONSUL_HTTP_TOKEN",
         log_access=f"Allow {SERVER_CATALOG}, and use a token with operator:read and agent:read",
         timing_access=f"use a token with agent:read for {METRICS}",
     )

@@ -15,7 +15,7 @@ from raftsim.products.observer import Repairs, ServerSession, document_of
 
 class NomadObserver(AgentObserver):
     repairs = Repairs(
-        permissions="Nomad needs a token with operator:read: set NOMAD_TOKEN",
+        permissions="Nomad needs a token with operator:read and agent:read: set NOMAD_TOKEN",
         log_access=f"Pass the leader's address, allow {METRICS}, and use a token with operator:read and agent:read",
         timing_access=f"allow {METRICS}",
     )

@@ -44,11 +44,11 @@ _INDEX_AGE_S: Final = 5 + REPORT_INTERVAL_S  # a standby reports its index with 
 
 
 def vault_repairs(title: str, program: str, token_variable: str) -> Repairs:
-    policy_path = RAFT_CONFIGURATION.removeprefix("/v1/")
-    log_paths = " and ".join(path.removeprefix("/v1/") for path in (AUTOPILOT_STATE, METRICS))
+    members, state, metrics = (path.removeprefix("/v1/") for path in (RAFT_CONFIGURATION, AUTOPILOT_STATE, METRICS))
+    all_paths, log_paths = f"{members}, {state}, and {metrics}", f"{state} and {metrics}"
     return Repairs(
-        permissions=f'{title} needs a token whose policy has "read" for {policy_path}: set {token_variable}',
-        timing_access=f"use a token that can read {METRICS.removeprefix('/v1/')}",
+        permissions=f'{title} needs a token whose policy has "read" for {all_paths}: set {token_variable}',
+        timing_access=f"use a token that can read {metrics}",
         log_access=f'Pass the active server\'s address, and use a token whose policy has "read" for {log_paths}',
         unseal=f"{program} operator unseal -address={{address}}",
         join=f"{join_template(program)} -address={{address}} {{leader}}",

@@ -18,6 +18,10 @@ from tests.cli.real_products import PRODUCTS, Refused, Servers, Vault, wait_unti
 
 HEALTHY = r"(?m)^Healthy: leader n\d, 3/3 servers up, tolerates 1 failure$"
 CONSUL_ACL = {"enabled": True, "default_policy": "deny", "tokens": {"master": "root", "agent": "root"}}
+_ACL_RULES = {
+    "nomad": {"operator:read": 'operator {policy = "read"}', "agent:read": 'agent {policy = "read"}'},
+    "consul": {"operator:read": 'operator = "read"', "agent:read": 'agent_prefix "" {policy = "read"}'},
+}
 
 
 class Row(NamedTuple):
@@ -144,13 +148,12 @@ def seals(folder: Path) -> Iterator[Row]:
 
 
 def _token(servers: Servers, rights: list[str]) -> str:
-    name = f"p{len(rights)}"
+    name = "why"
     if servers.program == "vault":
-        rules = " ".join(f'path "sys/storage/raft/{path}" {{capabilities = ["read"]}}' for path in rights)
-        rules += ' path "sys/metrics" {capabilities = ["read"]}'
+        rules = " ".join(f'path "{path}" {{capabilities = ["read"]}}' for path in rights)
         servers.ask("n1", f"/v1/sys/policies/acl/{name}", {"policy": rules}, "PUT", 30)
         return servers.ask("n1", "/v1/auth/token/create", {"policies": [name]}, "POST", 30)["auth"]["client_token"]
-    policy = {"Name": name, "Rules": "\n".join(rights)}
+    policy = {"Name": name, "Rules": "\n".join(_ACL_RULES[servers.program][right] for right in rights)}
     if servers.program == "nomad":
         servers.ask("n1", f"/v1/acl/policy/{name}", policy, "PUT", 30)
         return servers.ask("n1", "/v1/acl/token", {"Type": "client", "Policies": [name]}, "PUT", 30)["SecretID"]
@@ -159,34 +162,23 @@ def _token(servers: Servers, rights: list[str]) -> str:
 
 
 def tokens(folder: Path, product: str) -> Iterator[Row]:
-    options, rights, needed = {
-        "nomad": (
-            {"acl": {"enabled": True}},
-            ['operator {policy = "read"}', 'node {policy = "read"}'],
-            "operator:read",
-        ),
-        "consul": (
-            {"acl": CONSUL_ACL},
-            ['operator = "read"\nagent_prefix "" {policy = "read"}', 'node_prefix "" {policy = "read"}'],
-            "operator:read",
-        ),
-        "vault": ({}, ["configuration", "autopilot/state"], "sys/storage/raft/configuration"),
-    }[product]
+    """Check that the permissions that `why` asks for are enough."""
+    options = {"nomad": {"acl": {"enabled": True}}, "consul": {"acl": CONSUL_ACL}, "vault": {}}[product]
     with PRODUCTS[product](folder, **options) as servers:
-        least, more = _token(servers, rights[:1]), _token(servers, rights)
         _settle(servers)
 
         def env(token: str) -> dict[str, str]:
             return servers.environment("n3") | {servers.variables[1]: token}
 
         for case, token in (("none", ""), ("wrong", "11111111-2222-3333-4444-555555555555")):
-            yield asked(f"token: {case}", "403", f"(?s)403.*{needed}", env(token))
+            yield (row := asked(f"token: {case}", "403", "(?s)403.*needs a token", env(token)))
+        (advice,) = re.findall("needs a token.*", row.said)
+        token = _token(servers, re.findall(r"\w+:read|sys/[\w/]+", advice))
         addresses = servers.address_option(*servers.processes)
-        yield asked("token: the required permissions", "it is enough", HEALTHY, env(least), addresses)
-        yield asked("token: also the second right", "it is enough", HEALTHY, env(more), addresses)
+        yield asked("token: as advised", "it is enough", HEALTHY, env(token), addresses)
         if product != "vault":
             servers.signal(signal.SIGKILL, "n1", "n2")
-            yield asked(f"token: {needed}, two of 3 killed", "1 runs", "^No leader: ", env(least))
+            yield asked("token: as advised, two of 3 killed", "1 runs", "^No leader: ", env(token))
 
 
 def tls(folder: Path) -> Iterator[Row]:
