@@ -122,7 +122,13 @@ def soak(session: nox.Session) -> None:
 @full_session
 def products_soak(session: nox.Session) -> None:
     """Compare verdicts, plans, and drills with real Nomad, Consul, Vault, and etcd clusters."""
-    run_product_tests(session, "products and soak", SPLIT_FILES)
+    run_product_tests(session, "products and soak", "--ignore=tests/trials", SPLIT_FILES)
+
+
+@full_session
+def trials(session: nox.Session) -> None:
+    """Repeat a fixed set of blind trials. Each batch uses the whole machine, so nothing else runs beside it."""
+    run_product_tests(session, "products and soak", "-n0", "tests/trials")
 
 
 @full_session

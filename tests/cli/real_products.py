@@ -199,7 +199,8 @@ class Servers:
 
     def type(self, command: str, name: str) -> str:
         """Run a command against this server and return its output. Raises Refused."""
-        done = subprocess.run(command.split(), env=self.environment(name), capture_output=True, text=True, check=False)
+        shell = ["bash", "-c", command]
+        done = subprocess.run(shell, env=self.environment(name), capture_output=True, text=True, check=False)
         if done.returncode:
             raise Refused(f"{command}: {(done.stderr or done.stdout).strip()[:200]}")
         return done.stdout

@@ -144,4 +144,5 @@ def test_snapshot_scenario_is_vacuous_without_a_snapshot(product, threshold, ver
         *COMMAND, "run", "snapshot-catch-up", "-live", f"-on={product}", *settings, "-json", directory=tmp_path
     )
     report = json.loads(done.stdout)
-    assert (report["verdict"], report["checked"]["snapshot_installs"] > 0) == (verdict, verdict == "pass"), report
+    assert report["verdict"] == verdict, done.stdout
+    assert (report["checked"]["snapshot_installs"] > 0) == (verdict == "pass")

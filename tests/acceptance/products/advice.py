@@ -23,7 +23,9 @@ from tests.cli.real_etcd import Etcd
 from tests.cli.real_products import PRODUCTS, Consul, Servers, Vault, wait_until
 from tests.ops.plan.plans import plan
 
-READING_CALLS = {"/v3/cluster/member/list", "/v3/maintenance/status"}  # the gateway of etcd takes only POST
+# etcd's gateway only accepts POST.
+READING_CALLS = {"/v3/cluster/member/list", "/v3/maintenance/status", "/v3/kv/range"}
+READING_BODIES = {"{}", r"{\"key\": \"aGVhbHRo\", \"count_only\": true}"}  # as strace prints them
 
 
 def _happens(condition: Callable[[], object], within_s: float = 120) -> bool:
@@ -266,14 +268,16 @@ def etcd_members(folder: Path) -> Iterator[Row]:
             cluster.processes[name].wait()
             _shell(cluster, update.replace("n1", name).replace("URL", url), other)
             cluster.start(name)
-            healthy = _shell(cluster, steps[-1].command, other).count(" is healthy")
+            _shell(cluster, steps[-1].command, other)
+            healthy = _shell(cluster, "etcdctl endpoint health --cluster", other).count(" is healthy")
             right = healthy == 3 and url in _shell(cluster, facts.members, other)
             yield Row(f"readdress {role}", f"{healthy} healthy", _described(steps), right)
         for command in (
             facts.status_command,
             *(_explain_commands("etcd", cause)[0] for cause in ("inconsistent", "other-cluster")),
         ):
-            yield Row("a look", "it answers", command, cluster.clients[other] in _shell(cluster, command, other))
+            output = _shell(cluster, command.replace("REVISION", "1"), other)
+            yield Row("a look", "it answers", command, cluster.clients[other] in output)
         cluster.kill(follower)
         _shell(
             cluster, remove := _command(_etcd_says("permanently lost", cluster, other), "etcdctl member remove"), other
@@ -316,7 +320,7 @@ def _sent(folder: Path, state: str, env: Mapping[str, str] | None, *words: str) 
         calls = re.findall(r"\(\d+<(?:TCP|UDP|socket).*?\]>, (.*)", record.read_text())
         assert calls, command
         sent |= {re.sub(r'^"|( HTTP/1\.1|", \d+).*', "", call) for call in calls}
-    reading = {"{}", *(f"POST {path}" for path in READING_CALLS)}
+    reading = {*READING_BODIES, *(f"POST {path}" for path in READING_CALLS)}
     return Row(
         f"requests: {state}",
         ", ".join(sorted(sent)),

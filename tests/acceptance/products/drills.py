@@ -27,7 +27,8 @@ OUTAGES = {  # the arguments of each run, and words that its output must have
     "nomad": {"outage-recovery": "PASS", "rolling-restart": "PASS"},
     "consul": {
         "outages/consul-rolling-reboot -set=optional=[dead_after]": "PASS",
-        "outages/k8s-new-addresses -set=needs=[]": r"until \{leader: one\} timed out",
+        # The outage always lasts 20 s. Whether the repair then works depends on a race in Consul.
+        "outages/k8s-new-addresses -set=needs=[]": r"No leader for [2-9]\d\b",
         "outages/k8s-new-addresses -set=cluster.retry_join=true": "PASS",
         "outage-recovery": "PASS",
         "outages/roblox-2021": "doesn't support disk: slow, disk: repair, transfer",

@@ -114,7 +114,9 @@ class EtcdCluster:
             self.start(name)
 
     def _remove(self, name: str) -> None:
-        self.member("remove", self._id(name))
+        # A member can exit before it responds to its own removal.
+        others = [voter for voter in self.voters if voter != name]
+        self.member("remove", self._id(name), servers=others or None)
         del self._peers[name]  # a new member needs the exact list of current members
 
     def _readdress(self, names: list[str]) -> None:
@@ -145,10 +147,10 @@ class EtcdCluster:
         while self._ctl("endpoint", "status", timeout_s=2.0, servers=self.up).returncode and time.monotonic() < end:
             time.sleep(0.1)
 
-    def member(self, *words: str) -> None:
+    def member(self, *words: str, servers: Iterable[str] | None = None) -> None:
         """Change the members. Raises Refused if etcd still refuses after its usual waits, such as 5 s of connection."""
         end = time.monotonic() + SETTLED_S
-        while (done := self._ctl("member", *words, timeout_s=SETTLED_S)).returncode:
+        while (done := self._ctl("member", *words, timeout_s=SETTLED_S, servers=servers)).returncode:
             answer = done.stderr.strip().splitlines()[-1]
             if not any(text in answer for text in TRANSIENT_ERRORS) or time.monotonic() > end:
                 raise Refused(answer)
