@@ -1,5 +1,6 @@
 """Snapshot transfers and ACL resets use the simulated disk."""
 
+import json
 import re
 
 import aiohttp
@@ -66,3 +67,22 @@ def test_acls_are_enforced_and_can_be_reset():
             world.disk(name).files.write(SERVER_DIR / RESET_FILE, re.search(r"index: (\d+)", text)[1].encode())
         token = request(world, "n1", "/v1/acl/bootstrap", "POST")["SecretID"]
         assert request(world, "n1", "/v1/var/key", token=token)["Items"] == {"value": "first"}
+
+
+def test_restore_through_a_joining_server_keeps_the_current_lock_holder():
+    def change_lock(operation, **lock):
+        return request(world, "n1", f"/v1/var/job?lock-{operation}", "PUT", json.dumps({"Lock": lock}))
+
+    with AgentWorld(1) as world:
+        settle(world)
+        earlier_holder = change_lock("acquire", TTL="1m")["Lock"]["ID"]
+        archive = request(world, "n1", SNAPSHOT)
+        change_lock("release", ID=earlier_holder)
+        holder = change_lock("acquire", TTL="1m")["Lock"]["ID"]
+        world.pause("n1")
+        world.add("n2", {"server.bootstrap_expect": 0})
+        world.run(0.2)
+        assert world.servers["n2"].agent.is_waiting
+        world.timeline.at(world.now + 0.2, world.resume, "n1")
+        request(world, "n2", SNAPSHOT, "PUT", archive)
+        assert change_lock("renew", ID=holder)["Lock"]["ID"] == holder

@@ -107,6 +107,10 @@ async def _receive_and_restore(
 async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork, file: BinaryIO) -> HttpResponse:
     min_index = _min_index(request.query)
     check_region(request.query, info)
+    if not info.history_id:  # A new server learns its history when it joins, and the archive's is compared with it.
+        joined = await work.request(ReadMembership())
+        if joined.kind != OK:
+            return failure_response(joined)
     peer_protocol = info.node.status(measured=False)["peer_protocol"]
     try:
         meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
