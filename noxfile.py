@@ -127,8 +127,8 @@ def products_soak(session: nox.Session) -> None:
 
 @full_session
 def trials(session: nox.Session) -> None:
-    """Repeat a fixed set of blind trials. Each batch uses the whole machine, so nothing else runs beside it."""
-    run_product_tests(session, "products and soak", "-n0", "tests/trials")
+    """Repeat a fixed set of blind trials. Each batch uses the whole machine, so they run one at a time."""
+    run_product_tests(session, "products and soak", "-n0", "--override-ini=testpaths=tests/trials")
 
 
 @full_session

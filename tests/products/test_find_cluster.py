@@ -205,9 +205,13 @@ def test_sealed_vault_is_reported(servers: Callable[[], Stub], capsys: Capture) 
 @pytest.mark.parametrize(
     ("product", "path", "permission"),
     [
-        (NOMAD, "/v1/operator/raft/configuration", "a token with operator:read: set NOMAD_TOKEN"),
-        (CONSUL, "/v1/operator/raft/configuration", "a token with operator:read: set CONSUL_HTTP_TOKEN"),
-        (VAULT, VAULT_CONFIGURATION, 'has "read" for sys/storage/raft/configuration: set VAULT_TOKEN'),
+        (NOMAD, "/v1/operator/raft/configuration", "a token with operator:read and agent:read: set NOMAD_TOKEN"),
+        (CONSUL, "/v1/operator/raft/configuration", "a token with operator:read and agent:read: set CONSUL_HTTP_TOKEN"),
+        (
+            VAULT,
+            VAULT_CONFIGURATION,
+            "sys/storage/raft/configuration, sys/storage/raft/autopilot/state, and sys/metrics: set VAULT_TOKEN",
+        ),
     ],
 )
 def test_access_denied_reports_missing_permission(

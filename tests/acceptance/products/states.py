@@ -19,8 +19,16 @@ from tests.cli.real_products import PRODUCTS, Refused, Servers, Vault, wait_unti
 HEALTHY = r"(?m)^Healthy: leader n\d, 3/3 servers up, tolerates 1 failure$"
 CONSUL_ACL = {"enabled": True, "default_policy": "deny", "tokens": {"master": "root", "agent": "root"}}
 _ACL_RULES = {
-    "nomad": {"operator:read": 'operator {policy = "read"}', "agent:read": 'agent {policy = "read"}'},
-    "consul": {"operator:read": 'operator = "read"', "agent:read": 'agent_prefix "" {policy = "read"}'},
+    "nomad": {
+        "operator:read": 'operator {policy = "read"}',
+        "agent:read": 'agent {policy = "read"}',
+        "node:read": 'node {policy = "read"}',
+    },
+    "consul": {
+        "operator:read": 'operator = "read"',
+        "agent:read": 'agent_prefix "" {policy = "read"}',
+        "node:read": 'node_prefix "" {policy = "read"}',
+    },
 }
 
 
@@ -86,6 +94,8 @@ def followers(folder: Path, product: str) -> Iterator[Row]:
             servers.type(command, other)
         servers.signal(signal.SIGSTOP, broken)
         yield asked("follower frozen", "2 answer", _without_at_follower(broken), servers.environment(other))
+        addresses = servers.address_option(other, leader)
+        yield asked("follower frozen, leader given", "2 answer", without(broken), servers.environment(other), addresses)
         servers.signal(signal.SIGCONT, broken)
         _settle(servers)
         leader, other, broken = roles(servers)
@@ -148,7 +158,7 @@ def seals(folder: Path) -> Iterator[Row]:
 
 
 def _token(servers: Servers, rights: list[str]) -> str:
-    name = "why"
+    name = f"p{len(rights)}"
     if servers.program == "vault":
         rules = " ".join(f'path "{path}" {{capabilities = ["read"]}}' for path in rights)
         servers.ask("n1", f"/v1/sys/policies/acl/{name}", {"policy": rules}, "PUT", 30)
@@ -173,10 +183,13 @@ def tokens(folder: Path, product: str) -> Iterator[Row]:
         for case, token in (("none", ""), ("wrong", "11111111-2222-3333-4444-555555555555")):
             yield (row := asked(f"token: {case}", "403", "(?s)403.*needs a token", env(token)))
         (advice,) = re.findall("needs a token.*", row.said)
-        token = _token(servers, re.findall(r"\w+:read|sys/[\w/]+", advice))
+        rights = re.findall(r"\w+:read|sys/[\w/]+", advice)
+        token = _token(servers, rights)
         addresses = servers.address_option(*servers.processes)
         yield asked("token: as advised", "it is enough", HEALTHY, env(token), addresses)
         if product != "vault":
+            gossip_token = _token(servers, [*rights, "node:read"])
+            yield asked("token: also node:read", "it is enough", HEALTHY, env(gossip_token), addresses)
             servers.signal(signal.SIGKILL, "n1", "n2")
             yield asked("token: as advised, two of 3 killed", "1 runs", "^No leader: ", env(token))
 

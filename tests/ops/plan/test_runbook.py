@@ -159,9 +159,9 @@ def test_former_member_is_wiped_before_it_rejoins() -> None:
 
 
 def test_runbook_waits_for_autopilot() -> None:
-    sections = runbook(plan(model("nomad", 5), "stop n4; wait 30s; stop n5; wait 30s; wait 30s; start n4; promote n4"))
+    sections = runbook(plan(model("nomad", 5), "stop n4; wait 30s; stop n5; wait 50s; wait 50s; start n4; promote n4"))
     assert [step.seconds or step.expect for step in sections[2].steps[2:]] == [
-        60,
+        100,
         {"absent": ["n4"]},
         {"absent": ["n5"]},
     ]

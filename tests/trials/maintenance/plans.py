@@ -34,7 +34,7 @@ _VERB_WEIGHTS = {
     "isolate": 0.5,
 }
 _SELECTOR_WEIGHTS = {"leader": 6, "follower": 4, "follower:2": 2, "any": 1, "minority": 1, "majority": 0.5, "all": 0.5}
-_WAIT_SECONDS = (2, 5, 10, 30, 60)
+_WAIT_SECONDS = (2, 5, 10, 30, 100)
 
 
 @dataclass
