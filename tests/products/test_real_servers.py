@@ -111,6 +111,19 @@ def test_consul_leader_leaves_without_leadership_transfer(tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.parametrize("product", ["nomad", "consul", "vault", "etcd"])
+def test_next_leader_does_not_add_back_a_server_that_left(tmp_path, product):
+    needs(product)
+    steps = [{"put": 1}, {"leave": "leader", "as": "old"}, {"until": {"leader": "one"}, "within": "30s"}, {"run": "3s"}]
+    if product in ("nomad", "consul"):
+        removal = {"delete": "/v1/operator/raft/peer?id=${old}"}
+        steps.append({"operator": removal, "status": 500, "body": "was not found in the Raft configuration"})
+    scenario = {"name": "x", "steps": steps, "expect": {"voters": 2, "acked": "present"}}
+    (tmp_path / "x.yaml").write_text(json.dumps(scenario))
+    done = run_isolated(*COMMAND, "run", "x.yaml", "-live", f"-on={product}", "-slack=4", directory=tmp_path)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
 def test_pytest_option_runs_fixture_on_nomad(tmp_path):
     needs("nomad")
     (tmp_path / "test_mine.py").write_text(TEST)

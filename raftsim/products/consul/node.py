@@ -36,6 +36,7 @@ class Consul(GossipNode):
         return self.shared_configuration() | {
             "node_name": plan.name,
             "server": True,
+            "skip_leave_on_interrupt": False,  # SIGINT makes the server leave the cluster, and SIGTERM only stops it.
             "bootstrap_expect": self.bootstrap_expect,
             "bind_addr": self.peer_host,
             "advertise_addr": LOOPBACK,

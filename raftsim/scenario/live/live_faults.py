@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import signal
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import fields, replace
@@ -18,6 +19,7 @@ from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_faults import LocalFaults
 from raftsim.network.addresses import endpoint
+from raftsim.products.hashicorp.gossip_node import GossipNode
 from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
 from raftsim.scenario.live.fault_state import FOREVER_S, DesiredFaults, LiveFaultState
@@ -32,6 +34,7 @@ from raftsim.server.faults.link_model import Link, NetworkModel, zoned
 from raftsim.server.node_settings import NodeSettings
 
 PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # adds no delay or faults to the real link between two processes
+_LEAVE_TIMEOUT_S: Final = 20.0  # Consul gives up after 15 s, and Nomad sooner
 
 
 class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
@@ -51,6 +54,7 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
         self.zone_of = dict(servers.zone_of)
         self._network = scenario.network
         self._cuts: set[tuple[str, str]] = set()
+        self._leaving: set[str] = set()
         self._changes: LinkChanges = {}  # link model changes from active faults
         self._disk = scenario.disks.model if scenario.disks.given else None
         for name in cluster.nodes:
@@ -136,8 +140,17 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
         self.fault_state.before_stop(name)
         super().crash(name)
 
+    def leave_on_next_stop(self, name: str) -> None:
+        if isinstance(self.cluster.nodes[name], GossipNode):
+            self._leaving.add(name)
+
     def stop(self, name: str) -> None:
         self.fault_state.before_stop(name)
+        if name in self._leaving:
+            self._leaving.remove(name)
+            node = self.cluster.nodes[name]
+            node.signal(signal.SIGINT)  # Local servers are configured to leave on this signal.
+            node.wait(_LEAVE_TIMEOUT_S)
         super().stop(name)
 
     def restart(self, name: str) -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping, Sequence, Sized
-from typing import Any, Protocol
+from typing import Any, Protocol, runtime_checkable
 
 from raftsim.check import Operation
 from raftsim.check.violation import Violation
@@ -145,6 +145,14 @@ class Faults(Protocol):
         `members` maps each name to whether that server is a voter. Raises ValueError if the file can't currently be
         written.
         """
+
+
+@runtime_checkable
+class ProductFaults(Protocol):
+    """What steps additionally need from a target that can run a real product's servers."""
+
+    def leave_on_next_stop(self, name: str) -> None:
+        """Make a server leave its gossip pool, if it has one, the next time it stops."""
 
 
 class InvariantBroken(Exception):

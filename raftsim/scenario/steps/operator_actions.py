@@ -18,6 +18,7 @@ from raftsim.scenario.model.history_periods import Restore
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Call, Reply, change_members, remove_peer, transfer_leadership
 from raftsim.scenario.model.selectors import Selector
+from raftsim.scenario.model.target import ProductFaults
 from raftsim.scenario.steps.fault_actions import stop_server, transfer_if_leader
 from raftsim.scenario.steps.response_matching import expand_body, expand_references, format_reply, mismatch, value_at
 from raftsim.scenario.steps.run_context import Ended, RunContext, SavedState
@@ -70,10 +71,12 @@ class Remove:
             await _remove(context, name, self.retry_policy)
 
 
-async def _remove(context: RunContext, name: str, retry_policy: RetryPolicy) -> None:
+async def _remove(context: RunContext, name: str, retry_policy: RetryPolicy, *, trusts_reply: bool = False) -> None:
     id = context.target.ids[name]
 
     def is_done(view: ObservedState, reply: Reply) -> bool:
+        if trusts_reply and reply.outcome == OK:
+            return True
         # If the server was never seen as a member, a configuration without it may predate its addition.
         groups = view.server_groups
         return groups.configurations.excludes(id) and (reply.outcome == OK or name in groups.removed)
@@ -101,9 +104,23 @@ class Leave:
             await self.retry_policy.wait_for_leader(context)
             _check_product(context, ((REMOVE, name),), stops=True)
             await transfer_if_leader(context, name)
-            await _remove(context, name, self.retry_policy)
-            await stop_server(context, name)
+            if context.runs_product:
+                await self._leave_product(context, name)
+            else:
+                await _remove(context, name, self.retry_policy)
+                await stop_server(context, name)
         context.announce("leave", self.server.text, servers, binding)
+
+    async def _leave_product(self, context: RunContext, name: str) -> None:
+        """Check the configuration last, because a leader can re-add the server until it has left the gossip pool."""
+        target, within_s = context.target, self.retry_policy.within_s
+        assert isinstance(target.faults, ProductFaults)
+        await _remove(context, name, self.retry_policy, trusts_reply=True)
+        target.faults.leave_on_next_stop(name)
+        await stop_server(context, name)
+        if not await context.wait(lambda view: view.server_groups.configurations.excludes(target.ids[name]), within_s):
+            problem = f"{name} was still a member {context.limit(within_s)} after it left"
+            raise context.timed_out(problem, within_s, context.advisor().on_servers(()))
 
 
 @dataclass(frozen=True, slots=True)
