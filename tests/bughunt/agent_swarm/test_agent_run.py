@@ -152,48 +152,49 @@ def test_old_disk_is_only_discarded_if_it_was_replaced_before_the_first_election
     assert (repair.DISCARDED_DISK in result.facts) == is_refused
 
 
-def test_servers_that_move_during_a_bootstrap_get_the_new_addresses():
+@pytest.fixture
+def deployment():
+    """Servers that haven't started, and whose addresses can change."""
     run = AgentRun(plan_of(bootstrap="local", raft_protocol=3))
-    deployment = run.deployment
-    with run.world as world:
-        for name in deployment.members:
-            deployment.start(name)
-        world.run(0.3)
-        assert not deployment.has_had_leader
-        for name in deployment.members:
-            deployment.move(name)
-        deployment.revive(deployment.members)
-        world.run(10)
-        assert world.leader()
+    with run.world:
+        yield run.deployment
 
 
-def test_server_that_moves_without_data_only_gets_a_corrected_list():
-    run = AgentRun(plan_of(bootstrap="local", raft_protocol=3))
-    deployment = run.deployment
-    with run.world as world:
-        deployment.start("n1")
-        world.run(1)
-        deployment.move("n1")
-        assert not deployment.joins_on_its_own("n1")
-        for name in deployment.members:
-            deployment.start(name)
-        world.run(10)
-        assert world.leader()
+def start_all(deployment, *, then_run_s):
+    for name in deployment.members:
+        deployment.start(name)
+    deployment.world.run(then_run_s)
 
 
-def test_moved_servers_get_no_help_once_their_new_addresses_are_stored():
-    run = AgentRun(plan_of(bootstrap="local", raft_protocol=3))
-    deployment = run.deployment
-    with run.world as world:
-        for name in deployment.members:
-            deployment.start(name)
-        world.run(3)
-        for name in deployment.members:
-            deployment.move(name)
-        deployment.revive(deployment.members)
-        assert not deployment.can_elect_unaided()
-        world.run(15)
-        assert deployment.can_elect_unaided()
+def move_all(deployment):
+    for name in deployment.members:
+        deployment.move(name)
+    deployment.revive(deployment.members)
+
+
+def test_servers_that_move_during_a_bootstrap_get_the_new_addresses(deployment):
+    start_all(deployment, then_run_s=0.3)
+    assert not deployment.has_had_leader
+    move_all(deployment)
+    deployment.world.run(10)
+    assert deployment.world.leader()
+
+
+def test_server_that_moves_without_data_only_gets_a_corrected_list(deployment):
+    deployment.start("n1")
+    deployment.world.run(1)
+    deployment.move("n1")
+    assert not deployment.joins_on_its_own("n1")
+    start_all(deployment, then_run_s=10)
+    assert deployment.world.leader()
+
+
+def test_moved_servers_get_no_help_once_their_new_addresses_are_stored(deployment):
+    start_all(deployment, then_run_s=3)
+    move_all(deployment)
+    assert not deployment.can_elect_unaided()
+    deployment.world.run(15)
+    assert deployment.can_elect_unaided()
 
 
 def test_hung_shutdown_fails_the_drill(monkeypatch):
