@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import zlib
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from io import BufferedReader
 from typing import Final, cast
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.ops.logs.reading.json_documents import is_document
-from raftsim.ops.logs.reading.parse_line import parse_line
+from raftsim.ops.logs.reading.parsed_line import ParsedLine
 from raftsim.trace.file import open_decompressed
 
 _HEAD_BYTES: Final = 1 << 16
@@ -32,6 +32,13 @@ def _read_head(path: str) -> bytes:
     return b""
 
 
+def _parse_head(text: str) -> Iterator[ParsedLine]:
+    # The parser loads data files, which take time and aren't available in a browser.
+    from raftsim.ops.logs.reading.parse_line import parse_line  # noqa: PLC0415
+
+    return map(parse_line, text.split("\n")[:_HEAD_LINES])
+
+
 def are_logs(paths: Sequence[str]) -> bool:
     """Return whether the files should be read as logs. That's the case unless the first one is missing or a trace."""
     if paths[0] == "-" or (os.path.exists(paths[0]) and not os.path.isfile(paths[0])):
@@ -43,7 +50,7 @@ def are_logs(paths: Sequence[str]) -> bool:
     if not first_line.startswith(b"{"):
         return True
     text = head.decode(errors="replace")
-    lines = map(parse_line, text.split("\n")[:_HEAD_LINES])
+    lines = _parse_head(text)
     return b'"schema"' not in first_line and (is_document(text) or any(line.timestamp or line.level for line in lines))
 
 
@@ -51,6 +58,6 @@ def reject_log(path: str) -> None:
     """Raise a Failure that suggests the right command if `path` is a server log."""
     if not os.path.isfile(path) or path.endswith((".yaml", ".yml")):
         return
-    lines = map(parse_line, _read_head(path).decode(errors="replace").split("\n")[:_HEAD_LINES])
+    lines = _parse_head(_read_head(path).decode(errors="replace"))
     if any(line.timestamp and line.level for line in lines):
         raise Failure(f"{path} is a server log. To analyze it, run: raftsim explain {path}", code=BAD_INPUT)

@@ -38,6 +38,7 @@ _EXCLUDED: Final = (  # These modules start processes or produce output that the
     "raftsim.scenario.agents.agent_target",
     "raftsim.scenario.live.live_faults",
     "raftsim.scenario.live.live_target",
+    "raftsim.ops.logs.reading.parse_line",
     "raftsim.report.recording",
     "raftsim.report.report_page",
     "raftsim.report.sweep_page",

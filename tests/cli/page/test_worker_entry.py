@@ -93,3 +93,25 @@ Searches().request("search", {json.dumps(body)!r}, print)
 """
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
     assert '"schema":"raftsim.trace' in done.stdout, done.stderr
+
+
+LIST_DATA_FILES = """
+import importlib, sys
+import raftsim
+from raftsim.web.static_site.python_archive import _imported_modules
+
+def report(event, args):
+    path = str(args[0]) if event == "open" else ""
+    if path.startswith(raftsim.__path__[0]) and ".py" not in path.rpartition("/")[2]:
+        print(path)
+
+sys.addaudithook(report)
+for name in _imported_modules():
+    if name.startswith("raftsim."):
+        importlib.import_module(name)
+"""
+
+
+def test_modules_load_without_data_files() -> None:
+    """The archive that a browser downloads contains only modules."""
+    assert subprocess.check_output([sys.executable, "-c", LIST_DATA_FILES], text=True) == ""
