@@ -98,7 +98,7 @@ def _with_joined_cuts(records: Iterable[Record]) -> Iterator[Record]:
     cuts: list[Record] = []
     is_any_cut = False
     for record in records:
-        verb = record.fields[0] if record.kind == events.FAULT else ""
+        verb = record.fields[0] if record.kind == events.FAULT and record.fields else ""
         if cuts and not (verb == "cut" and record.time == cuts[-1].time):
             yield _joined(cuts)
             cuts = []

@@ -229,7 +229,7 @@ def loss_text(reason: str) -> str:
 
 def disk_text(words: Sequence[str]) -> str:
     """Describe a disk fault, such as "is 50x slower", given the fields of its `fault` event."""
-    return phrase("disk", words[2], words, Names({}))
+    return phrase("disk", words[2], words, Names({})) if len(words) > 2 else ""
 
 
 def printable(text: str) -> str:
@@ -321,8 +321,9 @@ def _word(value: Any) -> str:
 def _fault(words: Sequence[str], names: Names) -> str:
     named = [" ".join(map(names, word.split(" "))).removesuffix(".0") for word in words]  # 2.0 becomes 2
     verb = named[0] if named else ""
-    if verb == "cuts":
-        return _cuts([link.split(" ") for link in named[1:]], names)
+    links = [link.split(" ") for link in named[1:]]
+    if verb == "cuts" and links and all(len(link) == 2 for link in links):
+        return _cuts(links, names)
     return phrase("fault", verb, named, names) if verb in WORDS["fault"] else " ".join(named)
 
 
@@ -351,7 +352,7 @@ _FORMS: Final[Mapping[str, Callable[[Any, Names], str]]] = {
     "fault": _fault,
     "first": lambda fields, _: str(_index_before(fields) + 1),
     "last": lambda fields, _: str(_index_before(fields) + len(fields["entries"])),
-    "list": lambda words, _: words.replace(" ", ", "),
+    "list": lambda words, _: (words or "").replace(" ", ", "),
     "loss": lambda reason, _: loss_text(reason),
     "members": lambda words, _: ", ".join(words[2:]),
     "message": message_text,

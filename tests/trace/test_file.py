@@ -17,6 +17,7 @@ from raftsim.trace.digest import Digest
 from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS, Event
 from raftsim.trace.file import BadTrace, TraceReader
 from raftsim.trace.record import Record
+from raftsim.trace.sentences import WORDS
 from tests.hypothesis_profiles import scaled_examples
 from tests.trace import runs
 
@@ -239,6 +240,14 @@ def is_readable(path: Path) -> bool:
     except BadTrace:
         return False
     return True
+
+
+@pytest.mark.parametrize("verb", [*WORDS["fault"], "cuts"])
+def test_explain_survives_a_fault_with_any_number_of_fields(verb: str, tmp_path: Path) -> None:
+    path, words = tmp_path / "t", [verb, "n1", "x", "x", "x"]
+    for length in range(len(words) + 1):
+        write(path, FIRST, PAUSE | {"node": "", "kind": "fault", "fields": words[:length]}, END)
+        assert main(["explain", str(path)]) == 0, length
 
 
 @pytest.mark.parametrize(("readable", "examples"), [(False, 10), (True, 60)], ids=["rejected", "accepted"])
