@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from raftsim.products.merge_outputs import merge
@@ -308,6 +308,7 @@ def documents(draw: st.DrawFn) -> Any:
 
 @settings(max_examples=scaled_examples(150))
 @given(documents())
+@example(json.loads(samples.RAFTSIM_STATUS.replace('"id": "10.5.0.1:4647"', '"id": ""')))
 def test_mutated_json_yields_valid_scenario_or_error(document: Any) -> None:
     try:
         text = scenario_of(read_document(document), "mine", "saved.json")

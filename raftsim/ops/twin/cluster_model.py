@@ -59,6 +59,8 @@ def _validate(servers: Sequence[Server], observed: Observed) -> None:
     for server in servers:
         if max(len(server.id), len(server.name)) > MAX_PRODUCT_TEXT:
             raise Unreadable(f"has an ID or a name that's longer than {MAX_PRODUCT_TEXT} characters")
+        if server.has_real_id and not server.id:
+            raise Unreadable("lists a server with an empty ID")
         if server.id in ids or (server.address and server.address in addresses):
             raise Unreadable(f"lists the server {server.id!r} or its address twice")
         ids.add(server.id)
