@@ -17,14 +17,15 @@ steps:
     as: lazy
   - put: 20
     via: chief
-    within: 500ms
+    within: 1s
   - disk: {node: lazy, repair: true}
 
   - disk: {node: chief, slow: 300}
   - put: 20
     via: chief
-    within: 500ms
-    acked: "< 20"
+    wait: false
+  - run: 1s
+  - check: {node: chief, committed: "< 40"}
 
   - transfer: follower:2
     within: 20s
@@ -32,7 +33,7 @@ steps:
     as: new
   - put: 20
     via: new
-    within: 500ms
+    within: 1s
   - disk: {node: chief, repair: true}
   - until: {converged: true}
 

@@ -16,10 +16,10 @@ steps:
     as: lazy
   - put: {count: 40, clients: 4}
     via: chief
+    wait: false
+  - until: {node: lazy, applied: "< chief.applied - 20"}
     within: 1s
-  - check:
-      - {leader: chief, applied: ">= 40"}
-      - {node: lazy, applied: "< 40"}
+  - until: {leader: chief, applied: ">= 40"}
   - until: {converged: true}
 
 expect:

@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from raftsim.agent.peers_json import PEERS_JSON, format_peers_json
 from raftsim.agent.process import DEAD, RUNNING
+from raftsim.base import system
 from raftsim.faults.fault import EffectCount
 from raftsim.faults.kinds.clocks import Clocks
 from raftsim.faults.kinds.disks import Disks
@@ -34,7 +35,6 @@ from raftsim.server.faults.link_model import Link, NetworkModel, zoned
 from raftsim.server.node_settings import NodeSettings
 
 PERFECT: Final = NetworkModel(delay=Uniform(0.0, 0.0))  # adds no delay or faults to the real link between two processes
-_LEAVE_TIMEOUT_S: Final = 20.0  # Consul gives up after 15 s, and Nomad sooner
 
 
 class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
@@ -54,7 +54,6 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
         self.zone_of = dict(servers.zone_of)
         self._network = scenario.network
         self._cuts: set[tuple[str, str]] = set()
-        self._leaving: set[str] = set()
         self._changes: LinkChanges = {}  # link model changes from active faults
         self._disk = scenario.disks.model if scenario.disks.given else None
         for name in cluster.nodes:
@@ -140,18 +139,18 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
         self.fault_state.before_stop(name)
         super().crash(name)
 
-    def leave_on_next_stop(self, name: str) -> None:
-        if isinstance(self.cluster.nodes[name], GossipNode):
-            self._leaving.add(name)
-
     def stop(self, name: str) -> None:
         self.fault_state.before_stop(name)
-        if name in self._leaving:
-            self._leaving.remove(name)
-            node = self.cluster.nodes[name]
-            node.signal(signal.SIGINT)  # Local servers are configured to leave on this signal.
-            node.wait(_LEAVE_TIMEOUT_S)
         super().stop(name)
+
+    def start_leaving(self, name: str) -> bool:
+        node = self.cluster.nodes[name]
+        if not isinstance(node, GossipNode):
+            return False
+        self.fault_state.before_stop(name)
+        node.signal(signal.SIGINT)  # Local servers are configured to leave on this signal.
+        node.signal(system.SIGCONT)  # It may be paused.
+        return True
 
     def restart(self, name: str) -> None:
         self.fault_state.before_restart(name)

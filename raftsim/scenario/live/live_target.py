@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
-from concurrent.futures import Future, ThreadPoolExecutor
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from math import inf
@@ -85,6 +85,7 @@ class LiveTarget:
         self._requests = ThreadPoolExecutor(MAX_CLIENTS + 1)
         self._polls = ThreadPoolExecutor(MAX_SERVERS)
         self._statuses: dict[str, ServerStatus | None] = {}
+        self._status_reads: dict[str, Future[ServerStatus | None]] = {}  # those whose results haven't been used
         self._polled = 0.0  # when the statuses were last polled
         self._started = time.monotonic()
         self._live_clients = LiveClients(cluster, self.now, self)
@@ -204,12 +205,35 @@ class LiveTarget:
         """
         for _ in range(2):
             before = _ready_leaders(self._statuses)
-            self._statuses.update(zip(self.names, self._polls.map(self._status, self.names), strict=True))
+            self._read_statuses()
             if _ready_leaders(self._statuses) <= before:
                 break
         if any(not hold.over for hold in self.faults.holds):
             self.faults.fault_state.refresh()
         self._polled = time.monotonic()
+
+    def _read_statuses(self) -> None:
+        """Update every server's status, except for a server that a `slow` fault keeps busy.
+
+        Steps send their requests between polls, so waiting for such a server would slow them down to its pace. After
+        `discard_statuses`, every status is current.
+        """
+        for name in list(self._status_reads):
+            self._finish_read(name, 0.0)
+        started = [name for name in self.names if name not in self._status_reads]
+        self._status_reads |= {name: self._polls.submit(self._status, name) for name in started}
+        for name in started:
+            self._finish_read(name, POLL_S)
+
+    def _finish_read(self, name: str, slow_timeout_s: float) -> None:
+        read = self._status_reads[name]
+        faults = self.faults.fault_state.desired.get(name)
+        is_slow = faults is not None and faults.apply_s > 0
+        was_discarded = self._polled == -inf
+        if was_discarded or not is_slow or wait([read], slow_timeout_s).done:
+            self._statuses[name] = self._status_reads.pop(name).result()
+        elif self._cluster.nodes[name].state() != RUNNING:
+            self._statuses[name] = None
 
     def _status(self, name: str) -> ServerStatus | None:
         if self._cluster.nodes[name].state() != RUNNING:

@@ -151,8 +151,8 @@ class Faults(Protocol):
 class ProductFaults(Protocol):
     """What steps additionally need from a target that can run a real product's servers."""
 
-    def leave_on_next_stop(self, name: str) -> None:
-        """Make a server leave its gossip pool, if it has one, the next time it stops."""
+    def start_leaving(self, name: str) -> bool:
+        """Tell a server to leave its gossip pool and exit. Return False if the product has no gossip pool."""
 
 
 class InvariantBroken(Exception):

@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any, Final
 from urllib.parse import quote
 
-from raftsim.faults.kinds.processes import Wipe
+from raftsim.faults.kinds.processes import Stop, Wipe
 from raftsim.products.facts import Membership
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.direct_reads import read_in_call
@@ -28,6 +28,7 @@ from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 RETRY_DELAY_S: Final = 0.5  # delay between attempts when `retry` is set
 AUTOPILOT_S: Final = 15.0  # autopilot promotes a server after it has been healthy for 10 s
+LEAVE_S: Final = 20.0  # Consul exits at most 15 s after it starts to leave, and Nomad sooner
 
 
 @dataclass(frozen=True, slots=True)
@@ -116,7 +117,9 @@ class Leave:
         target, within_s = context.target, self.retry_policy.within_s
         assert isinstance(target.faults, ProductFaults)
         await _remove(context, name, self.retry_policy, trusts_reply=True)
-        target.faults.leave_on_next_stop(name)
+        context.prepare_for(Stop(name))
+        if target.faults.start_leaving(name) and not await context.wait(lambda _: not target.is_up(name), LEAVE_S):
+            raise context.violated(f"{name} didn't leave the gossip pool within {context.limit(LEAVE_S)}", LIVENESS)
         await stop_server(context, name)
         if not await context.wait(lambda view: view.server_groups.configurations.excludes(target.ids[name]), within_s):
             problem = f"{name} was still a member {context.limit(within_s)} after it left"

@@ -10,6 +10,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.product_node import ProductNode
+from raftsim.scenario.language.load import parse
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.live_target import LiveTarget
 from raftsim.scenario.live_runner import run_live
@@ -24,8 +25,8 @@ def test_followers_are_repolled_after_a_leader_change() -> None:
         "n1": iter([{"ready": True, "term": 1}] * 3),
         "n2": iter([{"ready": False, "term": 1, "leader": leader} for leader in (None, "n1", "n1")]),
     }
-    target = SimpleNamespace(names=list(answers), _statuses={}, _status=lambda name: next(answers[name]))
-    target._polls, target.faults = SimpleNamespace(map=map), SimpleNamespace(holds=[])
+    target = SimpleNamespace(_statuses={}, faults=SimpleNamespace(holds=[]))
+    target._read_statuses = lambda: target._statuses.update({name: next(answers[name]) for name in answers})
     LiveTarget._poll(target)
     assert target._statuses["n2"]["leader"] == "n1"
     LiveTarget._poll(target)  # reads once, since the leader is known
@@ -66,3 +67,19 @@ def test_failure_reports_a_relay_stall(programs, monkeypatch, stall_s, is_mentio
     report = run_live(scenario_on(programs / "etcd", "{check: {leader: one}}"), 0, 1.0, print)
     assert report.verdict == "violated"
     assert ("relays stalled" in report.reason) == is_mentioned
+
+
+@pytest.mark.integration
+@pytest.mark.live
+def test_step_starts_with_the_current_status_of_a_slow_server() -> None:
+    text = """
+        name: x
+        cluster: {nodes: 1}
+        steps:
+          - until: {leader: one}
+          - slow: {node: n1, apply: 200ms}
+          - put: {count: 5, clients: 5}
+          - check: {node: n1, applied: ">= 7"}
+    """
+    report = run_live(parse(text, "x.yaml"), 0, 10.0, print)
+    assert report.verdict == "pass", report.reason
