@@ -24,7 +24,7 @@ steps:
   - run: 5s
   - transfer: second
     within: 30s
-    retry: 30s
+    retry: 90s
   - run: 30s
   - disk: {node: [chief, second], repair: true}
   - until: {converged: true}
