@@ -8,7 +8,7 @@ from concurrent.futures import Executor
 from contextvars import Context
 from typing import Any, Final, TypeVar
 
-from raftsim.agent_sim.process_sockets import ProcessSockets, is_hostname
+from raftsim.agent_sim.process_sockets import ProcessSockets, TcpOption, is_hostname
 from raftsim.network.resolver import Lookup
 from raftsim.sim.server_clock import SimClock
 from raftsim.virtual.cpython_internals import SteppedLoop
@@ -23,6 +23,8 @@ _EXECUTOR_S: Final = 0.0002
 
 class ProcessLoop(SteppedLoop, VirtualLoop):
     """A loop with simulated signals, DNS, and executor. The executor has no threads, which would survive a kill."""
+
+    tcp_options = TcpOption  # See `set_tcp_options`.
 
     def __init__(self, clock: SimClock, sockets: ProcessSockets, lookup: Lookup) -> None:
         super().__init__(sockets.timeline, sockets, Failure(), lambda _: None)

@@ -5,17 +5,21 @@ from __future__ import annotations
 import errno
 import socket
 from collections.abc import Callable
+from enum import IntEnum
 from random import Random
-from typing import Any, Final
+from typing import Any
 
 from raftsim.agent_sim.tcp import ANY_IP, End, Interface
 from raftsim.network.addresses import has_name, join_address
 from raftsim.virtual.isolation import refusal
 from raftsim.virtual.sockets import Network, TcpSocket
 
-# An agent only sets the options that the real system has.
-_USER_TIMEOUT: Final = getattr(socket, "TCP_USER_TIMEOUT", None)
-_KEEPALIVE_IDLE: Final = getattr(socket, "TCP_KEEPIDLE", getattr(socket, "TCP_KEEPALIVE", None))
+
+class TcpOption(IntEnum):
+    """The options that a simulated host supports on every system, with their Linux numbers."""
+
+    TCP_KEEPIDLE = 4
+    TCP_USER_TIMEOUT = 18
 
 
 def is_hostname(host: str) -> bool:
@@ -62,9 +66,9 @@ class _Socket(TcpSocket):
         level, option, value = arguments
         if level != socket.IPPROTO_TCP or not isinstance(self._end, End):
             return
-        if option == _USER_TIMEOUT:
+        if option == TcpOption.TCP_USER_TIMEOUT:
             self._end.set_user_timeout(value / 1000)
-        elif option == _KEEPALIVE_IDLE:
+        elif option == TcpOption.TCP_KEEPIDLE:
             self._end.set_keepalive(value)
 
     def reset(self) -> None:

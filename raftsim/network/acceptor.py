@@ -19,6 +19,7 @@ from raftsim.network.addresses import join_address
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.file_budget import FileBudget, Share
 from raftsim.network.resolver import Resolver
+from raftsim.network.tcp_options import set_tcp_options
 
 KEEPALIVE_IDLE_S: Final = 15
 KEEPALIVE_INTERVAL_S: Final = 5
@@ -211,6 +212,4 @@ def _configure(sock: socket.socket) -> None:
     sock.settimeout(0)
     with suppress(OSError):  # the other end may have already reset the connection
         sock.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-        for name, value in _TCP_OPTIONS.items():
-            if hasattr(socket, name):
-                sock.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
+        set_tcp_options(sock, _TCP_OPTIONS)

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import cast
 
 from raftsim.network.rpc_port import RpcPort
+from raftsim.network.tcp_options import set_tcp_options
 from raftsim.network.wire.frames import MAX_FIRST_BYTES, FrameDecoder
 
 
@@ -35,8 +36,7 @@ class Connection(asyncio.Protocol):
         with contextlib.suppress(OSError):  # the peer may have already closed the socket
             sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             # Linux only. Without this, recovery from a partition has to wait for TCP's retransmission backoff.
-            if hasattr(socket, "TCP_USER_TIMEOUT"):
-                sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, int(self.limits.unacknowledged_s * 1000))
+            set_tcp_options(sock, {"TCP_USER_TIMEOUT": int(self.limits.unacknowledged_s * 1000)})
 
     def connection_lost(self, _error: Exception | None) -> None:
         self.ended.set()

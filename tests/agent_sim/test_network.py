@@ -1,7 +1,5 @@
 """Real agents under link and DNS faults."""
 
-import pytest
-
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.faults.kinds.links import ChangeLinks, Isolate
 from raftsim.server.faults.delays import Uniform
@@ -42,7 +40,6 @@ def test_peers_reconnect_while_their_dns_fails():
         assert f"DNS lookup of {follower}.test failed" in world.output(leader)
 
 
-@pytest.mark.linux  # Without TCP_USER_TIMEOUT, the connection to the old address outlasts this test.
 def test_peers_follow_a_name_to_its_new_address():
     with AgentWorld(hostnames=True) as world:
         leader, follower, _ = settle(world)

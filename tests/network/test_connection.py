@@ -83,14 +83,14 @@ def rpc_port(**limits: Any) -> RpcPort:
     return port
 
 
-def test_nagle_algorithm_is_disabled() -> None:
+async def test_nagle_algorithm_is_disabled() -> None:
     with socket.socket() as sock:
         FakeTransport(Connection(rpc_port()), sock=sock)
         assert sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY)
 
 
 @pytest.mark.linux
-def test_timeout_for_unacknowledged_data_is_set() -> None:
+async def test_timeout_for_unacknowledged_data_is_set() -> None:
     with socket.socket() as sock:
         FakeTransport(Connection(rpc_port(unacknowledged_s=7)), sock=sock)
         assert sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT) == 7000
