@@ -17,6 +17,7 @@ ALLOWED = {
     "network/acceptor.py": {"connect_accepted_socket", "create_server", "getaddrinfo", "socket"},
     "network/dialer.py": {"create_connection"},
     "network/resolver.py": {"getaddrinfo"},
+    "network/tcp_options.py": {"socket"},  # only as a type
     "http/region_client.py": {"ClientSession", "TCPConnector"},  # with the server's resolver and file budget
     "agent/address_templates.py": {"socket"},  # inspects local interfaces
     "agent/free_ports.py": {"create_connection", "socket"},  # reserves local ports before the server starts
