@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 import time
+from concurrent.futures import Future
 from contextlib import closing
 from types import SimpleNamespace
 
 import pytest
 
+from raftsim.agent.process import RUNNING
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.product_node import ProductNode
-from raftsim.scenario.language.load import parse
 from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.live.live_target import LiveTarget
 from raftsim.scenario.live_runner import run_live
@@ -69,17 +70,22 @@ def test_failure_reports_a_relay_stall(programs, monkeypatch, stall_s, is_mentio
     assert ("relays stalled" in report.reason) == is_mentioned
 
 
-@pytest.mark.integration
-@pytest.mark.live
-def test_step_starts_with_the_current_status_of_a_slow_server() -> None:
-    text = """
-        name: x
-        cluster: {nodes: 1}
-        steps:
-          - until: {leader: one}
-          - slow: {node: n1, apply: 200ms}
-          - put: {count: 5, clients: 5}
-          - check: {node: n1, applied: ">= 7"}
-    """
-    report = run_live(parse(text, "x.yaml"), 0, 10.0, print)
-    assert report.verdict == "pass", report.reason
+class BusyRead(Future):
+    """A status request that only completes if the caller blocks on it."""
+
+    def result(self, _timeout=None):
+        return {"ready": False, "applied_index": 10}
+
+
+def test_slow_server_is_only_awaited_after_statuses_are_discarded() -> None:
+    target = LiveTarget.__new__(LiveTarget)
+    target._cluster = SimpleNamespace(nodes={"n1": SimpleNamespace(state=lambda: RUNNING)})
+    target.faults = SimpleNamespace(fault_state=SimpleNamespace(desired={"n1": SimpleNamespace(apply_s=1)}), holds=[])
+    target._polls = SimpleNamespace(submit=lambda *_: BusyRead())
+    target._statuses = {"n1": {"ready": False, "applied_index": 9}}
+    target._status_reads, target._polled = {}, 0.0
+    target._poll()
+    assert target._statuses["n1"]["applied_index"] == 9
+    target.discard_statuses()
+    target._poll()
+    assert target._statuses["n1"]["applied_index"] == 10
