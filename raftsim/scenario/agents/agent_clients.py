@@ -13,7 +13,7 @@ from typing import Final
 import aiohttp
 
 from raftsim.agent.acl_settings import RESET_FILE
-from raftsim.agent_sim.client_context import ClientContext
+from raftsim.agent_sim.client_context import ClientContext, send_once
 from raftsim.agent_sim.disk import SERVER_DIR
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.scenario.live.server_links import SETTINGS, ServerLinks
@@ -130,7 +130,7 @@ async def _send_http(context: ClientContext, url: str, call: Call) -> Reply:
     headers = {"X-Nomad-Token": call.token} if call.token else {}
     try:
         async with (
-            context.http(timeout=_TIMEOUT, middlewares=(_without_retry,), headers=headers) as session,
+            context.http(timeout=_TIMEOUT, middlewares=(send_once,), headers=headers) as session,
             session.request(call.method, url + call.target, data=_stream(call.body), allow_redirects=False) as response,
         ):
             outcome = outcome_of(response.status, response.headers.get(OUTCOME))
@@ -143,13 +143,3 @@ async def _send_http(context: ClientContext, url: str, call: Call) -> Reply:
 
 def _stream(body: bytes) -> BytesIO | None:
     return BytesIO(body) if body else None  # aiohttp warns about a large body that's passed as bytes.
-
-
-async def _without_retry(request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType) -> aiohttp.ClientResponse:
-    """Keep aiohttp from resending a PUT or DELETE, which would hide that the first attempt may have taken effect."""
-    try:
-        return await send(request)
-    except aiohttp.ClientConnectorError:
-        raise
-    except (aiohttp.ClientOSError, aiohttp.ServerDisconnectedError) as error:
-        raise aiohttp.ClientConnectionError(str(error)) from error

@@ -10,7 +10,7 @@ from urllib.parse import parse_qsl
 import aiohttp
 from aiohttp.http_exceptions import ContentEncodingError
 
-from raftsim.agent_sim.client_context import ClientContext
+from raftsim.agent_sim.client_context import ClientContext, send_once
 from raftsim.bughunt.agent_swarm.oracle import archives, operator_checks, status_checks
 from raftsim.bughunt.agent_swarm.oracle.http_checks import check_response, outcome_of, parsing
 from raftsim.bughunt.agent_swarm.oracle.reply import Reply
@@ -72,7 +72,7 @@ class HttpApi:
         self._session = self._new_session()
 
     def _new_session(self) -> aiohttp.ClientSession:
-        return self._context.http(middlewares=[_send_once], timeout=aiohttp.ClientTimeout())
+        return self._context.http(middlewares=[send_once], timeout=aiohttp.ClientTimeout())
 
     async def request(
         self,
@@ -149,18 +149,3 @@ def _ignore_failed_uploads() -> None:
             report(loop, context)
 
     loop.set_exception_handler(handle)
-
-
-async def _send_once(request: aiohttp.ClientRequest, handler: aiohttp.ClientHandlerType) -> aiohttp.ClientResponse:
-    """Replace the errors after which aiohttp resends a PUT or DELETE, which could apply a write twice."""
-    try:
-        return await handler(request)
-    except aiohttp.ClientConnectorError:
-        raise
-    except (aiohttp.ClientOSError, aiohttp.ServerDisconnectedError) as error:
-        raise aiohttp.ClientConnectionError(str(error)) from error
-    except AttributeError as error:
-        # On Python 3.12 and later, aiohttp reads from a released connection if an upload fails immediately.
-        if (error.obj, error.name) != (None, "read"):
-            raise
-        raise aiohttp.ClientConnectionError("the connection broke before the upload") from error
