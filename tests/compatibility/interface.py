@@ -1,19 +1,21 @@
-"""Commands with their options, and routes with their parameters.
+"""Commands with their options, and routes and Python names with their parameters.
 
 `python -m tests.compatibility.interface DIRECTORY` records this version's interface, as make.sh does for a release.
 """
 
 from __future__ import annotations
 
+import inspect
 import json
 import re
 import sys
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, is_typeddict
 
 import raftsim.http
 from tests.cli.golden import helps
+from tests.docs.python_api import MODULES, PRIVATE_CONSTRUCTORS, public_members, public_objects
 
 Interface = dict[str, list[str]]
 
@@ -50,8 +52,31 @@ def _name(parameter: Mapping[str, str], document: Any) -> str:
     return parameter["name"]
 
 
+def python_names() -> Interface:
+    """The parameters of each name in the Python API reference."""
+    objects = {}
+    for module in MODULES:
+        for name, value in public_objects(module).items():
+            objects[f"{module}:{name}"] = None if name in PRIVATE_CONSTRUCTORS else value
+            if inspect.isclass(value):
+                objects |= {f"{module}:{name}.{member}": getattr(value, member) for member in public_members(value)}
+    return {name: python_parameters(value) for name, value in objects.items()}
+
+
+def python_parameters(value: Any) -> list[str]:
+    """Return the named parameters of a function or constructor, or the keys of a TypedDict."""
+    if is_typeddict(value):
+        return sorted(value.__annotations__)
+    function = value.__init__ if inspect.isclass(value) else value
+    if not (inspect.isfunction(function) or inspect.ismethod(function)):
+        return []
+    parameters = inspect.signature(function).parameters.values()
+    named = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
+    return [parameter.name for parameter in parameters if parameter.kind in named and parameter.name != "self"]
+
+
 def write(path: Path, interface: Interface) -> None:
-    """A line for each command or route."""
+    """A line for each command, route, or name."""
     lines = (f"  {json.dumps(name)}: {json.dumps(words)}" for name, words in interface.items())
     path.write_text("{\n" + ",\n".join(lines) + "\n}\n")
 
@@ -59,3 +84,4 @@ def write(path: Path, interface: Interface) -> None:
 if __name__ == "__main__":
     write(Path(sys.argv[1], "commands.json"), commands())
     write(Path(sys.argv[1], "routes.json"), routes())
+    write(Path(sys.argv[1], "python.json"), python_names())

@@ -75,6 +75,23 @@ async def main(address, count):
 asyncio.run(main(*sys.argv[1:]))
 """
 
+EXIT_DURING_RECOVERY = """
+import os
+import sys
+from raftsim.cli.main import main
+from raftsim.server.storage import quorum_recovery
+
+quorum_recovery._swap_state = lambda *_: os._exit(0)
+sys.exit(main(sys.argv[1:]))
+"""
+
+RAFT_WITH_OPT_IN_FAULTS = """
+import my_raft
+
+class Raft(my_raft.Raft):
+    raftsim_features = {"failed_writes": True, "paused_apply": True}
+"""
+
 
 class Recorder:
     """Runs the code of `commit` in the scratch directory `work`, and writes its data to `output`."""
@@ -111,6 +128,9 @@ class Recorder:
             self._raftsim("run", "failover.yaml", "-tier=agent", "-seed=1", f"-trace={self._output}/agents.jsonl.gz")
             self._raftsim("run", "model.yaml", "-seed=1", f"-trace={self._output}/model.jsonl.gz")
             self._record_recovered_server()
+            self._record_interrupted_recovery()
+            self._record_grader()
+            self._save("runbook.json", self._raftsim("plan", "plan.yaml", *PLAN_OPTIONS, "-runbook"))
 
     def _record_simulations(self) -> None:
         self._save("plan.json", self._raftsim("plan", "plan.yaml", *PLAN_OPTIONS))
@@ -122,6 +142,17 @@ class Recorder:
             shutil.copy(example, self._work)
             trace = f"-trace={self._output}/user-raft.jsonl.gz"
             self._raftsim("test", "my_raft.py", "-seed=0", "-only=replication", trace)
+
+    def _record_grader(self) -> None:
+        (self._work / "opt_in.py").write_text(RAFT_WITH_OPT_IN_FAULTS)
+        for fault, seed in (("paused-apply", 0), ("failed-writes", 4)):  # A test checks that each seed has its fault.
+            self._raftsim("test", "opt_in.py", f"-seed={seed}", f"-trace={self._output}/{fault}.jsonl.gz")
+        denies_votes = (self._work / "my_raft.py").read_text().replace(" and up_to_date", " and False")
+        (self._work / "denies_votes.py").write_text(denies_votes)
+        try:
+            self._raftsim("test", "denies_votes.py", "-only=elections", "-seeds=1", "-keep-going", "-dir=.", "-json")
+        except subprocess.CalledProcessError as error:
+            self._save("baseline.json", error.output.replace(str(self._work), "."))
 
     def _record_cluster(self) -> None:
         self._raftsim("cluster", "start", "-name=stored", "-acl", "-raft-protocol=3", *PORT_OPTIONS)
@@ -138,6 +169,7 @@ class Recorder:
         del self._environment["NOMAD_TOKEN"]
         address = f"127.0.0.1:{STORED_HTTP_PORT + 1}"
         raft_dir = self._data_of("n1") / "server/raft"
+        (self._output / "recovered").mkdir()
         self._raftsim("cluster", "start", "-name=stored", "-nodes=1", *PORT_OPTIONS)
         try:
             (raft_dir / "peers.json").write_text(json.dumps([address]))
@@ -149,10 +181,19 @@ class Recorder:
                 self._raftsim("operator", "snapshot", "restore", f"-min-index={min_index}", "early.snap")
                 self._python("-c", WRITE_IN_A_SESSION, address, writes)
                 wait_until(lambda: any(raft_dir.glob("snapshots/*.snap")))
+            self._raftsim("operator", "snapshot", "save", self._output / "recovered/backup.snap")
         finally:
             self._raftsim("cluster", "stop", "-name=stored")
-        (self._output / "recovered").mkdir()
         self._archive_home(self._output / "recovered", ["n1"])
+
+    def _record_interrupted_recovery(self) -> None:
+        """Record the recovered server in a second recovery, with two voters, just before it replaces its log."""
+        addresses = [f"127.0.0.1:{SERVERS[name] + 1}" for name in ("n2", "n1")]
+        data_dir = self._data_of("n1")
+        (data_dir / "server/raft/peers.json").write_text(json.dumps(addresses))
+        self._python("-c", EXIT_DURING_RECOVERY, "agent", f"-config={data_dir.parent}/agent.json")
+        (self._output / "interrupted").mkdir()
+        self._archive_home(self._output / "interrupted", [])
 
     def _archive_home(self, directory: Path, servers: Iterable[str]) -> None:
         contents = {name: self._describe_server(name) for name in servers}

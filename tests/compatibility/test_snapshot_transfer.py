@@ -1,8 +1,10 @@
-"""This version and the previous release send each other snapshots that need several chunks."""
+"""This version and the last release with peer protocol 8 exchange snapshots and backups."""
 
 from __future__ import annotations
 
+import asyncio
 import base64
+import shutil
 import signal
 from collections.abc import Iterator
 from pathlib import Path
@@ -11,11 +13,14 @@ from random import Random
 import pytest
 
 from raftsim.agent.free_ports import free_ports
+from raftsim.client import Client
 from tests.agent.processes import wait_until
-from tests.compatibility.test_rolling_upgrade import PREVIOUS_RELEASE, REPOSITORY, UpgradedServer, source_of
+from tests.compatibility.stored import raftsim
+from tests.compatibility.test_rolling_upgrade import REPOSITORY, UpgradedServer, source_of
 
 pytestmark = [pytest.mark.live, pytest.mark.upgrade]
 
+LAST_WITH_PROTOCOL_8 = "26c18acb"
 VARIABLES = 80  # 4.8 MB in total, and a chunk has at most 1 MiB
 COMPACTION = "/v1/raftsim/compaction"
 
@@ -54,7 +59,7 @@ def discard_log(server: UpgradedServer) -> None:
 
 @pytest.mark.parametrize("direction", ["old to new", "new to old"])
 def test_snapshot_crosses_versions(direction: str, servers: list[UpgradedServer], tmp_path: Path) -> None:
-    old = source_of(PREVIOUS_RELEASE, tmp_path / "old")
+    old = source_of(LAST_WITH_PROTOCOL_8, tmp_path / "old")
     sender_source, receiver_source = (old, REPOSITORY) if direction == "old to new" else (REPOSITORY, old)
     *senders, receiver = servers  # Either sender may be the leader.
     for sender in senders:
@@ -75,3 +80,36 @@ def test_snapshot_crosses_versions(direction: str, servers: list[UpgradedServer]
     wait_until(lambda: has(receiver, "last"))
     assert receiver.status()["snapshot_index"] >= VARIABLES
     assert [key for key in keys if not has(receiver, key)] == []
+
+
+def test_old_release_restores_a_backup_with_sessions_and_a_raised_index(servers, tmp_path: Path) -> None:
+    backup = tmp_path / "backup.snap"
+
+    async def put_in_a_session(key: str) -> None:
+        async with Client([server.rpc for server in servers]) as client:
+            await client.put(key, items(key))
+
+    def snapshot(command: str, *flags: str) -> None:
+        raftsim("operator", "snapshot", command, f"-address=http://{servers[0].http}", *flags, backup)
+
+    def bootstrap(source: Path, key: str) -> None:
+        for number, server in enumerate(servers, 1):
+            server.end(signal.SIGKILL)
+            shutil.rmtree(tmp_path / f"n{number}", ignore_errors=True)
+        for server in servers:
+            server.start(source)
+        put(servers[0], key)
+        wait_until(lambda: all(has(server, key) for server in servers))
+
+    bootstrap(REPOSITORY, "first")
+    snapshot("save")
+    snapshot("restore", "-min-index=1000")
+    backup.unlink()
+    asyncio.run(put_in_a_session("saved"))
+    snapshot("save")
+
+    bootstrap(source_of(LAST_WITH_PROTOCOL_8, tmp_path / "old"), "replaced")
+    snapshot("restore")
+    asyncio.run(put_in_a_session("last"))
+    wait_until(lambda: all(has(server, key) for server in servers for key in ("first", "saved", "last")))
+    assert not has(servers[0], "replaced")

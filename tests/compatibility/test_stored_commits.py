@@ -15,6 +15,7 @@ from raftsim.cli.main import main
 from raftsim.grader.loading.client_commands import READ
 from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.credentials import GOSSIP_KEY
+from raftsim.scenario.language.load import load
 from raftsim.server.storage import durable_end
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.identity import read_identity
@@ -191,7 +192,9 @@ def test_swarm_plan_runs(commit: Path) -> None:
 
 
 def test_model_keeps_its_keys() -> None:
-    assert "PASS" in raftsim("run", COMMIT_INPUTS / "model.yaml", "-seed=1")
+    model = COMMIT_INPUTS / "model.yaml"
+    assert not load(str(model)).cluster.node_settings.first_autopilot.cleanup_dead_servers
+    assert "the quorum needs a slow server" in raftsim("plan", model, "-do=stop n1", "-seeds=1", code=1)
 
 
 # Traces and results

@@ -120,20 +120,23 @@ def _class_section(cls: type) -> Iterator[str]:
     elif cls.__name__ not in PRIVATE_CONSTRUCTORS and Protocol not in cls.__bases__:
         yield fill(f"`{_call(cls.__name__, cls)}`", 120)
     yield _docstring(cls)
-    inherited = {ancestor for base in public_bases for ancestor in base.__mro__}
-    owners = [base for base in cls.__mro__ if base not in inherited and base.__module__.startswith("raftsim.")]
-    names = sorted({name for owner in owners for name in vars(owner) if not name.startswith("_")})
-    if cls.__name__ in PUBLIC_MEMBERS:
-        names = PUBLIC_MEMBERS[cls.__name__].split()
-    if members := [*_members(cls, names)]:
+    if members := [*_members(cls)]:
         yield "Members:"
         yield "\n".join(members)
 
 
-def _members(cls: type, names: list[str]) -> Iterator[str]:
-    for name in names:
-        if f"{cls.__name__}.{name}" in PRIVATE_MEMBERS:
-            continue
+def public_members(cls: type) -> list[str]:
+    """Return the names of a class's public members, except those that it inherits from another public class."""
+    if cls.__name__ in PUBLIC_MEMBERS:
+        return PUBLIC_MEMBERS[cls.__name__].split()
+    inherited = {ancestor for base in cls.__mro__[1:] if _is_public(base) for ancestor in base.__mro__}
+    owners = [base for base in cls.__mro__ if base not in inherited and base.__module__.startswith("raftsim.")]
+    names = sorted({name for owner in owners for name in vars(owner) if not name.startswith("_")})
+    return [name for name in names if f"{cls.__name__}.{name}" not in PRIVATE_MEMBERS]
+
+
+def _members(cls: type) -> Iterator[str]:
+    for name in public_members(cls):
         member = getattr(cls, name)
         if isinstance(member, property | cached_property):
             label = name
