@@ -191,7 +191,9 @@ class Recorder:
         addresses = [f"127.0.0.1:{SERVERS[name] + 1}" for name in ("n2", "n1")]
         data_dir = self._data_of("n1")
         (data_dir / "server/raft/peers.json").write_text(json.dumps(addresses))
-        self._python("-c", EXIT_DURING_RECOVERY, "agent", f"-config={data_dir.parent}/agent.json")
+        config = data_dir.parent / "agent.json"
+        config.write_text(config.read_text().replace("HOME", str(self._home)))  # See _archive_home.
+        self._python("-c", EXIT_DURING_RECOVERY, "agent", f"-config={config}")
         (self._output / "interrupted").mkdir()
         self._archive_home(self._output / "interrupted", [])
 
@@ -287,7 +289,7 @@ class Recorder:
 
     def _python(self, *words: object) -> str:
         command = [sys.executable, *map(str, words)]
-        return subprocess.check_output(command, cwd=self._work, env=self._environment, text=True)
+        return subprocess.check_output(command, cwd=self._work, env=self._environment, text=True, timeout=120)
 
 
 def _url(server: dict[str, Any]) -> str:

@@ -7,11 +7,12 @@ import sys
 from importlib import import_module
 from operator import attrgetter
 from pathlib import Path
+from pkgutil import resolve_name
 
 import pytest
 
 from tests.compatibility.documented import DOCUMENTED
-from tests.compatibility.interface import Interface, commands, routes
+from tests.compatibility.interface import Interface, commands, python_parameters, routes
 from tests.compatibility.stored import HERE, read
 
 RELEASES = sorted(path.parent for path in HERE.glob("**/commands.json"))
@@ -27,6 +28,12 @@ def missing(was: Interface, now: Interface) -> list[str]:
 def test_commands_and_routes_are_backward_compatible(release: Path) -> None:
     assert not missing(read(release / "commands.json"), commands())
     assert not missing(read(release / "routes.json"), routes())
+
+
+@pytest.mark.parametrize("file", sorted(HERE.glob("**/python.json")), ids=lambda path: path.parent.name)
+def test_python_reference_is_backward_compatible(file: Path) -> None:
+    stored = read(file)
+    assert not missing(stored, {name: python_parameters(resolve_name(name)) for name in stored})
 
 
 @pytest.mark.parametrize("module", DOCUMENTED)

@@ -10,15 +10,19 @@ from typing import Any
 
 import pytest
 
+from raftsim.agent.peers_json import complete_interrupted_recovery
 from raftsim.cli.commands.replay import DIFFERENT, SAME
 from raftsim.cli.main import main
+from raftsim.grader.findings.baseline import parse_baseline
 from raftsim.grader.loading.client_commands import READ
 from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.credentials import GOSSIP_KEY
 from raftsim.scenario.language.load import load
 from raftsim.server.storage import durable_end
+from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.identity import read_identity
+from raftsim.server.storage.quorum_recovery import _read_entered
 from raftsim.trace.file import Record, TraceReader
 from raftsim.web.trace_parts import TraceParts
 from tests.agent import processes
@@ -37,6 +41,8 @@ from tests.compatibility.stored import (
 SINCE_F72E7D9F = [commit for commit in COMMITS if commit.name != "693641c2"]
 SINCE_71616699 = [commit for commit in SINCE_F72E7D9F if commit.name != "f72e7d9f"]
 RECOVERED = sorted(COMMIT_INPUTS.glob("*/recovered"))
+INTERRUPTED = sorted(COMMIT_INPUTS.glob("*/interrupted"))
+SINCE_0_4_0 = [interrupted.parent for interrupted in INTERRUPTED]
 SWARM_PLANS = sorted(COMMIT_INPUTS.glob("*/swarm-*.yaml"))
 
 
@@ -186,6 +192,32 @@ def test_recovered_server_keeps_its_history_and_raised_index(running_cluster: Pa
     assert variable["ModifyIndex"] > 2000
 
 
+@pytest.mark.live
+@for_commits([commit / "recovered" for commit in SINCE_0_4_0])
+@pytest.mark.usefixtures("running_cluster")
+def test_backup_with_sessions_and_a_raised_index_is_restored(commit: Path) -> None:
+    raftsim("var", "purge", "app/session")
+    raftsim("operator", "snapshot", "restore", commit / "backup.snap")
+    assert raftsim("var", "get", "-item=number", "app/session") == "2"
+
+
+@for_commits(INTERRUPTED)
+@pytest.mark.parametrize("is_file_changed", [False, True])
+def test_interrupted_recovery_is_completed(cluster_dir: Path, is_file_changed: bool) -> None:
+    data_dir = cluster_dir / "n1/data"
+    raft_dir = data_dir / "server/raft"
+    history_ids = [read(path / "identity.json")["history"]["id"] for path in (raft_dir, raft_dir / "recovering")]
+    if is_file_changed:
+        (raft_dir / "peers.json").write_text('["127.0.0.1:1"]')
+
+    assert complete_interrupted_recovery(raft_dir.parent, OS_FILES)
+
+    assert read_identity(OsDirectory(raft_dir)).history.id == history_ids[-1]
+    assert _read_entered(raft_dir.parent, OS_FILES) == history_ids
+    assert (raft_dir / "peers.json").exists() == is_file_changed
+    assert "app/session" in raftsim("operator", "raft", "state", data_dir)
+
+
 @for_commits(SWARM_PLANS)
 def test_swarm_plan_runs(commit: Path) -> None:
     assert "PASS" in raftsim("run", commit)
@@ -244,6 +276,20 @@ def test_trace_with_read_entries_is_checked(commit: Path) -> None:
     raftsim("judge", trace)
 
 
+@for_commits(SINCE_0_4_0)
+@pytest.mark.parametrize(("fault", "words"), [("failed-writes", "start to fail"), ("paused-apply", "pauses applying")])
+def test_opt_in_fault_in_a_trace_is_explained(commit: Path, fault: str, words: str) -> None:
+    assert words in raftsim("explain", commit / f"{fault}.jsonl.gz")
+
+
+@for_commits(SINCE_0_4_0)
+def test_baseline_is_read(commit: Path) -> None:
+    (stored,) = read(commit / "baseline.json")["findings"]
+    (finding,) = parse_baseline((commit / "baseline.json").read_text()).findings
+    assert stored["symptom"]["blockage"]
+    assert finding.symptom.document() == stored["symptom"]
+
+
 def entry_kinds(plain: Any) -> Iterator[int]:
     """Yield the kind of every log entry in an event's fields."""
     if isinstance(plain, dict):
@@ -266,3 +312,12 @@ def test_plan_result_keeps_its_keys(commit: Path) -> None:
     for found_step, stored_step in zip(found["steps"], stored["steps"], strict=True):
         assert stored_step.keys() <= found_step.keys()
         assert has_all_of(found_step, {key: stored_step[key] for key in ("step", "voters", "working", "may_fail")})
+
+
+@pytest.mark.integration
+@for_commits(SINCE_0_4_0)
+def test_runbook_keeps_its_expectations(commit: Path) -> None:
+    found = json.loads(raftsim("plan", COMMIT_INPUTS / "plan.yaml", *PLAN_OPTIONS, "-runbook"))
+    stored_steps = read(commit / "runbook.json")["runbook_steps"]
+    expected = [{key: step[key] for key in ("action", "expect")} for step in stored_steps]
+    assert has_all_of(found["runbook_steps"], expected)
