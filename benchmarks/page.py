@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from playwright.sync_api import Browser, CDPSession, Page
 
 PYODIDE: Final = Path("tests/web/node_modules/pyodide")  # the tests' copy, if npm has installed it
-SITE_LABELS: Final = {"tour": "time until a server is clickable", "live": "time until the cluster is shown"}
+SITE_LABELS: Final = {"tour": "time to first click", "live": "time to first display"}
 PARTS: Final = ("open", "frames", "kill", "site")
 FLAGS: Final = ("--disable-background-networking", "--disable-component-update", "--disable-gpu")
 TIMEOUT_MS: Final = 600_000
@@ -266,11 +266,12 @@ def _cells(rows: Sequence[Row]) -> Cells:
         cells.append(["time to show a killed leader", f"{1000 * median_of('seen_s'):.0f} ms"])
     for site in dict.fromkeys(row["site"] for row in rows if "site" in row):
         cells += [
-            [f"static site, {site}: compressed size", f"{median_of('megabytes', site=site):.1f} MB"],
-            [SITE_LABELS[site], f"{median_of('cold_s', site=site):.2f} s"],
+            [f"static site, {site}: {SITE_LABELS[site]}", f"{median_of('cold_s', site=site):.2f} s"],
             ["with a warm cache", f"{median_of('warm_s', site=site):.2f} s"],
             ["frame rate", f"{median_of('site_frames_per_s', site=site):.0f}/s"],
         ]
+        if site == "live":  # The tour loads the simulator in the background, so its size depends on timing.
+            cells.append(["compressed size", f"{median_of('megabytes', site=site):.1f} MB"])
     return cells
 
 
