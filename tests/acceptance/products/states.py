@@ -72,7 +72,9 @@ def _without_at_follower(name: str) -> str:
 
 
 def _electing(name: str) -> str:
-    return _without_at_follower(name) + r"|^(No leader|Unknown)(?s:.*) election"
+    """If the election ends while `why` is collecting evidence, it can only tell which server failed."""
+    just_elected = rf"^Unknown, as seen from \S+\n\n{name} is"
+    return rf"{_without_at_follower(name)}|{just_elected}|^(No leader|Unknown)(?s:.*) election"
 
 
 def _settle(servers: Servers) -> None:
