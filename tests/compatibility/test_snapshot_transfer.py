@@ -83,6 +83,7 @@ def test_snapshot_crosses_versions(direction: str, servers: list[UpgradedServer]
 
 
 def test_old_release_restores_a_backup_with_sessions_and_a_raised_index(servers, tmp_path: Path) -> None:
+    old = source_of(LAST_WITH_PROTOCOL_8, tmp_path / "old")
     backup = tmp_path / "backup.snap"
 
     async def put_in_a_session(key: str) -> None:
@@ -108,7 +109,7 @@ def test_old_release_restores_a_backup_with_sessions_and_a_raised_index(servers,
     asyncio.run(put_in_a_session("saved"))
     snapshot("save")
 
-    bootstrap(source_of(LAST_WITH_PROTOCOL_8, tmp_path / "old"), "replaced")
+    bootstrap(old, "replaced")
     snapshot("restore")
     asyncio.run(put_in_a_session("last"))
     wait_until(lambda: all(has(server, key) for server in servers for key in ("first", "saved", "last")))

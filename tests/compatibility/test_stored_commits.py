@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import tarfile
 from collections.abc import Iterator
 from pathlib import Path
@@ -195,7 +196,8 @@ def test_recovered_server_keeps_its_history_and_raised_index(running_cluster: Pa
 @pytest.mark.live
 @for_commits([commit / "recovered" for commit in SINCE_0_4_0])
 @pytest.mark.usefixtures("running_cluster")
-def test_backup_with_sessions_and_a_raised_index_is_restored(commit: Path) -> None:
+def test_recovered_servers_backup_is_restored(commit: Path) -> None:
+    assert re.search(r"Index\s+2\d{3}\b", raftsim("operator", "snapshot", "inspect", commit / "backup.snap"))
     raftsim("var", "purge", "app/session")
     raftsim("operator", "snapshot", "restore", commit / "backup.snap")
     assert raftsim("var", "get", "-item=number", "app/session") == "2"
