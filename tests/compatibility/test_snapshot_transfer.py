@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import re
 import shutil
 import signal
 from collections.abc import Iterator
@@ -86,9 +87,11 @@ def test_old_release_restores_a_backup_with_sessions_and_a_raised_index(servers,
     old = source_of(LAST_WITH_PROTOCOL_8, tmp_path / "old")
     backup = tmp_path / "backup.snap"
 
-    async def put_in_a_session(key: str) -> None:
+    async def put_and_save_in_a_session(key: str) -> None:
         async with Client([server.rpc for server in servers]) as client:
             await client.put(key, items(key))
+            backup.unlink()
+            await asyncio.to_thread(snapshot, "save")
 
     def snapshot(command: str, *flags: str) -> None:
         raftsim("operator", "snapshot", command, f"-address=http://{servers[0].http}", *flags, backup)
@@ -105,12 +108,11 @@ def test_old_release_restores_a_backup_with_sessions_and_a_raised_index(servers,
     bootstrap(REPOSITORY, "first")
     snapshot("save")
     snapshot("restore", "-min-index=1000")
-    backup.unlink()
-    asyncio.run(put_in_a_session("saved"))
-    snapshot("save")
+    asyncio.run(put_and_save_in_a_session("saved"))
+    assert re.search(r"Sessions +1 ", raftsim("operator", "snapshot", "inspect", backup))
 
     bootstrap(old, "replaced")
     snapshot("restore")
-    asyncio.run(put_in_a_session("last"))
+    asyncio.run(put_and_save_in_a_session("last"))
     wait_until(lambda: all(has(server, key) for server in servers for key in ("first", "saved", "last")))
     assert not has(servers[0], "replaced")

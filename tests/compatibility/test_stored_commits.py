@@ -197,7 +197,7 @@ def test_recovered_server_keeps_its_history_and_raised_index(running_cluster: Pa
 @for_commits([commit / "recovered" for commit in SINCE_0_4_0])
 @pytest.mark.usefixtures("running_cluster")
 def test_recovered_servers_backup_is_restored(commit: Path) -> None:
-    assert re.search(r"Index\s+2\d{3}\b", raftsim("operator", "snapshot", "inspect", commit / "backup.snap"))
+    assert re.search(r"Index += 2\d{3}\b", raftsim("operator", "snapshot", "inspect", commit / "backup.snap"))
     raftsim("var", "purge", "app/session")
     raftsim("operator", "snapshot", "restore", commit / "backup.snap")
     assert raftsim("var", "get", "-item=number", "app/session") == "2"
