@@ -77,6 +77,15 @@ def _electing(name: str) -> str:
     return rf"{_without_at_follower(name)}|{just_elected}|^(No leader|Unknown)(?s:.*) election"
 
 
+def _allow_removal(row: Row, servers: Servers, failed: str, follower: str) -> Row:
+    """Once autopilot has removed the failed server, a follower's address gives no fault to report, and no verdict."""
+    no_fault = rf"^Unknown, .*: leader (?!{failed})n\d, .*\n\n.*Pass the leader's address"
+    if not row.right and re.search(no_fault, row.said):
+        is_removed = len(servers.members(follower)) == 2 and not servers.member(failed, follower)
+        return row._replace(right=is_removed)
+    return row
+
+
 def _settle(servers: Servers) -> None:
     """Wait until the autopilot calls all servers healthy."""
     addresses = servers.address_option(*servers.processes)
@@ -95,7 +104,8 @@ def followers(folder: Path, product: str) -> Iterator[Row]:
         for command in (facts.members, facts.status_command, facts.health, started):
             servers.type(command, other)
         servers.signal(signal.SIGSTOP, broken)
-        yield asked("follower frozen", "2 answer", _without_at_follower(broken), servers.environment(other))
+        row = asked("follower frozen", "2 answer", _without_at_follower(broken), servers.environment(other))
+        yield _allow_removal(row, servers, broken, other)
         addresses = servers.address_option(other, leader)
         yield asked("follower frozen, leader given", "2 answer", without(broken), servers.environment(other), addresses)
         servers.signal(signal.SIGCONT, broken)
@@ -115,9 +125,11 @@ def leaders(folder: Path, product: str, fault: str) -> Iterator[Row]:
         leader, other, third = roles(servers)
         env = servers.environment(other)
         servers.signal(signal.SIGSTOP if fault == "frozen" else signal.SIGTERM, leader)
-        yield asked(f"leader {fault}, queried immediately", "an election", _electing(leader), env)
+        row = asked(f"leader {fault}, queried immediately", "an election", _electing(leader), env)
+        yield _allow_removal(row, servers, leader, other)
         wait_until(lambda: servers.leader(other) in (other, third))
-        yield asked(f"leader {fault}, just after the election", "a new leader", _electing(leader), env)
+        row = asked(f"leader {fault}, just after the election", "a new leader", _electing(leader), env)
+        yield _allow_removal(row, servers, leader, other)
         assert servers.writes()
         yield asked(
             f"a {fault} server under a new leader",
