@@ -51,7 +51,11 @@ def _unverified_commits(diagnosis: Diagnosis) -> Iterator[Step]:
     if cluster.progress.last_index is None:
         yield Step(f"The end of the leader's log couldn't be read, so writes may be stuck. {access}")
     elif cluster.progress.commits and cluster.claim and cluster.claim.main_loop_active is None:
-        yield Step(f"No entry is waiting, but a leader whose disk hangs looks the same. {access}")
+        has_leaders_metrics = any(seen.is_leader and seen.metrics_interval for seen in cluster.claim.current)
+        advice = access
+        if has_leaders_metrics and cluster.claim.has_outdated_metrics:
+            advice = "The leader's metrics may be from before its election, so check again in 10 seconds"
+        yield Step(f"No entry is waiting, but a leader whose disk hangs looks the same. {advice}")
     else:
         yield Step("Nothing shows that a quorum can store new entries. Try a write, and then check again")
 

@@ -74,7 +74,8 @@ def _without_at_follower(name: str) -> str:
 def _electing(name: str) -> str:
     """If the election ends while `why` is collecting evidence, it can only tell which server failed."""
     just_elected = rf"^Unknown, as seen from \S+\n\n{name} is"
-    return rf"{_without_at_follower(name)}|{just_elected}|^(No leader|Unknown)(?s:.*) election"
+    old_metrics = rf"^Unknown, .*: leader (?!{name})n\d, commits unverified\n\n{name} is(?s:.*)before its election"
+    return rf"{_without_at_follower(name)}|{just_elected}|{old_metrics}|^(No leader|Unknown)(?s:.*) election"
 
 
 def _allow_removal(row: Row, servers: Servers, failed: str, follower: str) -> Row:

@@ -22,4 +22,5 @@ def test_output_matches_real_servers(name: str) -> None:
         pytest.skip(reason)
     rows = rows_of(name)
     assert rows
-    assert [row for row in rows if not row.right] == []
+    mismatches = [f"{row.case} (actual: {row.real}):\n{row.said}" for row in rows if not row.right]
+    assert not mismatches, "\n\n".join(mismatches)

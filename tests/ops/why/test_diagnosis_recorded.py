@@ -17,6 +17,7 @@ VERDICTS = {
     "idle": (Health.HEALTHY, 1),
     "busy": (Health.HEALTHY, 1),
     "one-killed": (Health.DEGRADED, 0),
+    "just-elected": (Health.DEGRADED, 0),  # the previous leader is paused
     "one-stuck": (Health.DEGRADED, 0),
     "two-of-five-stuck": (Health.DEGRADED, 0),
     "quorum-stuck": (Health.OUTAGE, None),
@@ -72,6 +73,22 @@ def test_unknown_verdict_reports_the_missing_access(name: str, access: str) -> N
     diagnosis = diagnose(edited(recorded(name), lambda seen: replace(seen, log_indexes={}, main_loop_active=None)))
     assert diagnosis.health is Health.UNKNOWN
     assert access in missing_evidence(diagnosis)[0].description
+
+
+def test_metrics_from_before_an_election_need_time_rather_than_access() -> None:
+    survey = recorded("vault.just-elected.full")
+    diagnosis = diagnose(replace(survey, rounds=survey.rounds[:-1]))  # only the last round has a leader's metrics
+    assert diagnosis.health is Health.UNKNOWN
+    (step,) = missing_evidence(diagnosis)
+    assert step.description.endswith("check again in 10 seconds")
+
+
+def test_followers_metrics_do_not_replace_access_to_the_leaders() -> None:
+    def only_from_followers(seen: Observation) -> Observation:
+        return replace(seen, metrics_interval="" if seen.is_leader else "one interval", main_loop_active=None)
+
+    diagnosis = diagnose(edited(recorded("nomad.idle.full"), only_from_followers))
+    assert "allow /v1/metrics" in missing_evidence(diagnosis)[0].description
 
 
 def test_late_commit_is_slow_but_not_an_outage() -> None:
