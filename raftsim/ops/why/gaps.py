@@ -44,6 +44,17 @@ def _unfinished_requests(diagnosis: Diagnosis) -> Iterator[Step]:
         yield Step(f"The requests to {listed(addresses)} didn't finish. This machine may be overloaded, so check again")
 
 
+def _metrics_advice(diagnosis: Diagnosis, access: str) -> str:
+    """Return `access`, unless the leader's metrics were read. They may then predate an election or a join."""
+    leader = diagnosis.case.cluster.leader
+    if not (leader and leader.direct_response and leader.direct_response.timings):
+        return access
+    return (
+        "The latest metrics may be too old, so check again in 10 seconds."
+        " If this persists, check that the leader's telemetry settings keep the Raft metrics and their labels"
+    )
+
+
 def _unverified_commits(diagnosis: Diagnosis) -> Iterator[Step]:
     cluster, access = diagnosis.case.cluster, diagnosis.case.repairs.log_access
     if not cluster.has_quorum or cluster.writable is not None:
@@ -51,10 +62,7 @@ def _unverified_commits(diagnosis: Diagnosis) -> Iterator[Step]:
     if cluster.progress.last_index is None:
         yield Step(f"The end of the leader's log couldn't be read, so writes may be stuck. {access}")
     elif cluster.progress.commits and cluster.claim and cluster.claim.main_loop_active is None:
-        has_leaders_metrics = any(seen.is_leader and seen.metrics_interval for seen in cluster.claim.current)
-        advice = access
-        if has_leaders_metrics and cluster.claim.has_outdated_metrics:
-            advice = "The leader's metrics may be from before its election, so check again in 10 seconds"
+        advice = _metrics_advice(diagnosis, access)
         yield Step(f"No entry is waiting, but a leader whose disk hangs looks the same. {advice}")
     else:
         yield Step("Nothing shows that a quorum can store new entries. Try a write, and then check again")
@@ -92,9 +100,10 @@ def _unverified_reliability(diagnosis: Diagnosis) -> Iterator[Step]:
             " Pass every server's address to -address, allow /v1/metrics, and check again"
         )
     if servers := case.cluster.with_risk(Risk.LATENCY_UNVERIFIED):
+        access = f"Pass the leader's address to -address, {case.repairs.timing_access}, and check again"
         yield Step(
             f"The leader's metrics are needed to show that {case.names(servers)} can respond in time for a quorum."
-            f" Pass the leader's address to -address, {case.repairs.timing_access}, and check again"
+            f" {_metrics_advice(diagnosis, access)}"
         )
     if servers := case.cluster.with_risk(Risk.DISK_UNVERIFIED):
         yield Step(

@@ -41,9 +41,7 @@ class Latency:
 
 
 def latency_of(server: Server, claim: Claim) -> Latency:
-    reported = [seen.timings for past in claim.history for seen in past if seen.timings]
-    # Metrics with heartbeats to the current leader come from a former leader.
-    from_leader = [timings for timings in reported if claim.keys.isdisjoint(timings.heartbeats_s)]
+    from_leader = [seen.timings for seen in claim.metrics_sources if seen.timings]
     own = [seen.timings for seen in server.history if seen and seen.timings] if server.direct_response else []
     appends_s = (
         _latest([timings.appends_s.get(server.member.id) for timings in from_leader]),

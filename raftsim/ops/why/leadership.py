@@ -68,13 +68,19 @@ class Claim:
         return _time(self.current) - _time(stalled)
 
     def _main_loop_evidence(self) -> list[Observation]:
-        evidence = [seen for past in self.history for seen in past if seen.main_loop_active is not None]
-        return [seen for seen in evidence if seen.is_leader] or evidence
+        return _prefer_leader([seen for seen in self.metrics_sources if seen.main_loop_active is not None])
+
+    @property
+    def metrics_sources(self) -> list[Observation]:
+        """The observations whose metrics may be this leader's. Heartbeats to it come from a former leader."""
+        evidence = (seen for past in self.history for seen in past)
+        return [seen for seen in evidence if not seen.timings or self.keys.isdisjoint(seen.timings.heartbeats_s)]
 
     @property
     def has_outdated_metrics(self) -> bool:
         """Whether the metrics only describe an interval that ended before the survey started."""
-        return len({seen.metrics_interval for past in self.history for seen in past} - {""}) == 1
+        sources = _prefer_leader([seen for past in self.history for seen in past if seen.metrics_interval])
+        return len({seen.metrics_interval for seen in sources}) == 1
 
     @property
     def outlasted_lease(self) -> bool:
@@ -150,6 +156,11 @@ def best_configuration(claim: Claim | None, observations: Sequence[Observation])
 
     candidates = [observation for observation in observations if observation.known_members]
     return max(candidates, key=rank).known_members if candidates else ()
+
+
+def _prefer_leader(observations: list[Observation]) -> list[Observation]:
+    """Return those from the leader, or else all: a weak token or a load balancer can hide which server responded."""
+    return [seen for seen in observations if seen.is_leader] or observations
 
 
 def _leader_keys(observation: Observation) -> set[str]:

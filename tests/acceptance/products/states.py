@@ -74,13 +74,13 @@ def _without_at_follower(name: str) -> str:
 def _electing(name: str) -> str:
     """If the election ends while `why` is collecting evidence, it can only tell which server failed."""
     just_elected = rf"^Unknown, as seen from \S+\n\n{name} is"
-    old_metrics = rf"^Unknown, .*: leader (?!{name})n\d, commits unverified\n\n{name} is(?s:.*)before its election"
+    old_metrics = rf"^Unknown, .*: leader (?!{name})n\d, commits unverified\n\n{name} is(?s:.*)may be too old"
     return rf"{_without_at_follower(name)}|{just_elected}|{old_metrics}|^(No leader|Unknown)(?s:.*) election"
 
 
 def _allow_removal(row: Row, servers: Servers, failed: str, follower: str) -> Row:
     """Once autopilot has removed the failed server, a follower's address gives no fault to report, and no verdict."""
-    no_fault = rf"^Unknown, .*: leader (?!{failed})n\d, .*\n\n.*Pass the leader's address"
+    no_fault = rf"^Unknown, .*: leader (?!{failed})n\d, .*\n\n.*(Pass the leader's address|may be too old)"
     if not row.right and re.search(no_fault, row.said):
         is_removed = len(servers.members(follower)) == 2 and not servers.member(failed, follower)
         return row._replace(right=is_removed)

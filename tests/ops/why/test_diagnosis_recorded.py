@@ -48,6 +48,10 @@ EXCEPTIONS = {
 }
 
 
+def without_metrics(seen: Observation) -> Observation:
+    return replace(seen, main_loop_active=None, metrics_interval="", timings=None)
+
+
 @pytest.mark.parametrize("name", NAMES)
 def test_verdict(name: str) -> None:
     diagnosis = diagnose(recorded(name))
@@ -70,7 +74,7 @@ def test_newer_release_is_untested(version: str, is_untested: bool) -> None:
 
 @pytest.mark.parametrize(("name", "access"), [("etcd.idle.full", "/debug/vars"), ("vault.idle.full", "sys/metrics")])
 def test_unknown_verdict_reports_the_missing_access(name: str, access: str) -> None:
-    diagnosis = diagnose(edited(recorded(name), lambda seen: replace(seen, log_indexes={}, main_loop_active=None)))
+    diagnosis = diagnose(edited(recorded(name), lambda seen: replace(without_metrics(seen), log_indexes={})))
     assert diagnosis.health is Health.UNKNOWN
     assert access in missing_evidence(diagnosis)[0].description
 
@@ -80,15 +84,41 @@ def test_metrics_from_before_an_election_need_time_rather_than_access() -> None:
     diagnosis = diagnose(replace(survey, rounds=survey.rounds[:-1]))  # only the last round has a leader's metrics
     assert diagnosis.health is Health.UNKNOWN
     (step,) = missing_evidence(diagnosis)
-    assert step.description.endswith("check again in 10 seconds")
+    assert "check again in 10 seconds" in step.description
 
 
 def test_followers_metrics_do_not_replace_access_to_the_leaders() -> None:
-    def only_from_followers(seen: Observation) -> Observation:
-        return replace(seen, metrics_interval="" if seen.is_leader else "one interval", main_loop_active=None)
+    survey = edited(recorded("nomad.idle.full"), lambda seen: without_metrics(seen) if seen.is_leader else seen)
+    assert "allow /v1/metrics" in missing_evidence(diagnose(survey))[0].description
 
-    diagnosis = diagnose(edited(recorded("nomad.idle.full"), only_from_followers))
-    assert "allow /v1/metrics" in missing_evidence(diagnosis)[0].description
+
+@pytest.mark.parametrize("product", ["nomad", "consul", "vault"])
+def test_metrics_without_heartbeats_need_time_rather_than_access(product: str) -> None:
+    def before_the_election(seen: Observation) -> Observation:
+        return replace(seen, timings=seen.timings and replace(seen.timings, heartbeats_s={}))
+
+    (step,) = missing_evidence(diagnose(edited(recorded(f"{product}.busy.full"), before_the_election)))
+    assert "check again in 10 seconds" in step.description
+
+
+@pytest.mark.parametrize("was_active", [True, False])
+def test_former_leaders_metrics_prove_nothing_about_its_successor(*, was_active: bool) -> None:
+    survey = recorded("nomad.idle.full")
+    leader = next(seen for seen in survey.rounds[-1].observations if seen.is_leader)
+    timings = replace(leader.timings, heartbeats_s={leader.id: 0.001})
+
+    def after_a_transfer(seen: Observation) -> Observation:
+        return without_metrics(seen) if seen.is_leader else replace(seen, main_loop_active=was_active, timings=timings)
+
+    diagnosis = diagnose(edited(survey, after_a_transfer))
+    assert (diagnosis.writable, diagnosis.findings) == (None, ())
+
+
+def test_followers_clock_does_not_make_the_leaders_metrics_recent() -> None:
+    def skewed(seen: Observation) -> Observation:
+        return replace(seen, metrics_interval="12:00:00" if seen.is_leader else "12:00:10")
+
+    assert diagnose(edited(recorded("nomad.leader-disk-hangs.full"), skewed)).writable is None
 
 
 def test_late_commit_is_slow_but_not_an_outage() -> None:
