@@ -397,11 +397,13 @@ class UserHost:
         if not cluster.persists:
             self.place = saves[-1].place if saves else cluster.places.last_change(self.node, state.unsaved(facts))
             state.saved(facts)
-        end = len(outputs)
-        if self._crash_after is not None and saves:
-            end = int(self._crash_after * end)
+        crash_at = int(self._crash_after * len(outputs)) if self._crash_after is not None and saves else None
         pending = [output for output in outputs if output.kind in (contract.SAVE, contract.RESTORE)]
-        for output in outputs[:end]:
+        for position, output in enumerate(outputs):
+            if position == crash_at and self._crash_after is not None:  # the fault can end during a slow save
+                self._report_fault("crash in call", self.name, str(position), str(len(outputs)))
+                self.crash()
+                return
             if pending and output is pending[0]:
                 del pending[0]
             if output.kind == contract.SET_TIMER:
@@ -420,11 +422,7 @@ class UserHost:
                 self._report_before(output, facts, pending)
                 self.place = output.place
                 _OUTPUT_HANDLERS[output.kind](self, output)
-        if end < len(outputs):
-            self._report_fault("crash in call", self.name, str(end), str(len(outputs)))
-            self.crash()
-        else:
-            self._report_progress(facts)
+        self._report_progress(facts)
 
     def _report_before(self, output: Output, facts: Facts, pending: list[Output]) -> None:
         """Report the state that a message, applied entry, or restored snapshot depends on.

@@ -56,6 +56,21 @@ def test_server_applies_more_entries_while_its_snapshot_is_written() -> None:
     assert max(lags) > 0
 
 
+@pytest.mark.parametrize("is_cancelled", [False, True])
+def test_crash_can_be_cancelled_while_its_call_waits_for_the_disk(*, is_cancelled: bool) -> None:
+    """Nothing would restart a server that crashed after its fault had ended."""
+    world = Run(implementation(MyRaft), 0).world
+    world.start("n1")
+    host = world.hosts["n1"]
+    host.slow_disk(1.0)
+    host.crash_in_call(0.75)  # between the two vote requests
+    assert world.run_until(lambda: host.node.role == "candidate", 1.0)
+    if is_cancelled:
+        host.crash_in_call(None)
+    world.run(1.1)
+    assert (host.node is not None, host.messages_sent) == ((True, 2) if is_cancelled else (False, 1))
+
+
 class Endless(Boss):
     def timeout(self):
         while True:
