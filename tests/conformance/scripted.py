@@ -96,7 +96,7 @@ class PythonCluster(PythonRequests):
         deadline = self.cluster.now + 60
         while not condition():
             assert self.cluster.now < deadline
-            self.cluster.wait("50ms")
+            self.cluster.run("50ms")
 
 
 class ScenarioFile(PythonCluster):

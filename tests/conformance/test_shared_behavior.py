@@ -7,6 +7,8 @@ from __future__ import annotations
 
 from itertools import count
 
+import pytest
+
 from tests.conformance.conftest import SIMULATED
 
 SERVERS = {"n1", "n2", "n3"}
@@ -22,6 +24,17 @@ def write_next(cluster, numbers):
 
     cluster.until(is_acknowledged)
     return values[-1]
+
+
+@pytest.mark.parametrize("interface", SIMULATED)
+def test_time_passes_while_a_condition_is_false(run):
+    def body(cluster):
+        cluster.leader()
+        cluster.kill("leader")
+        assert "leader" not in cluster.roles().values()
+        cluster.until(lambda: "leader" in cluster.roles().values())
+
+    run(body)
 
 
 def test_failover_and_quorum_loss(run):
