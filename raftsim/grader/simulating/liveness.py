@@ -181,7 +181,9 @@ class Recovery:
         return pending.outcome
 
     def _deadline(self) -> float:
-        return self._world.now + self._allowance * self._unit_s
+        # Clogs end on their own schedule, which can be after the fault phase.
+        start = max([self._world.now, *self._world.network.clogs.values()])
+        return start + self._allowance * self._unit_s
 
     def _circumstances(self) -> str:
         return f"with only {listed(self._minority)} down" if self._minority else "after the last fault ended"

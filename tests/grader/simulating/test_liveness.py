@@ -80,6 +80,14 @@ def test_restarted_cluster_gets_a_command_before_it_must_apply() -> None:
     assert violation_of(Raft, *crashes) is None
 
 
+def test_deadline_starts_when_the_last_clog_ends() -> None:
+    clogs = tuple(
+        PlannedFault(fault_patterns.clog_inbound, 5, 100, name, name, at_leader=False, fraction=0)
+        for name in ("n1", "n2", "n3")
+    )
+    assert Run(implementation(Raft), 0, plan=Plan(clogs, length=6)).simulate().violation is None
+
+
 class AcceptsOnlyInTheFirstTerm(Raft):
     def request(self, command):
         return self.currentTerm == 1 and super().request(command)
