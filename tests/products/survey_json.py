@@ -33,7 +33,7 @@ def _assume_fast_heartbeats(document: dict[str, Any]) -> None:
     """Complete the recordings that have no `timings` field, so that their verdicts depend on the other evidence."""
     for past in document["rounds"]:
         for seen in past["observations"]:
-            if report := seen.get("report"):
+            if seen.get("is_leader") and (report := seen.get("report")):
                 followers = {member["id"] for member in report["members"]} - {report["leader"]}
                 seen.setdefault("timings", {"heartbeats_s": dict.fromkeys(followers, 0.001)})
 

@@ -68,19 +68,28 @@ class Claim:
         return _time(self.current) - _time(stalled)
 
     def _main_loop_evidence(self) -> list[Observation]:
-        return _prefer_leader([seen for seen in self.metrics_sources if seen.main_loop_active is not None])
+        from_reads = [seen for past in self.history for seen in past if not seen.metrics_interval]
+        from_metrics = [seen for seen in self.metrics_sources if seen.metrics_interval]
+        return _prefer_leader([seen for seen in from_reads + from_metrics if seen.main_loop_active is not None])
+
+    def _at_leader_address(self) -> list[Observation]:
+        """Return the evidence from the addresses at which the leader responded, or all of it if there are none."""
+        evidence = [seen for past in self.history for seen in past]
+        addresses = {seen.address for seen in _prefer_leader(evidence)}
+        return [seen for seen in evidence if seen.address in addresses]
 
     @property
     def metrics_sources(self) -> list[Observation]:
         """The observations whose metrics may be this leader's. Heartbeats to it come from a former leader."""
-        evidence = (seen for past in self.history for seen in past)
+        evidence = self._at_leader_address()
         return [seen for seen in evidence if not seen.timings or self.keys.isdisjoint(seen.timings.heartbeats_s)]
 
     @property
     def has_outdated_metrics(self) -> bool:
-        """Whether the metrics only describe an interval that ended before the survey started."""
-        sources = _prefer_leader([seen for past in self.history for seen in past if seen.metrics_interval])
-        return len({seen.metrics_interval for seen in sources}) == 1
+        """Whether the metrics only describe a former leader, or an interval that ended before the survey started."""
+        has_metrics = any(seen.metrics_interval for seen in self._at_leader_address())
+        sources = _prefer_leader([seen for seen in self.metrics_sources if seen.metrics_interval])
+        return has_metrics and len({seen.metrics_interval for seen in sources}) <= 1
 
     @property
     def outlasted_lease(self) -> bool:

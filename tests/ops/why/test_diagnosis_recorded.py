@@ -114,6 +114,34 @@ def test_former_leaders_metrics_prove_nothing_about_its_successor(*, was_active:
     assert (diagnosis.writable, diagnosis.findings) == (None, ())
 
 
+def test_former_leader_that_never_reached_its_successor_proves_nothing() -> None:
+    def after_an_election(seen: Observation) -> Observation:
+        return replace(seen, main_loop_active=None if seen.is_leader else True, timings=None)
+
+    assert diagnose(edited(recorded("nomad.leader-disk-hangs.full"), after_an_election)).writable is None
+
+
+def test_read_through_a_former_leader_shows_that_its_successor_hangs() -> None:
+    survey = recorded("consul.leader-disk-hangs.full")
+    former, _, leader = sorted(survey.rounds[-1].observations, key=lambda seen: seen.is_leader)
+    timings = replace(leader.timings, heartbeats_s={leader.id: 0.001})
+    survey = edited(survey, lambda seen: replace(seen, timings=timings) if seen.id == former.id else None)
+    assert diagnose(survey).writable is False
+
+
+def test_former_leaders_metrics_do_not_make_the_leaders_recent() -> None:
+    survey = recorded("nomad.leader-disk-hangs.full")
+    latest = next(seen for seen in survey.rounds[-1].observations if seen.is_leader)
+    timings = replace(latest.timings, heartbeats_s={latest.id: 0.001})
+
+    def behind_a_load_balancer(seen: Observation) -> Observation:
+        if seen is latest:
+            return replace(seen, metrics_interval="12:00:10", timings=timings)
+        return replace(seen, metrics_interval="12:00:00")
+
+    assert diagnose(edited(survey, behind_a_load_balancer)).writable is None
+
+
 def test_followers_clock_does_not_make_the_leaders_metrics_recent() -> None:
     def skewed(seen: Observation) -> Observation:
         return replace(seen, metrics_interval="12:00:00" if seen.is_leader else "12:00:10")
