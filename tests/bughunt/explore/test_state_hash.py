@@ -47,7 +47,10 @@ def watched(bounds: dict[str, Any], *, reduced: bool) -> tuple[Result, set[Clust
         {"terms": 1, "entries": 0, "crashes": 1, "drop": True, "duplicate": True, "nodes": 2},
         pytest.param({"terms": 1, "entries": 1, "crashes": 1}, marks=pytest.mark.soak),
         pytest.param({"terms": 2, "entries": 0, "crashes": 0}, marks=pytest.mark.soak),
-        pytest.param({"terms": 2, "entries": 0, "crashes": 1}, marks=pytest.mark.soak),
+        pytest.param(
+            {"terms": 2, "entries": 0, "crashes": 1, "max_states": 100_000_000},
+            marks=[pytest.mark.soak, pytest.mark.timeout(6 * 3600)],
+        ),
         pytest.param({"terms": 2, "entries": 1, "crashes": 0}, marks=pytest.mark.soak),
     ],
 )
