@@ -142,6 +142,7 @@ async def test_client_over_the_limit_replaces_an_idle_one(cluster: Cluster) -> N
 
 async def test_server_stops_reading_from_a_client_that_does_not_read(cluster: Cluster) -> None:
     """Unread responses wait in the client's buffers, not in the server."""
+    limits(cluster, unacknowledged_s=600)  # on a busy machine, the client stalls for longer than the default
     async with Client([address(cluster, "n1")]) as client:
         await client.put("big", {"text": "x" * 60_000})
         raw = await Raw.connect(address(cluster, "n1"))

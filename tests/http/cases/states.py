@@ -74,6 +74,9 @@ class World:
     def _leader_now(self) -> str | None:
         return next((status.name for status in self.cluster.status() if status.role == "leader"), None)
 
+    def await_health(self) -> None:
+        until(lambda: self.request("GET /v1/operator/autopilot/health").status == 200, "all servers are healthy")
+
     def _alive(self) -> list[NodePlan]:
         return [node for node in self.cluster.plan.nodes if node.name not in self._dead]
 
@@ -168,7 +171,7 @@ class States:
         world = World(cluster)
         world.names["closed_addr"] = f"127.0.0.1:{self._closed_port}"
         if not blocks.keys() & {"acl", "autopilot"}:  # otherwise it needs a token, or may never be healthy
-            until(lambda: world.request("GET /v1/operator/autopilot/health").status == 200, "all servers are healthy")
+            world.await_health()
         return world
 
     def close(self) -> None:
@@ -178,7 +181,9 @@ class States:
 
 
 def _with_one_dead(states: States, dialect: int) -> World:
-    world = states.start(3, dialect)
+    # Cases share this world, so it can outlive the minute after which autopilot removes a dead server.
+    world = states.start(3, dialect, autopilot={"cleanup_dead_servers": False})
+    world.await_health()
     world.request("PUT /v1/operator/raft/transfer-leadership?address=" + world.cluster.plan.nodes[0].rpc_address)
     until(lambda: world.leader().name == "n1", "n1 is the leader")
     world.kill(DEAD)
