@@ -153,7 +153,7 @@ class Node:
             session_binding=SessionBinding(self.raft, self.continuity, known, history_id, cluster_id),
         )
         self.has_been_member = self.raft.config.address(self.raft.id) is not None
-        self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.submit)
+        self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.submit_decision)
         self.autopilot = Autopilot(
             raft=self.raft,
             machine=autopilot_machine,
@@ -161,13 +161,13 @@ class Node:
             seen=seen,
             is_returning=self.failure_detector.is_returning,
             settings=node_settings,
-            submit=self.router.submit,
+            submit=self.router.submit_decision,
             observe=self._observe,
         )
-        self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.submit)
-        self.token_expiry = TokenExpiry(acl_machine, clock, self.router.submit)
-        self.root_key_activation = RootKeyActivation(acl_machine, clock, self.router.submit)
-        self.membership_cleanup = MembershipCleanup(self.raft, self.failure_detector, self.router.submit)
+        self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.submit_decision)
+        self.token_expiry = TokenExpiry(acl_machine, clock, self.router.submit_decision)
+        self.root_key_activation = RootKeyActivation(acl_machine, clock, self.router.submit_decision)
+        self.membership_cleanup = MembershipCleanup(self.raft, self.failure_detector, self.router.submit_decision)
 
     # Inputs
 

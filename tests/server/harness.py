@@ -270,18 +270,23 @@ def heartbeat(station: Station, *, term: int, leader: str, commit: int = 0) -> A
 def leader_of_three(*, ready: bool = True, settings: Settings | None = None, **node_settings: Any) -> Station:
     """`a`, one of three, leads term 1. Its opening entry is at index 2; if `ready`, it is committed on all servers."""
     station = Station("a", of("a", "b", "c"), settings=settings, node_settings=NodeSettings(**node_settings))
-    station.wait(station.deadline)
+    win_election(station)
+    if ready:
+        acknowledge(station, by="b")
+        acknowledge(station, by="c")
+    station.took(object)
+    return station
+
+
+def win_election(station: Station) -> None:
+    """Let `a` time out, and grant it a vote."""
+    station.wait(station.deadline - station.now())
     while station.node.raft.role != LEADER:
         station.sync()
         votes = station.took(Vote)
         assert votes
         station.receive(VoteReply(votes[0].term, votes[0].dst, "a", granted=True, pre=votes[0].pre))
     station.sync()
-    if ready:
-        acknowledge(station, by="b")
-        acknowledge(station, by="c")
-    station.took(object)
-    return station
 
 
 def acknowledge(station: Station, *, by: str = "b") -> None:

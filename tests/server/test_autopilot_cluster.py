@@ -381,3 +381,19 @@ def test_slow_server_stays_a_member() -> None:
     assert slow in voters(world)
     assert all(report["alive"] for report in reports)
     assert 0.6 < max(report["last_contact_s"] for report in reports) < DEAD_AFTER_S
+
+
+def test_deposed_leader_does_not_forward_its_removal():
+    world = World(5, seed=1, settings=Settings(check_quorum=False), node_settings=AUTOPILOT_ENABLED)
+    old = elected(world)
+    unreachable = followers(world)[0]
+    world.isolate(unreachable)
+    router = world.hosts[old].node.router
+    assert world.run_until(lambda: bool(router.jobs.open), SOON_S)
+    world.heal()
+    world.isolate(old)
+    assert world.run_until(lambda: world.leader() not in (None, old), 5)
+    assert router.jobs.open
+    world.heal()
+    world.run(SOON_S)
+    assert unreachable in members(world)

@@ -16,7 +16,7 @@ from raftsim.machine.standard import standard_machine
 from raftsim.machine.variable_commands import acquire_command, put_locked_command, release_command
 from raftsim.server.lock_expiry import LEASE_TTLS, MAX_RELEASES_PER_TURN, LockExpiry
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.requests import NOT_LEADER, OK, REFUSED, Command, Outcome, Query, RenewLock
+from raftsim.server.requests import NOT_LEADER, OK, REFUSED, Command, Outcome, Query, RenewLock, TransferLeadership
 from raftsim.sim.world import World
 from tests.hypothesis_profiles import scaled_examples
 from tests.server.harness import leader_of_three
@@ -92,6 +92,26 @@ def test_new_leader_restarts_lock_timers() -> None:
     assert renew(world, "one") == "ok"
     world.restart(old)
     world.run(LEASE_TTLS * TTL_S + DELAY_S + 2 * DELETED_WITHIN_S)
+    assert holder(world) is None
+
+
+def test_release_that_is_due_during_a_transfer_does_not_end_a_renewed_lease():
+    world = World(3, seed=1)
+    acquire(world, "one")
+    old, new = elected(world), followers(world)[0]
+    world.run(LEASE_TTLS * TTL_S + DELAY_S - 0.1)
+    world.pause(new)
+    world.submit(old, TransferLeadership(id=world.ids[new]))
+    world.run(0.35)
+    assert any(isinstance(job.request, Command) for job in world.hosts[old].node.router.waiting)
+    world.pause(old)
+    world.resume(new)
+    assert world.run_until(lambda: world.leader() == new, 5)
+    assert renew(world, "one", new) == "ok"
+    world.resume(old)
+    world.run(TTL_S / 2)
+    assert holder(world) == "one"
+    world.run(LEASE_TTLS * TTL_S + DELAY_S)
     assert holder(world) is None
 
 

@@ -41,7 +41,18 @@ from raftsim.server.requests import (
     SetCompaction,
     TransferLeadership,
 )
-from tests.server.harness import ALL, Station, World, acknowledge, depose, follower_of_b, heartbeat, leader_of_three
+from tests.server.harness import (
+    ALL,
+    Station,
+    World,
+    acknowledge,
+    depose,
+    follower_of_b,
+    heartbeat,
+    leader_of_three,
+    state_of,
+    win_election,
+)
 
 
 def is_leadership_lost(outcomes: list[Outcome]) -> bool:
@@ -533,3 +544,15 @@ def check_random_run(seed: int, node_settings: NodeSettings, *, removals: bool) 
     kinds = clients.check(world.leader().machine.commands)
     assert kinds[OK] > 0, seed
     return reached
+
+
+def test_decision_is_not_proposed_after_a_reelection():
+    station = leader_of_three()
+    station.ask(TransferLeadership(id="b"))
+    outcomes = []
+    station.node.router.submit_decision(Command(b"x"), outcomes.append)
+    depose(station)
+    win_election(station)
+    acknowledge(station)
+    assert outcomes == [Outcome(REFUSED, reason=NOT_LEADER)]
+    assert state_of(station) == ()
