@@ -52,6 +52,7 @@ def catch_up_on_slow_link(world: World, setup: Setup, rng: Random, broken: Colle
     if not has_quorum(raft.config, [world.ids[name] for name in (leader, *others)]):
         return False
 
+    stopped = [] if setup.pre_vote else _stop_removed_servers(world, broken)
     last_index = raft.log.last_index
     world.faults.inject(Stop(follower))
     count, size = rng.choice(STATES)
@@ -77,8 +78,23 @@ def catch_up_on_slow_link(world: World, setup: Setup, rng: Random, broken: Colle
     for name in crashed:
         world.faults.repair(Outage, name)
     _write_values(world, leader, count, 1)  # keeps the rest of the run cheap
+    for name in stopped:
+        world.faults.repair(Outage, name)
     converge(world, broken)
     return True
+
+
+def _stop_removed_servers(world: World, broken: Collection[str]) -> list[str]:
+    """Stop the servers that aren't members, and return them.
+
+    Without pre-vote, a server that's unaware of its removal keeps raising its term. A follower that has just restarted
+    has no leader to stick to, so it adopts that term and causes an election, however fast its link is.
+    """
+    kept = {*members(world), *broken}
+    removed = [name for name in world.alive if name not in kept]
+    for name in removed:
+        world.faults.inject(Stop(name))
+    return removed
 
 
 def _write_values(world: World, leader: str, count: int, size: int) -> None:

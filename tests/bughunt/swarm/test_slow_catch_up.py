@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from random import Random
 
 import pytest
 
+from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.bughunt.swarm.slow_catch_up import catch_up_on_slow_link
 from raftsim.check.violation import InvariantViolated
+from raftsim.server.requests import OK, RemovePeer
 from raftsim.sim.world import World
+from tests.sim.scenes import followers
 
 SETUP = Setup(snapshot_threshold_entries=10, trailing_entries=0)
 
@@ -26,6 +30,21 @@ def is_overdue(progress):
 
 def test_correct_servers_pass():
     assert all(run_seeds())
+
+
+@pytest.mark.parametrize("pre_vote", [False, True])
+def test_removed_servers_do_not_cause_a_false_alarm(pre_vote):
+    setup = replace(SETUP, pre_vote=pre_vote)
+    for seed in range(12):
+        world = World(5, seed=seed, settings=setup.settings, node_settings=setup.node_settings)
+        elected(world)
+        for name in followers(world)[:2]:
+            world.crash(name)
+            assert world.request(elected(world), RemovePeer(id=world.ids[name])).kind == OK
+            world.run(5)
+            world.restart(name)
+        assert catch_up_on_slow_link(world, setup, Random(seed), ())
+        assert len(world.alive) == 5
 
 
 @pytest.mark.parametrize(
