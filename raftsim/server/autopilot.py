@@ -29,7 +29,7 @@ from raftsim.server.failure_detector import RETURN_S
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock, Observer
-from raftsim.server.requests import OK, ChangeMembership, Outcome, Submit, rollback_of
+from raftsim.server.requests import OK, ChangeMembership, Outcome, SubmitIf, rollback_of
 from raftsim.server.server_health import Health, failure_tolerance, health
 from raftsim.server.status_types import AutopilotStatus, ServerHealthStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
@@ -52,7 +52,7 @@ class Autopilot:
         seen: Mapping[str, PeerInfo],
         is_returning: Callable[[str, float], bool],
         settings: NodeSettings,
-        submit: Submit,
+        submit: SubmitIf,
         observe: Observer,
     ) -> None:
         self._raft = raft
@@ -99,9 +99,11 @@ class Autopilot:
         limited, because a voter that can't receive entries endangers the quorum.
         """
         for change in self._planned:
-            may_wait = self._servers[change.id].contact_s < self._settings.dead_after_s + RETURN_S
-            if change.op == REMOVE and not change.held_back and may_wait and self._is_returning(change.id, now):
+            if change.op == REMOVE and not change.held_back and self._is_expected_back(self._servers[change.id], now):
                 change.held_back = "it has just announced its return"
+
+    def _is_expected_back(self, server: Health, now: float) -> bool:
+        return server.contact_s < self._settings.dead_after_s + RETURN_S and self._is_returning(server.id, now)
 
     def _may_promote(self, id: str) -> bool:
         info = self._seen.get(self._raft.config.address(id) or "")
@@ -139,9 +141,24 @@ class Autopilot:
         for change in self._planned:
             if not change.held_back:
                 self._in_progress = change
-                self._submit(ChangeMembership(((change.op, change.id, ""),)), partial(self._on_outcome, change))
+                request = ChangeMembership(((change.op, change.id, ""),))
+                is_justified = partial(self._is_justified, change, self._raft.config_index, self._machine.config)
+                self._submit(request, partial(self._on_outcome, change), is_justified)
             if self._in_progress is not None:
                 return
+
+    def _is_justified(self, change: PlannedChange, config_index: int, config: AutopilotConfig) -> bool:
+        """Return whether a waiting change, which was planned under these two configurations, may still be proposed.
+
+        The health of the remaining voters isn't checked again, because the protocol confirms the new quorum itself.
+        """
+        if self._raft.config_index != config_index or self._machine.config != config:
+            return False
+        if change.op != REMOVE:
+            return True
+        now = self._clock.now()
+        server = health(self._raft, change.id, config, self._settings.dead_after_s, now)
+        return not server.alive and not self._is_expected_back(server, now)
 
     def _on_outcome(self, change: PlannedChange, outcome: Outcome) -> None:
         if outcome.kind == OK:

@@ -10,15 +10,17 @@ from __future__ import annotations
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import MOVE
 from raftsim.server.failure_detector import FailureDetector
-from raftsim.server.requests import ChangeMembership, Outcome, RemovePeer, Request, Submit
+from raftsim.server.ports import Clock
+from raftsim.server.requests import ChangeMembership, Outcome, RemovePeer, Request, SubmitIf
 
 
 class MembershipCleanup:
     """Requests removals and address updates. `submit` sends a request to the local node."""
 
-    def __init__(self, raft: Raft, failure_detector: FailureDetector, submit: Submit) -> None:
+    def __init__(self, raft: Raft, failure_detector: FailureDetector, clock: Clock, submit: SubmitIf) -> None:
         self._raft = raft
         self._failure_detector = failure_detector
+        self._clock = clock
         self._submit = submit
         self._in_progress = False
 
@@ -29,7 +31,7 @@ class MembershipCleanup:
         request = self._next_change(now)
         if request is not None:
             self._in_progress = True
-            self._submit(request, self._on_outcome)
+            self._submit(request, self._on_outcome, lambda: self._next_change(self._clock.now()) == request)
 
     def _next_change(self, now: float) -> Request | None:
         for server in self._raft.config.servers:

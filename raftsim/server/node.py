@@ -167,7 +167,9 @@ class Node:
         self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.submit_decision)
         self.token_expiry = TokenExpiry(acl_machine, clock, self.router.submit_decision)
         self.root_key_activation = RootKeyActivation(acl_machine, clock, self.router.submit_decision)
-        self.membership_cleanup = MembershipCleanup(self.raft, self.failure_detector, self.router.submit_decision)
+        self.membership_cleanup = MembershipCleanup(
+            self.raft, self.failure_detector, clock, self.router.submit_decision
+        )
 
     # Inputs
 

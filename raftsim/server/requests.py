@@ -291,6 +291,8 @@ class Outcome:
 
 
 Submit = Callable[[Request, Callable[[Outcome], None]], None]  # submits a request, with a callback for its outcome
+# Like Submit, with a condition that must hold until the request is proposed.
+SubmitIf = Callable[[Request, Callable[[Outcome], None], Callable[[], bool]], None]
 
 
 def join_failure(outcome: Outcome) -> str:

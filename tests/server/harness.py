@@ -279,13 +279,14 @@ def leader_of_three(*, ready: bool = True, settings: Settings | None = None, **n
 
 
 def win_election(station: Station) -> None:
-    """Let `a` time out, and grant it a vote."""
+    """Let `a` time out, and grant it just enough votes."""
     station.wait(station.deadline - station.now())
     while station.node.raft.role != LEADER:
         station.sync()
         votes = station.took(Vote)
         assert votes
-        station.receive(VoteReply(votes[0].term, votes[0].dst, "a", granted=True, pre=votes[0].pre))
+        for vote in votes[: len(station.node.raft.config.voters) // 2]:
+            station.receive(VoteReply(vote.term, vote.dst, "a", granted=True, pre=vote.pre))
     station.sync()
 
 
@@ -293,6 +294,16 @@ def acknowledge(station: Station, *, by: str = "b") -> None:
     """The follower `by` acknowledges the leader's whole log and its latest round."""
     raft = station.node.raft
     station.receive(AppendReply(raft.term, by, station.id, ok=True, index=raft.log.last_index, round=raft.round))
+
+
+def run_with(station: Station, responders: str, seconds: float) -> None:
+    """Let time pass while only the followers in `responders` acknowledge the leader."""
+    end = station.now() + seconds
+    while station.now() < end:
+        station.wait(0.05)
+        station.sync()
+        for id in responders:
+            acknowledge(station, by=id)
 
 
 def confirm(station: Station, *, by: str = "b") -> None:

@@ -9,18 +9,29 @@ from typing import Any
 
 import pytest
 
-from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot
-from raftsim.raft.config import Config, Server
+from raftsim.machine.autopilot_config import AutopilotConfig, WithAutopilot, set_command
+from raftsim.raft.config import Config, Server, of
 from raftsim.raft.messages import AppendReply
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.autopilot import CHECK_INTERVAL_S, Autopilot, plan_changes
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.peer_messages import PeerInfo
-from raftsim.server.requests import INVALID, OK, REFUSED, TIMED_OUT, UNKNOWN, ChangeMembership, Command, Join, Outcome
+from raftsim.server.requests import (
+    INVALID,
+    OK,
+    REFUSED,
+    TIMED_OUT,
+    UNKNOWN,
+    ChangeMembership,
+    Command,
+    Join,
+    Outcome,
+    RemovePeer,
+)
 from raftsim.server.server_health import Health, failure_tolerance, health
 from raftsim.server.status_types import AutopilotStatus
 from raftsim.trace.events import AUTOPILOT_CHANGE
-from tests.server.harness import Recorder, Station, World, acknowledge, leader_of_three
+from tests.server.harness import Recorder, Station, World, acknowledge, leader_of_three, run_with, win_election
 
 STABLE_S = AutopilotConfig().server_stabilization_time_ns / 1e9
 
@@ -267,7 +278,7 @@ class ManualAutopilot:
     def planned(self) -> list[str]:
         return [f"{change['does']} {change['id']}" for change in status_of(self.autopilot)["wishes"]]
 
-    def _submit(self, request: Any, done: Callable[[Outcome], None]) -> None:
+    def _submit(self, request: Any, done: Callable[[Outcome], None], _is_justified: Any) -> None:
         self.requested += [id for _, id, _ in request.changes]
         self.callbacks.append(done)
 
@@ -407,3 +418,50 @@ def test_promotion_uses_the_name_seen_with_the_same_address_and_id(seen_id: str,
     for _ in range(8):
         run_next_check(station, "d")
     assert ("d" in station.node.raft.config.voters) == promoted
+
+
+# changes that become outdated while they wait
+
+
+def leader_about_to_remove_c():
+    station = leader_of_three(autopilot=True, dead_after_s=5)
+    while not station.node.router.jobs.open:
+        assert station.now() < 20
+        acknowledge(station, by="b")
+        station.wait(0.05)
+    return station
+
+
+@pytest.mark.parametrize(("responder", "voters"), [("b", "ab"), ("c", "abc")])
+def test_waiting_removal_is_dropped_if_the_server_responds(responder, voters):
+    station = leader_about_to_remove_c()
+    run_with(station, responder, 1)
+    run_with(station, "bc", 1)
+    assert station.node.raft.config.voters == tuple(voters)
+
+
+def leader_about_to_find_e_dead():
+    settings = NodeSettings(autopilot=True, dead_after_s=5, first_autopilot=AutopilotConfig(min_quorum=4))
+    station = Station("a", of(*"abcde"), node_settings=settings)
+    win_election(station)
+    run_with(station, "bcd", 5.5)
+    run_with(station, "bcd", station.node.autopilot._next_check - station.now() - 0.06)
+    return station
+
+
+def test_removal_that_waits_for_another_respects_min_quorum():
+    station = leader_about_to_find_e_dead()
+    station.ask(RemovePeer(id="d"))
+    run_with(station, "", 0.15)
+    assert len(station.node.router.jobs.open) == 2
+    run_with(station, "bcd", 5)
+    assert station.node.raft.config.voters == tuple("abce")
+
+
+def test_waiting_removal_is_dropped_if_cleanup_is_disabled():
+    station = leader_about_to_find_e_dead()
+    station.ask(Command(set_command(AutopilotConfig(cleanup_dead_servers=False), None)))
+    run_with(station, "", 0.15)
+    assert len(station.node.router.jobs.open) == 2
+    run_with(station, "bcd", 5)
+    assert station.node.raft.config.voters == tuple("abcde")

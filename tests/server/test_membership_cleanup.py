@@ -8,14 +8,16 @@ from raftsim.raft.roles import MOVE
 from raftsim.server.membership_cleanup import MembershipCleanup
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import REFUSED, ChangeMembership, ForceLeave, Outcome, RemovePeer, Request
-from tests.server.harness import depose, leader_of_three
+from tests.server.harness import depose, leader_of_three, run_with
 
 
 def test_changes_are_requested_one_at_a_time_and_only_by_the_leader() -> None:
     station = leader_of_three()
     node = station.node
     pending: list[tuple[Request, Callable[[Outcome], None]]] = []
-    cleanup = MembershipCleanup(node.raft, node.failure_detector, lambda request, done: pending.append((request, done)))
+    cleanup = MembershipCleanup(
+        node.raft, node.failure_detector, station, lambda request, done, _: pending.append((request, done))
+    )
 
     def refused_requests() -> list[Request]:
         cleanup.tick(station.now())
@@ -36,3 +38,15 @@ def test_changes_are_requested_one_at_a_time_and_only_by_the_leader() -> None:
     depose(station)
     node.link_refused("c")
     assert refused_requests() == []
+
+
+def test_member_that_returns_while_its_removal_waits_is_kept():
+    station = leader_of_three()
+    station.node.peer_seen(PeerInfo("c", "c.global", "c", 3))
+    run_with(station, "b", 4)
+    station.ask(ForceLeave("c.global"))
+    station.node.ping()
+    assert station.node.router.jobs.open
+    run_with(station, "c", 2)
+    run_with(station, "bc", 1)
+    assert station.node.raft.config.voters == ("a", "b", "c")

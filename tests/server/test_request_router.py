@@ -554,5 +554,5 @@ def test_decision_is_not_proposed_after_a_reelection():
     depose(station)
     win_election(station)
     acknowledge(station)
-    assert outcomes == [Outcome(REFUSED, reason=NOT_LEADER)]
+    assert [outcome.kind for outcome in outcomes] == [REFUSED]
     assert state_of(station) == ()

@@ -13,12 +13,13 @@ from raftsim.bughunt.swarm.final_repair import CONVERGENCE, SERVICE, STUCK_S, co
 from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.check.violation import Violation
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig, set_command
+from raftsim.raft.config import Config
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.raft.roles import REMOVE
 from raftsim.server.failure_detector import ALIVE, PING_INTERVAL_S, SILENCE_S
 from raftsim.server.requests import OK, ChangeMembership, Command
 from raftsim.sim.world import World
-from raftsim.trace.events import AUTOPILOT_CHANGE, DELIVER, REQUEST, SEND, Event
+from raftsim.trace.events import AUTOPILOT_CHANGE, CONFIG, DELIVER, REQUEST, SEND, Event
 
 QUORUM_MARGIN: Final = "quorum margin"  # autopilot only removes dead servers, and keeps at least min_quorum voters
 
@@ -35,6 +36,7 @@ class AutopilotChecks:
         world.listeners[SEND].append(self._on_send)
         world.listeners[DELIVER].append(self._on_deliver)
         world.listeners[REQUEST].append(self._on_request)
+        world.listeners[CONFIG].append(self._on_config)
         world.listeners[AUTOPILOT_CHANGE].append(self._on_change)
 
     def require_finished(self, dead: Collection[str]) -> None:
@@ -79,23 +81,37 @@ class AutopilotChecks:
 
     def _on_request(self, event: Event) -> None:
         _, request = event.subject
-        if not isinstance(request, ChangeMembership):
+        if isinstance(request, ChangeMembership):
+            raft = raft_of(self._world, event.node)
+            assert raft is not None
+            self._check_change(event, request, raft.config)
+
+    def _on_config(self, event: Event) -> None:
+        """Check a change again when it's appended, because the cluster may have changed while it waited."""
+        node = self._world.hosts[event.node].node
+        if node is None or not node.raft.ready:
             return
+        job = node.router.proposed.get(event.subject.index)
+        if job is not None and isinstance(job.request, ChangeMembership):
+            earlier = [config for index, config in node.raft.configs if index < event.subject.index]
+            self._check_change(event, job.request, earlier[-1])
+
+    def _check_change(self, event: Event, request: ChangeMembership, before: Config) -> None:
         op, id, address = request.changes[0]
         is_from_autopilot = not address  # The swarm's own requests have addresses.
-        if op == REMOVE and is_from_autopilot and (problem := self._removal_problem(event.node, id)):
+        if op == REMOVE and is_from_autopilot and (problem := self._removal_problem(event.node, id, before)):
             message = f"autopilot tried to remove {self._world.name_of(id)}, {problem}"
             self._world.violations.append(Violation(QUORUM_MARGIN, event.time, event.node, message))
 
-    def _removal_problem(self, leader: str, id: str) -> str:
+    def _removal_problem(self, leader: str, id: str, before: Config) -> str:
         raft, setup = raft_of(self._world, leader), self._setup
         assert raft is not None
         silence_s = self._world.now - self._last_contact.get((raft.term, id), -inf)
         if silence_s * (1 + setup.clock_drift) < setup.dead_after_s:
             return f"which responded in the last {silence_s:.3f} s"
         min_quorum = self._min_quorum(leader)
-        if raft.config.is_voter(id) and len(raft.config.voters) <= min_quorum:
-            return f"one of {len(raft.config.voters)} voters, but min_quorum is {min_quorum}"
+        if before.is_voter(id) and len(before.voters) <= min_quorum:
+            return f"one of {len(before.voters)} voters, but min_quorum is {min_quorum}"
         return ""
 
     def _min_quorum(self, leader: str) -> int:

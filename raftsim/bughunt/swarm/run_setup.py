@@ -94,7 +94,10 @@ class Setup:
 
     @property
     def protected(self) -> bool:
-        """Whether the settings prevent a removed server from disrupting the cluster (dissertation 4.2.3)."""
+        """Whether the settings prevent a removed server from disrupting the cluster (dissertation 4.2.3).
+
+        Without pre-vote, it can still cause an election through a member that has just restarted.
+        """
         return self.settings.stickiness and (self.pre_vote or self.check_quorum)
 
     @property
