@@ -51,6 +51,7 @@ from raftsim.machine.acl_records import digest
 READY_TIMEOUT_S = 30.0
 _EXTRA_TIMEOUT_PER_NODE_S = 2.0  # nodes that start together compete for the CPU
 STOP_TIMEOUT_S = 5.0
+_REQUESTS = "requests"  # the directory in which other processes ask the owner to restart nodes
 _POLL_S = 0.05
 _NOT_UTF_8 = re.compile(r"[\udc80-\udcff]")  # surrogates that represent non-UTF-8 bytes in a filename
 LEADER = "leader"
@@ -186,6 +187,9 @@ class LocalCluster:
     def destroy(self) -> None:
         """Stop all nodes and remove the cluster's directory. A user-specified data directory is kept."""
         self.stop()
+        # Deleting a request would tell its sender that it was handled, so cancel them all in one step first.
+        with suppress(OSError):
+            (self.directory / _REQUESTS).rename(self.directory / f"{_REQUESTS}.cancelled")
         remove_directory(self.directory)
 
     def kill(self, selector: str) -> str:
@@ -416,19 +420,20 @@ class LocalCluster:
         request.touch()
         deadline = time.monotonic() + READY_TIMEOUT_S + STOP_TIMEOUT_S
         while request.exists():
-            if not self.owner() or time.monotonic() > deadline:
+            is_abandoned = not self.owner() or time.monotonic() > deadline
+            if is_abandoned and request.exists():
                 request.unlink(missing_ok=True)
                 raise ClusterError(
                     f"can't restart {node.plan.name}: the process that owns the cluster isn't responding"
                 )
             time.sleep(_POLL_S)
-        if not self.directory.exists():  # a drill destroys its cluster as soon as it's healthy
+        if not request.parent.exists():  # a drill destroys its cluster as soon as it's healthy
             raise ClusterError(f"cluster {self.directory.name} has shut down, along with its servers")
         if node.process() == old_process or node.state() == DEAD:
             raise ClusterError(f"{node.plan.name} failed to start: {node.failure()}")
 
     def _request_path(self, name: str) -> Path:
-        return self.directory / "requests" / name
+        return self.directory / _REQUESTS / name
 
     def _signal(self, selector: str, number: signal.Signals, before: str, after: str) -> ClusterNode:
         node = self.select(selector)

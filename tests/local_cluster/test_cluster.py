@@ -151,7 +151,13 @@ def test_port_conflict_with_another_cluster_is_explained(tmp_path: Path, monkeyp
         demo.destroy()
 
 
-def test_restart_reports_that_the_cluster_has_shut_down(tmp_path: Path) -> None:
+@pytest.mark.parametrize("is_removal_finished", [True, False])
+def test_restart_reports_that_the_cluster_has_shut_down(tmp_path, monkeypatch, is_removal_finished):
+    def remove_only_the_request(directory):
+        next(directory.glob("requests*/n1")).unlink()
+
+    if not is_removal_finished:
+        monkeypatch.setattr("raftsim.local_cluster.cluster.remove_directory", remove_only_the_request)
     owned = LocalCluster.create(tmp_path / "c", ClusterSpec(1, http_port=0, rpc_port=0), tied=True)
 
     def end() -> None:
