@@ -429,7 +429,16 @@ def leader_about_to_remove_c():
         assert station.now() < 20
         acknowledge(station, by="b")
         station.wait(0.05)
+    assert [job.request for job in station.node.router.jobs.open.values()] == [ChangeMembership(((REMOVE, "c", ""),))]
     return station
+
+
+def test_waiting_removal_is_dropped_if_the_server_announces_its_return():
+    station = leader_about_to_remove_c()
+    outcomes = station.ask(Join("c", "c"))
+    run_with(station, "b", 1)
+    assert [outcome.kind for outcome in outcomes] == [OK]
+    assert station.node.raft.config.voters == ("a", "b", "c")
 
 
 @pytest.mark.parametrize(("responder", "voters"), [("b", "ab"), ("c", "abc")])
