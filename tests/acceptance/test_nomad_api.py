@@ -141,11 +141,13 @@ def test_operator_scheduler_configuration(client: Client) -> None:
 
 
 def test_operator_metrics(start: Callable[..., ShimServer], client: Client) -> None:
-    summary, _ = start().client().operator.metrics_summary(QueryOptions(params={"pretty": "1"}))
+    operator = start().client().operator
+    summary, _ = operator.metrics_summary(QueryOptions(params={"pretty": "1"}))
     assert summary.timestamp
     assert summary.gauges
     assert summary.counters
-    assert summary.samples
+    # The first interval is empty if it ends just after the server starts.
+    wait_until(lambda: operator.metrics_summary(QueryOptions())[0].samples)
     assert b"# HELP" in client.operator.metrics(QueryOptions(params={"format": "prometheus"}))
 
 
