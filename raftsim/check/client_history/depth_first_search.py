@@ -3,11 +3,19 @@
 A sweep explores all orders simultaneously. This search instead follows one order to its end and memoizes the nodes that
 it has visited. A node is compact: it identifies the first completed operation that hasn't been linearized yet, and
 which later operations have been.
+
+Writes are postponed, so that the search doesn't try every interleaving of different keys:
+
+- Only writes to the *urgent* keys are tried, which form a stubborn set (Valmari 1990). The operation that returns first
+  can't finish without such a write, and no pending read of an urgent key can succeed before one. In any valid order,
+  the first of these writes can therefore move to the front.
+- An indeterminate write has no deadline, so it can wait until an operation needs a different value for its key.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Final
 
 from raftsim.check.client_history.independent_histories import NEVER, Partition, State, Step
 from raftsim.check.client_history.simplify import readers_by_fact
@@ -15,6 +23,8 @@ from raftsim.check.client_history.simplify import readers_by_fact
 # (first completed step not yet linearized, bitmask of linearized steps from there on, bitmask of linearized
 # indeterminate steps, state)
 Node = tuple[int, int, int, State]
+
+_MAX_COMPARISONS: Final = 32  # per node, which keeps the search's time proportional to its nodes
 
 
 class Search:
@@ -28,9 +38,13 @@ class Search:
         self._readers_by_fact = {
             fact: [self._position[step.number] for step in steps] for fact, steps in readers_by_fact(part).items()
         }
+        self._slots = [_slots_of(step) for step in self._steps]
+        # A custom model's write may depend on other keys, in which case postponing it could rule out a valid order.
+        self._postpones_writes = all(len(_slots_of(step)) == 1 for step in part.steps if step.sets is not None)
         start: Node = (0, 0, 0, part.initial)
         self._stack = [start]
         self._seen = {start}
+        self._least_used: dict[tuple[int, int, State], list[int]] = {}
 
     @property
     def nodes(self) -> int:
@@ -48,9 +62,24 @@ class Search:
             if node[0] == len(self._steps):
                 return True
             for after in self._successors(node):
-                if after not in self._seen:
+                if after not in self._seen and not self._is_redundant(after):
                     self._seen.add(after)
                     self._stack.append(after)
+        return False
+
+    def _is_redundant(self, node: Node) -> bool:
+        """Return whether a visited node got equally far with a subset of this one's indeterminate steps.
+
+        If not, remember this node for later comparisons.
+        """
+        if not self._open:
+            return False
+        base, done, used, state = node
+        others = self._least_used.get((base, done, state), [])
+        if any(other & used == other for other in others):
+            return True
+        incomparable = [other for other in others if other & used != used]
+        self._least_used[base, done, state] = [used, *incomparable][:_MAX_COMPARISONS]
         return False
 
     def _successors(self, node: Node) -> list[Node]:
@@ -71,15 +100,34 @@ class Search:
                 # Linearizing a read-only step immediately doesn't rule out any order.
                 return [_node(base, bits, used, after)]
             if self._may_overwrite(state, step, position, base, bits):
-                writes.append((step.returned, _node(base, bits, used, after)))
-        writes.sort(key=lambda pair: pair[0], reverse=True)
-        return [*self._open_successors(node, horizon), *(after for _, after in writes)]
+                writes.append((step.returned, step.sets[0], _node(base, bits, used, after)))
+        writes.sort(key=lambda write: write[0], reverse=True)
+        urgent, needed = self._slots_to_write(candidates, state)
+        return [*self._open_successors(node, horizon, needed), *(after for _, slot, after in writes if slot in urgent)]
 
-    def _open_successors(self, node: Node, horizon: float) -> Iterator[Node]:
+    def _slots_to_write(self, candidates: list[int], state: State) -> tuple[set[int], set[int]]:
+        """Return the urgent slots, and those among them in which a candidate needs a different value."""
+        if not self._postpones_writes:
+            all_slots = set(range(len(state)))
+            return all_slots, all_slots
+        wrong_slots = {position: _wrong_slots(self._steps[position], state) for position in candidates}
+        first = min(candidates, key=lambda position: self._steps[position].returned)
+        urgent = {min(wrong_slots[first] or self._slots[first])}
+        while blocked_elsewhere := [
+            wrong
+            for position, wrong in wrong_slots.items()
+            if wrong and not wrong & urgent and self._slots[position] & urgent
+        ]:
+            urgent.add(min(blocked_elsewhere[0]))
+        return urgent, {slot for wrong in wrong_slots.values() for slot in wrong & urgent}
+
+    def _open_successors(self, node: Node, horizon: float, slots: set[int]) -> Iterator[Node]:
         base, done, used, state = node
         for number, step in enumerate(self._open):
             if step.called > horizon:
                 break
+            if step.sets is None or step.sets[0] not in slots:
+                continue
             before = self._equal_before[number]
             if used >> number & 1 or (before is not None and not used >> before & 1):
                 continue
@@ -106,6 +154,16 @@ class Search:
         slot = step.sets[0]
         readers = self._readers_by_fact.get((slot, state[slot]), ())
         return all(other < base or other == position or done >> (other - base) & 1 for other in readers)
+
+
+def _slots_of(step: Step) -> set[int]:
+    return {fact[0] for fact in (*step.finds, *step.misses, step.sets) if fact is not None}
+
+
+def _wrong_slots(step: Step, state: State) -> set[int]:
+    """Return the slots whose values make `step` impossible in `state`."""
+    not_found = {slot for slot, value in step.finds if state[slot] != value}
+    return not_found | {slot for slot, value in step.misses if state[slot] == value}
 
 
 def _node(base: int, done: int, used: int, state: State) -> Node:
