@@ -7,8 +7,8 @@ which later operations have been.
 Writes are postponed, so that the search doesn't try every interleaving of different keys:
 
 - Only writes to the *urgent* keys are tried, which form a stubborn set (Valmari 1990). The operation that returns first
-  can't finish without such a write, and no pending read of an urgent key can succeed before one. In any valid order,
-  the first of these writes can therefore move to the front.
+  is such a write or needs one, and so does every pending read of an urgent key. In any valid order, the first of
+  these writes can therefore move to the front.
 - An indeterminate write has no deadline, so it can wait until an operation needs a different value for its key.
 """
 
@@ -39,8 +39,6 @@ class Search:
             fact: [self._position[step.number] for step in steps] for fact, steps in readers_by_fact(part).items()
         }
         self._slots = [_slots_of(step) for step in self._steps]
-        # A custom model's write may depend on other keys, in which case postponing it could rule out a valid order.
-        self._postpones_writes = all(len(_slots_of(step)) == 1 for step in part.steps if step.sets is not None)
         start: Node = (0, 0, 0, part.initial)
         self._stack = [start]
         self._seen = {start}
@@ -106,10 +104,10 @@ class Search:
         return [*self._open_successors(node, horizon, needed), *(after for _, slot, after in writes if slot in urgent)]
 
     def _slots_to_write(self, candidates: list[int], state: State) -> tuple[set[int], set[int]]:
-        """Return the urgent slots, and those among them in which a candidate needs a different value."""
-        if not self._postpones_writes:
-            all_slots = set(range(len(state)))
-            return all_slots, all_slots
+        """Return the urgent slots, and those among them in which a candidate needs a different value.
+
+        Every read-only candidate must be impossible in `state`, and a write must only depend on its own slot.
+        """
         wrong_slots = {position: _wrong_slots(self._steps[position], state) for position in candidates}
         first = min(candidates, key=lambda position: self._steps[position].returned)
         urgent = {min(wrong_slots[first] or self._slots[first])}

@@ -102,6 +102,8 @@ class Parts:
         steps = []
         for number in self.operations(keys):
             operation, effect = self.history[number], self.effects[number]
+            if effect.sets is not None and effect.sets[0] not in slots:
+                raise ValueError(f"can't check [{operation}], because it writes one key and depends on another")
             sets = None if effect.sets is None else (slots[effect.sets[0]], effect.sets[1])
             finds = tuple((slots[key], value) for key, value in effect.finds if key in slots)
             misses = tuple((slots[key], value) for key, value in effect.misses if key in slots)
