@@ -1,6 +1,7 @@
 """Client groups, and the conditions and final checks on their results."""
 
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -165,7 +166,9 @@ def test_failed_operation_lasts_until_the_next_response() -> None:
 
 
 def test_undecided_history_does_not_pass(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("raftsim.check.linearizable", lambda *_: CheckResult(UNKNOWN, 9, undecided=(("k",),)))
+    # Patching raftsim.check itself would leak into the modules that are first imported during this test.
+    undecided = SimpleNamespace(linearizable=lambda *_: CheckResult(UNKNOWN, 9, undecided=(("k",),)))
+    monkeypatch.setattr("raftsim.scenario.steps.final_checks.check", undecided)
     file = tmp_path / "x.yaml"
     file.write_text(CLIENTS)
     report = simulate("  - run: 1s\n")
