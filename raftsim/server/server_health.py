@@ -47,7 +47,7 @@ def health(
         progress = raft.progress[id]
         contact_s = max(now - progress.contact, 0.0)
         match = progress.match
-    alive = id == raft.id or contact_s < dead_after_s
+    alive = id == raft.id or contact_s - raft.progress[id].contact_error_s < dead_after_s
     last_term = raft.log.term_at(match) or 0
     trouble = _trouble(raft, config, contact_s, last_term, match, new_leader=new_leader)
     if not alive:

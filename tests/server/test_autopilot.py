@@ -85,6 +85,20 @@ def test_dead_servers_are_distinguished_from_silent_ones() -> None:
     assert health(raft, "a", AutopilotConfig(), 0.0, now).alive
 
 
+def test_late_replies_keep_a_server_alive():
+    station = leader_of_three()
+    raft = station.node.raft
+    dead_after_s = 1.6 * station.settings.election_timeout_max_s
+    for _ in range(10):
+        round = raft.round
+        run_with(station, "b", 1.2 * station.settings.election_timeout_max_s)
+        station.receive(AppendReply(raft.term, "c", "a", ok=True, index=2, round=round))
+        assert health(raft, "c", AutopilotConfig(), dead_after_s, station.now()).alive
+    assert not health(raft, "c", AutopilotConfig(), dead_after_s, station.now() + 2).alive
+    acknowledge(station, by="c")
+    assert not health(raft, "c", AutopilotConfig(), dead_after_s, station.now() + dead_after_s + 0.01).alive
+
+
 # intended changes
 
 

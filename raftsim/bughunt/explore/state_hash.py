@@ -40,6 +40,7 @@ IGNORED: Final = frozenset(
         "events",
         # Follower progress fields
         "contact",
+        "contact_error_s",
         "heartbeat_sent",
         "catch_up",
         # Window fields. The commands are too small to fill a window, so its estimates have no effect.
