@@ -180,6 +180,7 @@ def test_late_reply_dates_last_contact_to_within_a_second() -> None:
         host.receive(reply(round))
         is_recent = host.time.now - start_time < host.settings.election_timeout_max_s
         assert 0 <= start_time - host.raft.progress["b"].contact <= (0 if is_recent else 1)
+        assert host.raft.progress["b"].contact_error_s == (0 if is_recent else 1)
 
 
 def test_reordered_reply_does_not_move_last_contact_backward() -> None:
