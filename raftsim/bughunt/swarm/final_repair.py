@@ -15,7 +15,7 @@ from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.faults.kinds.links import Cut
 from raftsim.faults.kinds.processes import Outage, Pause, Stop, Wipe
 from raftsim.server.faults.link_model import NetworkModel
-from raftsim.server.requests import OK, REFUSED, Command, Outcome, Query
+from raftsim.server.requests import BUSY, OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.world import World
 
 # Scripts import `get`, `put`, `leading`, and `members` from here, along with `elected`.
@@ -169,11 +169,14 @@ def _require_success(world: World, name: str, request: Command | Query, broken: 
     """Send a request that must succeed, and return its outcome.
 
     The request is retried once if it's rejected while the server is receiving a snapshot. With tiny chunks, the
-    transfer can take longer than the request timeout.
+    transfer can take longer than the request timeout. It's also retried once if the leader has too many uncommitted
+    bytes, because an automatic membership change can start at any time and fill a small limit.
     """
     outcome = world.request(name, request)
     node = world.hosts[name].node
-    if outcome.kind == REFUSED and node is not None and node.raft.incoming is not None:
+    receiving_snapshot = node is not None and node.raft.incoming is not None
+    awaiting_commit = outcome.reason == BUSY and outcome.detail == "max_uncommitted_bytes"
+    if outcome.kind == REFUSED and (receiving_snapshot or awaiting_commit):
         _wait_for_convergence(world, broken)
         outcome = world.request(name, request)
     operation = "write" if isinstance(request, Command) else "read"

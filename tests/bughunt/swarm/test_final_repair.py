@@ -21,7 +21,7 @@ from raftsim.server.storage.frames import ALIGNMENT
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
 from tests.bughunt.swarm.test_swarm_run import first_violated
-from tests.sim.scenes import change, followers
+from tests.sim.scenes import change, changes, followers, start_change
 
 
 @pytest.mark.parametrize("writes", [2, 20], ids=["one segment", "several segments"])
@@ -117,3 +117,24 @@ def test_convergence_waits_for_a_slow_cluster_that_makes_progress(monkeypatch: p
     began = world.now
     final_repair.converge(world)
     assert world.now > began + 5 * final_repair.STUCK_S
+
+
+def cluster_with_a_small_write_limit() -> World:
+    world = World(3, settings=Settings(max_uncommitted_bytes=100))
+    final_repair.converge(world)
+    return world
+
+
+def test_final_write_waits_for_a_membership_change_that_fills_the_limit() -> None:
+    world = cluster_with_a_small_write_limit()
+    removed = followers(world)[-1]
+    start_change(world, world.leader(), changes(world, **{removed: REMOVE}))
+    assert final_repair.leading(world).uncommitted_bytes > 100
+    final_repair.serve(world)
+
+
+def test_leader_that_stays_busy_is_a_violation() -> None:
+    world = cluster_with_a_small_write_limit()
+    final_repair.leading(world).uncommitted_bytes += 100
+    with pytest.raises(InvariantViolated, match="refused: busy"):
+        final_repair.serve(world)
