@@ -169,15 +169,15 @@ def _require_success(world: World, name: str, request: Command | Query, broken: 
     """Send a request that must succeed, and return its outcome.
 
     The request is retried once if it's rejected while the server is receiving a snapshot. With tiny chunks, the
-    transfer can take longer than the request timeout. It's also retried once if the leader has too many uncommitted
-    bytes, because an automatic membership change can start at any time and fill a small limit.
+    transfer can take longer than the request timeout. A write is also retried once if the leader has too many
+    uncommitted bytes, because an automatic membership change can start at any time and fill a small limit.
     """
     outcome = world.request(name, request)
     node = world.hosts[name].node
     receiving_snapshot = node is not None and node.raft.incoming is not None
     awaiting_commit = outcome.reason == BUSY and outcome.detail == "max_uncommitted_bytes"
     if outcome.kind == REFUSED and (receiving_snapshot or awaiting_commit):
-        _wait_for_convergence(world, broken)
+        converge(world, broken)
         outcome = world.request(name, request)
     operation = "write" if isinstance(request, Command) else "read"
     require(

@@ -16,7 +16,7 @@ from raftsim.raft.roles import REMOVE
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
-from raftsim.server.requests import OK
+from raftsim.server.requests import BUSY, OK
 from raftsim.server.storage.frames import ALIGNMENT
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
@@ -130,6 +130,7 @@ def test_final_write_waits_for_a_membership_change_that_fills_the_limit() -> Non
     removed = followers(world)[-1]
     start_change(world, world.leader(), changes(world, **{removed: REMOVE}))
     assert final_repair.leading(world).uncommitted_bytes > 100
+    assert world.request(world.leader(), put("key", "value")).reason == BUSY
     final_repair.serve(world)
 
 
