@@ -28,8 +28,9 @@ OUTAGES = {  # the arguments of each run, and words that its output must have
     "consul": {
         "outages/consul-rolling-reboot -set=optional=[dead_after]": "PASS",
         # The outage always lasts 20 s. Whether the repair then works depends on a race in Consul.
+        # Either way, a short-lived leader can split the time without a leader into several periods.
         "outages/k8s-new-addresses -set=needs=[]": (
-            r"No leader for [2-9]\d(\.\d)? s\.\n(PASS|FAIL .*until \{leader: one\} timed out)"
+            r"No leader for [2-9]\d(\.\d)? s( in total)?\.\n(PASS|FAIL .*until \{leader: one\} timed out)"
         ),
         "outages/k8s-new-addresses -set=cluster.retry_join=true": "PASS",
         "outage-recovery": "PASS",
