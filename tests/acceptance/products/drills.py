@@ -30,6 +30,7 @@ OUTAGES = {  # the arguments of each run, and words that its output must have
         # The outage always lasts 20 s. Whether the repair then works depends on a race in Consul.
         # Either way, a short-lived leader can split the time without a leader into several periods.
         "outages/k8s-new-addresses -set=needs=[]": (
+            r"run 20 s\n((?!.*LEADER).*\n)*.*operator put .* = n1 .*\n(.*\n)*"
             r"No leader for [2-9]\d(\.\d)? s( in total)?\.\n(PASS|FAIL .*until \{leader: one\} timed out)"
         ),
         "outages/k8s-new-addresses -set=cluster.retry_join=true": "PASS",
