@@ -29,7 +29,7 @@ from tests.agent.processes import PATIENCE_S, Running, wait_until
 from tests.compatibility.stored import extract
 
 REPOSITORY = Path(raftsim.__file__).parents[1]
-*OLDER_RELEASES, PREVIOUS_RELEASE = "d331539", "693641c2", "f72e7d9f", "71616699", "26c18acb"
+*OLDER_RELEASES, PREVIOUS_RELEASE = "d331539", "693641c2", "f72e7d9f", "71616699", "26c18acb", "dee8deda"
 WRITERS = 16
 MIX = Mix("upgrade/", keys=60, gets=2, puts=8)  # Many keys keep per-key concurrency low enough to check.
 BETWEEN = 300  # operations between two changes
