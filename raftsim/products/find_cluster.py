@@ -15,12 +15,13 @@ from typing import Final
 
 from raftsim.api_client.client import TOKEN, ApiError, Client, is_header_value
 from raftsim.base.errors import Failure
+from raftsim.local_cluster.select_cluster import clusters_at_address
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.finder import Finder, variable
 from raftsim.products.observer import AUTHORIZATION, request_through_proxy
 from raftsim.products.parallel_tasks import ParallelTasks
 from raftsim.products.raftsim.endpoints import STATUS
-from raftsim.products.registry import FALLBACK, PRODUCTS, REAL_PRODUCTS, load
+from raftsim.products.registry import ADDRESS_VARIABLES, FALLBACK, PRODUCTS, REAL_PRODUCTS, load
 from raftsim.products.servers import Servers
 
 _PROBE_TIMEOUT_S: Final = 3.5  # servers respond to probes even without a leader
@@ -42,7 +43,8 @@ def find_cluster(clients: Sequence[Client], options: GivenOptions, notify: Calla
     """Choose between `clients`, which come from the general options, and clusters set in other products' variables.
 
     A raftsim server at the default address takes precedence over those variables, so that drills work even when they're
-    set. Calls `notify` with a message if a variable is ignored. Raises Failure.
+    set. The exception is a variable that points to a local cluster, as in a drill on another product. Calls `notify`
+    with a message if a variable is ignored. Raises Failure.
     """
     if options.address_flag:
         return identified(Servers(clients), options)
@@ -52,7 +54,7 @@ def find_cluster(clients: Sequence[Client], options: GivenOptions, notify: Calla
     if options.address_variable:
         notify(_choice(_GENERAL_ADDRESS, clients[0].address, ignored=others))
         return Servers(clients)
-    if _is_raftsim(clients[0]):
+    if not clusters_at_address(ADDRESS_VARIABLES) and _is_raftsim(clients[0]):
         notify(_choice("a raftsim server", clients[0].address, ignored=others))
         return Servers(clients, RAFTSIM)
     product, *rest = others

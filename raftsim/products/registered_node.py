@@ -7,7 +7,7 @@ import os
 from raftsim.agent.client_environment import reach_loopback
 from raftsim.local_cluster.product_node import ProductNode
 from raftsim.products.facts import Product
-from raftsim.products.registry import PRODUCTS
+from raftsim.products.registry import ADDRESS_VARIABLES, PRODUCTS
 
 
 class RegisteredNode(ProductNode):
@@ -30,6 +30,6 @@ class RegisteredNode(ProductNode):
         """
         address_variable = PRODUCTS[self.product].address_variable
         own_prefix = address_variable.partition("_")[0] + "_"
-        prefixes = (own_prefix, *(product.address_variable for product in PRODUCTS.values()))
+        prefixes = (own_prefix, *ADDRESS_VARIABLES)
         cleared = {name: "" for name, value in os.environ.items() if value and name.startswith(prefixes)}
         return cleared | {address_variable: f"http://{self.plan.http_address}", **reach_loopback(os.environ)}

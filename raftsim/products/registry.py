@@ -27,6 +27,7 @@ def load(key: str, part: Literal["facts", "node", "find", "observe", "output"]) 
 
 
 PRODUCTS: Final[dict[str, Product]] = {key: load(key, "facts").FACTS for key in (RAFTSIM, *REAL_PRODUCTS)}
+ADDRESS_VARIABLES: Final = tuple(PRODUCTS[key].address_variable for key in REAL_PRODUCTS)
 
 # The product to assume when a response, output, or log can't be attributed to any other. The other products copy
 # Nomad's formats.

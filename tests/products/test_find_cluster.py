@@ -20,10 +20,11 @@ from raftsim.api_client.client import ApiError, Client, Response
 from raftsim.cli.commands.twin import twin
 from raftsim.cli.commands.why import why
 from raftsim.cli.main import main
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.ops.why import watch
 from raftsim.products import survey
 from raftsim.products.observation import Member, Observation, Reachability
-from raftsim.products.registry import PRODUCTS
 from raftsim.scenario.language.load import parse
 from tests.cli.stub import Stub
 from tests.ops.why.test_status_reasons import status as raftsim_status
@@ -76,8 +77,6 @@ def ports(monkeypatch: pytest.MonkeyPatch) -> dict[str, Reachability]:
 @pytest.fixture(autouse=True)
 def unused_default(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
     """The default address is a port of this test that refuses connections."""
-    for name in (*(product.address_variable for product in PRODUCTS.values()), "VAULT_NAMESPACE"):
-        monkeypatch.delenv(name, raising=False)
     for name, token in TOKENS.items():
         monkeypatch.setenv(name, token)
     with socket.socket() as reserved:
@@ -173,6 +172,19 @@ def test_raftsim_at_default_address_takes_precedence(
     assert main(["twin"]) == 0
     assert f"raftsim server, {default.address}" in capsys.readouterr().err
     assert not vault.requests
+
+
+def test_local_cluster_of_another_product_wins_over_the_default_address(servers, monkeypatch, tmp_path, capsys) -> None:
+    demo, vault = _emulate(servers(), NOMAD), _emulate(servers(), VAULT)
+    demo.raftsim = True
+    _set_default(monkeypatch, demo.address)
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
+    monkeypatch.setenv("VAULT_ADDR", vault.address)
+    spec = ClusterSpec(nodes=1, http_port=int(vault.address.rpartition(":")[2]), rpc_port=0)
+    LocalCluster.create(tmp_path / "clusters" / "drill-1", spec)
+    assert main(["twin"]) == 0
+    assert " Vault cluster" in capsys.readouterr().out
+    assert not demo.requests
 
 
 def test_vault_token_follows_redirects_only_to_leader(servers: Callable[[], Stub], capsys: Capture) -> None:

@@ -14,6 +14,7 @@ from raftsim.local_cluster.cluster_spec import MACHINE, load_plan
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.local_cluster.state_dir import cluster_names
+from raftsim.products.registry import ADDRESS_VARIABLES
 
 
 def clusters(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
@@ -27,7 +28,7 @@ def nodes(ctx: click.Context, _: click.Parameter, incomplete: str) -> list[str]:
     The servers come from the cluster specified by -name, or from the only cluster if -name isn't set.
     """
     try:
-        plan = load_plan(select_cluster(ctx.params.get("name")))
+        plan = load_plan(select_cluster(ctx.params.get("name"), ADDRESS_VARIABLES))
     except ClusterError:
         return []
     return starting_with(incomplete, [*(node.name for node in plan.nodes), *SELECTORS])

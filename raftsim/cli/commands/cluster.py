@@ -30,6 +30,7 @@ from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
 from raftsim.local_cluster.select_cluster import drill_at_address, running_drills, select_cluster
 from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, only_cluster
 from raftsim.products.programs import adapter_of
+from raftsim.products.registry import ADDRESS_VARIABLES
 
 _LEADER_WAIT_S = 30.0
 _STATUS_COLUMNS = {
@@ -52,7 +53,7 @@ _name_option = option(
     shell_complete=cluster_arguments.clusters,
     help=(
         "The cluster name. Default: the drill at NOMAD_ADDR, then 'default' if it exists, otherwise the only cluster "
-        "or the one at NOMAD_ADDR."
+        "or the one at NOMAD_ADDR. Without NOMAD_ADDR, another product's address, such as VAULT_ADDR, is used."
     ),
 )
 _node_argument = click.argument("node", metavar="NODE", shell_complete=cluster_arguments.nodes)
@@ -344,13 +345,13 @@ def heal(*, name: str | None) -> None:
 
 
 def _drill_cluster() -> str | None:
-    """Return the cluster name of the only running drill, or else of the drill at NOMAD_ADDR."""
+    """Return the cluster name of the only running drill, or else of the drill at the shell's address."""
     drills = running_drills()
-    return drills[0] if len(drills) == 1 else drill_at_address()
+    return drills[0] if len(drills) == 1 else drill_at_address(ADDRESS_VARIABLES)
 
 
 def _open(name: str | None) -> LocalCluster:
-    return LocalCluster.open(select_cluster(name), adapter_of=adapter_of)
+    return LocalCluster.open(select_cluster(name, ADDRESS_VARIABLES), adapter_of=adapter_of)
 
 
 def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalCluster, bool]:

@@ -17,6 +17,7 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.history import read_history
 from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.ops.record_cluster import ScenarioFromLog
+from raftsim.products.registry import ADDRESS_VARIABLES
 from raftsim.scenario.interactive.live_steps import cluster_of
 from raftsim.scenario.language.yaml_output import write
 
@@ -56,7 +57,7 @@ def record(*, name: str | None, file: str) -> None:
     cluster doesn't exist.
     """
     with failing(ClusterError, code=UNREACHABLE):
-        directory = select_cluster(name)
+        directory = select_cluster(name, ADDRESS_VARIABLES)
         plan = load_plan(directory)
     if plan.spec.program:
         raise Failure(f"can only record raftsim servers, but this cluster runs {plan.spec.program}", code=BAD_INPUT)

@@ -15,6 +15,7 @@ from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.local_cluster.state_dir import cluster_names
+from raftsim.products.registry import ADDRESS_VARIABLES
 
 _HELP_FLAGS: Final = ("h", "help")
 _SECRET_FLAGS: Final = ("encrypt", "password", "token", "user")  # including other tools' flags
@@ -138,7 +139,7 @@ def _peer_address(server: str) -> str | None:
     if ":" in server:
         return server
     try:
-        plan = load_plan(select_cluster(None))
+        plan = load_plan(select_cluster(None, ADDRESS_VARIABLES))
     except ClusterError:
         return None
     return next((node.rpc_address for node in plan.nodes if node.name == server), None)
