@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any, Final
 
 import pytest
 
+from raftsim.pytest_plugin import shell_variables
+
 if TYPE_CHECKING:
     from raftsim.testing.cluster import RaftsimCluster
     from raftsim.testing.cluster_reuse import Pool
@@ -28,6 +30,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line("markers", _MARK)
+    config.pluginmanager.register(shell_variables)
 
 
 @pytest.hookimpl(wrapper=True)
@@ -59,7 +62,8 @@ def raftsim_cluster(
     `@pytest.mark.raftsim(nodes=5, raft_protocol=3)`. With `in_process=True`, the servers run inside the test process.
     With `reuse=True`, the test gets the previous test's cluster, repaired and with its data intact.
 
-    During the test, NO_PROXY is set so that requests to the servers bypass any proxy configured in the environment.
+    During the test, your shell's settings for another cluster, such as NOMAD_ADDR and NOMAD_TOKEN, are unset. NO_PROXY
+    is set so that requests to the servers bypass any proxy configured in the environment.
     """
     from raftsim.pytest_plugin.live_clusters import cluster_for_test  # noqa: PLC0415 - see pytest_plugin
 

@@ -48,4 +48,5 @@ def reach_loopback(environment: Mapping[str, str]) -> dict[str, str]:
 
 def _with_loopback(exceptions: str) -> str:
     hosts = [host.strip() for host in exceptions.split(",") if host.strip()]
-    return exceptions if "*" in hosts else ",".join(dict.fromkeys([*hosts, *_LOCAL]))
+    # Python and curl only treat "*" as a wildcard if it's the whole value.
+    return exceptions if exceptions == "*" else ",".join(dict.fromkeys([*hosts, *_LOCAL]))

@@ -5,6 +5,7 @@ rest of raftsim isn't imported until a test uses one of the fixtures.
 
 - `pytest_live_cluster.py` and `pytest_virtual_time.py`, next to this package: the hooks, which `-p` selects by name.
   Like `virtual_state.py`, they're always loaded, so they import the simulator and the servers only inside functions.
+- `shell_variables.py`: always loaded, because it records the environment that pytest started with
 - `live_clusters.py`, `virtual_runs.py`: loaded when a test needs them
 """
 

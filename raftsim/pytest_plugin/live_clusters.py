@@ -18,6 +18,7 @@ from raftsim.agent.import_state_machine import absolute, name_of, resolve_from
 from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.products.programs import find_program
+from raftsim.pytest_plugin import shell_variables
 from raftsim.testing.cluster import RaftsimCluster
 from raftsim.testing.cluster_reuse import Pool
 from raftsim.testing.failure_report import FailureReport, recorded
@@ -35,8 +36,12 @@ def cluster_for_test(
         spec = _on_product(spec, on, in_process=pool_options["in_process"])
     cluster = pool.acquire(spec, **pool_options)
     name = re.sub(r"\W+", "-", request.node.name).strip("-")[:80]
+    proxy_exceptions = reach_loopback(os.environ)
+    # python-nomad prefers NOMAD_ADDR to its `host` and `port`, so even an address in this cluster would mislead it.
+    client_variables = cluster.environment(cluster.names[0]).keys() - proxy_exceptions.keys()
+    shell_variables.hide(request.node, {*client_variables, "NOMAD_TOKEN"})
     with pytest.MonkeyPatch.context() as environment:
-        for variable, value in reach_loopback(os.environ).items():
+        for variable, value in proxy_exceptions.items():
             environment.setenv(variable, value)
         trace = temp_dir / "raftsim-traces" / f"{name}.jsonl"
         with recorded(cluster, trace) as report:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import os
-
 import pytest
 
 from raftsim.agent.client_environment import client_environment, reach_loopback
@@ -18,6 +16,7 @@ LOCAL = "127.0.0.1,localhost"
         ({"all_proxy": "p", "no_proxy": "a, localhost"}, "a,localhost,127.0.0.1", "a,localhost,127.0.0.1"),
         ({"https_proxy": "p", "NO_PROXY": "a", "no_proxy": "b"}, f"a,{LOCAL}", f"b,{LOCAL}"),
         ({"http_proxy": "p", "NO_PROXY": "*"}, "*", "*"),
+        ({"http_proxy": "p", "NO_PROXY": "a,*"}, f"a,*,{LOCAL}", f"a,*,{LOCAL}"),
     ],
 )
 def test_no_proxy_includes_loopback_in_upper_and_lower_case(given: dict[str, str], upper: str, lower: str) -> None:
@@ -29,8 +28,6 @@ def test_nothing_is_set_without_a_proxy() -> None:
 
 
 def test_inherited_nomad_variables_are_cleared(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in [name for name in os.environ if name.startswith("NOMAD_") or name.lower().endswith("_proxy")]:
-        monkeypatch.delenv(name)
     address = {"NOMAD_ADDR": "https://127.0.0.1:4646"}
     assert client_environment(address["NOMAD_ADDR"]) == address
     other = ("NOMAD_ADDR", "NOMAD_REGION", "NOMAD_CACERT", "NOMAD_CAPATH", "NOMAD_TLS_SERVER_NAME", "NOMAD_TOKEN")
