@@ -5,7 +5,8 @@ The opening fence determines how the test runner treats a block:
     ```console                 commands after `$ `, each followed by its expected output
     ```console varies          the same, but times, ports, IDs, server names, and roles may differ (see compare.py)
     ```console terminal=1      a program that keeps running in a separate terminal. Later blocks for that terminal show
-                               more of its output, and a line containing `^C` interrupts it
+                               more of its output, and a line containing `^C` interrupts it. An `eval` command sets
+                               variables for the terminal's later programs
     ```yaml file=my.yaml       the contents of a file that later commands use
 
 The runner ignores all other blocks. In output, `…` matches any text within a line. Alone on a line, it matches any

@@ -1,7 +1,8 @@
 """Run a page's commands and compare their output. Each page gets separate directories and ports.
 
 Pages show the default ports, 4646 and up. The player replaces them by free ports in commands and files, and puts the
-default ports back into the output.
+default ports back into the output. NOMAD_ADDR and the proxy variables point to a decoy, so a page has to direct its
+clients to the cluster that it started.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ import signal
 import stat
 import sys
 import time
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -27,6 +29,7 @@ from tests import forked
 from tests.docs.compare import agrees, counts_agree, normal, pattern
 from tests.docs.pages import INTERRUPT, REPOSITORY, Block, Command, blocks
 from tests.docs.shell import COMMAND_TIMEOUT_S, Shell, Terminal
+from tests.isolation.decoy import Decoy
 
 SHOWN_HOME = "/home/you"
 _FIRST = 4646
@@ -64,7 +67,7 @@ class Difference:
 
 
 class Player:
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, decoy: Decoy) -> None:
         home = directory / "home"
         self._state = home / ".local" / "state" / "raftsim"
         self._work = directory / "work"
@@ -74,9 +77,10 @@ class Player:
         (self._work / "scenarios").symlink_to(REPOSITORY / "scenarios")
         self._home = str(home)
         self._base = _free_ports()
-        self._environment = self._make_environment()
+        self._environment = decoy.addresses() | self._make_environment()
         self._shell = Shell(self._work, self._environment)
         self._terminals: dict[str, Terminal] = {}
+        self._terminal_setup: defaultdict[str, list[str]] = defaultdict(list)
 
     def play(self, block: Block) -> Iterator[Difference]:
         """Run the commands of `block`, or write its file. Yields the commands whose output differs."""
@@ -114,12 +118,17 @@ class Player:
 
     def _watch(self, name: str, command: Command, block: Block) -> str | None:
         """Wait until a terminal shows the expected output. Returns None, or the output if it differs."""
+        if command.text is not None and command.text.startswith("eval "):
+            self._terminal_setup[name].append(self._outward(command.text))
+            return None
         if command.text == INTERRUPT:
             self._terminals[name].interrupt()
         elif command.text is not None:
             if name in self._terminals:
                 assert not self._terminals[name].close(), f"terminal {name} is in use"
-            self._terminals[name] = Terminal(self._outward(command.text), self._work, self._environment)
+            self._terminals[name] = Terminal(
+                self._outward(command.text), self._work, self._environment, self._terminal_setup[name]
+            )
         screen = self._terminals[name].screen
         wanted = pattern(command.output, varies=block.varies)
         deadline = time.monotonic() + COMMAND_TIMEOUT_S
@@ -157,7 +166,6 @@ class Player:
             "PYTHONPATH": str(REPOSITORY),  # the code of this checkout, even if another version is installed
             "HOME": self._home,
             "RAFTSIM_HOME": str(self._state),
-            "NOMAD_ADDR": f"http://127.0.0.1:{self._base}",
             # Otherwise, a page's pytest deletes the files of earlier test runs, which can take minutes.
             "PYTEST_DEBUG_TEMPROOT": str(self._bin.parent),
             "LANG": "C.UTF-8",
@@ -167,13 +175,15 @@ class Player:
 
 @contextmanager
 def player(directory: Path) -> Iterator[Player]:
-    """A player for one page. Raises AssertionError at the end if a program of the page still runs."""
+    """A player for one page. Raises AssertionError if the page left a program running or reached the decoy."""
     with ExitStack() as stack:
-        made = Player(directory)
+        decoy = stack.enter_context(Decoy())
+        made = Player(directory, decoy)
         left: list[str] = []
         stack.callback(lambda: left.extend(made.close()))
         yield made
         stack.close()
+        assert not decoy.contacts, f"the page contacts the reader's own cluster or proxy: {decoy.contacts}"
         assert not left, f"the page does not stop: {', '.join(left)}"
 
 

@@ -13,7 +13,7 @@ import signal
 import subprocess
 import termios
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 COMMAND_TIMEOUT_S = 60.0
@@ -82,9 +82,12 @@ class Shell:
 class Terminal:
     """One program in the foreground of a terminal."""
 
-    def __init__(self, command: str, directory: Path, environment: Mapping[str, str]) -> None:
+    def __init__(
+        self, command: str, directory: Path, environment: Mapping[str, str], setup: Sequence[str] = ()
+    ) -> None:
         self.screen = Screen()
-        self._process = _start(["bash", "-c", f"exec {command}"], self.screen, directory, environment)
+        script = "\n".join([*setup, f"exec {command}"])
+        self._process = _start(["bash", "-c", script], self.screen, directory, environment)
 
     def interrupt(self) -> None:
         """Send SIGINT, as Ctrl-C does."""

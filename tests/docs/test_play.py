@@ -47,6 +47,7 @@ $ echo $?
 def test_default_ports_are_mapped_to_free_ports(tmp_path: Path) -> None:
     page = """
 ```console
+$ export NOMAD_ADDR=http://127.0.0.1:4646
 $ echo $NOMAD_ADDR
 http://127.0.0.1:4646
 $ test $NOMAD_ADDR = http://127.0.0.1:4646 && echo the same
@@ -56,6 +57,11 @@ in truth another
 ```
 """
     assert play(tmp_path, page) == []
+
+
+def test_request_to_the_inherited_address_is_an_error(tmp_path: Path) -> None:
+    with pytest.raises(AssertionError, match="GET /v1/var/app/db"):
+        play(tmp_path, "```console\n$ raftsim var get app/db\n…\n```\n")
 
 
 def test_mismatch_is_reported_with_line_number(tmp_path: Path) -> None:
