@@ -30,6 +30,9 @@ SPLIT_FILES = "--dist=worksteal"
 # See tests/prerequisites.py.
 REQUIRE_PREREQUISITES = {"RAFTSIM_PREREQUISITES": "required"}
 
+# Python arguments that run a command next to a demo and decoy clusters, and fail if the command disturbs them.
+GUARD = ("-m", "tests.isolation")
+
 full_session = nox.session(tags=["full"], default=False)
 
 
@@ -53,7 +56,9 @@ def lint(session: nox.Session) -> None:
 @nox.session(python=False)
 def tests(session: nox.Session) -> None:
     """Run the README's test command, which creates .venv and runs the default tests."""
-    session.run("sh", "-c", readme_test_command(*session.posargs), env=REQUIRE_PREREQUISITES)
+    install, _, pytest = readme_test_command().rpartition(" && ")
+    session.run("sh", "-c", install)
+    session.run(".venv/bin/python", *GUARD, *shlex.split(pytest), *session.posargs, env=REQUIRE_PREREQUISITES)
 
 
 @nox.session
@@ -69,7 +74,7 @@ def integration(session: nox.Session) -> None:
     """Test the tools end to end, and run the manual's examples."""
     install_project(session, "dev")
     install_programs(session, *UTILITIES)
-    run_pytest(session, "-m", f"integration and not soak and not {SPECIAL_NEEDS}")
+    run_pytest(session, "-m", f"integration and not soak and not {SPECIAL_NEEDS}", wrapper=("python", *GUARD))
 
 
 @nox.session
@@ -91,7 +96,7 @@ def products(session: nox.Session) -> None:
 def upgrade(session: nox.Session) -> None:
     """Upgrade a cluster from the previous release while clients write, and exchange snapshots with it."""
     install_project(session, "dev")
-    run_pytest(session, "-m", "upgrade and not soak")
+    run_pytest(session, "-m", "upgrade and not soak", wrapper=("python", *GUARD))
 
 
 @nox.session(python=False)
@@ -151,7 +156,6 @@ def compiled(session: nox.Session) -> None:
     """Test the compiled build, and compare its results with pure Python's."""
     install_project(session, "dev")
     install_programs(session, "gcc")
-    session.env["RAFTSIM_HOME"] = str(Path(session.create_tmp()).resolve())
     session.run("raftsim", "compile")
     run_pytest(session, "-p", "tests.compiled.plugin", *SIMULATOR_TESTS)
     run_pytest(session, "-m", "compiled")
@@ -223,14 +227,16 @@ def portable(session: nox.Session) -> None:
     session.run("raftsim", "run", "all", "-seed=1")
     session.env["PYTHONUTF8"] = "1"
     # This omits tests/conftest.py, which requires Unix.
-    run_pytest(session, "--confcutdir=tests/raft", "-p", "tests.hypothesis_profiles", "tests/raft")
+    plugins = ("-p", "tests.isolation.plugin", "-p", "tests.hypothesis_profiles")
+    run_pytest(session, "--confcutdir=tests/raft", *plugins, "tests/raft")
 
 
 # Shared steps
 
 
 def install_project(session: nox.Session, *groups: str) -> None:
-    """Install raftsim and the locked versions of some dependency groups."""
+    """Install raftsim and the locked versions of some dependency groups, with a separate state directory."""
+    session.env["RAFTSIM_HOME"] = str(Path(session.create_tmp()).resolve())
     session.install("pip>=25.1")  # the first version with --group
     session.install("-e", ".", *(f"--group={group}" for group in groups), "-c", "constraints.txt")
 

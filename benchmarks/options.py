@@ -10,8 +10,10 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
+from benchmarks.isolation import isolate
 from benchmarks.report import progress
 from benchmarks.systems import SERVERS, BenchmarkError, Cluster, System
+from raftsim.cli.compiled_form import builds_directory
 
 MAX_COUNT = 10_000_000
 MAX_SECONDS = 3600
@@ -115,6 +117,10 @@ def running(system: System, servers: int = SERVERS) -> Iterator[Cluster]:
 def run(main: Callable[[], None]) -> None:
     """Run `main` as a program. SIGTERM cleans up like Ctrl-C, and a BenchmarkError is printed on one line."""
     signal.signal(signal.SIGTERM, _exit_once)
+    builds = builds_directory()
+    isolate()
+    if builds.is_dir():  # Some benchmarks measure the build from `raftsim compile`.
+        builds_directory().symlink_to(builds)
     try:
         main()
     except BenchmarkError as error:

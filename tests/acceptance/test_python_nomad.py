@@ -23,7 +23,7 @@ pytestmark = pytest.mark.live
 
 def client(cluster: LocalCluster, name: str) -> nomad.Nomad:
     plan = cluster.nodes[name].plan
-    return nomad.Nomad(host="127.0.0.1", port=plan.http_port, timeout=10)
+    return nomad.Nomad(address=f"http://{plan.http_address}", timeout=10)
 
 
 def test_configuration_is_the_same_on_every_server(shared_cluster: LocalCluster) -> None:

@@ -30,7 +30,7 @@ node { policy = "read" }
 
 def client(cluster: LocalCluster, name: str, token: str | None = None) -> nomad.Nomad:
     plan = cluster.nodes[name].plan
-    return nomad.Nomad(host="127.0.0.1", port=plan.http_port, timeout=10, token=token)
+    return nomad.Nomad(address=f"http://{plan.http_address}", timeout=10, token=token)
 
 
 def address(cluster: LocalCluster, name: str) -> str:

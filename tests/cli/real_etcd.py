@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import shutil
 import signal
 import subprocess
@@ -15,7 +14,6 @@ from raftsim.agent.free_ports import free_ports
 from tests.agent.processes import wait_until
 
 INSTALLED = shutil.which("etcd") is not None and shutil.which("etcdctl") is not None
-_ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("ETCD")}
 
 
 def _free_port() -> int:
@@ -60,7 +58,6 @@ class Etcd:
                 ],
                 stdout=log,
                 stderr=log,
-                env=_ENVIRONMENT,
             )
 
     def new_member(self, name: str) -> str:
@@ -89,7 +86,7 @@ class Etcd:
     def ctl(self, *words: str, by: str = "e1", check: bool = True) -> str:
         """Run etcdctl against one member and return its output. With `check`, a failure raises CalledProcessError."""
         command = ["etcdctl", f"--endpoints={self.clients[by]}", *self.login, *words]
-        return subprocess.run(command, check=check, capture_output=True, text=True, env=_ENVIRONMENT, timeout=30).stdout
+        return subprocess.run(command, check=check, capture_output=True, text=True, timeout=30).stdout
 
     def status(self, name: str) -> dict[str, Any]:
         """Return a member's status, which is empty if it doesn't respond."""

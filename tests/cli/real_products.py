@@ -31,8 +31,6 @@ from raftsim.products.registry import PRODUCTS as FACTS
 
 PATIENCE_S = 120.0
 _HTTP, _RPC, _GOSSIP = 5200, 5210, 5220  # the ports of server k are k higher
-_OWN = ("NOMAD_", "CONSUL_", "VAULT_")  # variables that the programs read
-_ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith(_OWN)}
 
 
 class Refused(Exception):
@@ -114,7 +112,7 @@ class Servers:
         file.write_text(json.dumps(self.configuration(self.numbers[name]) | self.options))
         with (self.folder / f"{name}.log").open("ab") as log:
             command = [self.program, *adapter_of(self.program).arguments, str(file)]
-            self.processes[name] = subprocess.Popen(command, stdout=log, stderr=log, env=_ENVIRONMENT)
+            self.processes[name] = subprocess.Popen(command, stdout=log, stderr=log)
 
     def signal(self, number: signal.Signals, *names: str) -> None:
         for name in names:
@@ -191,7 +189,7 @@ class Servers:
 
     def environment(self, name: str) -> dict[str, str]:
         """Return the environment variables that point the product's CLI at this server."""
-        return {**_ENVIRONMENT, **dict(zip(self.variables, (self.address(name), self.token), strict=True))}
+        return {**os.environ, **dict(zip(self.variables, (self.address(name), self.token), strict=True))}
 
     def address_option(self, *names: str) -> str:
         """Return -address for these servers. Their ports differ, so raftsim can't guess the leader's address."""

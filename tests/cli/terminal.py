@@ -26,9 +26,8 @@ class Ended(NamedTuple):
 
 
 def environment(**variables: str) -> dict[str, str]:
-    """The environment of this process without variables that the command reads, plus `variables`."""
-    plain = {name: value for name, value in os.environ.items() if not name.startswith(("NOMAD_", "RAFTSIM_"))}
-    return {**plain, "TZ": "UTC", **variables}
+    """Return this process's environment with a fixed time zone, plus `variables`."""
+    return {**os.environ, "TZ": "UTC", **variables}
 
 
 def run(*args: str, stdin: str = "", **variables: str) -> Ended:

@@ -163,7 +163,7 @@ def test_nomad_compatible_output_is_unchanged_on_a_terminal(stub: Stub, tmp_path
 @pytest.mark.skipif(not shutil.which("less"), reason="less isn't installed")
 def test_long_page_opens_in_less(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("PAGER", raising=False)
-    with PseudoTerminal([*COMMAND, "guide", "commands"], LESS="-X", LESSHISTFILE="-") as terminal:
+    with PseudoTerminal([*COMMAND, "guide", "commands"], LESS="-X") as terminal:
         terminal.wait_for("^:$")
         assert terminal.lines[0] == "Commands"
         terminal.type(CTRL_C)

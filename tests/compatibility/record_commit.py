@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 from urllib.request import ProxyHandler, Request, build_opener
 
+from benchmarks.isolation import isolate
 from tests.agent.processes import wait_until
 from tests.compatibility.stored import COMMIT_INPUTS, HERE, PLAN_OPTIONS, STORED_HTTP_PORT, extract
 
@@ -102,8 +103,7 @@ class Recorder:
         self._output = output
         self._source = work / "source"
         self._home = work / "home"
-        inherited = {name: value for name, value in os.environ.items() if not name.startswith(("NOMAD_", "RAFTSIM_"))}
-        self._environment = inherited | {
+        self._environment = os.environ | {
             "PYTHONPATH": str(self._source),
             "RAFTSIM_HOME": str(self._home),
             "NOMAD_ADDR": f"http://127.0.0.1:{STORED_HTTP_PORT}",
@@ -307,4 +307,5 @@ def main(commit: str) -> None:
 
 
 if __name__ == "__main__":
+    isolate()
     main(sys.argv[1])

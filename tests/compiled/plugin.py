@@ -42,8 +42,14 @@ PURE_PYTHON_ONLY = {
     ),
 }
 
-if not use_compiled(builds_directory()):
+_BUILDS = builds_directory()  # The tests get an empty state directory after this plugin is loaded.
+if not use_compiled(_BUILDS):
     raise pytest.UsageError("the compiled build of these sources is missing: run 'raftsim compile'")
+
+
+def pytest_configure() -> None:
+    """Let xdist's workers and other child processes find the build."""
+    builds_directory().symlink_to(_BUILDS)
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:

@@ -10,6 +10,7 @@ import sys
 from functools import partial
 from pathlib import Path
 
+from benchmarks.isolation import isolate
 from tests.trials.cluster_spec import PRODUCTS
 from tests.trials.isolation import missing_requirement
 from tests.trials.kinds import KINDS
@@ -44,4 +45,5 @@ def main() -> int:
 
 
 if __name__ == "__main__":
+    isolate()
     sys.exit(main())

@@ -9,6 +9,7 @@ from __future__ import annotations
 import sys
 from statistics import median
 
+from benchmarks.isolation import isolate
 from raftsim.measure.fidelity import longest_outage
 from raftsim.products.programs import find_program
 from raftsim.scenario.language.load import parse
@@ -59,4 +60,5 @@ def main(product, *faults):
 
 
 if __name__ == "__main__":
+    isolate()
     sys.exit(main(*sys.argv[1:]))

@@ -15,6 +15,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from benchmarks.isolation import isolate
 from raftsim.ops.drill.session import DRILLS
 from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS
 from tests.acceptance.products import advice, drills, plans, states
@@ -102,4 +103,5 @@ def _main(pattern: str, more: str = "4") -> None:
 
 
 if __name__ == "__main__":
+    isolate()
     _main(*sys.argv[1:])

@@ -96,7 +96,12 @@ def test_completion_in_a_real_bash(tmp_path: Path) -> None:
     (tmp_path / "raftsim").write_text(f'#!/bin/sh\nexec {sys.executable} -m raftsim "$@"\n')
     (tmp_path / "raftsim").chmod(0o755)
     keys = 'eval "$(raftsim completion bash)"\nraftsim oper\tau\tget\t-help\nexit\n'
-    env = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "PYTHONPATH": str(REPOSITORY), "TERM": "dumb", "PS1": "> "}
+    env = os.environ | {
+        "PATH": f"{tmp_path}:{os.environ['PATH']}",
+        "PYTHONPATH": str(REPOSITORY),
+        "TERM": "dumb",
+        "PS1": "> ",
+    }
     ours, theirs = pty.openpty()
     with subprocess.Popen(
         ["bash", "--norc", "--noprofile", "-i"], stdin=theirs, stdout=subprocess.PIPE, stderr=theirs, env=env, text=True

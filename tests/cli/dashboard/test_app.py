@@ -59,8 +59,7 @@ def shown_command(terminal: PseudoTerminal) -> str:
 
 def paste(command: str) -> str:
     """Run a command in a new shell that has none of the demo's variables."""
-    variables = {name: value for name, value in os.environ.items() if not name.startswith(("RAFTSIM_HOME", "NOMAD_"))}
-    return subprocess.check_output(["bash", "-c", command], env=variables, text=True, timeout=TIMEOUT_S)
+    return subprocess.check_output(["bash", "-c", command], text=True, timeout=TIMEOUT_S)
 
 
 def click(terminal: PseudoTerminal, step: dict[str, Any]) -> None:

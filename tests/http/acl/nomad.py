@@ -17,6 +17,7 @@ from random import Random
 from tempfile import TemporaryDirectory
 from typing import Any, Protocol
 
+from benchmarks.isolation import isolate
 from tests.agent.processes import wait_until
 from tests.http.acl.server import AclServer
 
@@ -122,6 +123,7 @@ def apart(seed: int, count: int) -> list[str]:
 
 
 if __name__ == "__main__":
+    isolate()
     with TemporaryDirectory() as place, nomad_server(Path(place)) as nomad:
         for line in answers(nomad, random_tokens(*map(int, sys.argv[1:]))):
             print(line)  # noqa: T201

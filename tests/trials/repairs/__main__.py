@@ -11,6 +11,7 @@ import re
 import sys
 from pathlib import Path
 
+from benchmarks.isolation import isolate
 from tests.trials.isolation import RECORD_FILE, missing_requirement, run_isolated
 from tests.trials.repairs.cases import CASES
 from tests.trials.repairs.results import save_result
@@ -49,4 +50,5 @@ def _run_case(index: int, output: Path) -> str:
 
 
 if __name__ == "__main__":
+    isolate()
     sys.exit(main())

@@ -12,6 +12,7 @@ from tempfile import TemporaryDirectory
 
 from playwright.sync_api import Page, expect, sync_playwright
 
+from benchmarks.isolation import isolate
 from raftsim.cli.page.background_commands import BackgroundCommands
 from raftsim.cli.page.tour_traces import tour_trace
 from raftsim.web.page_server import PageServer
@@ -168,4 +169,5 @@ def take(names: list[str]) -> None:
 
 
 if __name__ == "__main__":
+    isolate()
     take(sys.argv[1:] or list(PICTURES))
