@@ -62,7 +62,7 @@ def raftsim_cluster(
     `@pytest.mark.raftsim(nodes=5, raft_protocol=3)`. With `in_process=True`, the servers run inside the test process.
     With `reuse=True`, the test gets the previous test's cluster, repaired and with its data intact.
 
-    During the test, your shell's settings for another cluster, such as NOMAD_ADDR and NOMAD_TOKEN, are unset. NO_PROXY
+    During the test, a NOMAD_ADDR from your shell is unset, along with settings such as NOMAD_TOKEN. NO_PROXY
     is set so that requests to the servers bypass any proxy configured in the environment.
     """
     from raftsim.pytest_plugin.live_clusters import cluster_for_test  # noqa: PLC0415 - see pytest_plugin

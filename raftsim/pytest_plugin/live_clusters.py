@@ -36,12 +36,9 @@ def cluster_for_test(
         spec = _on_product(spec, on, in_process=pool_options["in_process"])
     cluster = pool.acquire(spec, **pool_options)
     name = re.sub(r"\W+", "-", request.node.name).strip("-")[:80]
-    proxy_exceptions = reach_loopback(os.environ)
-    # python-nomad prefers NOMAD_ADDR to its `host` and `port`, so even an address in this cluster would mislead it.
-    client_variables = cluster.environment(cluster.names[0]).keys() - proxy_exceptions.keys()
-    shell_variables.hide(request.node, {*client_variables, "NOMAD_TOKEN"})
+    _hide_other_cluster(request.node, cluster)
     with pytest.MonkeyPatch.context() as environment:
-        for variable, value in proxy_exceptions.items():
+        for variable, value in reach_loopback(os.environ).items():
             environment.setenv(variable, value)
         trace = temp_dir / "raftsim-traces" / f"{name}.jsonl"
         with recorded(cluster, trace) as report:
@@ -52,6 +49,18 @@ def cluster_for_test(
         cluster._finish()
     finally:
         pool.release()
+
+
+def _hide_other_cluster(item: pytest.Item, cluster: RaftsimCluster) -> None:
+    """If the shell points clients at another cluster, unset that address and the settings that go with it.
+
+    Replacing the address wouldn't work, because python-nomad prefers NOMAD_ADDR to the server that the test chose.
+    """
+    client_variables = cluster.environment(cluster.names[0]).keys() - reach_loopback(os.environ).keys()
+    inherited = client_variables & shell_variables.inherited(item.config)
+    if any(name.endswith(("_ADDR", "_ENDPOINTS")) for name in inherited):
+        shell_variables.hide(item, {*inherited, "NOMAD_TOKEN"})
+        cluster._hidden_variables = sorted(inherited)
 
 
 def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:

@@ -16,7 +16,7 @@ _HIDDEN: Final[pytest.StashKey[dict[str, str]]] = pytest.StashKey()
 
 def hide(item: pytest.Item, names: Iterable[str]) -> None:
     """Unset the variables in `names` that came from the shell, until the test has been torn down."""
-    item.stash[_HIDDEN] = {name: os.environ.pop(name) for name in _inherited(item.config).intersection(names)}
+    item.stash[_HIDDEN] = {name: os.environ.pop(name) for name in inherited(item.config).intersection(names)}
 
 
 @pytest.hookimpl(wrapper=True)
@@ -31,9 +31,10 @@ def pytest_runtest_teardown(item: pytest.Item) -> Generator[None, None, None]:
 @pytest.hookimpl(optionalhook=True)
 def pytest_configure_node(node: Any) -> None:
     """Tell an xdist worker which of the variables that it starts with didn't come from the shell."""
-    node.workerinput[_SET_BY_PROJECT] = sorted(os.environ.keys() - _inherited(node.config))
+    node.workerinput[_SET_BY_PROJECT] = sorted(os.environ.keys() - inherited(node.config))
 
 
-def _inherited(config: pytest.Config) -> set[str]:
+def inherited(config: pytest.Config) -> set[str]:
+    """Return the names of the variables that still have the shell's value."""
     unchanged = {name for name, value in _INITIAL.items() if os.environ.get(name) == value}
     return unchanged.difference(getattr(config, "workerinput", {}).get(_SET_BY_PROJECT, ()))

@@ -18,6 +18,7 @@ from urllib.parse import urlsplit
 import nomad
 import pytest
 
+AT_IMPORT = dict(os.environ)
 SHELL_ADDRESS = os.environ["NOMAD_ADDR"]
 pytestmark = pytest.mark.raftsim(nodes=1, in_process=True, reuse=True)
 
@@ -30,12 +31,18 @@ def test_host_and_port(raftsim_cluster, monkeypatch):
     client = nomad.Nomad(host="127.0.0.1", port=urlsplit(raftsim_cluster.address).port, timeout=30)
     assert client.variable.create_variable("app/db", {"Items": {"user": "alice"}})["Namespace"] == "default"
     assert client.token is None
+    assert (AT_IMPORT | raftsim_cluster.environment())["NOMAD_REGION"] == ""
 
 def test_own_settings_and_other_products_are_kept(own_token, raftsim_cluster, monkeypatch):
     assert os.environ["NOMAD_TOKEN"] == "from fixture"
     assert os.environ["NOMAD_TLS_SERVER_NAME"] == "from conftest"
     assert os.environ["VAULT_ADDR"] == SHELL_ADDRESS
     monkeypatch.setenv("NOMAD_ADDR", raftsim_cluster.address)
+
+def test_nothing_is_hidden_without_an_address(monkeypatch, request):
+    monkeypatch.delenv("NOMAD_ADDR")
+    request.getfixturevalue("raftsim_cluster")
+    assert os.environ["NOMAD_TOKEN"] == "decoy-token"
 
 def test_without_cluster():
     assert os.environ["NOMAD_ADDR"] == SHELL_ADDRESS
@@ -56,7 +63,7 @@ def test_live_fixture_hides_the_inherited_cluster(pytester, monkeypatch, plugin,
         options = ("--disable-plugin-autoload", "-Werror", "-p", "xdist", "-p", plugin, workers)
         result = pytester.runpytest_subprocess(*options)
     assert decoy.contacts == []
-    result.assert_outcomes(passed=3)
+    result.assert_outcomes(passed=4)
 
 
 def test_program_in_virtual_time_cannot_reach_the_inherited_cluster(monkeypatch):
