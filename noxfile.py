@@ -158,7 +158,7 @@ def compiled(session: nox.Session) -> None:
     install_programs(session, "gcc")
     session.run("raftsim", "compile")
     run_pytest(session, "-p", "tests.compiled.plugin", *SIMULATOR_TESTS)
-    run_pytest(session, "-m", "compiled")
+    run_pytest(session, "-p", "tests.compiled.existing_builds", "-m", "compiled")
 
 
 @full_session

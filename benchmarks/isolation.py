@@ -13,6 +13,8 @@ _PRODUCT_PREFIXES: Final = ("RAFTSIM_", "NOMAD_", "CONSUL_", "VAULT_", "BAO_", "
 _OTHER_VARIABLES: Final = frozenset({"NOTIFY_SOCKET", "XDG_STATE_HOME"})
 # These configure the tests themselves, or let etcd start on Arm.
 _KEPT: Final = frozenset({"RAFTSIM_PREREQUISITES", "RAFTSIM_FIREFOX", "RAFTSIM_TLA_TOOLS", "ETCD_UNSUPPORTED_ARCH"})
+# On macOS and Windows, Python uses the system's proxy unless some proxy variable is set. No URL has this one's scheme.
+SYSTEM_PROXY_OVERRIDE: Final = "unused_proxy"
 
 
 def isolate() -> None:
@@ -20,6 +22,7 @@ def isolate() -> None:
     for name in os.environ.keys() - _KEPT:
         if name.startswith(_PRODUCT_PREFIXES) or name in _OTHER_VARIABLES or is_proxy_variable(name):
             del os.environ[name]
+    os.environ[SYSTEM_PROXY_OVERRIDE] = "none"
     home = os.environ["RAFTSIM_HOME"] = tempfile.mkdtemp(prefix="raftsim-home-")
     atexit.register(_remove, home, os.getpid())
 

@@ -18,7 +18,12 @@ from raftsim.cli.printing.terminal import reset_color_flags
 _PACKAGES = {f"tests.{path.parent.name}" for path in Path(__file__).parent.glob("*/__init__.py")}
 pytest.register_assert_rewrite(*(_PACKAGES - sys.modules.keys()))  # A -p option may have imported one already.
 
-pytest_plugins = ["tests.isolation.plugin", "tests.hypothesis_profiles", "tests.prerequisites"]
+pytest_plugins = [
+    "tests.isolation.plugin",
+    "tests.isolation.temporary_files",
+    "tests.hypothesis_profiles",
+    "tests.prerequisites",
+]
 
 # A shell starts background jobs with SIGINT ignored, and child processes inherit that, so tests of Ctrl-C would fail.
 # With a handler set here, child processes start with the default action again.

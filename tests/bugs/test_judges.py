@@ -174,7 +174,7 @@ HISTORY_ROWS = rows(
 @pytest.fixture(autouse=True)
 def _working_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     (tmp_path / "quiet.yaml").write_text(QUIET)
     (tmp_path / "run.yaml").write_text(QUIET)
     UserRaft(USER_RAFT, Options()).load()  # run the trial simulations before any violation is injected

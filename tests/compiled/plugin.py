@@ -7,6 +7,8 @@ import pytest
 from raftsim.cli.compiled_form import builds_directory
 from raftsim.compiled.import_hook import use_compiled
 
+pytest_plugins = ["tests.compiled.existing_builds"]
+
 # Prefixes of the tests that need pure Python, grouped by reason
 PURE_PYTHON_ONLY = {
     "they extend a compiled class, which Python code cannot": (
@@ -42,14 +44,8 @@ PURE_PYTHON_ONLY = {
     ),
 }
 
-_BUILDS = builds_directory()  # The tests get an empty state directory after this plugin is loaded.
-if not use_compiled(_BUILDS):
+if not use_compiled(builds_directory()):
     raise pytest.UsageError("the compiled build of these sources is missing: run 'raftsim compile'")
-
-
-def pytest_configure() -> None:
-    """Let xdist's workers and other child processes find the build."""
-    builds_directory().symlink_to(_BUILDS)
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:

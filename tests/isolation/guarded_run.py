@@ -13,7 +13,7 @@ from pathlib import Path
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.network.addresses import GOSSIP_PORT, HTTP_PORT, RPC_PORT
-from tests.agent.processes import PATIENCE_S, wait_until
+from tests.agent.processes import PATIENCE_S, get, wait_until
 from tests.isolation.decoy import Decoy
 
 _DEMO_PORTS = [port + offset for offset in (0, 10, 20) for port in (HTTP_PORT, RPC_PORT)]
@@ -63,10 +63,20 @@ def _running_demo(state: Path, environment: Mapping[str, str]) -> Iterator[Local
 
 
 def _fingerprint(home: Path, demo: LocalCluster) -> dict[str, object]:
-    """Describe the demo's processes and the home directory, except for the files that the demo itself writes."""
+    """Describe the demo and the home directory, except for the files that the demo itself writes."""
     paths = [path for path in home.rglob("*") if not path.is_relative_to(demo.directory) and path.name != _DEMO_LOG]
     modified = {str(path): path.lstat().st_mtime_ns for path in paths}
-    return modified | {f"the process of the demo's {node.name}": (node.pid, node.process) for node in demo.status()}
+    processes = {f"the process of the demo's {node.name}": (node.pid, node.process) for node in demo.status()}
+    faults = {str(path): path.read_text() for path in demo.directory.glob("*/faults.json")}
+    return modified | processes | faults | _replicated_state(demo)
+
+
+def _replicated_state(demo: LocalCluster) -> dict[str, object]:
+    """Read the demo's data. Its commit index wouldn't do, because a busy machine can cause an election."""
+    if (leader := demo.await_leader(timeout_s=PATIENCE_S)) is None:
+        return {}
+    paths = ("/v1/vars", "/v1/namespaces", "/v1/status/peers", "/v1/operator/autopilot/configuration")
+    return {f"the demo's {path}": get(leader.http_address, path) for path in paths}
 
 
 def _run_with_temp_dir(command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, list[str]]:

@@ -8,7 +8,7 @@ from collections.abc import Generator
 
 import pytest
 
-from benchmarks.isolation import is_proxy_variable, isolate
+from benchmarks.isolation import SYSTEM_PROXY_OVERRIDE, is_proxy_variable, isolate
 from raftsim.agent.client_environment import reach_loopback
 
 _INSTALLING_MARKERS = ("downloads", "go")
@@ -28,6 +28,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, object, object
     """Let tests that install packages use the proxy, except for loopback addresses."""
     with pytest.MonkeyPatch.context() as patch:
         if any(map(item.get_closest_marker, _INSTALLING_MARKERS)):
+            patch.delenv(SYSTEM_PROXY_OVERRIDE)
             for name, value in (_INSTALLER_PROXIES | reach_loopback(_INSTALLER_PROXIES)).items():
                 patch.setenv(name, value)
         return (yield)

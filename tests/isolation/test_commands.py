@@ -56,7 +56,8 @@ def test_live_run(product, tmp_path):
 
 
 def test_plan_rehearsal(product, socket_directory):
-    _, result = rehearsed(socket_directory, model(product, 4, ONE_DOWN), "remove n4")
+    version = {"version": "1.7.3"} if product == "consul" else {}  # Newer releases handle this plan differently.
+    _, result = rehearsed(socket_directory, model(product, 4, ONE_DOWN, **version), "remove n4")
     assert result["rehearsal"]["steps"][-1]["measured"]["voters"] == ["n1", "n2", "n3"]
     assert any(step["commands"] for step in result["rehearsal"]["steps"])
 

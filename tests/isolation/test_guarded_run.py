@@ -15,8 +15,12 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.request import urlopen
 from raftsim.cli.main import main
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.state_dir import existing_cluster
 
 main(["var", "get", "app/db"])
+demo = LocalCluster.open(existing_cluster(None))
+main(["var", "put", "-address", demo.entry_point().http_address, "-region=global", "-namespace=default", "a", "b=c"])
 main(["cluster", "node", "kill", "n2"])
 socket.create_connection(("127.0.0.1", {port})).close()
 with suppress(OSError):
@@ -31,7 +35,8 @@ def test_every_disturbance_is_reported():
     script = CARELESS.format(port=port, size=MAX_LEFTOVER_BYTES + 1)
     exit_code, violations = run_guarded([sys.executable, "-c", script], [port])
     assert exit_code == 0
-    for evidence in ("/v1/var/app/db", "demo's n2", f"{port} received", f"{port}/proxied", "last-crash.txt", "big.wal"):
+    contacts = ("/v1/var/app/db", f"{port} received", f"{port}/proxied")
+    for evidence in (*contacts, "demo's n2", "demo's /v1/vars", "last-crash.txt", "big.wal"):
         assert evidence in "\n".join(violations)
 
 

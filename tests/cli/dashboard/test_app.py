@@ -14,6 +14,7 @@ import sys
 from contextlib import closing
 from http.client import HTTPConnection
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import pytest
@@ -59,7 +60,9 @@ def shown_command(terminal: PseudoTerminal) -> str:
 
 def paste(command: str) -> str:
     """Run a command in a new shell that has none of the demo's variables."""
-    return subprocess.check_output(["bash", "-c", command], text=True, timeout=TIMEOUT_S)
+    with TemporaryDirectory() as empty:
+        variables = os.environ | {"RAFTSIM_HOME": empty}
+        return subprocess.check_output(["bash", "-c", command], env=variables, text=True, timeout=TIMEOUT_S)
 
 
 def click(terminal: PseudoTerminal, step: dict[str, Any]) -> None:
