@@ -13,5 +13,6 @@
 - `action_log.py` and `history.py`: the cluster's history
 - `supervise.py`: keeps a foreground cluster running
 - `state_dir.py` and `select_cluster.py`: where clusters are stored, and which one a command acts on
+- `shell_address.py`: which clusters a variable such as NOMAD_ADDR points to
 - `errors.py` and `port_conflicts.py`: `ClusterError`, and advice for when a port is in use
 """

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
 from raftsim.local_cluster.cluster import owner_of
-from raftsim.local_cluster.cluster_spec import load_plan
-from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.shell_address import clusters_at_address
 from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_names, existing_cluster
 
 _NOMAD_ONLY: Final = ("NOMAD_ADDR",)
@@ -38,20 +36,6 @@ def drill_at_address(address_variables: Sequence[str] = _NOMAD_ONLY) -> str | No
     return _only_one_at_address(running_drills(), address_variables)
 
 
-def clusters_at_address(address_variables: Sequence[str]) -> list[str]:
-    """Return the names of the clusters with a server at the address in the first of these variables that's set."""
-    url = next(filter(None, map(os.environ.get, address_variables)), "")
-    address = url.rpartition("://")[2].removesuffix("/")
-    return [name for name in cluster_names() if address in _http_addresses(name)]
-
-
 def _only_one_at_address(names: list[str], address_variables: Sequence[str]) -> str | None:
     matches = [name for name in clusters_at_address(address_variables) if name in names]
     return matches[0] if len(matches) == 1 else None
-
-
-def _http_addresses(name: str) -> list[str]:
-    try:
-        return [node.http_address for node in load_plan(cluster_dir(name)).nodes]
-    except ClusterError:
-        return []

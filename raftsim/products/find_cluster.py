@@ -15,7 +15,7 @@ from typing import Final
 
 from raftsim.api_client.client import TOKEN, ApiError, Client, is_header_value
 from raftsim.base.errors import Failure
-from raftsim.local_cluster.select_cluster import clusters_at_address
+from raftsim.local_cluster.shell_address import clusters_at_address
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.finder import Finder, variable
 from raftsim.products.observer import AUTHORIZATION, request_through_proxy

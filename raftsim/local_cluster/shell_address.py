@@ -1,0 +1,24 @@
+"""Find the local clusters that the shell's address variables point to."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Sequence
+
+from raftsim.local_cluster.cluster_spec import load_plan
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
+
+
+def clusters_at_address(address_variables: Sequence[str]) -> list[str]:
+    """Return the names of the clusters with a server at the address in the first of these variables that's set."""
+    url = next(filter(None, map(os.environ.get, address_variables)), "")
+    address = url.rpartition("://")[2].removesuffix("/")
+    return [name for name in cluster_names() if address in _http_addresses(name)]
+
+
+def _http_addresses(name: str) -> list[str]:
+    try:
+        return [node.http_address for node in load_plan(cluster_dir(name)).nodes]
+    except ClusterError:
+        return []
