@@ -236,7 +236,7 @@ def portable(session: nox.Session) -> None:
 
 def install_project(session: nox.Session, *groups: str) -> None:
     """Install raftsim and the locked versions of some dependency groups, with a separate state directory."""
-    session.env["RAFTSIM_HOME"] = str(Path(session.create_tmp()).resolve())
+    session.env["RAFTSIM_HOME"] = str(Path(session.virtualenv.location, "state"))
     session.install("pip>=25.1")  # the first version with --group
     session.install("-e", ".", *(f"--group={group}" for group in groups), "-c", "constraints.txt")
 

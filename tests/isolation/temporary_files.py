@@ -1,13 +1,11 @@
-"""A pytest plugin that deletes `tmp_path` only if a test's setup, call, and teardown all pass.
-
-pytest's own fixture considers only the call, so it would delete the logs of a cluster that failed to start.
-"""
+"""A pytest plugin that deletes temporary files, except for a failed test's `tmp_path`."""
 
 from __future__ import annotations
 
 import re
 import shutil
-from collections.abc import Generator
+import tempfile
+from collections.abc import Generator, Iterator
 from pathlib import Path
 
 import pytest
@@ -15,8 +13,21 @@ import pytest
 _DISPOSABLE = pytest.StashKey[Path | None]()
 
 
+@pytest.fixture(scope="session", autouse=True)
+def _child_temp_dir() -> Iterator[None]:
+    """Delete the temporary files of child processes, which can't clean up when a test kills them."""
+    with (
+        tempfile.TemporaryDirectory(prefix="", ignore_cleanup_errors=True) as directory,
+        pytest.MonkeyPatch.context() as patch,
+    ):
+        Path(directory).chmod(0o1777)  # Some children run as other users.
+        patch.setenv("TMPDIR", directory)
+        yield
+
+
 @pytest.fixture
 def tmp_path(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Replace pytest's fixture, which deletes a cluster's logs even if the test's setup or teardown failed."""
     path = request.node.stash[_DISPOSABLE] = tmp_path_factory.mktemp(re.sub(r"\W", "_", request.node.name)[:30])
     return path
 

@@ -9,6 +9,8 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.products.programs import find_program
+from raftsim.scenario.live.on_product import product_of
 from tests import forked
 from tests.cli.pseudo_terminal import PseudoTerminal
 from tests.cli.terminal import COMMAND
@@ -56,7 +58,7 @@ def test_live_run(product, tmp_path):
 
 
 def test_plan_rehearsal(product, socket_directory):
-    version = {"version": "1.7.3"} if product == "consul" else {}  # Newer releases handle this plan differently.
+    version = {} if product == "raftsim" else {"version": product_of(find_program(product)).version}
     _, result = rehearsed(socket_directory, model(product, 4, ONE_DOWN, **version), "remove n4")
     assert result["rehearsal"]["steps"][-1]["measured"]["voters"] == ["n1", "n2", "n3"]
     assert any(step["commands"] for step in result["rehearsal"]["steps"])
