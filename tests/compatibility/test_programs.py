@@ -28,5 +28,5 @@ CHANGED = [page for page in sorted(HERE.glob("*/programs/*.md")) if not programs
 @pytest.mark.live
 @pytest.mark.parametrize("page", CHANGED, ids=lambda page: f"{page.parts[-3]}-{page.stem}")
 def test_programs_from_earlier_release_still_run(page: Path, tmp_path: Path) -> None:
-    found = differences(page, tmp_path)
+    found = differences(page, tmp_path, uses_default_address=True)
     assert not found, "\n\n".join(map(str, found))

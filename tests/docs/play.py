@@ -67,7 +67,7 @@ class Difference:
 
 
 class Player:
-    def __init__(self, directory: Path, decoy: Decoy) -> None:
+    def __init__(self, directory: Path, decoy: Decoy | None) -> None:
         home = directory / "home"
         self._state = home / ".local" / "state" / "raftsim"
         self._work = directory / "work"
@@ -77,7 +77,8 @@ class Player:
         (self._work / "scenarios").symlink_to(REPOSITORY / "scenarios")
         self._home = str(home)
         self._base = _free_ports()
-        self._environment = decoy.addresses() | self._make_environment()
+        addresses = decoy.addresses() if decoy else {"NOMAD_ADDR": f"http://127.0.0.1:{self._base}"}
+        self._environment = addresses | self._make_environment()
         self._shell = Shell(self._work, self._environment)
         self._terminals: dict[str, Terminal] = {}
         self._terminal_setup: defaultdict[str, list[str]] = defaultdict(list)
@@ -174,11 +175,14 @@ class Player:
 
 
 @contextmanager
-def player(directory: Path) -> Iterator[Player]:
-    """A player for one page. Raises AssertionError if the page left a program running or reached the decoy."""
+def player(directory: Path, *, uses_default_address: bool = False) -> Iterator[Player]:
+    """A player for one page. Raises AssertionError if the page left a program running or reached the decoy.
+
+    With `uses_default_address`, NOMAD_ADDR points to the page's first port instead of the decoy.
+    """
     with ExitStack() as stack:
         decoy = stack.enter_context(Decoy())
-        made = Player(directory, decoy)
+        made = Player(directory, None if uses_default_address else decoy)
         left: list[str] = []
         stack.callback(lambda: left.extend(made.close()))
         yield made
@@ -187,10 +191,10 @@ def player(directory: Path) -> Iterator[Player]:
         assert not left, f"the page does not stop: {', '.join(left)}"
 
 
-def differences(page: Path, directory: Path) -> list[Difference]:
+def differences(page: Path, directory: Path, *, uses_default_address: bool = False) -> list[Difference]:
     """Play a whole page. Returns the commands whose output differs."""
     found: list[Difference] = []
-    with player(directory) as made:
+    with player(directory, uses_default_address=uses_default_address) as made:
         try:
             for block in blocks(page):
                 found += made.play(block)
