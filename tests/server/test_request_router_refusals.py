@@ -3,9 +3,10 @@
 import pytest
 
 from raftsim.raft.config import of
+from raftsim.raft.roles import LEARNER
 from raftsim.raft.settings import Settings
 from raftsim.server.peer_messages import Relay
-from raftsim.server.requests import OK, REFUSED, Command, RemovePeer
+from raftsim.server.requests import OK, REFUSED, ChangeMembership, Command, RemovePeer
 from tests.server.harness import (
     Station,
     begin_change,
@@ -16,10 +17,13 @@ from tests.server.harness import (
     win_election,
 )
 from tests.server.test_leader_forwarding import keep_following
-from tests.server.test_membership_requests import ADD_NON_VOTER
 
+ADDITION = ChangeMembership(((LEARNER, "refused", "host:4"),))
+LATER_CHANGE = ChangeMembership(((LEARNER, "later", "host:5"),))
 NEVER_STEPS_DOWN = Settings(check_quorum=False)
-each_write = pytest.mark.parametrize("write", [Command(b"refused"), RemovePeer(id="c")], ids=["command", "removal"])
+each_write = pytest.mark.parametrize(
+    "write", [Command(b"refused"), RemovePeer(id="c"), ADDITION], ids=["command", "removal", "addition"]
+)
 
 
 def kinds(outcomes):
@@ -29,12 +33,12 @@ def kinds(outcomes):
 def assert_only_later_requests_apply(leader, refusal, voters=("a", "b", "c")):
     assert kinds(refusal) == [REFUSED]
     run_with(leader, "bc", 0.5)
-    later = leader.ask(Command(b"later"), ADD_NON_VOTER)
+    later = leader.ask(Command(b"later"), LATER_CHANGE)
     run_with(leader, "bc", 2)
     assert kinds(refusal + later) == [REFUSED, OK, OK]
     assert b"refused" not in leader.machine.commands
     assert leader.machine.commands[-1] == b"later"
-    assert leader.node.raft.config.voters == voters
+    assert leader.node.raft.config.members() == (*voters, "later")
 
 
 @each_write
@@ -81,9 +85,10 @@ def test_removal_expired_while_waiting_for_followers(ready):
     assert_only_later_requests_apply(station, refusal)
 
 
-def test_removal_expired_behind_another_change():
+@pytest.mark.parametrize("change", [RemovePeer(id="b"), ADDITION], ids=["removal", "addition"])
+def test_change_expired_behind_another_change(change):
     station = leader_of_three(settings=NEVER_STEPS_DOWN, request_timeout_s=0.5)
     begin_change(station, RemovePeer(id="c"))
-    refusal = station.ask(RemovePeer(id="b"))
+    refusal = station.ask(change)
     station.wait(0.6)
     assert_only_later_requests_apply(station, refusal, voters=("a", "b"))
