@@ -87,7 +87,8 @@ class Player:
         """Run the commands of `block`, or write its file. Yields the commands whose output differs."""
         if "file" in block.options:
             text = "\n".join(block.body) + "\n"
-            (self._work / block.options["file"]).write_text(self._outward(text))
+            directory = self._shell.run("pwd").splitlines()[-1]
+            Path(directory, block.options["file"]).write_text(self._outward(text))
         elif block.language == "console":
             terminal = block.options.get("terminal")
             for command in block.commands():

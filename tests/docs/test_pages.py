@@ -30,6 +30,8 @@ NOTHING_TO_RUN = {
 }
 # The README's examples use the demo from its first command, which test_first_command.py runs.
 START_DEMO = "```console terminal=1 varies\n$ raftsim demo\n…\n==> …Ctrl-C to stop…\n```\n"
+# The reader starts in a clone, whose pytest settings need plugins that aren't installed yet.
+CLONE_SETTINGS = "```toml file=pyproject.toml\n[tool.pytest.ini_options]\naddopts = '-p not_installed'\n```\n"
 STOP_DEMO = "```console terminal=1 varies\n^C\n…\n==> Stopping...\n```\n"
 
 
@@ -52,7 +54,7 @@ def test_page(page: Path, tmp_path: Path) -> None:
 @pytest.mark.live
 def test_readme_examples(tmp_path: Path) -> None:
     page = tmp_path / "README.md"
-    page.write_text(START_DEMO + (REPOSITORY / "README.md").read_text() + STOP_DEMO)
+    page.write_text(CLONE_SETTINGS + START_DEMO + (REPOSITORY / "README.md").read_text() + STOP_DEMO)
     play(page, tmp_path)
 
 
