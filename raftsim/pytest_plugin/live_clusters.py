@@ -17,7 +17,9 @@ from raftsim.agent.config_values import MAX_SERVERS
 from raftsim.agent.import_state_machine import absolute, name_of, resolve_from
 from raftsim.local_cluster.cluster_spec import MACHINE, ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.products.programs import find_program
+from raftsim.products.facts import RAFTSIM
+from raftsim.products.programs import adapter_of, find_program
+from raftsim.products.registry import ADDRESS_VARIABLES, PRODUCTS
 from raftsim.pytest_plugin import shell_variables
 from raftsim.testing.cluster import RaftsimCluster
 from raftsim.testing.cluster_reuse import Pool
@@ -36,7 +38,7 @@ def cluster_for_test(
         spec = _on_product(spec, on, in_process=pool_options["in_process"])
     cluster = pool.acquire(spec, **pool_options)
     name = re.sub(r"\W+", "-", request.node.name).strip("-")[:80]
-    _hide_other_cluster(request.node, cluster)
+    _hide_other_cluster(request.node, cluster, spec)
     with pytest.MonkeyPatch.context() as environment:
         for variable, value in reach_loopback(os.environ).items():
             environment.setenv(variable, value)
@@ -51,16 +53,23 @@ def cluster_for_test(
         pool.release()
 
 
-def _hide_other_cluster(item: pytest.Item, cluster: RaftsimCluster) -> None:
+def _hide_other_cluster(item: pytest.Item, cluster: RaftsimCluster, spec: ClusterSpec) -> None:
     """If the shell points clients at another cluster, unset that address and the settings that go with it.
 
     Replacing the address wouldn't work, because python-nomad prefers NOMAD_ADDR to the server that the test chose.
     """
     client_variables = cluster.environment(cluster.names[0]).keys() - reach_loopback(os.environ).keys()
-    inherited = client_variables & shell_variables.inherited(item.config)
+    inherited = (client_variables - _unrelated_addresses(spec)) & shell_variables.inherited(item.config)
     if any(name.endswith(("_ADDR", "_ENDPOINTS")) for name in inherited):
         shell_variables.hide(item, {*inherited, "NOMAD_TOKEN"})
         cluster._hidden_variables = sorted(inherited)
+
+
+def _unrelated_addresses(spec: ClusterSpec) -> set[str]:
+    """Return the address variables that this cluster's clients don't read. A test may need them for other services."""
+    product = PRODUCTS[adapter_of(spec.program).product if spec.program else RAFTSIM]
+    related = (RAFTSIM, product.key, product.fork_of)
+    return set(ADDRESS_VARIABLES) - {PRODUCTS[key].address_variable for key in related if key}
 
 
 def _on_product(spec: ClusterSpec, on: str, *, in_process: bool) -> ClusterSpec:

@@ -1,5 +1,7 @@
 """A user's tests reach only the fixture's cluster, wherever the shell's variables point."""
 
+import shutil
+
 import nomad
 import pytest
 
@@ -64,6 +66,29 @@ def test_live_fixture_hides_the_inherited_cluster(pytester, monkeypatch, plugin,
         result = pytester.runpytest_subprocess(*options)
     assert decoy.contacts == []
     result.assert_outcomes(passed=4)
+
+
+ON_NOMAD = """
+import os
+import pytest
+
+@pytest.mark.raftsim(nodes=1)
+def test_variables(raftsim_cluster):
+    assert "NOMAD_ADDR" not in os.environ
+    assert os.environ["VAULT_ADDR"]
+"""
+
+
+@pytest.mark.products
+@pytest.mark.skipif(not shutil.which("nomad"), reason="nomad isn't installed")
+def test_fixture_on_a_real_product_keeps_the_addresses_of_other_products(pytester, monkeypatch):
+    pytester.makepyfile(ON_NOMAD)
+    with Decoy() as decoy:
+        for name, value in decoy.environment().items():
+            monkeypatch.setenv(name, value)
+        options = ("--disable-plugin-autoload", "-p", "raftsim.pytest_plugin", "--raftsim-on=nomad")
+        pytester.runpytest_subprocess(*options).assert_outcomes(passed=1)
+    assert decoy.contacts == []
 
 
 def test_program_in_virtual_time_cannot_reach_the_inherited_cluster(monkeypatch):
