@@ -73,10 +73,12 @@ def _fingerprint(home: Path, demo: LocalCluster) -> dict[str, object]:
 
 def _replicated_state(demo: LocalCluster) -> dict[str, object]:
     """Read the demo's data. Its commit index wouldn't do, because a busy machine can cause an election."""
-    if (leader := demo.await_leader(timeout_s=PATIENCE_S)) is None:
-        return {}
+    leader = demo.await_leader(timeout_s=PATIENCE_S)
+    assert leader is not None, "can't check the demo's data, because it has no leader"
     paths = ("/v1/vars", "/v1/namespaces", "/v1/status/peers", "/v1/operator/autopilot/configuration")
-    return {f"the demo's {path}": get(leader.http_address, path) for path in paths}
+    responses = {f"the demo's {path}": get(leader.http_address, path) for path in paths}
+    assert all(status == 200 for status, _ in responses.values()), responses
+    return responses
 
 
 def _run_with_temp_dir(command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, list[str]]:
@@ -90,6 +92,6 @@ def _run_with_temp_dir(command: Sequence[str], environment: Mapping[str, str]) -
     size = sum(path.lstat().st_size for path in directory.rglob("*"))
     names = ", ".join(sorted(path.name for path in directory.iterdir()))
     shutil.rmtree(directory, ignore_errors=True)
-    return exit_code, [
-        f"{size:,} bytes were left in the temporary directory: {names}"
-    ] if size > MAX_LEFTOVER_BYTES else []
+    if size > MAX_LEFTOVER_BYTES:
+        return exit_code, [f"{size:,} bytes were left in the temporary directory: {names}"]
+    return exit_code, []

@@ -75,8 +75,10 @@ def test_commands_after_a_drills_export_line(product, tmp_path):
             return subprocess.run(["sh", "-c", script], stdout=subprocess.PIPE, text=True, check=False).stdout
 
         try:
-            assert len(json.loads(trainee("cluster status -json"))) == 3
-            assert "Health" in json.loads(trainee("why -json"))
+            servers = json.loads(trainee("cluster status -json"))
+            assert len(servers) == 3
+            diagnosis = trainee("why -json")
+            assert any(server[key] in diagnosis for server in servers for key in ("http_address", "rpc_address"))
         finally:
             terminal.type("\x03")
             terminal.wait()
