@@ -193,7 +193,6 @@ def test_without_cluster():
 @pytest.mark.integration
 def test_requests_to_the_cluster_bypass_the_proxy(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NO_PROXY", "corp.example")
-    monkeypatch.delenv("no_proxy", raising=False)
     pytester.makepyfile(BEHIND_A_PROXY)
     with socket.socket() as proxy:
         proxy.bind(("127.0.0.1", 0))  # It doesn't listen, so any request through it fails.

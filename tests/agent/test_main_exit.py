@@ -57,7 +57,6 @@ class Process:
 @pytest.fixture
 def process(tmp_path, monkeypatch):
     process = Process(tmp_path)
-    monkeypatch.delenv("NOTIFY_SOCKET", raising=False)
     monkeypatch.setattr(asyncio.SelectorEventLoop, "add_signal_handler", process.add_signal_handler)
     monkeypatch.setattr(system, "raise_open_file_limit", lambda _: 64)
     monkeypatch.setattr(system, "die_with_parent", lambda: False)

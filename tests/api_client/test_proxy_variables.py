@@ -19,13 +19,6 @@ PROXY = "HTTP_PROXY", "proxy:3128"
 LOGIN = {"Proxy-Authorization": f"Basic {base64.b64encode(b'me:p@ss').decode()}"}
 
 
-@pytest.fixture(autouse=True)
-def clear_proxy_environment(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ("http_proxy", "https_proxy", "no_proxy"):
-        monkeypatch.delenv(name, raising=False)
-        monkeypatch.delenv(name.upper(), raising=False)
-
-
 def test_plain_request_uses_an_absolute_url(stub: Stub, monkeypatch: pytest.MonkeyPatch) -> None:
     server = "http://nomad.invalid:4646"
     monkeypatch.setenv("HTTP_PROXY", stub.address.replace("//", "//me:p%40ss@"))

@@ -38,6 +38,5 @@ def test_every_environment_variable_is_documented(monkeypatch: pytest.MonkeyPatc
     }
     assert set(table(PAGE, "Environment variables").column("Description")) == read
     monkeypatch.delenv("RAFTSIM_HOME", raising=False)
-    monkeypatch.delenv("XDG_STATE_HOME", raising=False)
     monkeypatch.setenv("HOME", "/home/you")
     assert str(state_dir()) == "/home/you/.local/state/raftsim"

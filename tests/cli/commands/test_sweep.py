@@ -193,7 +193,6 @@ def test_unwritable_directory_is_rejected(tmp_path: Path, capsys: Capture) -> No
 
 
 def test_long_sweep_suggests_compiling_once(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:
-    monkeypatch.delenv("NOMAD_CLI_SHOW_HINTS", raising=False)
     monkeypatch.setattr("raftsim.cli.printing.compile_hint._ESTIMATE_AFTER_S", 0.0)
     monkeypatch.setattr("raftsim.cli.printing.compile_hint._BUILD_S", 1e-9)
     thresholds = gc.get_threshold()

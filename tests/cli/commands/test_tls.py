@@ -19,7 +19,6 @@ from raftsim.network.tls.contexts import client_context
 @pytest.fixture(autouse=True)
 def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
-    monkeypatch.delenv("NOMAD_REGION", raising=False)
     return tmp_path
 
 

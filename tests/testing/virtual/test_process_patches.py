@@ -314,7 +314,6 @@ def test_simulated_servers_bypass_a_proxy(real_address: tuple[str, int], monkeyp
 
     monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{real_address[1]}")
     monkeypatch.setenv("no_proxy", "localhost")
-    monkeypatch.delenv("NO_PROXY", raising=False)
     environment = dict(os.environ)
     assert simulate(main) == 200
     assert os.environ == environment
