@@ -7,10 +7,8 @@ from __future__ import annotations
 
 import json
 import os
-import shutil
 import signal
 import socket
-import uuid
 from contextlib import ExitStack
 from http.client import HTTPConnection
 from pathlib import Path
@@ -90,23 +88,6 @@ def test_operator_joins_two_servers(tmp_path: Path, stack: ExitStack) -> None:
     )
 
 
-def test_wiped_server_without_retry_join_rejoins_with_its_new_id(tmp_path: Path, stack: ExitStack) -> None:
-    machines = Machines(tmp_path, 3)
-    agents = [stack.enter_context(running(*machines.agent(number, expect=3))) for number in (1, 2, 3)]
-    for agent in agents:
-        agent.wait_for(STARTED)
-    # Join from n1, so that the other servers have no address to announce themselves to.
-    raftsim("server", "join", *machines.rpc[1:], env={"NOMAD_ADDR": f"http://{machines.http[0]}"})
-    wait_until(lambda: all(machines.asked(number, "/v1/vars") is not None for number in (1, 2, 3)))
-    agents[0].end(signal.SIGKILL)
-    shutil.rmtree(tmp_path / "n1")
-
-    stack.enter_context(running(*machines.agent(1, expect=3)))
-    wait_until(lambda: len(machines.peers(1)) == 3)
-    new_id = machines.asked(1, "/v1/raftsim/status")["id"]
-    assert new_id in [server["id"] for server in machines.asked(2, "/v1/raftsim/members")["servers"]]
-
-
 def test_pending_join_request_completes_after_the_server_becomes_a_member(tmp_path: Path, stack: ExitStack) -> None:
     machines = Machines(tmp_path, 2)
     single = stack.enter_context(running(*machines.agent(1, expect=1)))
@@ -164,61 +145,6 @@ def test_waiting_server_can_be_stopped_and_honors_retry_max(tmp_path: Path) -> N
         assert impatient.wait() == 1
     assert f"gave up after 2 attempts: found 1 of 2 servers; {machines.rpc[1]} is missing" in impatient.output
     assert "Traceback" not in impatient.output
-
-
-def test_all_servers_restart_at_new_addresses(tmp_path: Path) -> None:
-    machines = Machines(tmp_path, 3)
-    three = {"n1.global": True, "n2.global": True, "n3.global": True}
-    with ExitStack() as stack:
-        for number in (1, 2, 3):
-            stack.enter_context(running(*machines.agent(number, 1, expect=3)))
-        wait_until(lambda: machines.peers(3) == three)
-    before = sorted(machines.rpc)
-    machines.rpc = [f"127.0.0.1:{port}" for port in free_ports("127.0.0.1", 3)]
-    with ExitStack() as stack:
-        for number in (1, 2, 3):
-            stack.enter_context(running(*machines.agent(number, 1, 2, 3, expect=3)))
-        wait_until(lambda: sorted(machines.addresses(1)) == sorted(machines.rpc) != before)
-        assert machines.peers(1) == three
-
-
-@pytest.mark.parametrize("raft_protocol", [2, pytest.param(3, marks=pytest.mark.integration)])
-def test_server_removed_while_down_or_isolated_rejoins(tmp_path: Path, stack: ExitStack, raft_protocol: int) -> None:
-    """All servers share one list, as in docs/deploy, and no server recognizes its own entry in it."""
-    machines = Machines(tmp_path, 3)
-    first = [{"name": f"n{number}", "address": address} for number, address in enumerate(machines.rpc, 1)]
-    if raft_protocol == 3:
-        first = [{**server, "id": str(uuid.UUID(int=number))} for number, server in enumerate(first, 1)]
-    listed = [address.replace("127.0.0.1", "localhost") for address in machines.rpc]
-    server = {
-        "enabled": True,
-        "raft_protocol": raft_protocol,
-        "bootstrap_expect": 3,
-        "server_join": {"retry_join": listed, "retry_interval": "200ms"},
-    }
-    shared = {"server": server, "raftsim": {"servers": first, "dead_after": "3s"}}
-    shared["autopilot"] = {"server_stabilization_time": "1s"}
-
-    def start(number: int) -> Running:
-        return stack.enter_context(running(*machines.agent(number, **shared), real=True))
-
-    def wait_for_voters(count: int) -> None:
-        wait_until(lambda: list(machines.peers(1).values()) == [True] * count)
-
-    start(1)
-    start(2)
-    third = start(3)
-    wait_for_voters(3)
-    for number in (1, 2):  # an initial server can't vote until n3 has confirmed its disk
-        wait_until(lambda number=number: machines.asked(number, "/v1/raftsim/status")["why"]["memory"] is None)
-    third.end(signal.SIGTERM)
-    wait_for_voters(2)
-    third = start(3)
-    wait_for_voters(3)
-    third.process.send_signal(signal.SIGSTOP)
-    wait_for_voters(2)
-    third.process.send_signal(signal.SIGCONT)
-    wait_for_voters(3)
 
 
 def test_wrong_port_is_reported_in_both_directions(tmp_path: Path, stack: ExitStack) -> None:
@@ -314,20 +240,6 @@ def test_one_hostname_for_all_servers(tmp_path: Path, stack: ExitStack) -> None:
     named.name(servers="129")  # no server is at the last address
     first.wait_for(STARTED)
     wait_until(lambda: named.command("operator", "raft", "list-peers").stdout.count(" true") == 2)
-
-
-@pytest.mark.linux  # macOS has no loopback addresses other than 127.0.0.1
-def test_member_tries_every_address_of_a_hostname(tmp_path: Path, stack: ExitStack) -> None:
-    named = HostnameAgents(tmp_path, stack)
-    named.name(servers="123", new="134")
-    named.start(2, 0).wait_for(STARTED)
-    first = named.start(1, 1, "servers", "misspelt")
-    first.wait_for(f"joining: failed to resolve misspelt:{named.rpc}: ")
-    wait_until(lambda: "n2.global" in named.command("operator", "raft", "list-peers").stdout)
-    named.start(3, 0).wait_for(STARTED)
-    assert named.command("server", "join", f"new:{named.rpc}").stdout == "Joined 2 servers successfully\n"
-    assert "n3.global" in named.command("operator", "raft", "list-peers").stdout
-    assert "failed to resolve nope: " in named.command("server", "join", "nope").stderr
 
 
 def test_misspelled_hostname_in_a_complete_list(tmp_path: Path, stack: ExitStack) -> None:

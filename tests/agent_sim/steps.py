@@ -60,6 +60,10 @@ def wait_for(world, condition, within_s):
         world.run(0.25)
 
 
+def wait_for_output(world, name, text):
+    wait_for(world, lambda: text in world.output(name), 60)
+
+
 def keep_writing(world, interval_s):
     """Start writing increasing numbers, and return the list of those that have been acknowledged."""
     acknowledged = []
