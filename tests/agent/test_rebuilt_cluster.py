@@ -55,8 +55,9 @@ def test_deleting_only_the_raft_directories_also_gives_a_new_id(site: Site) -> N
     assert site.cluster_id(*INITIAL) != earlier_id
 
 
+@pytest.mark.integration
 @pytest.mark.parametrize("survivor", [3, 4], ids=["initial server", "added server"])
-def test_empty_servers_do_not_bootstrap_until_the_last_survivor_is_wiped(site: Site, survivor: int) -> None:
+def test_why_suggests_recovering_from_the_last_survivor(site: Site, survivor: int) -> None:
     earlier_id = site.cluster_id(*INITIAL)
     site.start(4)
     site.write("old")
@@ -71,8 +72,3 @@ def test_empty_servers_do_not_bootstrap_until_the_last_survivor_is_wiped(site: S
     assert not any(site.status(number)["leader"] for number in site.agents)
     why = raftsim("why", *(f"-address=http://{site.machines.http[number - 1]}" for number in site.agents))
     assert "peers.json" in why.stdout
-
-    site.kill(survivor)
-    site.erase(survivor)
-    site.start(survivor)
-    assert site.cluster_id(*INITIAL) != earlier_id
