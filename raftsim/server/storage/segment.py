@@ -118,6 +118,9 @@ class Image:
 
     def rest(self) -> int:
         """Return the number of bytes after the valid frames, excluding trailing zeros."""
+        # Most of a segment is usually zeros, which are much faster to compare than to strip.
+        if self.data.endswith(bytes(max(0, len(self.data) - self.offset))):
+            return 0
         return len(self.data[self.offset :].rstrip(b"\0"))
 
     def frame_begun_later(self) -> bool:
