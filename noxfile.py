@@ -1,6 +1,6 @@
-"""Checks for raftsim. `nox` runs those that every change must pass, and `nox -t full` runs the rest.
+"""Checks for raftsim. `nox` runs those that every change must pass, and `nox -t full` runs the release checks.
 
-Arguments after `--` go to pytest, as in `nox -s soak -- tests/sim`.
+Arguments after `--` go to pytest, as in `nox -s soak -- tests/sim`, or to the `search` session's command.
 """
 
 from __future__ import annotations
@@ -20,15 +20,13 @@ PYTHONS = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
 
 # Each of these markers has a session that runs its tests, even those that are also marked `integration` or `soak`.
 SPECIAL_NEEDS = "(browser or compiled or downloads or go or netns or products or tlc or upgrade)"
+NO_OTHER_SESSION = f"not (integration or soak or {SPECIAL_NEEDS})"
 UTILITIES = ("curl", "fish", "ip", "less", "npm", "openssl", "strace", "systemd-analyze")
 SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
 VIRTUAL_TIME_TESTS = ("tests/agent_sim", "tests/testing/virtual", "tests/test_pytest_virtual_time.py")
 
 # By default, each file runs in one worker, which is too slow for files with an hour of tests.
 SPLIT_FILES = "--dist=worksteal"
-
-# See tests/prerequisites.py.
-REQUIRE_PREREQUISITES = {"RAFTSIM_PREREQUISITES": "required"}
 
 # Python arguments that run a command next to a demo and decoy clusters, and fail if the command disturbs them.
 GUARD = ("-m", "tests.isolation")
@@ -55,10 +53,24 @@ def lint(session: nox.Session) -> None:
 
 @nox.session(python=False)
 def tests(session: nox.Session) -> None:
-    """Run the README's test command, which creates .venv and runs the default tests."""
+    """Run the README's test command, which creates .venv and runs the main suite, at CI's depth."""
     install, _, pytest = readme_test_command().rpartition(" && ")
     session.run("sh", "-c", install)
-    session.run(".venv/bin/python", *GUARD, *shlex.split(pytest), *session.posargs, env=REQUIRE_PREREQUISITES)
+    session.run(".venv/bin/python", *GUARD, *shlex.split(pytest), *session.posargs, env=settings_for("ci"))
+
+
+@nox.session
+def default_depth(session: nox.Session) -> None:
+    """Check that the main suite's scaled tests also reach their cases at the depth that plain pytest uses."""
+    install_project(session, "test")
+    run_pytest(session, "--suite=main", "-m", f"scaled and {NO_OTHER_SESSION}", depth="default")
+
+
+@nox.session
+def tools(session: nox.Session) -> None:
+    """Run the tools suite, which plain pytest replaces with one smoke test for each tool."""
+    install_project(session, "test")
+    run_pytest(session, "--suite=tools", wrapper=("python", *GUARD))
 
 
 @nox.session
@@ -111,9 +123,16 @@ def newest(session: nox.Session) -> None:
 
 @full_session
 def thorough(session: nox.Session) -> None:
-    """Run every property test with 20 times as many examples, chosen randomly."""
+    """Run the scaled tests at the release depth, with randomly chosen examples."""
     install_project(session, "test")
-    run_pytest(session, "-m", "hypothesis", "--hypothesis-profile=thorough", "--timeout=3600")
+    run_pytest(session, "-m", f"scaled and {NO_OTHER_SESSION}", "--timeout=3600", depth="release")
+
+
+@full_session
+def search(session: nox.Session) -> None:
+    """Search for bugs with fresh seeds on every core, within a time budget. An interrupted search resumes."""
+    install_project(session, "test")
+    session.run("python", "-m", "tests.search", *session.posargs)
 
 
 @full_session
@@ -121,7 +140,7 @@ def soak(session: nox.Session) -> None:
     """Repeat tests with more seeds, rows, and time."""
     install_project(session, "dev")
     install_programs(session, *UTILITIES)
-    run_pytest(session, "-m", f"soak and not {SPECIAL_NEEDS}", "--timeout=3600", SPLIT_FILES)
+    run_pytest(session, "-m", f"soak and not exhaustive and not {SPECIAL_NEEDS}", "--timeout=3600", SPLIT_FILES)
 
 
 @full_session
@@ -208,16 +227,17 @@ def tlc(session: nox.Session) -> None:
 @nox.session(python=False, tags=["full"], default=False)
 @nox.parametrize("version", PYTHONS, ids=PYTHONS)
 def pythons(session: nox.Session, version: str) -> None:
-    """Run the default tests and all virtual-time tests without root and with a minimal PATH."""
-    run_unprivileged(session, version)
+    """Run the main suite and all virtual-time tests without root and with a minimal PATH."""
+    suite = "all" if version == PYTHONS[-1] else "main"  # The `tools` session covers the oldest version.
+    run_unprivileged(session, version, f"--suite={suite}", depth="default")
     run_unprivileged(session, version, "-m", "integration and not soak", *VIRTUAL_TIME_TESTS)
 
 
 @full_session
 def macos(session: nox.Session) -> None:
-    """Run the default tests under macOS emulation."""
+    """Run both suites under macOS emulation."""
     install_project(session, "test")
-    run_pytest(session, wrapper=("python", "-m", "tests.systems", "macos"))
+    run_pytest(session, "--suite=all", wrapper=("python", "-m", "tests.systems", "macos"), depth="default")
 
 
 @full_session
@@ -229,6 +249,16 @@ def portable(session: nox.Session) -> None:
     # This omits tests/conftest.py, which requires Unix.
     plugins = ("-p", "tests.isolation.plugin", "-p", "tests.hypothesis_profiles")
     run_pytest(session, "--confcutdir=tests/raft", *plugins, "tests/raft")
+
+
+# Checks that only certain changes need
+
+
+@nox.session(default=False)
+def exhaustive(session: nox.Session) -> None:
+    """Try every state, crash point, injected bug, or published trial. This takes many hours, so pass a directory."""
+    install_project(session, "test")
+    run_pytest(session, "-m", "exhaustive", "-n", "auto", SPLIT_FILES)
 
 
 # Shared steps
@@ -257,10 +287,15 @@ def install_web_packages(session: nox.Session) -> None:
     session.run("npm", "--prefix", "tests/web", "ci", "--loglevel=error", external=True, silent=True)
 
 
-def run_pytest(session: nox.Session, *arguments: str, wrapper: Sequence[str] = ()) -> None:
+def settings_for(depth: str) -> dict[str, str]:
+    """Return the variables that tests/prerequisites.py and tests/depth.py read."""
+    return {"RAFTSIM_PREREQUISITES": "required", "RAFTSIM_TEST_DEPTH": depth}
+
+
+def run_pytest(session: nox.Session, *arguments: str, wrapper: Sequence[str] = (), depth: str = "ci") -> None:
     # Some of these tests take minutes, and the timeout only has to stop one that hangs.
     command = (*wrapper, "python", "-m", "pytest", "--timeout=600", *arguments, *session.posargs)
-    session.run(*command, env=REQUIRE_PREREQUISITES, external=True)
+    session.run(*command, env=settings_for(depth), external=True)
 
 
 def run_product_tests(session: nox.Session, markers: str, *arguments: str) -> None:
@@ -276,10 +311,10 @@ def loopback_only() -> tuple[str, ...]:
     return ("unshare", *user_namespace, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 
 
-def run_unprivileged(session: nox.Session, version: str, *arguments: str) -> None:
+def run_unprivileged(session: nox.Session, version: str, *arguments: str, depth: str = "ci") -> None:
     (directory,) = install_programs(session, f"python{version}")
     command = readme_test_command(*arguments, *session.posargs)
-    session.run(".ci/run-unprivileged", f"{directory}/python3", command, env=REQUIRE_PREREQUISITES)
+    session.run(".ci/run-unprivileged", f"{directory}/python3", command, env=settings_for(depth))
 
 
 def readme_test_command(*arguments: str) -> str:

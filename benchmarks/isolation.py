@@ -12,7 +12,9 @@ _PRODUCT_PREFIXES: Final = ("RAFTSIM_", "NOMAD_", "CONSUL_", "VAULT_", "BAO_", "
 # With NOTIFY_SOCKET, agents would report to the user's systemd unit.
 _OTHER_VARIABLES: Final = frozenset({"NOTIFY_SOCKET", "XDG_STATE_HOME"})
 # These configure the tests themselves, or let etcd start on Arm.
-_KEPT: Final = frozenset({"RAFTSIM_PREREQUISITES", "RAFTSIM_FIREFOX", "RAFTSIM_TLA_TOOLS", "ETCD_UNSUPPORTED_ARCH"})
+_KEPT: Final = frozenset(
+    {"RAFTSIM_PREREQUISITES", "RAFTSIM_TEST_DEPTH", "RAFTSIM_FIREFOX", "RAFTSIM_TLA_TOOLS", "ETCD_UNSUPPORTED_ARCH"}
+)
 # On macOS and Windows, Python uses the system's proxy unless some proxy variable is set. No URL has this one's scheme.
 SYSTEM_PROXY_OVERRIDE: Final = "unused_proxy"
 

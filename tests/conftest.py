@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 import sys
@@ -21,8 +22,12 @@ pytest.register_assert_rewrite(*(_PACKAGES - sys.modules.keys()))  # A -p option
 pytest_plugins = [
     "tests.isolation.plugin",
     "tests.isolation.temporary_files",
+    "tests.depth",
     "tests.hypothesis_profiles",
+    "tests.suites",
+    "tests.collection_locks",
     "tests.prerequisites",
+    "tests.forked.plugin",
 ]
 
 # A shell starts background jobs with SIGINT ignored, and child processes inherit that, so tests of Ctrl-C would fail.
@@ -33,6 +38,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 # would then compile raftsim from source, which an installed copy never does.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
+
+# With the default threshold, each worker keeps rescanning the thousands of tests that it has collected.
+gc.set_threshold(20_000)
 
 # Some tests open thousands of connections, and the default limit on macOS is 256 files.
 system.raise_open_file_limit(10_000)

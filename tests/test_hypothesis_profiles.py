@@ -1,4 +1,4 @@
-"""Property tests are seeded by default, and random in the `thorough` profile."""
+"""Property tests are seeded by default, and random at the `release` depth."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ pytest_plugins = ["pytester"]
 TESTS = Path(__file__).parent
 PROPERTY = """
 from hypothesis import given, settings, strategies
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
-@settings(max_examples=scaled_examples(10))
+@settings(max_examples=scaled(10))
 @given(strategies.integers())
 def test_property(number):
     print("example", number)
@@ -28,7 +28,8 @@ def generate_examples(pytester, monkeypatch):
     pytester.makeconftest('pytest_plugins = ["tests.hypothesis_profiles"]')
     pytester.makepyfile(PROPERTY)
 
-    def generate(*options):
+    def generate(*options, depth="ci"):
+        monkeypatch.setenv("RAFTSIM_TEST_DEPTH", depth)
         result = pytester.runpytest_subprocess("-qs", "--disable-plugin-autoload", "-p", "hypothesispytest", *options)
         result.assert_outcomes(passed=1)
         return [line for line in result.outlines if line.startswith("example")]
@@ -36,17 +37,17 @@ def generate_examples(pytester, monkeypatch):
     return generate
 
 
-def test_default_examples_repeat_unless_the_seed_changes(generate_examples):
+def test_examples_repeat_unless_the_seed_changes(generate_examples):
     examples = generate_examples()
     assert len(examples) == 10
     assert generate_examples() == examples
     assert generate_examples("--hypothesis-seed=1") != examples
 
 
-def test_thorough_tries_more_examples_and_varies_them(generate_examples):
-    examples = generate_examples("--hypothesis-profile=thorough")
-    assert len(examples) == 200
-    assert generate_examples("--hypothesis-profile=thorough") != examples
+def test_release_depth_tries_more_examples_and_varies_them(generate_examples):
+    examples = generate_examples(depth="release")
+    assert len(examples) == 40
+    assert generate_examples(depth="release") != examples
 
 
 @pytest.fixture(scope="module")

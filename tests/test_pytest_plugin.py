@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import socket
 from pathlib import Path
 
@@ -66,9 +67,10 @@ def test_another_kind_of_cluster(raftsim_cluster):
 """
 
 
-def test_cluster_fixture_supports_reuse_faults_and_options(pytester: pytest.Pytester) -> None:
+def test_cluster_fixture_supports_reuse_faults_and_options(pytester: pytest.Pytester, monkeypatch) -> None:
     pytester.makepyfile(BASIC_USAGE)
-    pytester.runpytest_subprocess("-x", *OPTIONS).assert_outcomes(passed=5)
+    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[1]), prepend=os.pathsep)
+    pytester.runpytest_subprocess("-x", "-p", "tests.forked.plugin", *OPTIONS).assert_outcomes(passed=5)
 
 
 FAILS = """

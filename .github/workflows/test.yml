@@ -26,7 +26,7 @@ jobs:
         with:
           python-version: ${{ matrix.python }}
       - run: python -m pip install -c constraints.txt nox uv
-      - run: nox -s ${{ runner.os == 'Windows' && 'portable' || 'tests' }}
+      - run: nox -s ${{ runner.os == 'Windows' && 'portable' || 'tests tools' }}
 
   # Changes get nox's default sessions. Nightly and manual runs get the full run.
   list-sessions:

@@ -176,14 +176,7 @@ class ClusterNode:
         try:
             with log_path.open("ab") as log:
                 self._log_start = log.tell()
-                self._child = subprocess.Popen(
-                    [*system.RUN_MODULE, "raftsim", *arguments, f"-ready-fd={child_fd}"],
-                    stdin=subprocess.DEVNULL,
-                    stdout=log,
-                    stderr=log,
-                    pass_fds=(child_fd,),
-                    start_new_session=True,  # Ctrl-C in the terminal must not stop the nodes
-                )
+                self._child = start_agent(arguments, log.fileno(), child_fd)
         except OSError:
             os.close(ready)
             raise
@@ -331,6 +324,18 @@ class ClusterNode:
                 return log.read().decode(errors="replace")
         except OSError:
             return ""
+
+
+def start_agent(arguments: list[str], log_fd: int, ready_fd: int) -> subprocess.Popen[bytes]:
+    """Run `raftsim` with an agent's arguments. The agent writes a line to `ready_fd` once it accepts requests."""
+    return subprocess.Popen(
+        [*system.RUN_MODULE, "raftsim", *arguments, f"-ready-fd={ready_fd}"],
+        stdin=subprocess.DEVNULL,
+        stdout=log_fd,
+        stderr=log_fd,
+        pass_fds=(ready_fd,),
+        start_new_session=True,  # Ctrl-C in the terminal must not stop the nodes
+    )
 
 
 def _read_line(fd: int, deadline: float) -> bytes | None:

@@ -9,6 +9,7 @@ import pytest
 from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_status import NodeStatus
 from tests.acceptance.load import until_acked, writers
+from tests.depth import scaled
 
 pytestmark = [pytest.mark.live, pytest.mark.timeout(300)]
 
@@ -28,8 +29,8 @@ async def new_leader(cluster: LocalCluster, old: NodeStatus) -> NodeStatus:
             await asyncio.sleep(0.02)
 
 
-@pytest.mark.parametrize("leaders", [3, pytest.param(10, marks=pytest.mark.soak)])
-async def test_acknowledged_writes_survive_leader_kills(cluster: LocalCluster, leaders: int) -> None:
+async def test_acknowledged_writes_survive_leader_kills(cluster: LocalCluster) -> None:
+    leaders = scaled(3, at_least=2)
     async with writers(addresses(cluster), count=16) as load:
         for _ in range(leaders):
             await until_acked(load, 50)
@@ -44,6 +45,7 @@ async def test_acknowledged_writes_survive_leader_kills(cluster: LocalCluster, l
     assert len(load.acked) > 50 * leaders
 
 
+@pytest.mark.unforked
 async def test_resumed_leader_serves_no_stale_reads(cluster: LocalCluster) -> None:
     servers = addresses(cluster)
     async with writers(servers, count=8) as load:

@@ -54,6 +54,7 @@ def test_remove_follower_through_another_follower(cluster: LocalCluster) -> None
     assert cluster.select("leader").plan.name == leader
 
 
+@pytest.mark.unforked
 def test_remove_leader(cluster: LocalCluster) -> None:
     leader = cluster.select("leader").plan
     asked = next(name for name in cluster.nodes if name != leader.name)

@@ -35,6 +35,7 @@ from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.inspection import inspect
 from raftsim.sim.simulated_file_system import SimFileSystem
 from raftsim.sim.simulated_files import PowerCut, SimFiles
+from tests.depth import stride
 
 A, B, C = (f"127.0.0.1:{port}" for port in (4647, 4657, 4667))
 SERVER_DIR = Path("/simulated/data/server")
@@ -206,7 +207,8 @@ async def test_completed_start_survives_power_loss(case: NewMember | Recovery) -
 @pytest.mark.parametrize("failure", FAILURES)
 async def test_start_succeeds_after_a_failure_at_any_operation(case: NewMember | Recovery, failure: str) -> None:
     config, before = prepare(case)
-    async for files in interrupted_starts(config, before, failure):
+    first = list(FAILURES).index(failure) % stride()  # Together, the failures interrupt every operation at any depth.
+    async for files in interrupted_starts(config, before, failure, first, stride()):
         await check_next_start(case, config, files)
 
 

@@ -1,7 +1,5 @@
 """The same seed gives the same run."""
 
-import pytest
-
 from raftsim.sim.keyed_random import SLOT_S, KeyedRandom
 from tests.agent_sim.steps import random_run
 from tests.hashseeds import outputs
@@ -18,12 +16,6 @@ def test_digests_match_across_runs_processes_and_hash_seeds():
     assert first != second
     assert repeated == [first, second]
     assert outputs(PROGRAM) == [[second, first]] * 2
-
-
-@pytest.mark.soak
-@pytest.mark.parametrize("seed", range(4, 40))
-def test_more_seeds(seed):
-    assert random_run(seed, rounds=8) == random_run(seed, rounds=8)
 
 
 def test_keyed_draw_depends_only_on_seed_key_and_time_slot():

@@ -1,19 +1,15 @@
-"""One client under random faults and cancellations. `python -m tests.client.test_client_random_faults 0 500` runs
-a range of seeds and prints the counts.
-"""
+"""One client under random faults and cancellations. `python -m tests.search client` runs fresh seeds."""
 
 from __future__ import annotations
 
 import asyncio
-import sys
 from collections import Counter
 from random import Random
-
-import pytest
 
 from raftsim.client import Client, Put, Refused, Unknown
 from raftsim.testing import simulate
 from raftsim.testing.virtual.virtual_cluster import VirtualCluster
+from tests.depth import scaled
 
 ROUNDS = 4
 CATCH_UP_S = 25  # for a watch to see a committed write: it may try two bad servers before a good one
@@ -152,10 +148,9 @@ def run_seed(seed: int) -> Counter[str]:
     return simulate(main, seed, servers=rng.choice([3, 3, 5]))
 
 
-@pytest.mark.parametrize("seeds", [range(14), pytest.param(range(14, 60), marks=pytest.mark.soak)], ids=str)
-def test_watch_keeps_up_and_write_outcomes_are_accurate(seeds: range) -> None:
+def test_watch_keeps_up_and_write_outcomes_are_accurate() -> None:
     reached: Counter[str] = Counter()
-    for seed in seeds:
+    for seed in range(scaled(14, at_least=7)):
         try:
             reached += run_seed(seed)
         except Exception as error:
@@ -163,14 +158,3 @@ def test_watch_keeps_up_and_write_outcomes_are_accurate(seeds: range) -> None:
             raise
     assert set(reached) >= {f"fault: {fault}" for fault in FAULTS}
     assert set(reached) >= {f"write: {outcome}" for outcome in ("ok", "refused", "unknown", "canceled")}
-
-
-if __name__ == "__main__":
-    totals: Counter[str] = Counter()
-    for seed in range(int(sys.argv[1]), int(sys.argv[2])):
-        try:
-            totals += run_seed(seed) + Counter({"seeds passed": 1})
-        except Exception as error:  # noqa: BLE001 - report every failing seed
-            totals["seeds failed"] += 1
-            sys.stdout.write(f"seed {seed}: {error!r}\n")
-    sys.stdout.writelines(f"{count:8}  {name}\n" for name, count in sorted(totals.items()))

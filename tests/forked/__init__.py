@@ -2,12 +2,13 @@
 
 `command()` replaces `python -m raftsim` in a command line. Arguments, environment, directory, standard streams,
 signals and exit code behave as in a separate process. The PID and other file descriptors don't, so tests that need
-those, or the start itself, run the real command.
+those, or the start itself, run the real command. plugin.py also forks the agents of local clusters.
 """
 
 from __future__ import annotations
 
 import atexit
+import os
 import shutil
 import subprocess
 import sys
@@ -16,19 +17,27 @@ from functools import cache
 from pathlib import Path
 
 _CLIENT = Path(__file__).with_name("client.py")
+# The server outlives the test that happens to start it, so it must not inherit that test's variables.
+SERVER_ENVIRONMENT = dict(os.environ)
 
 
-@cache
 def command() -> tuple[str, ...]:
     """The words before the arguments of `raftsim`. Other systems than Linux run the real command."""
     if sys.platform != "linux":
         return sys.executable, "-m", "raftsim"
+    return sys.executable, "-I", "-S", str(_CLIENT), server_path()
+
+
+@cache
+def server_path() -> str:
+    """Start the fork server, and return the path of its socket."""
     # No TemporaryDirectory: multiprocessing forgets `end` in its forks, and they would delete the directory.
     directory = tempfile.mkdtemp(prefix="raftsim-forks-")
     path = f"{directory}/socket"
     server = subprocess.Popen(
         [sys.executable, "-m", "tests.forked.server", path],
         cwd=Path(__file__).parents[2],
+        env=SERVER_ENVIRONMENT,
         stdin=subprocess.PIPE,  # the server ends when it is closed
         stdout=subprocess.PIPE,
     )
@@ -43,4 +52,4 @@ def command() -> tuple[str, ...]:
         shutil.rmtree(directory)
 
     atexit.register(end)
-    return sys.executable, "-I", "-S", str(_CLIENT), path
+    return path

@@ -1,4 +1,4 @@
-"""Forks a process for each command that client.py asks for, until stdin is closed."""
+"""Forks a process for each command that client.py or agents.py asks for, until stdin is closed."""
 
 from __future__ import annotations
 
@@ -13,8 +13,12 @@ import socket
 import sys
 import time
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
+
+from raftsim.local_cluster import local_node
+from tests.forked.agents import ForkedAgent
 
 PRELOADED = ("cli", "agent", "scenario", "sim")  # with these, most commands import nothing more
 MAX_REQUEST_BYTES = 1 << 18
@@ -22,6 +26,7 @@ MAX_REQUEST_BYTES = 1 << 18
 
 def serve(path: str) -> int:
     """Returns the exit code of a command in its process, and 0 in this process at the end."""
+    local_node.start_agent = partial(ForkedAgent, path)
     _import_commands()
     signal.signal(signal.SIGCHLD, _reap)
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listening:
@@ -47,17 +52,20 @@ def _reap(*_: object) -> None:
 def _serve(client: socket.socket) -> int:
     """Run one command in another process and report its pid and its end. Returns only in that process."""
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-    request, streams, _, _ = socket.recv_fds(client, MAX_REQUEST_BYTES, 3)
+    request, descriptors, _, _ = socket.recv_fds(client, MAX_REQUEST_BYTES, 4)
+    streams, ready_fds = descriptors[:3], descriptors[3:]  # Only agents.py sends a fourth descriptor.
+    directory, environment, arguments, ignored = marshal.loads(request)
     end, held = os.pipe()  # can be read when the command has ended, which holds the other side
     pid = os.fork()
     if pid == 0:
         client.close()
-        return _run(streams, *marshal.loads(request))
-    os.close(held)
-    for stream in streams:
-        os.close(stream)
+        return _run(streams, directory, environment, arguments + [f"-ready-fd={fd}" for fd in ready_fds], ignored)
+    for descriptor in (held, *descriptors):
+        os.close(descriptor)
     client.send(str(pid).encode())
     if end not in select.select([client, end], [], [])[0]:
+        if ready_fds:
+            os._exit(0)  # This process stands in for the agent's parent, so -die-with-parent decides what happens.
         os.kill(pid, signal.SIGKILL)  # as its client was
     _, status = os.waitpid(pid, 0)
     with suppress(ConnectionError):

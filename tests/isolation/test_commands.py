@@ -38,7 +38,6 @@ def product(request):
 
 @pytest.fixture(autouse=True)
 def _operators_shell(monkeypatch, tmp_path):
-    forked.command()  # The fork server outlives this test, so it must start without these variables.
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     with Decoy() as decoy:
         for name, value in decoy.environment().items():

@@ -17,7 +17,7 @@ from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from tests.agent.processes import wait_until
 
-pytestmark = pytest.mark.live
+pytestmark = [pytest.mark.live, pytest.mark.unforked]
 
 _LACKING = {"os": ["pidfd_open", "memfd_create", "copy_file_range"], "signal": ["pidfd_send_signal"]}
 _REMOVE_FUNCTIONS = f"""

@@ -20,7 +20,7 @@ from raftsim.machine.variable_commands import (
 from raftsim.machine.variable_records import MAX_ITEMS_BYTES
 from raftsim.machine.variable_validation import MAX_NAME_BYTES
 from raftsim.machine.variables import Variables
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 from tests.machine.helpers import REPLACED, Heard, with_one_field_replaced
 
 K = {"k": "v"}
@@ -236,7 +236,7 @@ def test_replay_gives_the_same_state_and_leaves_snapshots_in_progress_unchanged(
         assert b"".join(begun) == expected
 
 
-@settings(max_examples=scaled_examples(150))
+@settings(max_examples=scaled(150))
 @given(with_one_field_replaced(_COMMAND) | st.binary(max_size=40))
 def test_malformed_command_raises_only_invalid_request(data: bytes) -> None:
     machine = Variables()

@@ -15,7 +15,7 @@ from raftsim.products.merge_outputs import merge
 from raftsim.products.observed_cluster import Assumption, Observed, Unreadable
 from raftsim.products.read_output import UNKNOWN_FORMAT, decode, read_document, read_outputs
 from raftsim.scenario.language.load import parse
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 from tests.products import samples
 from tests.products.saved import model_of, read, scenario_of, summary_of
 from tests.products.titles import CONSUL, ETCD, NOMAD, VAULT
@@ -306,7 +306,7 @@ def documents(draw: st.DrawFn) -> Any:
     return document
 
 
-@settings(max_examples=scaled_examples(150))
+@settings(max_examples=scaled(150))
 @given(documents())
 @example(json.loads(samples.RAFTSIM_STATUS.replace('"id": "10.5.0.1:4647"', '"id": ""')))
 def test_mutated_json_yields_valid_scenario_or_error(document: Any) -> None:
@@ -330,7 +330,7 @@ def edited_tables(draw: st.DrawFn) -> str:
     return table[:position] + added + table[position:]
 
 
-@settings(max_examples=scaled_examples(100))
+@settings(max_examples=scaled(100))
 @given(edited_tables(), st.text())
 def test_mutated_table_yields_valid_scenario_or_error(table: str, filename: str) -> None:
     try:

@@ -17,12 +17,12 @@ from hypothesis import strategies as st
 from raftsim.products.observed_cluster import Unreadable
 from raftsim.products.read_output import read_outputs
 from raftsim.scenario.model.scenario_model import ScenarioCluster
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 from tests.products.rendering import MEMBER_LISTS, STATE_REPORTS, Members, Render, clusters
 from tests.products.saved import model_of
 
-PER_FORMAT = settings(max_examples=scaled_examples(10))
-ACROSS_FORMATS = settings(max_examples=scaled_examples(100))
+PER_FORMAT = settings(max_examples=scaled(10))
+ACROSS_FORMATS = settings(max_examples=scaled(100))
 FIELD_PER_LINE_FORMATS = {"autopilot_state", "vault_peers_yaml", "vault_state_yaml", "members_fields"}
 PROMPTS = ["$ ", "ann@ops-1:~$ ", "[root@ops-1 ~]# ", "PS C:\\Users\\ann> ", "(prod) ann@mac ~ % ", "/ # "]
 INTERRUPTIONS = [

@@ -22,7 +22,7 @@ from raftsim.raft.entry_serialization import (
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, HardState, SnapshotMeta
 from raftsim.raft.roles import LEARNER, VOTER
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
 names = st.text(min_size=1, max_size=6)
 configs = st.one_of(
@@ -81,7 +81,7 @@ def with_one_field_replaced(draw: st.DrawFn) -> tuple[object, ...]:
     return (*plain[:position], *field, *plain[position + 1 :])
 
 
-@settings(max_examples=scaled_examples(150))
+@settings(max_examples=scaled(150))
 @given(with_one_field_replaced() | anything | nearly_entries | nearly_configs)
 @example((1, CONFIG, ("ab", (), (), (), False, (("a", "h:1"),))))
 @example((1, CONFIG, ((["a"],), (), (), (), False, ((["a"], "h:1"),))))

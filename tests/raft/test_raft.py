@@ -16,6 +16,7 @@ from raftsim.raft.errors import Busy, NotLeader
 from raftsim.raft.log import Entry
 from raftsim.raft.roles import LEADER
 from raftsim.raft.settings import Settings
+from tests.depth import scaled
 from tests.raft.harness import PLAIN, Cluster
 
 SMALL = Settings(max_append_entries=2, max_inflight_appends=2)
@@ -91,7 +92,7 @@ def heal(cluster: Cluster) -> None:
 
 @pytest.mark.parametrize("settings", [PLAIN, SMALL], ids=["plain", "all"])
 @pytest.mark.parametrize("servers", ["abc", "abcd"])
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", range(scaled(6)))
 def test_committed_entries_survive_random_schedules(seed: int, servers: str, settings: Settings) -> None:
     rng = Random(seed)
     cluster = Cluster(*servers, settings=settings, slow_disk=True)

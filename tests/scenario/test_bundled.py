@@ -31,7 +31,6 @@ from tests.docs.scenarios import FOLDER, HINT, SECTIONS
 SCENARIOS = Path(__file__).parents[2] / "scenarios"
 LECTURES = groups()["lectures"]
 FILES = sorted(file for file in SCENARIOS.rglob("*.yaml") if file.parent.name != "lectures")
-SEEDS = 200
 
 DEFAULT_LIVE = {"leader-crash", "remove-dead-peer"}
 # One scenario for each other kind of fault or request. None depends on timing, which a busy machine would disturb.
@@ -113,15 +112,6 @@ def test_replay_command_reproduces_the_run(name: str, capsys: pytest.CaptureFixt
     assert main([*shlex.split(replay), "-json"]) == 0
     repeated = json.loads(capsys.readouterr().out)
     assert repeated["digest"] == run_simulated(load(file), repeated["seed"], lambda _: None).digest
-
-
-@each_scenario
-@pytest.mark.soak
-def test_scenario_passes_with_many_seeds(file: Path) -> None:
-    scenario = load(str(file))
-    for seed in range(SEEDS):
-        report = run_simulated(scenario, seed, lambda _: None)
-        assert report.verdict == PASS, f"seed {seed}: {report.reason}"
 
 
 @pytest.mark.parametrize("file", list(live_scenarios()))

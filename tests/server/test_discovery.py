@@ -27,6 +27,7 @@ from raftsim.server.discovery_view import (
 from raftsim.server.history import History
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.regions import RegionServer
+from tests.depth import scaled
 
 SEEDS = 300
 
@@ -268,9 +269,9 @@ def count_bootstrapped_clusters(seed: int, *, common_address: bool) -> int:
 
 
 def test_partitions_and_restarts_never_lead_to_two_clusters() -> None:
-    counts = [count_bootstrapped_clusters(seed, common_address=True) for seed in range(SEEDS)]
+    counts = [count_bootstrapped_clusters(seed, common_address=True) for seed in range(scaled(SEEDS))]
     assert [seed for seed, count in enumerate(counts) if count > 1] == []
-    assert counts.count(1) > SEEDS // 2
+    assert counts.count(1) > len(counts) // 2
 
 
 def test_join_lists_without_common_address_can_bootstrap_two_clusters() -> None:

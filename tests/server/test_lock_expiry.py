@@ -18,7 +18,7 @@ from raftsim.server.lock_expiry import LEASE_TTLS, MAX_RELEASES_PER_TURN, LockEx
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import NOT_LEADER, OK, REFUSED, Command, Outcome, Query, RenewLock, TransferLeadership
 from raftsim.sim.world import World
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 from tests.server.harness import leader_of_three
 from tests.sim.scenes import followers
 
@@ -245,7 +245,7 @@ OUTAGES = st.tuples(
 def test_lock_is_mutually_exclusive_under_faults() -> None:
     reached: Counter[str] = Counter()
 
-    @settings(max_examples=scaled_examples(25))
+    @settings(max_examples=scaled(25))
     @given(st.integers(0, 1000), st.lists(OUTAGES, min_size=3, max_size=6))
     def check(seed: int, outages: list[tuple[str, str, str, int]]) -> None:
         contest = LockContest(seed)

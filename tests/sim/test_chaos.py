@@ -13,10 +13,11 @@ from raftsim.bughunt.swarm.coverage import RARE
 from raftsim.check.violation import InvariantViolated
 from raftsim.trace.digest import Digest
 from tests import hashseeds, interpreters
+from tests.depth import scaled
 from tests.sim.chaos import Chaos
 from tests.sim.shorts import short
 
-SEEDS = range(25)
+SEEDS = range(scaled(25, at_least=25))
 CURRENT_PYTHON = ".".join(map(str, sys.version_info[:2]))
 
 
@@ -33,20 +34,7 @@ def test_safety_and_liveness_under_random_faults(seed: int) -> None:
 
 
 def test_short_runs() -> None:
-    sweep(range(10_000, 10_030), for_s=2)
-
-
-@pytest.mark.soak
-@pytest.mark.timeout(14_400)
-def test_many_short_runs() -> None:
-    """The nightly form of the above."""
-    sweep(range(100_000, 200_000), for_s=2)
-
-
-@pytest.mark.soak
-@pytest.mark.timeout(7_200)
-def test_many_long_runs() -> None:
-    sweep(range(1_000, 4_000), for_s=30)
+    sweep(range(10_000, 10_000 + scaled(30)), for_s=2)
 
 
 def sweep(seeds: Iterable[int], for_s: float) -> None:

@@ -19,6 +19,7 @@ from raftsim.sim.clients import Clients, Load
 from raftsim.sim.workload import Mix
 from raftsim.sim.world import World
 from tests.bughunt.mutants.injection import force_stale_reads
+from tests.depth import scaled
 from tests.sim.chaos import Chaos
 
 LOADS = {
@@ -45,7 +46,7 @@ def check_history(world: World, clients: Clients, mix: Mix) -> list[Operation]:
     return history
 
 
-SEEDS = range(3)
+SEEDS = range(scaled(3))
 
 
 @cache

@@ -25,6 +25,7 @@ from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.simulated_files import SimFile
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
+from tests.depth import stride
 from tests.sim.scenes import changes
 
 # A run of 200 operations, and the same run again with power loss at any byte of a server's file operations.
@@ -193,7 +194,7 @@ class Run:
         yield
 
 
-PARTS = 2
+PARTS = 3
 Patch = pytest.MonkeyPatch
 
 
@@ -214,17 +215,17 @@ def sweep(role: str, chosen: Iterable[Cut]) -> None:
             raise AssertionError(f"{cut}: {error}") from error
 
 
-@pytest.mark.parametrize("part", range(PARTS))
+@pytest.mark.parametrize("part", range(0, PARTS, stride()))
 @pytest.mark.parametrize("role", [LEADER, FOLLOWER])
 def test_recovery_from_every_kind_of_crash_point(role: str, part: int) -> None:
     sweep(role, kinds(role)[part::PARTS])
 
 
+@pytest.mark.exhaustive
 @pytest.mark.soak
 @pytest.mark.timeout(14_400)
 @pytest.mark.parametrize("role", [LEADER, FOLLOWER])
 def test_recovery_from_power_loss_at_every_byte(role: str) -> None:
-    """The nightly form of the above: every operation, and every byte of it."""
     sweep(role, cuts(operations(role), every_byte=True))
 
 

@@ -11,7 +11,7 @@ from hypothesis.stateful import rule, run_state_machine_as_test
 from raftsim.cli.main import main
 from raftsim.scenario.language.load import load
 from raftsim.testing import ClusterStateMachine
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
 pytestmark = pytest.mark.hypothesis
 
@@ -41,7 +41,7 @@ def run_examples(count):
 
 
 def test_correct_servers_pass():
-    run_examples(scaled_examples(10))
+    run_examples(scaled(10))
 
 
 @pytest.mark.soak

@@ -16,8 +16,8 @@ from raftsim.cli.main import main
 from raftsim.scenario import InvariantBroken
 from raftsim.scenario.language.load import load
 from raftsim.testing import ClusterStateMachine
+from tests.depth import scaled
 from tests.docs.pages import REPOSITORY, blocks
-from tests.hypothesis_profiles import scaled_examples
 from tests.machine.tickets import Forgetful, Tickets
 
 
@@ -59,7 +59,9 @@ def test_membership_bug_shrinks_to_a_short_scenario(tmp_path, capsys):
         mutant = "removed-leader-counts-itself"
 
     with pytest.raises(Exception, match="commit quorum") as raised:
-        run_state_machine_as_test(Buggy, settings=settings(Buggy.TestCase.settings, max_examples=scaled_examples(500)))
+        run_state_machine_as_test(
+            Buggy, settings=settings(Buggy.TestCase.settings, max_examples=scaled(500, at_least=500))
+        )
     assert len(load(str(tmp_path / "Buggy.yaml")).steps) <= 6
     assert replay(raised.value) == 1
     assert "commit quorum" in capsys.readouterr().out
@@ -77,7 +79,7 @@ def test_bug_in_a_custom_machine_replays(capsys):
     with pytest.raises(InvariantBroken, match="snapshot is missing") as raised:
         run_state_machine_as_test(
             Sales,
-            settings=settings(Sales.TestCase.settings, max_examples=scaled_examples(500), phases=[Phase.generate]),
+            settings=settings(Sales.TestCase.settings, max_examples=scaled(500, at_least=500), phases=[Phase.generate]),
         )
     assert replay(raised.value) == 1
     assert "snapshot is missing" in " ".join(capsys.readouterr().out.split())
@@ -122,7 +124,9 @@ def test_one_example_with_an_acknowledged_command_is_enough():
             if next(examples) == 2:
                 assert self.cluster.command(b"sell").kind == "ok"
 
-    Rare.TestCase.settings = settings(Rare.TestCase.settings, max_examples=scaled_examples(60), stateful_step_count=2)
+    Rare.TestCase.settings = settings(
+        Rare.TestCase.settings, max_examples=scaled(60, at_least=60), stateful_step_count=2
+    )
     Rare.TestCase().runTest()
 
 
@@ -132,5 +136,5 @@ def test_readme_example_passes(tmp_path):
     file = tmp_path / "example.py"
     file.write_text("\n".join(example.body), encoding="utf-8")
     test = run_path(str(file))["TestLossyCluster"]
-    test.settings = settings(test.settings, max_examples=scaled_examples(10))
+    test.settings = settings(test.settings, max_examples=scaled(10))
     test().runTest()

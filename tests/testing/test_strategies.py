@@ -11,6 +11,7 @@ from hypothesis import Phase, find, given, settings
 from raftsim.machine import Machine
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.testing import TestedCluster, clusters, faults
+from tests.depth import scaled
 from tests.machine.tickets import Forgetful, Silent, Tickets
 
 
@@ -24,8 +25,13 @@ def sell(cluster: TestedCluster, steps: list[dict[str, Any]]) -> list[int]:
 
 
 def test_fault_lists_shrink() -> None:
-    assert find(faults(), lambda steps: {"crash": "leader"} in steps, settings=settings()) == [{"crash": "leader"}]
-    assert len(find(faults(), lambda steps: len(steps) >= 12, settings=settings())) == 12
+    assert find(
+        faults(), lambda steps: {"crash": "leader"} in steps, settings=settings(max_examples=scaled(50, at_least=50))
+    ) == [{"crash": "leader"}]
+    assert (
+        len(find(faults(), lambda steps: len(steps) >= 12, settings=settings(max_examples=scaled(50, at_least=50))))
+        == 12
+    )
 
 
 @pytest.mark.hypothesis

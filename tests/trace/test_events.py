@@ -23,7 +23,7 @@ from raftsim.server.requests import Request, StateSnapshot
 from raftsim.trace.digest import Digest
 from raftsim.trace.event_json import as_json, compact, plain, recorded_name
 from raftsim.trace.events import SEND, WRITE, Event
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
 # These names appear in files and digests, so they must not change when a class is renamed.
 MESSAGES = "Append AppendReply Hail Install InstallReply News Ping Relay RelayReply TimeoutNow Vote VoteReply"
@@ -72,7 +72,7 @@ VALUES = st.recursive(
 )
 
 
-@settings(max_examples=scaled_examples(300))
+@settings(max_examples=scaled(300))
 @given(VALUES)
 @example([nan, -inf, 1e300, True, {True: None, "True": 1}, Holder("%s\n"), Holder((1,)), Typed(2), Pair(b"a")])
 @example([Append(2, "n1", "n2", 3, 1, [], commit=3, round=9, lost_by=lost_by) for lost_by in (None, 7)])

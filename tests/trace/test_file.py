@@ -18,7 +18,7 @@ from raftsim.trace.events import RUNTIME_EVENTS, SERVER_EVENTS, Event
 from raftsim.trace.file import BadTrace, TraceReader
 from raftsim.trace.record import Record
 from raftsim.trace.sentences import WORDS
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 from tests.trace import runs
 
 PAUSE: dict[str, Any] = {"time": 0.5, "seq": 1, "node": "n1", "kind": "pause", "cause": None, "fields": None}
@@ -257,7 +257,7 @@ def test_commands_survive_corrupt_fields(
 ) -> None:
     """The reader rejects most corrupt values, so search for those that reach the commands."""
     path = tmp_path / "t"
-    for seed in range(scaled_examples(examples)):
+    for seed in range(scaled(examples)):
         for documents in corrupt_traces(lines, Random(seed)):
             write(path, *documents)
             if is_readable(path) == readable:

@@ -11,11 +11,11 @@ from hypothesis import strategies as st
 
 from raftsim.base.input import LimitExceeded, nesting
 from raftsim.base.input.nesting import MAX_JSON_DEPTH, TooDeep, check_toml, load_json
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
 
 @pytest.mark.hypothesis
-@settings(max_examples=scaled_examples(50))
+@settings(max_examples=scaled(50))
 @given(st.lists(st.text('[]{}",\\é'), max_size=4), st.sampled_from(["utf-8", "utf-8-sig", "utf-16"]))
 def test_json_depth_is_exact(strings: list[str], encoding: str) -> None:
     value: object = 1

@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 
 from raftsim.base.input.registry import Reader
 from tests.base.input.readers import PACKAGE, all_readers, read
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
 READERS = all_readers()
 each_reader = pytest.mark.parametrize("reader", READERS.values(), ids=READERS.keys())
@@ -64,7 +64,7 @@ def test_example_is_valid(reader: Reader, directory: Path) -> None:
 
 @pytest.mark.hypothesis
 @each_reader
-@settings(max_examples=scaled_examples(30))
+@settings(max_examples=scaled(30))
 @given(data=st.data())
 def test_generated_input_gives_a_value_or_a_user_error(reader: Reader, directory: Path, data: st.DataObject) -> None:
     content = data.draw(inputs(reader))

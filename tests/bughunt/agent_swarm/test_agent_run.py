@@ -17,6 +17,7 @@ from raftsim.cli.arguments.sweep_arguments import load_subject
 from raftsim.server.storage.errors import StorageError
 from raftsim.trace.events import FAULT, PAUSE
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
+from tests.depth import scaled
 from tests.hashseeds import outputs
 
 PROGRAM = """
@@ -28,17 +29,12 @@ for seed in {}:
 
 @pytest.mark.timeout(300)
 def test_seeds_pass_with_the_same_digest_in_every_process():
-    results = [passes(generate(seed, 4)) for seed in (0, 1, 2)]
+    seeds = range(scaled(3))
+    results = [passes(generate(seed, 4)) for seed in seeds]
     digests = [result.digest for result in results]
-    assert len(set(digests)) == 3
+    assert len(set(digests)) == len(seeds)
     assert all(result.operations and set(result.facts) <= set(FACTS) for result in results)
-    assert outputs(PROGRAM.format((2, 1, 0))) == [digests[::-1]] * 2
-
-
-@pytest.mark.soak
-@pytest.mark.parametrize("seed", range(200))
-def test_many_seeds(seed):
-    assert passes(generate(seed)) == execute(generate(seed))
+    assert outputs(PROGRAM.format(seeds[::-1])) == [digests[::-1]] * 2
 
 
 @pytest.mark.parametrize("style", sorted(set(CHOICES["bootstrap"])))

@@ -14,6 +14,7 @@ from tests.bughunt.explore.injected_bugs import BUGS, Inject
 pytestmark = pytest.mark.integration
 
 
+EXHAUSTIVE = [pytest.mark.soak, pytest.mark.exhaustive, pytest.mark.timeout(6 * 3600)]
 Cluster = tuple[ServerSummary, ...]
 
 
@@ -45,13 +46,13 @@ def watched(bounds: dict[str, Any], *, reduced: bool) -> tuple[Result, set[Clust
         {"terms": 2, "entries": 0, "crashes": 1, "nodes": 2},
         {"terms": 2, "entries": 1, "crashes": 0, "nodes": 2, "drop": True},
         {"terms": 1, "entries": 0, "crashes": 1, "drop": True, "duplicate": True, "nodes": 2},
-        pytest.param({"terms": 1, "entries": 1, "crashes": 1}, marks=pytest.mark.soak),
-        pytest.param({"terms": 2, "entries": 0, "crashes": 0}, marks=pytest.mark.soak),
+        pytest.param({"terms": 1, "entries": 1, "crashes": 1}, marks=EXHAUSTIVE),
+        pytest.param({"terms": 2, "entries": 0, "crashes": 0}, marks=EXHAUSTIVE),
         pytest.param(
             {"terms": 2, "entries": 0, "crashes": 1, "max_states": 100_000_000},
-            marks=[pytest.mark.soak, pytest.mark.timeout(6 * 3600)],
+            marks=EXHAUSTIVE,
         ),
-        pytest.param({"terms": 2, "entries": 1, "crashes": 0}, marks=pytest.mark.soak),
+        pytest.param({"terms": 2, "entries": 1, "crashes": 0}, marks=EXHAUSTIVE),
     ],
 )
 def test_reductions_preserve_the_reachable_states(bounds: dict[str, Any]) -> None:

@@ -46,6 +46,7 @@ def test_two_terms_reach_every_coverage_event() -> None:
     assert result.seen.keys() == set(SOMETIMES)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.soak
 @pytest.mark.timeout(7200)
 def test_short_runs_with_two_terms_one_entry_and_one_crash() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Iterable
 from dataclasses import fields
 
@@ -15,8 +14,9 @@ from raftsim.bughunt.swarm.swarm_run import RunResult, run
 from raftsim.machine.sessions import Sessions
 from tests import hashseeds
 from tests.bughunt.mutants.injection import force_stale_reads
+from tests.depth import scaled
 
-SEEDS = range(20)
+SEEDS = range(scaled(20, at_least=20))
 SHORT_S = 10.0
 
 
@@ -31,17 +31,6 @@ def test_no_false_alarm(results: list[RunResult]) -> None:
         for seed, result in zip(SEEDS, results, strict=True)
         if result.verdict not in {"pass", "blocked"}
     ] == []
-
-
-@pytest.mark.soak
-@pytest.mark.timeout(40_000)
-def test_no_false_alarm_in_many_seeds() -> None:
-    seen: Counter[str] = Counter()
-    for seed in range(100_000, 110_000):
-        result = run(seed)
-        assert result.verdict in {"pass", "blocked"}, (seed, result.failed_check, result.text)
-        seen.update(result.facts.keys())
-    assert set(FACTS) <= set(seen)
 
 
 def test_swarm_is_not_vacuous(results: list[RunResult]) -> None:

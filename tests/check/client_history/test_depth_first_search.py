@@ -12,6 +12,7 @@ from raftsim.check.client_history.independent_histories import NEVER, Partition,
 from raftsim.check.client_history.models import Effect
 from raftsim.check.client_history.simplify import simplify
 from tests.check.client_history.histories import Mix, brute_force, generate
+from tests.depth import scaled
 
 
 def search(history):
@@ -22,7 +23,7 @@ def search(history):
 def test_search_agrees_with_the_oracle_on_tied_keys():
     mix = Mix(clients=5, keys=3, operations=9, reads=0.1, cas=0.2, deletes=0.2, lists=0.35, open=0.4)
     verdicts = Counter()
-    for seed in range(1_000):
+    for seed in range(scaled(1_000)):
         rng = Random(seed)
         history = generate(mix, seed)
         for operation in history:
@@ -33,7 +34,7 @@ def test_search_agrees_with_the_oracle_on_tied_keys():
         expected = brute_force(history)
         assert search(history) is expected, seed
         verdicts[expected] += 1
-    assert min(verdicts[True], verdicts[False]) > 200
+    assert min(verdicts[True], verdicts[False]) > scaled(200)
 
 
 @pytest.mark.parametrize("seed", range(5))

@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from raftsim.check import OK, VIOLATED
 from raftsim.check.history_files.history import HistoryOptions
 from raftsim.judge.check_history import check_history
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
 # Keys and values are JSON text, which is also EDN, so that 1, 1.0, and true stay distinct in Python.
 SCALARS = ["1", '"1"', "1.0", "true"]
@@ -148,7 +148,7 @@ def porcupine_files(calls: Sequence[Call]) -> Iterator[str]:
         yield from json_files([json.dumps(record) for record in records])
 
 
-@settings(max_examples=scaled_examples(150))
+@settings(max_examples=scaled(150))
 @given(st.randoms(use_true_random=True), st.sampled_from(["null", '""']), st.integers(1, 2))
 def test_every_format_matches_the_brute_force_result(random: Random, empty: str, key_count: int) -> None:
     keys = random.sample(SCALARS, key_count)

@@ -13,7 +13,7 @@ from raftsim.cli.printing import go_template_budget
 from raftsim.cli.printing.go_structs import with_structs
 from raftsim.cli.printing.go_template import TemplateError, render
 from raftsim.cli.printing.go_template_functions import FUNCTIONS
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
 DOCUMENT: dict[str, Any] = {
     "Index": 4,
@@ -193,7 +193,7 @@ STRAY_TOKENS = st.sampled_from(
 )
 
 
-@settings(max_examples=scaled_examples(200))
+@settings(max_examples=scaled(200))
 @given(TEMPLATES)
 def test_well_formed_template_renders_or_raises_an_evaluation_error(template: str) -> None:
     assert render("{{if false}}" + template + "{{end}}", DOCUMENT) == "", "the template must parse"

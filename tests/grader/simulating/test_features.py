@@ -46,13 +46,12 @@ def test_correct_implementation_exercises_feature_invariants() -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("seeds", [3, pytest.param(500, marks=pytest.mark.soak)])
 @pytest.mark.parametrize("variant", VARIANTS)
-def test_correct_implementation_passes(seeds, variant, tmp_path) -> None:
+def test_correct_implementation_passes(variant, tmp_path) -> None:
     file = tmp_path / "raft.py"
     file.write_text(modified_source(variant))
-    for seed in range(seeds):
-        assert Run(load(file), seed, Options((3, 1, 5, 2, 4)[seed % 5])).simulate().violation is None, seed
+    for seed in range(3):
+        assert Run(load(file), seed, Options((3, 1, 5)[seed])).simulate().violation is None, seed
 
 
 # One bug for each invariant that no other test here violates

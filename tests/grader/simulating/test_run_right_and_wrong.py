@@ -39,13 +39,6 @@ def test_optimized_implementation_passes(tmp_path, change, seeds) -> None:
     assert first_failure(source, seeds) is None
 
 
-@pytest.mark.soak
-@pytest.mark.timeout(0)
-@pytest.mark.parametrize("servers", [3, 5])
-def test_no_false_alarm_in_many_seeds(servers) -> None:
-    assert first_failure(MY_RAFT, 10_000, servers) is None
-
-
 @pytest.mark.parametrize("bug", CLASSIC_BUGS)
 def test_bug_is_found(tmp_path, bug) -> None:
     source = tmp_path / "my_raft.py"

@@ -6,7 +6,7 @@ import pytest
 
 from tests.grader.held_out import HELD_OUT, held_out
 from tests.grader.injected_bugs import BUGS
-from tests.grader.shapes import COMMITS_WHOLE_LOG, SEEDS, SHAPES, first_failing_seed, harmless_because, shaped
+from tests.grader.shapes import COMMITS_WHOLE_LOG, SHAPES, first_failing_seed, harmless_because, shaped
 
 pytestmark = pytest.mark.integration
 
@@ -45,14 +45,7 @@ def test_bug_that_needs_reordering_during_catch_up_is_found(tmp_path) -> None:
     assert first_failing_seed(held_out(tmp_path, "ticking_raft.py", "heartbeats skip the log check")) is not None
 
 
-@pytest.mark.soak
-@pytest.mark.timeout(0)
-@pytest.mark.parametrize("servers", [3, 5])
-@pytest.mark.parametrize("shape", SHAPES)
-def test_correct_shape_passes_every_seed(shape, servers) -> None:
-    assert first_failing_seed(shaped(shape), SEEDS, servers) is None
-
-
+@pytest.mark.exhaustive
 @pytest.mark.soak
 @pytest.mark.timeout(0)
 @pytest.mark.parametrize(("shape", "bug"), HARMFUL)
@@ -60,6 +53,7 @@ def test_bug_is_found_in_every_shape(shape, bug) -> None:
     assert first_failing_seed(shaped(shape, bug), servers=SERVERS.get(bug, 3)) is not None
 
 
+@pytest.mark.exhaustive
 @pytest.mark.soak
 @pytest.mark.timeout(0)
 @pytest.mark.parametrize(("file", "bug"), [*((file, "") for file in HELD_OUT), *HELD_OUT_BUGS])

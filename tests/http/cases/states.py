@@ -72,6 +72,10 @@ class World:
         return leader is not None
 
     def _leader_now(self) -> str | None:
+        if self._leader:  # Every case asks several times, so don't query all servers while the leader is unchanged.
+            last_known = self.cluster.nodes[self._leader].status(self.cluster.credentials)
+            if last_known and last_known["role"] == "leader":
+                return self._leader
         return next((status.name for status in self.cluster.status() if status.role == "leader"), None)
 
     def await_health(self) -> None:

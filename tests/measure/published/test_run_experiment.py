@@ -35,6 +35,7 @@ def test_every_figure_is_within_its_bounds(name: str) -> None:
             assert abs(figure.simulated - figure.expected) <= tolerance, figure
 
 
+@pytest.mark.exhaustive
 @pytest.mark.soak
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize("name", EXPERIMENTS)

@@ -13,12 +13,12 @@ from raftsim.ops.why.findings import Cause, Confidence
 from raftsim.ops.why.report import diagnosis_json
 from raftsim.ops.why.watch import dump_survey
 from raftsim.products.observation import Alarm, Member, Observation, Reachability, Round, Survey
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 from tests.products.survey_json import load_survey
 
 REACH = {"down": Reachability.REFUSED, "paused": Reachability.SILENT, "dark": Reachability.UNREACHABLE}
 FAULTS = ("isolated", "foreign", *REACH)
-EXAMPLES = settings(max_examples=scaled_examples(200))
+EXAMPLES = settings(max_examples=scaled(200))
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ from raftsim.ops.why.report import remarks
 from raftsim.products.merge_outputs import merge
 from raftsim.products.observation import Member, Observation, Reachability, Source, Survey, host_in
 from raftsim.scenario.language.load import parse
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 from tests.ops.why.recordings import NAMES, edited, recorded
 from tests.products.saved import scenario_of
 
@@ -145,7 +145,7 @@ def test_each_removal(name: str) -> None:
 
 
 @pytest.mark.hypothesis
-@settings(max_examples=scaled_examples(200))
+@settings(max_examples=scaled(200))
 @given(st.sampled_from(NAMES), st.data())
 def test_combined_removals(name: str, data: st.DataObject) -> None:
     survey = recorded(name)

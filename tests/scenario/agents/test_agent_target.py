@@ -20,7 +20,7 @@ from raftsim.scenario.model.operator_calls import Call
 from raftsim.scenario.runner import run_simulated
 from raftsim.testing import ClusterStateMachine
 from raftsim.virtual import process_patches
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 from tests.machine.tickets import Forgetful, Tickets
 
 
@@ -156,7 +156,7 @@ def test_property_test_passes(tmp_path):
         def check_final_state(self):
             assert self.cluster.logs()
 
-    limits = {"max_examples": scaled_examples(5), "stateful_step_count": 10, "phases": [Phase.generate]}
+    limits = {"max_examples": scaled(5), "stateful_step_count": 10, "phases": [Phase.generate]}
     run_state_machine_as_test(Agents, settings=settings(Agents.TestCase.settings, **limits))
     assert gc.isenabled()
 

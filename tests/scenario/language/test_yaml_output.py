@@ -15,7 +15,7 @@ from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import BadScenario
 from raftsim.scenario.language.yaml_output import duration, read, with_steps, write
 from raftsim.scenario.runner import run_simulated
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
 FILES = sorted((Path(__file__).parents[3] / "scenarios").glob("*.yaml"))
 
@@ -72,7 +72,7 @@ YAML_FRAGMENTS = [
 ]
 
 
-@settings(max_examples=scaled_examples(200))
+@settings(max_examples=scaled(200))
 @given(
     st.lists(st.sampled_from(YAML_FRAGMENTS), min_size=1, max_size=3).map("".join)
     | st.from_regex(r"[a-z0-9][a-zA-Z0-9_.%-]{0,4}", fullmatch=True)

@@ -78,6 +78,7 @@ def test_power_loss_in_every_operation_of_a_run() -> None:
     assert sweep(seed=1, points=3) > OPERATIONS
 
 
+@pytest.mark.exhaustive
 @pytest.mark.soak
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.timeout(3600)

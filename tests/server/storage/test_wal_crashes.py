@@ -17,6 +17,7 @@ from raftsim.raft.output import Chunk, Write
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.wal import Wal, WalSettings
 from raftsim.sim.simulated_files import PowerCut
+from tests.depth import stride
 from tests.server.storage.helpers import SMALL, CrashDisk, flat, model, open_wal, put, vote
 from tests.server.storage.lives import Compact, Model, Op, Save, after_crash, meta_of, perform, state_of, steps
 
@@ -79,7 +80,7 @@ def test_power_loss_at_every_byte(seed: int) -> None:
 @pytest.mark.parametrize("writes_again", [False, True])
 def test_kill_at_every_byte_then_power_loss(*, writes_again: bool) -> None:
     """After a kill, startup may read data that is only in the page cache. It must make that data durable."""
-    for power in range(power_of_whole_run()):
+    for power in range(0, power_of_whole_run(), stride()):
         disk = CrashDisk()
         disk.power = power
         write_until_cut(disk, FIXED, SMALL)

@@ -21,7 +21,7 @@ from raftsim.trace.highlights import highlights
 from raftsim.trace.record import Record
 from raftsim.trace.sentences import sentence
 from raftsim.trace.server_names import Names
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 
 BRIEF = aiohttp.ClientTimeout(total=2)
 
@@ -271,7 +271,7 @@ def test_wait_until_awaits_an_async_condition() -> None:
         simulate(main)
 
 
-@settings(max_examples=scaled_examples(20))
+@settings(max_examples=scaled(20))
 @given(st.integers(0, 200))
 def test_simulate_runs_inside_a_property_test(milliseconds: int) -> None:
     async def main(cluster: VirtualCluster) -> None:

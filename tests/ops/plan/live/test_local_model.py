@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from raftsim.ops.plan.live.local_model import LocalIdentity, local_names, local_plan, local_spec
 from raftsim.ops.plan.runbook import runbook_steps
 from raftsim.products.registry import PRODUCTS
-from tests.hypothesis_profiles import scaled_examples
+from tests.depth import scaled
 from tests.ops.plan.live.models import installed, model, plan_for, uuid_of
 
 REMOVAL = "stop n2; remove n2"
@@ -69,7 +69,7 @@ def localized_with(product, key, value):
 
 
 @pytest.mark.parametrize("key", ["product_id", "product_name"])
-@settings(max_examples=scaled_examples(25))
+@settings(max_examples=scaled(25))
 @given(product=st.sampled_from(sorted(PRODUCTS)), text=FOREIGN_TEXT)
 @example(product="vault", text="-address=http://real.invalid:8200")
 @example(product="vault", text="../../outside")

@@ -1,0 +1,42 @@
+"""Start a local cluster's agents from the fork server. Each agent still has its own PID, sockets, and files."""
+
+from __future__ import annotations
+
+import marshal
+import os
+import signal
+import socket
+import threading
+
+from raftsim.agent.process import DEAD, ProcessId
+
+
+class ForkedAgent:
+    """The part of `Popen` that `ClusterNode` and the tests use."""
+
+    def __init__(self, server_path, arguments, log_fd, ready_fd):
+        self.returncode = None
+        with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as server, open(os.devnull, "rb") as stdin:
+            server.connect(server_path)
+            request = marshal.dumps((os.getcwd(), dict(os.environ), arguments, []))
+            socket.send_fds(server, [request], [stdin.fileno(), log_fd, log_fd, ready_fd])
+            self.pid = int(server.recv(16))
+            # Closing the connection means that the parent has exited, so garbage collection must not close it.
+            self._connection = server.detach()
+        self._process = ProcessId.of(self.pid)
+        self._lock = threading.Lock()
+
+    def poll(self):
+        # The exit code arrives slightly after the process ends, so the connection alone would give a stale answer.
+        return None if self._process and self._process.state() != DEAD else self.wait()
+
+    def kill(self):
+        if self._process:
+            self._process.signal(signal.SIGKILL)
+
+    def wait(self):
+        with self._lock:
+            if self.returncode is None:
+                self.returncode = int(os.read(self._connection, 16))
+                os.close(self._connection)
+        return self.returncode

@@ -1,0 +1,33 @@
+"""A pytest plugin that forks the agents of local clusters, except in tests marked `unforked`."""
+
+from __future__ import annotations
+
+import os
+import sys
+
+import pytest
+
+from raftsim.local_cluster import local_node
+from raftsim.local_cluster.local_node import start_agent
+from tests.forked import SERVER_ENVIRONMENT, server_path
+from tests.forked.agents import ForkedAgent
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item):
+    # A fixture would start too late for the clusters that a module's tests share.
+    with pytest.MonkeyPatch.context() as patch:
+        if sys.platform == "linux" and not item.get_closest_marker("unforked"):
+            patch.setattr(local_node, "start_agent", _start_agent)
+        return (yield)
+
+
+def _start_agent(arguments, log_fd, ready_fd):
+    if _interpreter_settings(os.environ) != _interpreter_settings(SERVER_ENVIRONMENT):
+        return start_agent(arguments, log_fd, ready_fd)
+    return ForkedAgent(server_path(), arguments, log_fd, ready_fd)
+
+
+def _interpreter_settings(environment):
+    """Return the variables that a fork would ignore, because Python only reads them when it starts."""
+    return {name: value for name, value in environment.items() if name.startswith(("PYTHON", "LD_"))}

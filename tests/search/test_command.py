@@ -1,0 +1,118 @@
+"""The searches resume, draw fresh seeds, and never lose a failure."""
+
+import os
+import re
+from functools import partial
+from itertools import count
+
+import pytest
+
+from tests.search import command, runner
+from tests.search.runner import Search
+from tests.search.searches import SEARCHES
+
+# xdist's workers have threads, so Python 3.12 and later warn when the pool forks.
+pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+
+
+def log_seed(path, seed):
+    with path.open("a") as file:
+        file.write(f"{seed}\n")
+    return ["common"]
+
+
+def fail_on(bad_seeds, seed):
+    assert seed not in bad_seeds, "lost a write"
+
+
+def die(_seed):
+    os._exit(1)
+
+
+@pytest.fixture
+def search(tmp_path, monkeypatch, capsys):
+    """Return a function that runs a search with a clock that advances by one second for each seed."""
+
+    def search(subject, budget_s, *, source="one", interrupt_at=None):
+        ticks = count()
+
+        def clock():
+            if (now := next(ticks)) == interrupt_at:
+                raise KeyboardInterrupt
+            return now
+
+        monkeypatch.setattr(command, "run", partial(runner.run, clock=clock))
+        monkeypatch.setattr(command, "source_digest", lambda _: source)
+        code = command.main({"demo": subject}, [f"--budget={budget_s}s", "--jobs=1", f"--out={tmp_path}"])
+        return code, capsys.readouterr().out
+
+    return search
+
+
+@pytest.fixture
+def logging_search(tmp_path):
+    return Search(partial(log_seed, tmp_path / "seeds"), must_reach=["common"])
+
+
+def logged_seeds(tmp_path):
+    return [int(line) for line in (tmp_path / "seeds").read_text().split()]
+
+
+def test_interrupted_run_resumes_without_skipping_a_seed(search, logging_search, tmp_path):
+    assert search(logging_search, 6, interrupt_at=3)[0] == 130
+    code, output = search(logging_search, 6)
+    first, *_ = seeds = logged_seeds(tmp_path)
+    assert [seed - first for seed in seeds] == [0, 1, 2, 2, 3, 4, 5]
+    assert code == 0
+    assert output.splitlines()[1].split() == ["demo", f"{first}..{first + 5}", "6", "0", "0"]
+
+
+@pytest.mark.parametrize(("budget_s", "source"), [(2, "one"), (3, "two")], ids=["finished", "source changed"])
+def test_next_run_uses_its_whole_budget_on_fresh_seeds(search, logging_search, tmp_path, budget_s, source):
+    search(logging_search, 2)
+    search(logging_search, budget_s, source=source)
+    assert len(set(logged_seeds(tmp_path))) == 2 + budget_s
+
+
+def test_failure_is_reported_until_its_seed_passes(search):
+    code, output = search(Search(partial(fail_on, range(2**32))), 1)
+    assert code == 1
+    assert "lost a write" in output
+    seed = int(re.search(r"demo --seed (\d+)", output)[1])
+    rare_bug = Search(partial(fail_on, [seed]))
+    with pytest.raises(AssertionError, match="lost a write"):
+        command.main({"demo": rare_bug}, ["demo", f"--seed={seed}"])
+    assert [search(rare_bug, 2, source=source)[0] for source in ("one", "one", "two")] == [1, 1, 1]
+    assert search(Search(partial(fail_on, [])), 2, source="fixed")[0] == 0
+
+
+def test_search_stops_after_too_many_failures(search):
+    _, output = search(Search(partial(fail_on, range(2**32))), 100)
+    assert output.count("Failed:") == runner.MAX_FAILURES
+
+
+def test_dead_worker_fails_the_run_and_its_seed_is_retried(search, logging_search, tmp_path):
+    code, output = search(Search(die), 2)
+    assert code == 1
+    search(logging_search, 2, source="fixed")
+    assert f"demo --seed {logged_seeds(tmp_path)[0]}" in output
+
+
+@pytest.mark.parametrize(("budget_s", "gap"), [(0, "no fresh seeds"), (2, "never reached rare.")])
+def test_run_without_evidence_is_inconclusive(search, logging_search, budget_s, gap):
+    code, output = search(Search(logging_search.check, must_reach=["common", "rare"]), budget_s)
+    assert code == 3
+    assert gap in output
+
+
+def test_damaged_progress_file_is_reported_and_kept(search, logging_search, tmp_path, capsys):
+    (tmp_path / "all.json").write_text("{")
+    with pytest.raises(SystemExit, match="2"):
+        search(logging_search, 1)
+    assert "all.json" in capsys.readouterr().err
+    assert (tmp_path / "all.json").read_text() == "{"
+
+
+@pytest.mark.parametrize("name", SEARCHES)
+def test_search_passes_a_known_seed(name):
+    assert command.main(SEARCHES, [name, "--seed=1"]) == 0
