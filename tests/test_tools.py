@@ -38,7 +38,7 @@ RUNS = [
     ("inevitable failing.yaml -seed=1", 0, "every continuation failed"),
     ("judge run.jsonl", 0, "Linearizable"),
     ("mutants commit-prior-term -j=1", 0, "PASS  1 of 1"),
-    ("plan model.yaml -seeds=1 -do='stop n1; stop n2'", 1, "quorum"),
+    ("plan model.yaml -seeds=1 -do='stop n1; stop n2'", 1, "OUTAGE: writes stop at step 2"),
     ("shrink failing.yaml -seed=1 -o small.yaml", 0, "SHRUNK"),
     ("sweep leader-crash -seeds=1..2 -j=2", 0, "2 of 2 seeds passed"),
     ("sweep swarm -tier=agent -seeds=0 -storm=2s -j=1", 0, "1 of 1"),
