@@ -20,7 +20,6 @@ PYTHONS = nox.project.python_versions(nox.project.load_toml("pyproject.toml"))
 
 # Each of these markers has a session that runs its tests, even those that are also marked `integration` or `soak`.
 SPECIAL_NEEDS = "(browser or compiled or downloads or go or netns or products or tlc or upgrade)"
-NO_OTHER_SESSION = f"not (integration or soak or {SPECIAL_NEEDS})"
 UTILITIES = ("curl", "fish", "ip", "less", "npm", "openssl", "strace", "systemd-analyze")
 SIMULATOR_TESTS = ("tests/raft", "tests/server", "tests/machine", "tests/check", "tests/sim")
 VIRTUAL_TIME_TESTS = ("tests/agent_sim", "tests/testing/virtual", "tests/test_pytest_virtual_time.py")
@@ -61,9 +60,9 @@ def tests(session: nox.Session) -> None:
 
 @nox.session
 def default_depth(session: nox.Session) -> None:
-    """Check that the main suite's scaled tests also reach their cases at the depth that plain pytest uses."""
+    """Check that the scaled tests also reach their cases at the depth that plain pytest uses."""
     install_project(session, "test")
-    run_pytest(session, "--suite=main", "-m", f"scaled and {NO_OTHER_SESSION}", depth="default")
+    run_pytest(session, "-m", f"scaled and not (integration or soak or {SPECIAL_NEEDS})", depth="default")
 
 
 @nox.session
@@ -124,8 +123,9 @@ def newest(session: nox.Session) -> None:
 @full_session
 def thorough(session: nox.Session) -> None:
     """Run the scaled tests at the release depth, with randomly chosen examples."""
-    install_project(session, "test")
-    run_pytest(session, "-m", f"scaled and {NO_OTHER_SESSION}", "--timeout=3600", depth="release")
+    install_project(session, "dev")
+    install_programs(session, *UTILITIES)
+    run_pytest(session, "-m", f"scaled and not soak and not {SPECIAL_NEEDS}", "--timeout=3600", depth="release")
 
 
 @full_session
@@ -140,7 +140,8 @@ def soak(session: nox.Session) -> None:
     """Repeat tests with more seeds, rows, and time."""
     install_project(session, "dev")
     install_programs(session, *UTILITIES)
-    run_pytest(session, "-m", f"soak and not exhaustive and not {SPECIAL_NEEDS}", "--timeout=3600", SPLIT_FILES)
+    markers = f"soak and not exhaustive and not {SPECIAL_NEEDS}"
+    run_pytest(session, "-m", markers, "--timeout=3600", SPLIT_FILES, depth="release")
 
 
 @full_session

@@ -24,10 +24,10 @@ TOOL_PATHS = (
     "cli/page", "report", "trace/test_export.py", "web",
     # Testing other implementations
     "check/history_files", "grader",
-    # Finding and shrinking bugs. The regression plans and the reproducers test the servers, so they stay in `main`.
-    "bughunt/agent_swarm/oracle", "bughunt/agent_swarm/test_agent_run.py", "bughunt/agent_swarm/test_planning.py",
+    # Finding and shrinking bugs. The rest of bughunt/ also tests the servers, so it stays in `main`.
+    "bughunt/agent_swarm/oracle", "bughunt/agent_swarm/test_planning.py",
     "bughunt/explore", "bughunt/mutants/test_catalogue.py", "bughunt/plans", "bughunt/shrink", "bughunt/sweep",
-    "bughunt/swarm/test_feature_checks.py", "bughunt/swarm/test_plan_generator.py",
+    "bughunt/swarm/test_plan_generator.py",
     # The compiled build
     "cli/test_compiled_form.py", "compiled",
     # The manual, and the project's own tooling

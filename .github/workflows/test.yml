@@ -67,18 +67,22 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - if: matrix.session == 'thorough'
+      - if: (matrix.session == 'thorough' || matrix.session == 'search')
         uses: actions/cache/restore@v4
         with:
-          path: .hypothesis/examples
-          key: hypothesis-${{ github.run_id }}
-          restore-keys: hypothesis-
+          path: |
+            .hypothesis/examples
+            build/search
+          key: failures-${{ matrix.session }}-${{ github.run_id }}
+          restore-keys: failures-${{ matrix.session }}-
       - run: .ci/run -s "$SESSION"
         env:
           SESSION: ${{ matrix.session }}
-      # Hypothesis retries a saved failure on every run until it's fixed.
-      - if: failure() && matrix.session == 'thorough'
+      # Both sessions retry a saved failure on every run until it's fixed.
+      - if: failure() && (matrix.session == 'thorough' || matrix.session == 'search')
         uses: actions/cache/save@v4
         with:
-          path: .hypothesis/examples
-          key: hypothesis-${{ github.run_id }}
+          path: |
+            .hypothesis/examples
+            build/search
+          key: failures-${{ matrix.session }}-${{ github.run_id }}

@@ -109,7 +109,7 @@ class Player:
         for folder in sorted(self._state.glob("clusters/*")):
             left.append(f"cluster {folder.name}")
             LocalCluster.open(folder, adapter_of=adapter_of).destroy()
-        for pid in _processes_with(f"HOME={self._home}"):
+        for pid in _processes_of(f"HOME={self._home}", self._work):
             left.append(f"process {pid}")
             os.kill(pid, signal.SIGKILL)
         return left
@@ -220,12 +220,16 @@ def _free_ports() -> int:
     raise AssertionError("no free ports")
 
 
-def _processes_with(variable: str) -> list[int]:
-    """Ids of the processes that were started with `variable` in their environment."""
+def _processes_of(variable: str, directory: Path) -> list[int]:
+    """Return the processes that were started with `variable`, or run in `directory`.
+
+    A forked process shows the fork server's environment, so only its directory identifies it.
+    """
     found = []
     for entry in Path("/proc").glob("[0-9]*/environ"):
         try:
-            if variable.encode() in entry.read_bytes().split(b"\0"):
+            is_inside = entry.with_name("cwd").readlink().is_relative_to(directory.resolve())
+            if is_inside or variable.encode() in entry.read_bytes().split(b"\0"):
                 found.append(int(entry.parent.name))
         except OSError:  # the process has ended or belongs to another user
             continue

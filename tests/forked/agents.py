@@ -7,8 +7,27 @@ import os
 import signal
 import socket
 import threading
+import weakref
 
 from raftsim.agent.process import DEAD, ProcessId
+from raftsim.local_cluster.local_node import start_agent
+
+UNFORKED = "TEST_UNFORKED_AGENTS"  # a variable, so that it also reaches the clusters that commands start
+
+
+class _ThreadData(threading.local):
+    def __init__(self):
+        self.lifetime = threading.Event()  # any object that is freed when the thread exits
+
+
+_THIS_THREAD = _ThreadData()
+
+
+def fork_agent(server_path, arguments, log_fd, ready_fd):
+    """Replace `start_agent` with the fork server at `server_path()`."""
+    if UNFORKED in os.environ:
+        return start_agent(arguments, log_fd, ready_fd)
+    return ForkedAgent(server_path(), arguments, log_fd, ready_fd)
 
 
 class ForkedAgent:
@@ -25,6 +44,13 @@ class ForkedAgent:
             self._connection = server.detach()
         self._process = ProcessId.of(self.pid)
         self._lock = threading.Lock()
+        if "-die-with-parent" in arguments:
+            weakref.finalize(_THIS_THREAD.lifetime, self._on_thread_exit, os.getpid())
+
+    def _on_thread_exit(self, parent_pid):
+        """Imitate Linux, which treats the thread that started a process as its parent."""
+        if os.getpid() == parent_pid:  # A fork also discards the other threads' data.
+            self.kill()
 
     def poll(self):
         # The exit code arrives slightly after the process ends, so the connection alone would give a stale answer.

@@ -10,14 +10,16 @@ import pytest
 from raftsim.local_cluster import local_node
 from raftsim.local_cluster.local_node import start_agent
 from tests.forked import SERVER_ENVIRONMENT, server_path
-from tests.forked.agents import ForkedAgent
+from tests.forked.agents import UNFORKED, fork_agent
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item):
     # A fixture would start too late for the clusters that a module's tests share.
     with pytest.MonkeyPatch.context() as patch:
-        if sys.platform == "linux" and not item.get_closest_marker("unforked"):
+        if item.get_closest_marker("unforked"):
+            patch.setenv(UNFORKED, "1")
+        if sys.platform == "linux":
             patch.setattr(local_node, "start_agent", _start_agent)
         return (yield)
 
@@ -25,7 +27,7 @@ def pytest_runtest_protocol(item):
 def _start_agent(arguments, log_fd, ready_fd):
     if _interpreter_settings(os.environ) != _interpreter_settings(SERVER_ENVIRONMENT):
         return start_agent(arguments, log_fd, ready_fd)
-    return ForkedAgent(server_path(), arguments, log_fd, ready_fd)
+    return fork_agent(server_path, arguments, log_fd, ready_fd)
 
 
 def _interpreter_settings(environment):

@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from raftsim.local_cluster import local_node
-from tests.forked.agents import ForkedAgent
+from tests.forked.agents import fork_agent
 
 PRELOADED = ("cli", "agent", "scenario", "sim")  # with these, most commands import nothing more
 MAX_REQUEST_BYTES = 1 << 18
@@ -26,7 +26,7 @@ MAX_REQUEST_BYTES = 1 << 18
 
 def serve(path: str) -> int:
     """Returns the exit code of a command in its process, and 0 in this process at the end."""
-    local_node.start_agent = partial(ForkedAgent, path)
+    local_node.start_agent = partial(fork_agent, lambda: path)
     _import_commands()
     signal.signal(signal.SIGCHLD, _reap)
     with socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET) as listening:

@@ -40,7 +40,7 @@ def main(all_searches, arguments=None):
         state = open_state(path, searches, source_digest(ROOT), options.budget)
         state.save(path)
     except (OSError, ValueError, KeyError, TypeError) as error:
-        parser.error(f"can't use {path}: {error}. Delete it, or choose another directory with --out")
+        parser.error(f"can't use the progress in {options.out}: {error}. Delete it, or set --out")
     code = _search(searches, state, path, options)
     verdict = _report(searches, state.records)
     return code or verdict

@@ -106,7 +106,7 @@ def grader_features(seed):
 
 
 SEARCHES = {
-    "swarm": Search(swarm, share=12, must_reach=FACTS),
+    "swarm": Search(swarm, share=12, must_reach=[*FACTS, "pass"]),
     "agent-swarm": Search(agent_swarm, share=8),
     "agent-faults": Search(agent_faults),
     "short-chaos": Search(partial(chaos, for_s=2), share=4),

@@ -52,9 +52,10 @@ def open_state(path, names, source, budget_s):
     if saved.source == source and saved.elapsed_s < budget_s and saved.records.keys() == set(names):
         return saved
     records = {name: Record.fresh() for name in names}
-    for name in records.keys() & saved.records.keys():
-        earlier = saved.records[name]
-        records[name].unfinished = [seed for seed, _ in earlier.failures] + earlier.unfinished
+    for other in map(_load, path.parent.glob("*.json")):  # Each selection of searches has its own file.
+        for name in records.keys() & other.records.keys():
+            earlier, record = other.records[name], records[name]
+            record.unfinished = sorted({*record.unfinished, *earlier.unfinished, *dict(earlier.failures)})
     return State(source, records)
 
 

@@ -33,7 +33,7 @@ def die(_seed):
 def search(tmp_path, monkeypatch, capsys):
     """Return a function that runs a search with a clock that advances by one second for each seed."""
 
-    def search(subject, budget_s, *, source="one", interrupt_at=None):
+    def search(subject, budget_s, *names, source="one", interrupt_at=None):
         ticks = count()
 
         def clock():
@@ -43,7 +43,7 @@ def search(tmp_path, monkeypatch, capsys):
 
         monkeypatch.setattr(command, "run", partial(runner.run, clock=clock))
         monkeypatch.setattr(command, "source_digest", lambda _: source)
-        code = command.main({"demo": subject}, [f"--budget={budget_s}s", "--jobs=1", f"--out={tmp_path}"])
+        code = command.main({"demo": subject}, [*names, f"--budget={budget_s}s", "--jobs=1", f"--out={tmp_path}"])
         return code, capsys.readouterr().out
 
     return search
@@ -83,6 +83,7 @@ def test_failure_is_reported_until_its_seed_passes(search):
     with pytest.raises(AssertionError, match="lost a write"):
         command.main({"demo": rare_bug}, ["demo", f"--seed={seed}"])
     assert [search(rare_bug, 2, source=source)[0] for source in ("one", "one", "two")] == [1, 1, 1]
+    assert search(rare_bug, 1, "demo")[0] == 1
     assert search(Search(partial(fail_on, [])), 2, source="fixed")[0] == 0
 
 
@@ -105,11 +106,11 @@ def test_run_without_evidence_is_inconclusive(search, logging_search, budget_s, 
     assert gap in output
 
 
-def test_damaged_progress_file_is_reported_and_kept(search, logging_search, tmp_path, capsys):
+def test_corrupt_progress_file_is_reported_and_kept(search, logging_search, tmp_path, capsys):
     (tmp_path / "all.json").write_text("{")
     with pytest.raises(SystemExit, match="2"):
         search(logging_search, 1)
-    assert "all.json" in capsys.readouterr().err
+    assert str(tmp_path) in capsys.readouterr().err
     assert (tmp_path / "all.json").read_text() == "{"
 
 

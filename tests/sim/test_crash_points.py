@@ -25,7 +25,6 @@ from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.simulated_files import SimFile
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
-from tests.depth import stride
 from tests.sim.scenes import changes
 
 # A run of 200 operations, and the same run again with power loss at any byte of a server's file operations.
@@ -194,7 +193,7 @@ class Run:
         yield
 
 
-PARTS = 3
+PARTS = 2
 Patch = pytest.MonkeyPatch
 
 
@@ -215,7 +214,7 @@ def sweep(role: str, chosen: Iterable[Cut]) -> None:
             raise AssertionError(f"{cut}: {error}") from error
 
 
-@pytest.mark.parametrize("part", range(0, PARTS, stride()))
+@pytest.mark.parametrize("part", range(PARTS))
 @pytest.mark.parametrize("role", [LEADER, FOLLOWER])
 def test_recovery_from_every_kind_of_crash_point(role: str, part: int) -> None:
     sweep(role, kinds(role)[part::PARTS])

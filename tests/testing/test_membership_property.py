@@ -41,7 +41,7 @@ def run_examples(count):
 
 
 def test_correct_servers_pass():
-    run_examples(scaled(10))
+    run_examples(scaled(10, at_least=10))
 
 
 @pytest.mark.soak

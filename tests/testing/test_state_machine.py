@@ -136,5 +136,5 @@ def test_readme_example_passes(tmp_path):
     file = tmp_path / "example.py"
     file.write_text("\n".join(example.body), encoding="utf-8")
     test = run_path(str(file))["TestLossyCluster"]
-    test.settings = settings(test.settings, max_examples=scaled(10))
+    test.settings = settings(test.settings, max_examples=scaled(10, at_least=10))
     test().runTest()

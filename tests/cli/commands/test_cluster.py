@@ -81,6 +81,7 @@ def test_env_avoids_a_server_that_cannot_reach_the_leader() -> None:
     assert ok("env") in usable
 
 
+@pytest.mark.unforked
 def test_cluster_lifecycle(home: Path) -> None:
     http, rpc = free_base_ports(3)
     started = ok("start", f"-http-port={http}", f"-rpc-port={rpc}").splitlines()

@@ -72,7 +72,7 @@ class World:
         return leader is not None
 
     def _leader_now(self) -> str | None:
-        if self._leader:  # Every case asks several times, so don't query all servers while the leader is unchanged.
+        if self._leader:  # Every case needs the leader several times, and querying all servers is slow.
             last_known = self.cluster.nodes[self._leader].status(self.cluster.credentials)
             if last_known and last_known["role"] == "leader":
                 return self._leader

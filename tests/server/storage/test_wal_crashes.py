@@ -78,7 +78,7 @@ def test_power_loss_at_every_byte(seed: int) -> None:
 
 
 @pytest.mark.parametrize("writes_again", [False, True])
-def test_kill_at_every_byte_then_power_loss(*, writes_again: bool) -> None:
+def test_kill_during_a_write_then_power_loss(*, writes_again: bool) -> None:
     """After a kill, startup may read data that is only in the page cache. It must make that data durable."""
     for power in range(0, power_of_whole_run(), stride()):
         disk = CrashDisk()

@@ -10,7 +10,6 @@ from pathlib import Path
 
 import pytest
 
-from tests.depth import scaled
 from tests.testing.virtual.counter import count_while_the_leader_dies
 
 TIMES = 10
@@ -34,7 +33,7 @@ def test_duplicate_write_occurs_only_with_unsafe_retries() -> None:
     assert count_while_the_leader_dies(seed, careful=True) == TIMES
 
 
-@pytest.mark.parametrize("seeds", [scaled(10), pytest.param(500, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("seeds", [10, pytest.param(500, marks=pytest.mark.soak)])
 def test_idempotent_retries_pass_every_seed(seeds: int) -> None:
     assert first_failure(careful=True, seeds=seeds) is None
 
