@@ -113,8 +113,7 @@ def upgrade(session: nox.Session) -> None:
 @nox.session(python=False)
 def newest(session: nox.Session) -> None:
     """Test the protocol, live failover, and virtual time on the newest Python, without root."""
-    live_tests = ("tests/network/test_live_server.py", "tests/acceptance/test_failover.py")
-    run_unprivileged(session, PYTHONS[-1], "-m", "not soak and not tlc", "tests/raft", *live_tests, *VIRTUAL_TIME_TESTS)
+    run_version_tests(session, PYTHONS[-1])
 
 
 # The full run
@@ -228,10 +227,11 @@ def tlc(session: nox.Session) -> None:
 @nox.session(python=False, tags=["full"], default=False)
 @nox.parametrize("version", PYTHONS, ids=PYTHONS)
 def pythons(session: nox.Session, version: str) -> None:
-    """Run the main suite and all virtual-time tests without root and with a minimal PATH."""
-    suite = "all" if version == PYTHONS[-1] else "main"  # The `tools` session covers the oldest version.
-    run_unprivileged(session, version, f"--suite={suite}", depth="default")
-    run_unprivileged(session, version, "-m", "integration and not soak", *VIRTUAL_TIME_TESTS)
+    """Run both suites on the newest Python, and the version-sensitive tests on the others, all without root."""
+    if version == PYTHONS[-1]:
+        run_unprivileged(session, version, "--suite=all", depth="default")
+    else:
+        run_version_tests(session, version)
 
 
 @full_session
@@ -259,7 +259,7 @@ def portable(session: nox.Session) -> None:
 def exhaustive(session: nox.Session) -> None:
     """Try every state, crash point, injected bug, or published trial. This takes many hours, so pass a directory."""
     install_project(session, "test")
-    run_pytest(session, "-m", "exhaustive", "-n", "auto", SPLIT_FILES)
+    run_pytest(session, "-m", "exhaustive", "-n", "auto", "--timeout=3600", SPLIT_FILES)
 
 
 # Shared steps
@@ -310,6 +310,11 @@ def loopback_only() -> tuple[str, ...]:
     """Return a command prefix that runs a program as root in a new network namespace."""
     user_namespace = () if os.geteuid() == 0 else ("--map-root-user",)
     return ("unshare", *user_namespace, "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
+
+
+def run_version_tests(session: nox.Session, version: str) -> None:
+    live_tests = ("tests/network/test_live_server.py", "tests/acceptance/test_failover.py")
+    run_unprivileged(session, version, "-m", "not soak and not tlc", "tests/raft", *live_tests, *VIRTUAL_TIME_TESTS)
 
 
 def run_unprivileged(session: nox.Session, version: str, *arguments: str, depth: str = "ci") -> None:

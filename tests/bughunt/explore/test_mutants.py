@@ -111,7 +111,10 @@ def test_every_remaining_mutant_has_a_reason() -> None:
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("id", [id if id in SAMPLE else pytest.param(id, marks=pytest.mark.soak) for id in REMAINING])
+@pytest.mark.parametrize(
+    "id",
+    [id if id in SAMPLE else pytest.param(id, marks=[pytest.mark.soak, pytest.mark.exhaustive]) for id in REMAINING],
+)
 def test_remaining_mutants_are_undetectable_within_small_bounds(id: str) -> None:
     with closing(MutatedPackage(id)) as package:
         result = explore(package, SMALL)
