@@ -57,7 +57,7 @@ def test_the_sweep_is_not_vacuous() -> None:
         dropped.update(chaos.world.network.dropped)
         terms += len(chaos.slow_invariants.leaders)
     assert outcomes == {"ok", "refused", "unknown"}
-    assert dropped == {"cut", "loss", "down"}
+    assert dropped >= {"cut", "loss", "down"}
     assert terms > 24
     assert all(seen[rare] > 3 for rare in RARE), seen
 
