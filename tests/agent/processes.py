@@ -71,7 +71,7 @@ class Running:
 
     def wait_for(self, text: str) -> str:
         """Wait for the first line that contains `text`, and return it."""
-        with self._output_on_timeout():
+        with self.output_on_timeout():
             wait_until(lambda: text in self.output or self.process.poll() is not None)
             wait_until(lambda: text in self.output or not self._reader.is_alive())
         found = [line for line in self.lines if text in line]
@@ -84,13 +84,13 @@ class Running:
         return self.wait()
 
     def wait(self) -> int:
-        with self._output_on_timeout():
+        with self.output_on_timeout():
             code = self.process.wait(PATIENCE_S)
         self._reader.join(PATIENCE_S)
         return code
 
     @contextmanager
-    def _output_on_timeout(self) -> Iterator[None]:
+    def output_on_timeout(self) -> Iterator[None]:
         try:
             yield
         except (AssertionError, subprocess.TimeoutExpired) as error:

@@ -51,7 +51,8 @@ class Site:
 
     def status(self, number: int) -> dict[str, Any]:
         """Return the agent's status, waiting until the agent responds."""
-        wait_until(lambda: self.machines.asked(number, "/v1/raftsim/status"))
+        with self.agents[number].output_on_timeout():
+            wait_until(lambda: self.machines.asked(number, "/v1/raftsim/status"))
         return dict(self.machines.asked(number, "/v1/raftsim/status"))
 
     def cluster_id(self, *numbers: int) -> str:

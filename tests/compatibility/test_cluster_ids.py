@@ -21,7 +21,10 @@ LAST_WITH_ADDRESS_IDS = "71616699"
 
 @pytest.fixture(scope="module")
 def old(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return source_of(LAST_WITH_ADDRESS_IDS, tmp_path_factory.mktemp("old"))
+    source = source_of(LAST_WITH_ADDRESS_IDS, tmp_path_factory.mktemp("old"))
+    # With the optional uvloop, that release crashes if a joining server disconnects before its join commits.
+    (source / "sitecustomize.py").write_text('import sys\nsys.modules["uvloop"] = None\n')
+    return source
 
 
 @pytest.fixture(params=WAYS)
