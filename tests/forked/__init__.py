@@ -32,7 +32,8 @@ def command() -> tuple[str, ...]:
 def server_path() -> str:
     """Start the fork server, and return the path of its socket."""
     # No TemporaryDirectory: multiprocessing forgets `end` in its forks, and they would delete the directory.
-    directory = tempfile.mkdtemp(prefix="raftsim-forks-")
+    # The test that starts the server may have a temporary directory that is short-lived, or too deep for a socket.
+    directory = tempfile.mkdtemp(prefix="raftsim-forks-", dir="/tmp")
     path = f"{directory}/socket"
     server = subprocess.Popen(
         [sys.executable, "-m", "tests.forked.server", path],

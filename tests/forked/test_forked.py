@@ -28,3 +28,12 @@ def test_output_and_exit_code_match_real_command(args: tuple[str, ...], tmp_path
         return done.returncode, done.stdout, done.stderr
 
     assert run(*forked.command()) == run(sys.executable, "-m", "raftsim")
+
+
+@pytest.mark.linux
+def test_server_ignores_the_temporary_directory_of_the_first_test(tmp_path, monkeypatch):
+    deep = tmp_path / ("x" * 120)
+    deep.mkdir()
+    monkeypatch.setattr("tempfile.tempdir", str(deep))
+    assert Path(forked.server_path.__wrapped__()).is_socket()
+    assert not any(deep.iterdir())

@@ -59,6 +59,7 @@ def test_live_run(product, tmp_path):
 def test_plan_rehearsal(product, socket_directory):
     version = {} if product == "raftsim" else {"version": product_of(find_program(product)).version}
     _, result = rehearsed(socket_directory, model(product, 4, ONE_DOWN, **version), "remove n4")
+    assert result["rehearsal"]["steps"], result["rehearsal"]["reason"]
     assert result["rehearsal"]["steps"][-1]["measured"]["voters"] == ["n1", "n2", "n3"]
     assert any(step["commands"] for step in result["rehearsal"]["steps"])
 
