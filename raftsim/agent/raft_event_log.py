@@ -10,7 +10,7 @@ from raftsim.base import log_markers
 from raftsim.raft.config import Config
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.raft.roles import VOTER
-from raftsim.server.autopilot import PlannedChange
+from raftsim.server.membership_planner import PlannedChange
 from raftsim.trace import events
 
 RAFT: Final = "raftsim.raft"

@@ -84,8 +84,16 @@ def _returns_to_old_voters(old: Any, new: Any) -> bool:
     return bool(old.outgoing and not new.outgoing and new.voters == old.outgoing and new.voters != old.voters)
 
 
+def _voting_disks(config: Any) -> dict[str, int]:
+    voters = {*config.voters, *config.outgoing}
+    return {server.id: server.incarnation for server in config.servers if server.id in voters}
+
+
 def overlap(old: Any, new: Any) -> bool:
     """Return whether `new` is a forward step from `old`, so that any two of their quorums share a voter."""
+    old_disks = _voting_disks(old)
+    if any(old_disks.get(id, incarnation) != incarnation for id, incarnation in _voting_disks(new).items()):
+        return False  # Another disk is another voter, even if it has the same ID.
     if old.outgoing and new.outgoing:
         return bool(old.voters == new.voters and old.outgoing == new.outgoing)
     if new.outgoing:

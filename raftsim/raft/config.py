@@ -16,8 +16,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from typing import Final
 
 from raftsim.raft.roles import LEARNER, MOVE, REMOVE, VOTER
+
+MAX_REMOVALS: Final = 64  # the number of removals that a configuration remembers
 
 
 class ConfigError(ValueError):
@@ -38,7 +41,8 @@ class Change:
     """A request to make server `id` a VOTER or a LEARNER, or to REMOVE or MOVE it.
 
     `address` is required for a new server and for MOVE. For a new voter, `incarnation` specifies which incarnation gets
-    the vote. `returning` marks a new learner that has lost its disk and should become a voter again.
+    the vote. `returning` marks a new learner that has lost its disk and should become a voter again. A removal is
+    recorded if it has a `cause` (see `Removal`).
     """
 
     op: str
@@ -46,6 +50,21 @@ class Change:
     address: str = ""
     incarnation: int = 0
     returning: bool = False
+    cause: str = ""
+    join_id: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Removal:
+    """The record that the entry at `index` removed server `id`, and why. Consensus doesn't depend on it.
+
+    `join_id` identifies a process of that server that must not add itself back, or is "" if there's none.
+    """
+
+    id: str
+    index: int
+    cause: str
+    join_id: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,6 +81,7 @@ class Config:
     auto_leave: bool = False
     servers: tuple[Server, ...] = ()
     returning: tuple[str, ...] = ()  # Learners that lost their disks and will become voters again once they catch up.
+    removed: tuple[Removal, ...] = ()  # the latest removals of servers that haven't returned, oldest first
 
     @property
     def joint(self) -> bool:
@@ -82,7 +102,12 @@ class Config:
     @property
     def size(self) -> int:
         """The approximate size in bytes, used to enforce limits."""
-        return sum(3 * len(server.id) + len(server.address) + 16 for server in self.servers)
+        members = sum(3 * len(server.id) + len(server.address) + 16 for server in self.servers)
+        return members + sum(len(removal.id) + len(removal.join_id) + 16 for removal in self.removed)
+
+    def removal(self, id: str) -> Removal | None:
+        """Return the record of a former member's removal, or None if there is none."""
+        return next((removal for removal in self.removed if removal.id == id), None)
 
     def members(self) -> tuple[str, ...]:
         """Return the IDs of all servers that receive the log, in the order they were added."""
@@ -142,8 +167,23 @@ def leave_joint(config: Config) -> Config:
             learners=learners,
             servers=tuple(server for server in config.servers if server.id in remaining),
             returning=tuple(id for id in config.returning if id in learners),
+            removed=config.removed,
         )
     )
+
+
+def with_removals(config: Config, changes: Iterable[Change], index: int, max_bytes: int) -> Config:
+    """Update the removal records of `config`, which results from `changes` and will be the entry at `index`."""
+    staying = {*config.voters, *config.learners, *config.learners_next}
+    removals = {removal.id: removal for removal in config.removed}
+    for change in changes:
+        if change.cause:
+            removals.setdefault(change.id, Removal(change.id, index, change.cause, change.join_id))
+    kept = [removal for removal in removals.values() if removal.id not in staying]
+    while kept and (len(kept) > MAX_REMOVALS or replace(config, removed=tuple(kept)).size > max_bytes):
+        # A record that keeps a process out is worth the most, and so is the newest one.
+        kept.remove(next((removal for removal in kept[:-1] if not removal.join_id), kept[0]))
+    return replace(config, removed=tuple(kept))
 
 
 def check(config: Config) -> Config:
@@ -180,7 +220,8 @@ def _apply(config: Config, changes: Iterable[Change]) -> Config:
     for change in changes:
         if change.op != MOVE:
             returning.discard(change.id)
-        had_vote = change.id in voters or change.id in config.outgoing
+        # Earlier changes in the list don't count, or removing and adding a voter would move its vote to another disk.
+        had_vote = config.is_voter(change.id)
         if change.op == REMOVE:
             for group in (voters, learners, learners_next):
                 group.discard(change.id)

@@ -1,15 +1,15 @@
 """Convert entries, configurations, and snapshot metadata to and from plain tuples, for the disk and the network.
 
 The `*_from_plain` functions validate their input and raise ProtocolViolation if it's malformed. Fields that were added
-in later releases (founder flags, incarnations, and returning members) are omitted when empty. This keeps old logs
-readable and gives every value exactly one encoding.
+in later releases (founder flags, incarnations, returning members, and removals) are omitted when empty. This keeps old
+logs readable and gives every value exactly one encoding.
 """
 
 from __future__ import annotations
 
 from typing import Any
 
-from raftsim.raft.config import Config, ConfigError, Server, check
+from raftsim.raft.config import Config, ConfigError, Removal, Server, check
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.log import COMMAND, CONFIG, INCARNATIONS, NOOP, RESTORE_STEP, Entry, HardState, SnapshotMeta
 
@@ -36,19 +36,23 @@ def entry_from_plain(plain: object) -> Entry:
 
 def config_to_plain(config: Config) -> Plain:
     groups = (config.voters, config.outgoing, config.learners, config.learners_next)
-    returning = (config.returning,) if config.returning else ()
-    return (*groups, config.auto_leave, tuple(map(_server_to_plain, config.servers)), *returning)
+    removed = tuple((removal.id, removal.index, removal.cause, removal.join_id) for removal in config.removed)
+    later: list[Plain] = [config.returning, removed]
+    while later and not later[-1]:
+        later.pop()
+    return (*groups, config.auto_leave, tuple(map(_server_to_plain, config.servers)), *later)
 
 
 def config_from_plain(plain: object) -> Config:
     match plain:
-        case (voters, outgoing, learners, learners_next, bool(auto_leave), tuple(servers), *returning) if (
-            len(returning) <= 1 and () not in returning
+        case (voters, outgoing, learners, learners_next, bool(auto_leave), tuple(servers), *later) if (
+            len(later) <= 2 and () not in later[-1:]
         ):
+            returning, removed = [*later, (), ()][:2]
             members = tuple(map(_server_from_plain, servers))
             groups = (_ids(voters), _ids(outgoing), _ids(learners), _ids(learners_next))
             try:
-                return check(Config(*groups, auto_leave, members, *map(_ids, returning)))
+                return check(Config(*groups, auto_leave, members, _ids(returning), _removals_from_plain(removed)))
             except ConfigError as error:
                 raise ProtocolViolation(f"malformed configuration: {error}") from None
     raise ProtocolViolation("malformed configuration")
@@ -93,6 +97,19 @@ def _server_from_plain(plain: object) -> Server:
         case (str(id), str(address), int(incarnation)) if 0 < incarnation <= INCARNATIONS:
             return Server(id, address, incarnation)
     raise ProtocolViolation("malformed cluster member")
+
+
+def _removals_from_plain(plain: object) -> tuple[Removal, ...]:
+    if isinstance(plain, tuple):
+        return tuple(map(_removal_from_plain, plain))
+    raise ProtocolViolation("malformed list of removals")
+
+
+def _removal_from_plain(plain: object) -> Removal:
+    match plain:
+        case (str(id), int(index), str(cause), str(join_id)) if index > 0:
+            return Removal(id, index, cause, join_id)
+    raise ProtocolViolation("malformed removal")
 
 
 def _ids(plain: object) -> tuple[str, ...]:

@@ -2,7 +2,7 @@
 
 Every server pings all linked peers every PING_INTERVAL_S, because followers otherwise send each other nothing. Roster
 changes are sent along with the pings. The member list that operators see combines the configuration, the roster, and
-the last contact times.
+the last contact times. It only shows this server's own links, so it never causes a removal (see member_records.py).
 """
 
 from __future__ import annotations
@@ -16,12 +16,11 @@ from raftsim.server import requests
 from raftsim.server.peer_messages import PeerInfo, Ping
 from raftsim.server.ports import Network
 from raftsim.server.requests import OK, ForceLeave, Outcome
-from raftsim.server.roster import LEAVING, PRUNED, Roster
+from raftsim.server.roster import LEAVING, MAX_SEEN, PRUNED, Roster
 
 PING_INTERVAL_S: Final = 1.0
 SILENCE_S: Final = 3.0  # maximum silence before a server is considered failed
 REJECTION_S: Final = 60.0  # how long the reason for a rejected connection is shown
-RETURN_S: Final = 15.0  # how long a member that has announced its return may take to reconnect
 
 ALIVE: Final = "alive"
 FAILED: Final = "failed"  # an unresponsive member
@@ -51,7 +50,9 @@ class FailureDetector:
         self.heard: dict[str, float] = {}  # arrival time of the last message of any kind, by server ID
         self._local_marks: dict[str, str] = {}  # marks that aren't shared with other servers, by server ID
         self._rejected: dict[str, tuple[str, float]] = {}  # reason and time of the last rejection, by member ID
-        self._announced: dict[str, float] = {}  # when each member asked this leader to join
+        self.exited: dict[str, float] = {}  # when each member's process was found to have exited, until it reconnects
+        self._links: dict[str, tuple[PeerInfo, float]] = {}  # the process that each link last reached, and when
+        self._reports: dict[str, tuple[tuple[str, ...], float]] = {}  # each member's last `Ping.silent`, and its time
 
     def link_opened(self, info: PeerInfo, now: float) -> None:
         """Record that a link to the given server has opened."""
@@ -60,20 +61,39 @@ class FailureDetector:
         self._rejected.pop(info.id, None)
         self.roster.link_opened(info, is_member=info.id in self._raft.config.members())
         self.heard[info.id] = now
+        self.exited.pop(info.id, None)
+        if info.id in self.roster.known:
+            self._links[info.id] = info, now
 
-    def process_died(self, id: str) -> None:
+    def process_died(self, id: str, now: float) -> None:
         """Record that a server's process has exited. Its next message marks it as alive again."""
         self.heard.pop(id, None)
+        if id in self.roster.known:
+            self.exited[id] = now
 
-    def announced(self, id: str, now: float) -> None:
-        """Record that a server has asked this leader to join."""
-        times = {**self._announced, id: now}
-        self._announced = {member: times[member] for member in self._raft.progress if member in times}
+    def join_id(self, id: str) -> str:
+        """Return the join ID of the linked process. The roster is only a fallback, because it can be out of date."""
+        info = self._links[id][0] if id in self._links else self.roster.info(id)
+        return info.join_id if info else ""
 
-    def is_returning(self, id: str, now: float) -> bool:
-        """Return whether a member has recently asked this leader to join, and hasn't responded to it since."""
-        announced_at = self._announced.get(id, float("-inf"))
-        return now - announced_at < RETURN_S and self._raft.progress[id].contact <= announced_at
+    def ping_received(self, ping: Ping, now: float) -> None:
+        if ping.silent and ping.src in self.roster.known:
+            self._reports[ping.src] = ping.silent, now
+        else:
+            self._reports.pop(ping.src, None)
+
+    def broken_links(self, now: float) -> list[tuple[str, str]]:
+        """Return the pairs of other servers in which the first reports that it doesn't hear from the second."""
+        return [
+            (reporter, id)
+            for reporter, (silent, reported_at) in self._reports.items()
+            for id in silent
+            if now - reported_at <= SILENCE_S and self._was_up(reporter, reported_at) and self._was_up(id, reported_at)
+        ]
+
+    def _was_up(self, id: str, time: float) -> bool:
+        """Return whether another server had been running for long enough to connect to its peers."""
+        return id in self._links and time - self._links[id][1] > PING_INTERVAL_S
 
     def link_rejected(self, id: str, reason: str, now: float) -> None:
         """Record that a connection between this server and server `id` was rejected by either side."""
@@ -87,8 +107,9 @@ class FailureDetector:
     def ping(self, network: Network, peers: Mapping[str, str], now: float) -> None:
         """Ping `peers`, which maps IDs to addresses, and forget contacts older than SILENCE_S."""
         self.heard = {id: last for id, last in self.heard.items() if now - last <= SILENCE_S}
+        silent = tuple([id for id in peers if id not in self.heard][:MAX_SEEN])
         for id in peers:
-            network.send(Ping(self._own_info.id, id))
+            network.send(Ping(self._own_info.id, id, silent=silent))
         self.roster.send_updates(network, peers)
 
     def force_leave(self, request: ForceLeave, now: float) -> Outcome:
@@ -111,9 +132,9 @@ class FailureDetector:
         self.roster.mark(self._own_info.id, LEAVING)
         return Outcome(OK)
 
-    def has_left(self, id: str, now: float) -> bool:
-        """Return whether the server is unresponsive and marked as leaving or pruned."""
-        return bool(self._current_mark(id)) and not self.is_alive(id, now)
+    def is_marked(self, id: str) -> bool:
+        """Return whether the server is marked as leaving or pruned."""
+        return bool(self._current_mark(id))
 
     def _current_mark(self, id: str) -> str:
         return self._local_marks.get(id) or self.roster.get_mark(id)

@@ -40,9 +40,10 @@ from raftsim.server.catch_up import CatchUp
 from raftsim.server.compaction import Compaction
 from raftsim.server.failure_detector import FailureDetector
 from raftsim.server.initial_config import InitialConfig
+from raftsim.server.joining import Standing
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.lock_expiry import LockExpiry
-from raftsim.server.membership_cleanup import MembershipCleanup
+from raftsim.server.member_records import MemberRecords
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.node_view import NodeView
 from raftsim.server.operator_restore import RestoreBuffer
@@ -50,6 +51,7 @@ from raftsim.server.peer_links import PeerLinks
 from raftsim.server.peer_messages import MemberInfo, PeerInfo, PeerMessage, Ping
 from raftsim.server.pending_requests import PendingRequests
 from raftsim.server.ports import Clock, Disk, Network, Observer
+from raftsim.server.reachability import Reachability
 from raftsim.server.read_requests import LocalHandlers
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import REFUSED, Outcome, Relay, RelayReply, Request
@@ -126,8 +128,13 @@ class Node:
         self.compaction = Compaction(self.raft, machine, self.restore_buffer, disk, node_settings)
         # Start at a random number, so that a late reply to a request from before a restart can't match a new request.
         jobs = PendingRequests(clock, node_settings, observer, first_number=rng.getrandbits(48))
-        seen: dict[str, PeerInfo] = {}
-        self.failure_detector = FailureDetector(info, self.raft, Roster(info, seen))
+        detector = self.failure_detector = FailureDetector(info, self.raft, Roster(info))
+        self.standing = Standing(self.raft, node_settings.dead_after_s)
+        self.reachability = Reachability(info, self.raft, network, detector, self.standing)
+        self.reachability.sends_probes = node_settings.autopilot
+        self.records = MemberRecords(
+            self.raft, autopilot_machine, clock, detector, self.reachability, node_settings.dead_after_s
+        )
         self.view = NodeView(self)
         local_handlers: LocalHandlers = {
             requests.ReadStatus: self._read_status,
@@ -145,21 +152,20 @@ class Node:
             restore_buffer=self.restore_buffer,
             network=network,
             jobs=jobs,
-            seen=seen,
+            records=self.records,
             local_handlers=local_handlers,
             gate=gate,
             detector=self.failure_detector,
             catch_up=self.catch_up,
             session_binding=SessionBinding(self.raft, self.continuity, known, history_id, cluster_id),
         )
-        self.has_been_member = self.raft.config.address(self.raft.id) is not None
         self.initial_config = InitialConfig(autopilot_machine, node_settings, self.router.submit_decision)
         self.autopilot = Autopilot(
             raft=self.raft,
             machine=autopilot_machine,
             clock=clock,
-            seen=seen,
-            is_returning=self.failure_detector.is_returning,
+            records=self.records,
+            detector=detector,
             settings=node_settings,
             submit=self.router.submit_decision,
             observe=self._observe,
@@ -167,9 +173,6 @@ class Node:
         self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.submit_decision)
         self.token_expiry = TokenExpiry(acl_machine, clock, self.router.submit_decision)
         self.root_key_activation = RootKeyActivation(acl_machine, clock, self.router.submit_decision)
-        self.membership_cleanup = MembershipCleanup(
-            self.raft, self.failure_detector, clock, self.router.submit_decision
-        )
 
     # Inputs
 
@@ -203,6 +206,10 @@ class Node:
         elif isinstance(message, RelayReply):
             self.router.receive_reply(message)
             self.clock.schedule_turn()
+        elif message.probe is not None:
+            self.reachability.receive(message.src, message.probe, self.clock.now())
+        else:
+            self.failure_detector.ping_received(message, self.clock.now())
 
     def synced(self, seq: int) -> None:
         """Record that write `seq` and all earlier writes are durable."""
@@ -241,7 +248,7 @@ class Node:
 
     def link_refused(self, peer: str) -> None:
         """Record that the link to `peer` broke and reconnecting was refused, which means its process has exited."""
-        self.failure_detector.process_died(peer)
+        self.failure_detector.process_died(peer, self.clock.now())
         self.raft.unreachable(peer, self.clock.now())
         self.clock.schedule_turn()
 
@@ -263,7 +270,9 @@ class Node:
         """Ping the peers. Call this every PING_INTERVAL_S (see failure_detector.py)."""
         now = self.clock.now()
         self.failure_detector.ping(self.network, self.links.addresses, now)
-        self.membership_cleanup.tick(now)
+        self.reachability.sends_probes = True
+        self.standing.tick(now)
+        self.autopilot.check_early(now)
         self._turn_if_due()
 
     def stop(self) -> None:
@@ -295,6 +304,7 @@ class Node:
         raft.tick(now)
         if raft.role == LEADER:
             self.urgent_heartbeats.tick(now)
+            self.reachability.tick(now)
         if raft.role == LEADER and raft.ready:
             self.initial_config.tick(raft.term)
             self.autopilot.tick(now)
@@ -326,8 +336,6 @@ class Node:
 
         Return whether requests were interrupted, in which case clients may have sent new ones.
         """
-        if not self.has_been_member:
-            self.has_been_member = self.raft.config.address(self.raft.id) is not None
         observer = self.observer
         if observer is not None:
             for event in output.events:
@@ -363,6 +371,8 @@ class Node:
                     self.router.rolled_back(event)
                 elif isinstance(event, RoleChanged):
                     interrupted = True
+                elif isinstance(event, ConfigChanged):
+                    self.standing.config_changed(self.clock.now())
             if interrupted:
                 if self.raft.role == LEADER:
                     self.catch_up.leader_found(self.raft.commit)

@@ -76,22 +76,6 @@ class NodeView:
         raft = self._node.raft
         return raft.config.address(raft.leader or "") or ""
 
-    @property
-    def lacks_leader(self) -> bool:
-        """Whether this server has no leader even though it believes that it's a member."""
-        raft = self._node.raft
-        return raft.leader is None and raft.config.address(raft.id) is not None
-
-    @property
-    def disk_stall_s(self) -> float:
-        """How long the oldest pending write has been waiting for the disk."""
-        return self._node.raft.durable.stalled(self._node.clock.now())
-
-    @property
-    def waits_to_be_added(self) -> bool:
-        """Whether this server has no leader, and hasn't been in its own configuration since it started."""
-        return self._node.raft.leader is None and not self._node.has_been_member
-
     def has_initial_config(self, name: str) -> bool:
         """Return whether this server's settings include an initial "autopilot" or "scheduler" configuration."""
         return self._node.initial_config.has(name)
@@ -127,7 +111,7 @@ class NodeView:
         raft_status = status(node.raft, now)
         servers = raft_status["configuration"]["servers"]
         for server in servers:
-            peer_info = node.router.seen.get(server["address"])
+            peer_info = node.failure_detector.roster.info(server["id"])
             server["name"] = peer_info.name if peer_info else None
             server["alive"] = node.failure_detector.is_alive(server["id"], now)
         raft_reasons = reasons(node.raft, now)
@@ -190,7 +174,6 @@ class NodeParts(Protocol):
     failure_detector: FailureDetector
     compaction: Compaction
     autopilot: Autopilot
-    has_been_member: bool
     initial_config: InitialConfig
     latencies: LatencySamples
     continuity: WithContinuity

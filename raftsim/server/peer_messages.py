@@ -8,16 +8,36 @@ from typing import Final
 from raftsim.raft.messages import Append, AppendReply, Message, Vote, VoteReply
 from raftsim.server.requests import Relay, RelayReply
 
-PEER_PROTOCOL: Final = 9  # the peer protocol version of this release (see rolling_upgrades.py)
+PEER_PROTOCOL: Final = 10  # the peer protocol version of this release (see rolling_upgrades.py)
 OLDEST_PROTOCOL: Final = 6  # the oldest version that is still supported
+REMOVALS_SINCE: Final = 10  # the version that introduced probes, and removal records in configurations
+
+
+@dataclass(frozen=True, slots=True)
+class Probe:
+    """A leader's check that `target` is running, or the answer (reachability.py). Other members forward both.
+
+    `term`, `round`, and `sent_at` say when the leader sent the probe. An answer has the target's `join_id`, unless the
+    target's disk has been stalled for a long time.
+    """
+
+    leader: str
+    target: str
+    term: int
+    round: int
+    sent_at: float
+    answered: bool = False
+    join_id: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Ping:
-    """A keepalive message from `src`. It gets no reply."""
+    """A keepalive message from `src`. It has either a probe, or the members that `src` hasn't heard from recently."""
 
     src: str
     dst: str
+    probe: Probe | None = None
+    silent: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,7 +45,7 @@ class PeerInfo:
     """A server's description of itself, sent when a link opens.
 
     `name` is the member name, such as `n1.global`. `build` is the raftsim version, and `peer_protocol` is the peer
-    protocol version.
+    protocol version. `join_id` is a random ID for the process, or "" if the process never asks to join on its own.
     """
 
     id: str
@@ -35,6 +55,7 @@ class PeerInfo:
     datacenter: str = "dc1"
     build: str = ""
     peer_protocol: int = PEER_PROTOCOL
+    join_id: str = ""
 
 
 @dataclass(frozen=True, slots=True)

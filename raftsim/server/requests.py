@@ -38,6 +38,7 @@ NOT_FOUND: Final = "not found"  # detail: the {"id": x} or {"address": x} that i
 LAST_VOTER: Final = "last voter"  # detail: the non-voters that would remain, as [[id, address], ...]
 NOT_LEADER: Final = "not leader"  # only used between servers; the forwarding server keeps looking for the leader
 LAGGING: Final = "lagging"  # detail: how far behind the server to be promoted is
+REMOVED: Final = "removed"  # only for a server's own Join; detail: the log index of its removal
 NOT_A_VOTER: Final = "not a voter"  # detail: the server that can't become leader
 TRANSFERRING: Final = "transferring"  # another leadership transfer is in progress
 BUSY: Final = "busy"  # detail: the limit that was reached
@@ -189,9 +190,12 @@ class ChangeMembership:
     Joint consensus is used if several voters change. Each item in `changes` is (op, ID, address), with an op from
     raft/roles.py. A new server needs an address, and an existing member can be identified by address instead of ID.
     The request succeeds with a value of None once the resulting configuration is committed.
+
+    `rule` is only set if the leader planned the change itself (membership_planner.py).
     """
 
     changes: tuple[tuple[str, str, str], ...]
+    rule: str = ""
 
 
 @dataclass(slots=True)
@@ -211,10 +215,15 @@ class Join:
 
     A new server replaces any member with the same address, unless that member has moved. The request succeeds with a
     value of None once the change is committed.
+
+    If the server is asking on its own, `join_id` identifies its process, and `removal` is the detail of the last
+    REMOVED refusal that it got.
     """
 
     id: str
     address: str
+    join_id: str = ""
+    removal: int | None = None
 
 
 @dataclass(slots=True)

@@ -7,12 +7,12 @@ snapshot.
 
 Peer protocol 7 introduced variable locks and the protocol announcement itself. Peer protocol 8 introduced two ACL
 commands. Peer protocol 9 introduced session IDs that are bound to a history (session_binding.py), and restores that
-preserve indexes and leases (machine/continuity.py).
+preserve indexes and leases (machine/continuity.py). Peer protocol 10 introduced removal records in configurations.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -22,7 +22,7 @@ from raftsim.machine.variable_commands import LOCKS_SINCE
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.server import requests
-from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, Known, PeerInfo
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, PEER_PROTOCOL, REMOVALS_SINCE, Known, PeerInfo
 from raftsim.server.requests import REFUSED, Command, Outcome, RenewLock, Request, RestoreStep
 
 _GATED: Final = frozenset({Command, RenewLock, RestoreStep})
@@ -67,6 +67,16 @@ class UpgradeGate:
         if not names:
             return None
         return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names})
+
+    def allows_removal_records(self, leaving: Collection[str]) -> bool:
+        """Return whether every member that may receive the next configuration can decode removal records.
+
+        If no running server knows a member, that member is down, so it won't receive its own removal.
+        """
+        config, known = self._raft.config, self._known
+        return bool(config.removed) or all(
+            known[id].info.peer_protocol >= REMOVALS_SINCE if id in known else id in leaving for id in config.members()
+        )
 
     def _required_protocol(self, request: Request) -> int:
         if isinstance(request, Command):

@@ -9,7 +9,7 @@ converge within two rounds of pings, and a restarted server recovers its roster 
 
 The roster is kept only in memory. If all servers restart at the same time, it's lost, and any member that hasn't been
 seen since is shown as `(unknown)`. Its only effect on the cluster is that the leader removes members that have left
-(membership_cleanup.py).
+(membership_planner.py).
 """
 
 from __future__ import annotations
@@ -29,18 +29,14 @@ PRUNED: Final = "pruned"  # set by an operator; like LEAVING, but also hides the
 
 
 class Roster:
-    """The servers that this server knows about.
+    """The servers that this server knows about. `known` maps server IDs to records."""
 
-    `known` maps server IDs to records. The roster also keeps `seen` up to date, which maps addresses to server info.
-    """
-
-    def __init__(self, own_info: PeerInfo, seen: dict[str, PeerInfo]) -> None:
+    def __init__(self, own_info: PeerInfo) -> None:
         self.known: dict[str, Known] = {}
         self._own_info = own_info
-        self._seen = seen
         self._version = 0
         self._sent_versions: dict[str, int] = {}  # the last version sent to each peer
-        self._put(Known(own_info), direct=True)
+        self._put(Known(own_info))
 
     def link_opened(self, info: PeerInfo, *, is_member: bool = False) -> None:
         """Record that a link to the given server has opened. This proves that it's alive, so any mark is cleared.
@@ -54,9 +50,9 @@ class Roster:
             self._prune_others_at(info)
         previous = self.known.get(info.id)
         if previous is None:
-            self._put(Known(info), direct=True)
+            self._put(Known(info))
         elif previous.info != info or previous.mark:
-            self._put(Known(info, "", previous.stamp + 1), direct=True)
+            self._put(Known(info, "", previous.stamp + 1))
 
     def _prune_others_at(self, info: PeerInfo) -> None:
         """Mark every other server at the given server's address as PRUNED."""
@@ -73,6 +69,10 @@ class Roster:
     def ids_with_name(self, name: str) -> list[str]:
         """Return the IDs of all servers with this member name, such as `n1.global`."""
         return [known.info.id for known in self.known.values() if known.info.name == name]
+
+    def info(self, id: str) -> PeerInfo | None:
+        """Return a server's description of itself, or None if it has never been seen."""
+        return self.known[id].info if id in self.known else None
 
     def get_mark(self, id: str) -> str:
         return self.known[id].mark if id in self.known else ""
@@ -101,24 +101,10 @@ class Roster:
             ):
                 self._sent_versions[id] = self._version
 
-    def _put(self, known: Known, *, direct: bool = False) -> None:
-        info = known.info
-        previous = self.known.get(info.id)
-        if previous is None and len(self.known) >= MAX_SEEN:
-            return
-        self.known[info.id] = known
-        self._version += 1
-        if (
-            previous is not None
-            and previous.info.address != info.address
-            and self._is_at(previous.info.address, info.id)
-        ):
-            del self._seen[previous.info.address]
-        if direct or info.address not in self._seen or self._is_at(info.address, info.id):
-            self._seen[info.address] = info
-
-    def _is_at(self, address: str, id: str) -> bool:
-        return address in self._seen and self._seen[address].id == id
+    def _put(self, known: Known) -> None:
+        if known.info.id in self.known or len(self.known) < MAX_SEEN:
+            self.known[known.info.id] = known
+            self._version += 1
 
 
 def _precedence(known: Known) -> tuple[Any, ...]:

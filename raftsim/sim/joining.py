@@ -62,7 +62,8 @@ class Contacts:
         else:
             self._network.learn_addresses(host, {peer.id: address})
             # If the peer isn't in a cluster yet, it's waiting to be added, so `host` adds it instead.
-            member, joining = (peer, host) if peer.node.raft.config.servers else (host, peer)
+            adds_peer = not peer.node.raft.config.servers or (host.node and host.node.standing.adds(peer.id))
+            member, joining = (host, peer) if adds_peer else (peer, host)
             request = Join(joining.id, joining.info.address)
 
             def on_done(outcome: Outcome) -> None:

@@ -31,7 +31,7 @@ from raftsim.server.history import History
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.operator_restore import restore_steps
 from raftsim.server.peer_messages import PEER_PROTOCOL
-from raftsim.server.requests import ContactServers, Join, Outcome, Request
+from raftsim.server.requests import ContactServers, ForceLeave, Join, Outcome, Request
 from raftsim.server.status_types import ServerStatus
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.disk_faults import DiskFaults
@@ -155,6 +155,8 @@ class World(Simulation[Host]):
     # Clients
 
     def submit(self, name: str, request: Request, done: Callable[[Outcome], None] | None = None) -> PendingOutcome:
+        if isinstance(request, ForceLeave):
+            self.start_pings()  # They carry the mark to the leader.
         if not isinstance(request, ContactServers):
             return super().submit(name, request, done)
         pending = PendingOutcome(name, request, done)

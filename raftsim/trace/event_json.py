@@ -26,11 +26,17 @@ RECORDED_NAMES: Final[Mapping[str, str]] = {
 }
 
 
-# These fields are None or False in almost every message, so they're recorded only when set.
+# These fields are None, False, or empty in almost every message, so they're recorded only when set.
 RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "Append": ("lost_by", "urgent"),
     "AppendReply": ("urgent", "sync_ms"),
+    "ChangeMembership": ("rule",),
+    "Config": ("removed",),
     "InstallReply": ("sync_ms",),
+    "Join": ("join_id", "removal"),
+    "PeerInfo": ("join_id",),
+    "Ping": ("probe", "silent"),
+    "PlannedChange": ("rule", "address"),
 }
 
 
@@ -64,7 +70,7 @@ def plain(value: object) -> Any:
 
 
 def _is_set(value: object) -> bool:
-    return value is not None and value is not False
+    return value is not None and value is not False and value not in ("", ())
 
 
 _encode: Final = json.JSONEncoder(ensure_ascii=False, separators=(",", ":")).encode

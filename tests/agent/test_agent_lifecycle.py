@@ -139,8 +139,8 @@ async def test_background_discovery_error_fails_the_server(start, monkeypatch, e
     await eventually(lambda: failures == ["reason"])
 
 
-@pytest.mark.parametrize(("initial_servers", "is_initial"), [(0, False), (1, False), (2, True), (3, True)])
-async def test_new_member_joins_each_server_once(start, config, peers, monkeypatch, initial_servers, is_initial):
+@pytest.mark.parametrize("initial_servers", range(4))
+async def test_new_member_joins_each_server_once(start, config, peers, monkeypatch, initial_servers):
     listed, met, found = peers
     first = of(*[config.rpc_address, *peers][:initial_servers]) if initial_servers else None
 
@@ -156,7 +156,7 @@ async def test_new_member_joins_each_server_once(start, config, peers, monkeypat
     agent = await start(retry_join=(listed,))
     await agent.find_cluster()
     assert (agent.cluster_id, agent.history_id, agent.must_find_cluster) == ("c", "h", False)
-    Joining.start.assert_called_once_with([met], is_initial=is_initial)
+    Joining.start.assert_called_once_with([met])
     assert [call.args for call in Joining.join_once.mock_calls] == ([] if first else [([found],)])
 
 

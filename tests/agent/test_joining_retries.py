@@ -33,24 +33,22 @@ class Member:
     def __init__(self):
         self.now = START
         self.responses, self.hostnames = {}, {}
-        self.joins, self.pings, self.failures = [], [], []
+        self.joins, self.pings = [], []
         self.live = Mock(view=view_of(OWN), call=AsyncMock(), reachable_peers=list)
         self.live.node = SimpleNamespace(
             id=view_of(OWN).info.id,
             unresolved={},
-            lacks_leader=False,
-            disk_stall_s=0.0,
-            waits_to_be_added=False,
-            status=lambda **_: {"why": {"waits_for": None}, "configuration": {"servers": self.live.node.members()}},
+            status=lambda **_: {"why": {"waits_for": None}},
             members=lambda: [{"id": view_of(address).info.id, "address": address} for address in (A, OWN, B)],
         )
+        self.live.standing = Mock(may_ask=True, should_ask=False, can_add=True, adds=lambda id: id == f"id-{C}")
         self.regions = Regions(view_of(OWN).regional[0])
 
     def create(self, *retry_join, retry_max=0, interval_s=2):
         config = replace(
             load([], {}, dev=True), retry_join=retry_join, retry_max=retry_max, retry_interval_s=interval_s
         )
-        self.joining = Joining(config, self.live, self.regions, None, self.failures.append, Dialer())
+        self.joining = Joining(config, self.live, self.regions, None, Dialer())
         return self.joining
 
     async def request_discovery(self, address, request, *_):
@@ -82,21 +80,11 @@ async def member(monkeypatch):
     await member.joining.cancel()
 
 
-@pytest.mark.parametrize(("retry_max", "times", "count"), [(1, [0], "1 attempt"), (3, [0, 2, 4], "3 attempts")])
-async def test_server_fails_after_retry_max_attempts(member, caplog, retry_max, times, count):
-    member.create(OWN, A, retry_max=retry_max).start()
-    await member.run(8)
-    assert member.joins == [(time, A) for time in times]
-    [failure] = member.failures
-    assert failure.endswith(count)
-    assert caplog.text.count("connection refused") == retry_max
-
-
-@pytest.mark.parametrize(("retry_max", "is_initial"), [(0, False), (1, True)])
-async def test_retries_are_unlimited_without_retry_max_or_for_an_initial_server(member, retry_max, is_initial):
-    member.create(retry_max=retry_max).start([A], is_initial=is_initial)
+@pytest.mark.parametrize("retry_max", [0, 1])
+async def test_member_never_gives_up(member, retry_max):
+    member.create(OWN, retry_max=retry_max).start([A])
     await member.run(4)
-    assert (member.joins, member.failures) == ([(0, A), (2, A), (4, A)], [])
+    assert member.joins == [(0, A), (2, A), (4, A)]
 
 
 async def test_one_response_is_enough_but_unresolved_names_are_logged(member, caplog):
@@ -104,7 +92,7 @@ async def test_one_response_is_enough_but_unresolved_names_are_logged(member, ca
     member.hostnames["typo:4647"] = []
     member.create(A, B, "typo:4647", retry_max=1).start()
     await member.run(4)
-    assert (member.joins, member.failures) == ([(0, A), (0, B)], [])
+    assert member.joins == [(0, A), (0, B)]
     assert "typo:4647" in caplog.text
 
 
@@ -113,19 +101,9 @@ async def test_server_without_a_leader_rejoins_regardless_of_retry_max(member):
     member.create(A, retry_max=1).start()
     await member.run(2)
     member.responses.clear()
-    member.live.node.lacks_leader = True
+    member.live.standing.should_ask = True
     await member.run(3)
-    assert (member.joins, member.failures) == ([(0, A), (3, A), (5, A)], [])
-
-
-@pytest.mark.parametrize(("pause_s", "joins"), [(3.9, 1), (4.1, 2)])
-async def test_server_rejoins_after_a_pause_long_enough_to_look_like_a_failure(member, pause_s, joins):
-    member.responses[A] = Answer(view_of(A))
-    member.create(A).start()
-    await member.run(2)
-    member.now += pause_s
-    await member.run(2)
-    assert len(member.joins) == joins
+    assert member.joins == [(0, A), (3, A), (5, A)]
 
 
 @pytest.mark.parametrize("starts_isolated", [False, True])
@@ -135,35 +113,35 @@ async def test_server_rejoins_as_soon_as_any_peer_can_add_it(member, starts_isol
     member.create(A, retry_max=2, interval_s=30).start()
     await member.run(2)
     member.responses = {B: Answer(view_of(B), "no leader")}
-    member.live.node.lacks_leader = True
+    member.live.standing.should_ask = True
     await member.run(5)
     member.joins.clear()
     member.live.reachable_peers = lambda: [B]
     await member.run(1)
     member.responses[B] = Answer(view_of(B))
     await member.run(1)
-    member.live.node.lacks_leader = False
+    member.live.standing.should_ask = False
     await member.run(5)
-    assert (member.joins, member.failures) == ([(8, B), (9, B)], [])
+    assert member.joins == [(8, B), (9, B)]
 
 
-async def test_new_server_keeps_joining_until_its_log_shows_that_it_was_added(member):
+async def test_new_server_keeps_joining_until_it_has_a_leader(member):
     member.responses[A] = Answer(view_of(A))
-    member.live.node.waits_to_be_added = True
+    member.live.standing.should_ask = True
     member.create(A).start()
     await member.run(2)
-    member.live.node.waits_to_be_added = False
+    member.live.standing.should_ask = False
     await member.run(2)
     assert member.joins == [(0, A), (1, A), (2, A)]
 
 
 async def test_join_once_retries_but_never_rejoins(member):
-    member.live.node.lacks_leader = True
+    member.live.standing.should_ask = True
     member.create(retry_max=1).join_once([A])
     await member.run(1)
     member.responses[A] = Answer(view_of(A))
     await member.run(6)
-    assert (member.joins, member.failures) == ([(0, A), (2, A)], [])
+    assert member.joins == [(0, A), (2, A)]
 
 
 @pytest.mark.parametrize("view", [view_of(OWN), view_of(A, "eu")], ids=["itself", "other region"])
@@ -175,13 +153,13 @@ async def test_address_outside_the_cluster_is_not_retried_and_does_not_count_as_
     member.live.found.assert_not_called()
 
 
-@pytest.mark.parametrize(("addresses", "failures"), [([OWN, A], 0), ([OWN, A, B], 1)])
-async def test_own_hostname_may_have_one_unreachable_address(member, addresses, failures):
+@pytest.mark.parametrize(("addresses", "retries"), [([OWN, A], False), ([OWN, A, B], True)])
+async def test_own_hostname_may_have_one_unreachable_address(member, addresses, retries):
     member.responses[OWN] = Answer(view_of(OWN))
     member.hostnames["host:4647"] = addresses
     member.create("host:4647", retry_max=1).start()
-    await member.run(1)
-    assert len(member.failures) == failures
+    await member.run(2)
+    assert ((2, A) in member.joins) == retries
 
 
 @pytest.mark.parametrize("address", [A, B])

@@ -21,7 +21,7 @@ from raftsim.agent.raft_event_log import EventLog
 from raftsim.raft.config import Config, Server
 from raftsim.raft.output import ConfigChanged, DiskLost, RoleChanged, RolledBack
 from raftsim.raft.roles import REMOVE, VOTER
-from raftsim.server.autopilot import PlannedChange
+from raftsim.server.membership_planner import PlannedChange
 from raftsim.trace import events
 
 LOGGER = logging.getLogger("raftsim.x")

@@ -102,17 +102,3 @@ def test_server_rejoins_after_the_shortest_pause_that_gets_it_removed(dead_after
         wait_for(world, lambda: len(peers(world, leader)) == 2, 10)
         world.resume(follower)
         wait_for(world, lambda: len(peers(world, leader)) == 3, 10)
-
-
-def test_pause_shorter_than_dead_after_does_not_undo_an_operators_removal():
-    with AgentWorld(config={**CONFIG, "raftsim.dead_after": "2.1s"}) as world:
-        leader, follower, _ = settle(world)
-        world.run(2)
-        request(world, leader, f"/v1/operator/raft/peer?id={world.status(follower)['id']}", "DELETE")
-        for _ in range(5):
-            world.run(1.3)
-            world.pause(follower)
-            world.run(1.75)
-            world.resume(follower)
-        world.run(2)
-        assert len(peers(world, leader)) == 2

@@ -10,7 +10,7 @@ import pytest
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.message_codec import decode, encode
 from raftsim.network.wire.packing import unpack
-from raftsim.server.autopilot import PlannedChange
+from raftsim.server.membership_planner import PlannedChange
 from raftsim.trace.event_json import plain, recorded_name
 from tests.compatibility.stored import COMMITS, RELEASES
 

@@ -15,7 +15,7 @@ from raftsim.compiled.modules import SOURCES, compiled_files
 from raftsim.raft.config import Config
 from raftsim.raft.log import Entry, HardState
 from raftsim.raft.progress import Progress
-from raftsim.server.autopilot import PlannedChange
+from raftsim.server.membership_planner import PlannedChange
 from raftsim.server.pending_requests import Job
 from raftsim.sim.host import Host
 

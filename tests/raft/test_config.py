@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from raftsim.check.membership import overlap
 from raftsim.raft.config import (
     Change,
     Config,
@@ -207,3 +208,9 @@ def test_consecutive_configurations_are_valid_and_quorums_overlap(
         assert_well_formed(after)
         assert all(old & new for old in quorums(config) for new in quorums(after)), (config, after)
         config = after
+
+
+def test_checker_treats_another_disk_as_another_voter():
+    before = of("a", "b", "c")
+    assert overlap(before, before)
+    assert not overlap(before, replace(before, servers=(*before.servers[:2], Server("c", "c", incarnation=7))))

@@ -172,7 +172,8 @@ def test_new_member_that_has_not_replied_does_not_count() -> None:
     _, host = settled("a", "b", settings=LEASED)
     host.time.now += 1.0
     host.receive(AppendReply(1, "b", "a", ok=True, index=change(host, listen("c"))))
-    host.raft.progress["c"].catch_up.last_was_short = True
+    progress = host.raft.progress["c"]
+    progress.catch_up.last_was_short, progress.incarnation, progress.current_at = True, 0, host.time.now
     assert host.raft.progress["c"].contact == host.time.now
     change(host, add("c"))
     assert not serves_lease_read(host)

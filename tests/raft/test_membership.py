@@ -17,7 +17,7 @@ from raftsim.raft.errors import (
 from raftsim.raft.log import CONFIG, Entry, HardState
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.raft.output import ConfigChanged, RolledBack
-from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, LEARNER, VOTER
+from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, LEARNER
 from raftsim.raft.settings import Settings
 from tests.raft.harness import PLAIN, Cluster, Host, command, log_of, terms_of
 from tests.raft.members import ANY_ROUND, add, change, listen, rejection, remove, settled
@@ -460,31 +460,6 @@ def heartbeat(leader: Host, **incarnations: int) -> None:
     index, round = leader.raft.log.last_index, leader.raft.round
     for id, incarnation in incarnations.items():
         leader.receive(AppendReply(1, id, "a", ok=True, index=index, round=round, incarnation=incarnation))
-
-
-@pytest.mark.parametrize("incarnation", [6, 8])
-def test_wiped_voter_is_demoted_after_grace_period_and_then_promoted(incarnation: int) -> None:
-    _, leader = settled("a", "b", config=simple(of("a", "b"), [Change(VOTER, "c", "c", incarnation=7)]))
-    heartbeat(leader, b=0, c=7)
-    returning = []
-    for _ in range(11):
-        heartbeat(leader, b=0, c=incarnation)
-        returning.append(leader.raft.config.returning)
-    # The grace period takes seven rounds, and each change takes another round to confirm.
-    assert returning == [()] * 8 + [("c",)] * 2 + [()]
-    assert leader.raft.config.has_vote("c", incarnation)
-
-
-def test_two_wiped_voters_both_regain_their_votes() -> None:
-    """Both changes wait for confirmation concurrently, so the second is never starved by the first."""
-    _, leader = settled(*"abcde")
-    for _ in range(8):
-        heartbeat(leader, b=7, c=8, d=0, e=0)
-    assert [leader.raft.progress[id].change_round for id in "bcd"] == [leader.raft.round, leader.raft.round, 0]
-    for _ in range(8):
-        heartbeat(leader, b=7, c=8, d=0, e=0)
-    assert leader.raft.config.has_vote("b", 7)
-    assert leader.raft.config.has_vote("c", 8)
 
 
 def test_new_incarnation_resets_progress() -> None:

@@ -15,7 +15,7 @@ from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
 from raftsim.server.autopilot import CHECK_INTERVAL_S
 from raftsim.server.node_settings import NodeSettings
-from raftsim.server.requests import OK, Command, Query, TransferLeadership
+from raftsim.server.requests import OK, Command, Query, ReadStatus, TransferLeadership
 from raftsim.sim.world import World
 from raftsim.trace.events import REQUEST, Event
 from tests.sim.scenes import change, followers, voters
@@ -106,7 +106,7 @@ def test_new_leader_is_healthy_as_soon_as_it_is_ready(seed: int) -> None:
     assert world.request(old, TransferLeadership(world.ids[new])).kind == OK
     assert world.request(new, Query(("autopilot",))).kind == OK  # a linearizable read, as the operator API sends it
     assert world.leader() == new
-    assert autopilot_status(world)["healthy"]
+    assert world.request(new, ReadStatus(leader=True)).value["autopilot"]["healthy"]
 
 
 # votes

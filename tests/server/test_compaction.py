@@ -178,6 +178,7 @@ def test_snapshot_contains_configuration_at_its_index() -> None:
     station = leader_of_three(snapshot_threshold_entries=4)
     do(station, b"1")
     station.ask(Command(b"2"))
+    acknowledge(station)
     begin_change(station, RemovePeer(id="c"))
     station.sync()
     raft = station.node.raft

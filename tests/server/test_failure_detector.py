@@ -187,7 +187,7 @@ def test_last_server_cannot_leave() -> None:
 
 
 def test_equal_stamps_have_the_same_winner_on_every_server() -> None:
-    one, other = (Roster(PeerInfo(id, id, f"{id}:1", 3), {}) for id in "ab")
+    one, other = (Roster(PeerInfo(id, id, f"{id}:1", 3)) for id in "ab")
     for roster in (one, other):
         roster.link_opened(PeerInfo("c", "c.global", "c:1", 3))
     one.mark("c", LEAVING)
@@ -367,14 +367,14 @@ def test_server_leaves_only_by_its_own_announcement() -> None:
     assert statuses(detector) == {"a": "leaving", "b": "alive", "c": "leaving"}
     assert detector.announce_leave(AnnounceLeave()) == Outcome(OK)
     assert statuses(detector, START + 10) == {"a": "left", "b": "leaving", "c": "left"}
-    assert [id for id in "abc" if detector.has_left(id, START + 10)] == ["a", "c"]
+    assert all(map(detector.is_marked, "abc"))
 
 
 @pytest.mark.parametrize(("dead", "shared_mark"), [("", LEAVING), ("c", ""), ("ac", LEAVING)])
 def test_mark_is_shared_unless_the_target_is_the_only_live_peer(dead: str, shared_mark: str) -> None:
     detector = detector_of_b("ac")
     for id in dead:
-        detector.process_died(id)
+        detector.process_died(id, START)
     detector.force_leave(ForceLeave("a.global"), START)
     assert detector.roster.get_mark("a") == shared_mark
 

@@ -9,7 +9,9 @@ from raftsim.raft.log import CONFIG, Entry
 from raftsim.raft.messages import Append
 from raftsim.raft.roles import FOLLOWER, LEARNER, MOVE, REMOVE, VOTER
 from raftsim.raft.settings import Settings
-from raftsim.server.membership_requests import join_changes, membership_changes, removal
+from raftsim.server.member_records import MemberRecord
+from raftsim.server.membership_planner import REPLACED, REQUESTED, plan_join
+from raftsim.server.membership_requests import membership_changes, removal
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import (
     INVALID,
@@ -333,12 +335,13 @@ THREE_HOSTS = initial([Server("a", "host:1"), Server("b", "host:2"), Server("c",
 @pytest.mark.parametrize(
     ("address", "result"),
     [
-        ("host:2", [Change(REMOVE, "b", "host:2")]),
+        ("host:2", [Change(REMOVE, "b", "host:2", cause=REQUESTED)]),
         ("host:0", Outcome(REFUSED, reason=NOT_FOUND, detail={"address": "host:0"})),
     ],
 )
 def test_change_can_identify_a_server_by_address(address: str, result: list[Change] | Outcome) -> None:
-    assert membership_changes(THREE_HOSTS, ChangeMembership(((REMOVE, "", address),)), lambda _: False) == result
+    records = {id: MemberRecord(id) for id in "abc"}
+    assert membership_changes(THREE_HOSTS, records, ChangeMembership(((REMOVE, "", address),))) == result
 
 
 @pytest.mark.parametrize(
@@ -347,12 +350,13 @@ def test_change_can_identify_a_server_by_address(address: str, result: list[Chan
         (Join("b", "host:2"), False, []),
         (Join("b", "host:1"), False, [Change(MOVE, "b", "host:1")]),
         (Join("b", "host:4"), False, [Change(MOVE, "b", "host:4")]),
-        (Join("d", "host:2"), False, [Change(REMOVE, "b"), Change(LEARNER, "d", "host:2")]),
+        (Join("d", "host:2"), False, [Change(REMOVE, "b", cause=REPLACED), Change(LEARNER, "d", "host:2")]),
         (Join("d", "host:2"), True, [Change(LEARNER, "d", "host:2")]),
     ],
 )
 def test_join_adds_moves_or_replaces_a_member(join: Join, moved: bool, changes: list[Change]) -> None:
-    assert join_changes(THREE_HOSTS, join, lambda _: moved) == changes
+    records = {id: MemberRecord(id, moved_to="host:9" if moved else None) for id in "abc"}
+    assert plan_join(THREE_HOSTS, records, join) == changes
 
 
 @pytest.mark.parametrize("later_writes", [0, 1])
@@ -425,6 +429,7 @@ def test_joint_change_completes_after_failed_transfer() -> None:
 
 def test_leader_acknowledges_own_replacement_before_stepping_down() -> None:
     station = leader_with_non_voter()
+    acknowledge(station, by="c")
     outcomes = begin_change(station, ChangeMembership(((VOTER, "d", ""), (REMOVE, "a", ""))), confirmed_by="bc")
     for by in "bcd":
         station.sync()
@@ -490,3 +495,12 @@ def test_all_followers_are_replaced_under_load() -> None:
         assert (raft.config.voters, raft.config.joint) == (tuple(sorted(("d", "e", leader.id))), False)
         assert len(world[id].machine.commands) == 10
     assert not any(entry.kind == CONFIG for entry in leader.node.raft.log.slice(raft.config_index, raft.log.last_index))
+
+
+def test_members_with_one_address_keep_their_own_names():
+    station = Station("a", initial([Server("a", "a"), Server("b", "host:3"), Server("c", "host:3")]))
+    for id in "cb":
+        station.node.peer_seen(PeerInfo(id, f"{id}.global", "host:3", 3))
+    (outcome,) = station.ask(ReadMembership(stale=True))
+    for servers in (outcome.value["servers"], station.node.view.status()["configuration"]["servers"]):
+        assert [server["name"] for server in servers] == ["a.global", "b.global", "c.global"]

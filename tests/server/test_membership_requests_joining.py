@@ -146,26 +146,6 @@ def test_removed_and_wiped_server_joins_as_new_member() -> None:
     assert world.run_until(lambda: world.ids[name] in leading(world).config.voters and converged(world), 40)
 
 
-def test_only_server_removed_while_isolated_tries_to_rejoin() -> None:
-    """A running server that an operator removed stays outside."""
-    world = started_world()
-    world.add("n4")
-    assert world.request("n1", join(world, "n4")).kind == OK
-    away, gone = (name for name in world.names if name != world.leader() and name != "n4")
-    world.partition([[away]])
-    for name in (away, gone):
-        assert world.request(world.leader() or "", RemovePeer(id=world.ids[name])).kind == OK
-    world.heal()
-    world.run(SOON_S)
-    assert {name: world.hosts[name].node.view.lacks_leader for name in (away, gone, "n4")} == {
-        away: True,
-        gone: False,
-        "n4": False,
-    }
-    assert world.request(world.leader() or "", join(world, away)).kind == OK
-    assert world.run_until(lambda: not world.hosts[away].node.view.lacks_leader, SOON_S)
-
-
 @pytest.mark.parametrize("has_just_failed", [False, True])
 @pytest.mark.parametrize("op", ["remove peer", REMOVE, LEARNER])
 def test_shared_address_only_selects_a_member_that_is_not_running(op: str, has_just_failed: bool) -> None:

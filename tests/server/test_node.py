@@ -184,9 +184,9 @@ def test_seen_peer_table_is_bounded() -> None:
     station = follower_of_b()
     for number in range(MAX_SEEN + 10):
         station.node.peer_seen(PeerInfo(f"x{number}", "x", f"host:{number}", 3))
-    assert len(station.node.router.seen) == MAX_SEEN
+    assert len(station.node.failure_detector.roster.known) == MAX_SEEN
     station.node.peer_seen(PeerInfo("x0", "renamed", "host:0", 3))
-    assert station.node.router.seen["host:0"].name == "renamed"
+    assert station.node.failure_detector.roster.info("x0").name == "renamed"
 
 
 def test_node_without_an_agent_cannot_contact_servers() -> None:

@@ -18,13 +18,9 @@ from tests.server.harness import Station, do, follower_of_b, heartbeat, leader_o
 def test_view_follows_the_leader() -> None:
     station = Station("a", initial([Server("a", "host:1"), Server("b", "host:2")]))
     view = station.node.view
-    assert (view.id, view.term, view.commit_index, view.leader_address, view.lacks_leader) == ("a", 0, 0, "", True)
+    assert (view.id, view.term, view.commit_index, view.leader_address) == ("a", 0, 0, "")
     station.receive(heartbeat(station, term=3, leader="b", commit=1))
-    assert (view.term, view.commit_index, view.leader_address, view.lacks_leader) == (3, 1, "host:2", False)
-
-
-def test_nonmember_does_not_lack_a_leader() -> None:
-    assert not Station("d", of("a", "b")).node.view.lacks_leader
+    assert (view.term, view.commit_index, view.leader_address) == (3, 1, "host:2")
 
 
 def test_initial_servers_are_known_until_the_first_entry_is_compacted() -> None:

@@ -31,6 +31,8 @@ def reset_time_fields(raft: Raft) -> None:
     raft.election_deadline = raft.timeout_deadline = raft.heartbeat_deadline = raft.timeout_s = DUE_S
     for progress in raft.progress.values():
         progress.answered_round = progress.ordered_round = progress.probe_round = 0
+        progress.stored_round = progress.goal_round = 0
+        progress.current_at = 0.0
 
 
 def reset_unread_fields(raft: Raft) -> None:

@@ -8,7 +8,7 @@ from raftsim.bughunt.mutants.reproducer_functions.autopilot import (
     servers_crash_one_at_a_time,
 )
 from raftsim.raft import membership
-from raftsim.server import autopilot
+from raftsim.server import membership_planner
 
 
 @with_reproducer(one_of_two_dead_servers_returns)
@@ -21,8 +21,9 @@ def dead_majority_removed() -> None:
 
     Source: Raft section 6; consul#4017 and #8118, raft-autopilot#55
     """
-    replace(autopilot, "_quorum_at_risk", lambda _: "")
-    # The implementations that had this bug don't have raftsim's other two safeguards.
+    replace(membership_planner, "_quorum_at_risk", lambda _: "")
+    # The implementations that had this bug don't have raftsim's other safeguards.
+    replace(membership_planner, "_quorum_blocker", lambda *_: "")
     replace(membership, "_check_quorum", lambda *_: None)
     replace(membership, "roll_back_change", lambda *_: None)
 
@@ -37,4 +38,4 @@ def min_quorum_ignored() -> None:
 
     Source: Nomad's MinQuorum; consul#5922
     """
-    edit(autopilot, "_removal_blocker", ("remaining < config.min_quorum", "False"))
+    edit(membership_planner, "_removal_blocker", ("remaining < autopilot.min_quorum", "False"))

@@ -60,7 +60,7 @@ def early_change() -> None:
     openraft#2051
     """
     edit(membership, "_require_no_change_in_flight", ("if not raft.ready:", "if False:"))
-    edit(membership, "_unresponsive", ("progress.incarnation is None or ", ""))
+    replace(Progress, "lag_s", lambda progress, _, now: now - progress.contact)
     _queue_changes_only_if("self._raft.config_index > self._raft.commit or self._raft.config.joint")
 
 
@@ -243,8 +243,8 @@ def removal_unchecked_without_quorum() -> None:
 
     Source: Raft dissertation section 4.2.1 (availability during membership changes)
     """
-    skip_check = "if not election.has_quorum(raft, raft.config, now):\n        return\n    silent = "
-    edit(membership, "_check_quorum", ("silent = ", skip_check))
+    skip_check = "if not election.has_quorum(raft, raft.config, now):\n        return\n    lagging = "
+    edit(membership, "_check_quorum", ("lagging = ", skip_check))
 
 
 @with_reproducer(removal_after_unnoticed_failure)

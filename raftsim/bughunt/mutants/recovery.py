@@ -13,7 +13,8 @@ from raftsim.bughunt.mutants.reproducer_functions.recovery import stale_data_ret
 from raftsim.raft import membership
 from raftsim.raft.config import Config
 from raftsim.raft.state import BootstrapState
-from raftsim.server import cluster_id
+from raftsim.server import cluster_id, membership_planner
+from raftsim.server.membership_requests import MembershipRequests
 from raftsim.server.storage import log_recovery
 from raftsim.server.storage.segment import Image
 
@@ -154,7 +155,9 @@ def refused_demotion_raises() -> None:
 
     Source: Raft dissertation section 6.2 (without check quorum, a leader stays in office when most disks are lost)
     """
-    edit(membership, "replace_wiped_voters", ("# Even if", "else:\n                raise\n            # Even if"))
+    replace(membership_planner, "_quorum_blocker", lambda *_: "")
+    unhandled = "elif is_planned and request.rule == LOST_DISK:\n            raise\n        "
+    edit(MembershipRequests, "change", ("elif rejected.reason", f"{unhandled}elif rejected.reason"))
 
 
 @with_reproducer(stale_data_returns)

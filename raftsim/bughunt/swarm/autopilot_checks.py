@@ -17,6 +17,7 @@ from raftsim.raft.config import Config
 from raftsim.raft.messages import Append, AppendReply
 from raftsim.raft.roles import REMOVE
 from raftsim.server.failure_detector import ALIVE, PING_INTERVAL_S, SILENCE_S
+from raftsim.server.membership_planner import DEAD
 from raftsim.server.requests import OK, ChangeMembership, Command
 from raftsim.sim.world import World
 from raftsim.trace.events import AUTOPILOT_CHANGE, CONFIG, DELIVER, REQUEST, SEND, Event
@@ -97,9 +98,8 @@ class AutopilotChecks:
             self._check_change(event, job.request, earlier[-1])
 
     def _check_change(self, event: Event, request: ChangeMembership, before: Config) -> None:
-        op, id, address = request.changes[0]
-        is_from_autopilot = not address  # The swarm's own requests have addresses.
-        if op == REMOVE and is_from_autopilot and (problem := self._removal_problem(event.node, id, before)):
+        _, id, _ = request.changes[0]
+        if request.rule == DEAD and (problem := self._removal_problem(event.node, id, before)):
             message = f"autopilot tried to remove {self._world.name_of(id)}, {problem}"
             self._world.violations.append(Violation(QUORUM_MARGIN, event.time, event.node, message))
 

@@ -13,7 +13,7 @@ from raftsim.network.wire.frames import (
     frame,
 )
 from raftsim.network.wire.message_codec import ADDRESS, HISTORY, INCARNATION, INFO
-from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, TEXT, Family, Field, Form
+from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, OPTIONAL_NUMBER, TEXT, Family, Field, Form
 from raftsim.network.wire.refusal import unpack_unless_refused
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery_view import MAX_INITIAL_SERVERS, DiscoveryView
@@ -28,19 +28,25 @@ class DiscoveryRequest:
     """A discovery request, which carries the sender's view.
 
     If `joins` is set, the receiver also adds the sender to its cluster. See `cluster_key.py` for `nonce`.
+    `removal` is None if an operator asked for the join. Otherwise, it's from the sender's last answer, or 0.
     """
 
     view: DiscoveryView
     joins: bool = False
     nonce: bytes = b""
+    removal: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """A discovery response. `refusal` is a one-line reason if the sender wasn't added, and "" otherwise."""
+    """A discovery response. `refusal` is a one-line reason if the sender wasn't added, and "" otherwise.
+
+    `removal` is the log index of the sender's removal if that's the reason, and 0 otherwise.
+    """
 
     view: DiscoveryView
     refusal: str = ""
+    removal: int = 0
 
 
 def _read_server(value: Any) -> tuple[str, str]:
@@ -105,7 +111,9 @@ _VIEWS: Final = Family[DiscoveryView](
 )
 _VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)
 _DISCOVERY_MESSAGES: Final = Family[DiscoveryRequest | Answer](
-    "a discovery message", Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, later=(b"",)), Form(2, Answer, _VIEW, TEXT)
+    "a discovery message",
+    Form(1, DiscoveryRequest, _VIEW, FLAG, DATA, OPTIONAL_NUMBER, later=(b"", None)),
+    Form(2, Answer, _VIEW, TEXT, NUMBER, later=(0,)),
 )
 
 

@@ -38,7 +38,7 @@ from raftsim.raft.log import COMMAND, INCARNATIONS, Entry, SnapshotMeta
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server import requests
 from raftsim.server.history import History
-from raftsim.server.peer_messages import OLDEST_PROTOCOL, Known, MemberInfo, PeerInfo, PeerMessage, Ping
+from raftsim.server.peer_messages import OLDEST_PROTOCOL, Known, MemberInfo, PeerInfo, PeerMessage, Ping, Probe
 from raftsim.server.requests import OK, REFUSED, UNKNOWN, Outcome, Request
 from raftsim.server.roster import LEAVING, MAX_SEEN, PRUNED
 
@@ -56,7 +56,7 @@ ADDRESS: Final = Field(_read_address)
 
 INFOS: Final = Family[PeerInfo](
     "a server description",
-    Form(1, PeerInfo, ID, TEXT, ADDRESS, NUMBER, TEXT, TEXT, NUMBER, later=(OLDEST_PROTOCOL,)),
+    Form(1, PeerInfo, ID, TEXT, ADDRESS, NUMBER, TEXT, TEXT, NUMBER, TEXT, later=(OLDEST_PROTOCOL, "")),
 )
 INFO: Final = Field(INFOS.from_plain, INFOS.to_plain)
 _HISTORIES: Final = Family[History]("a history", Form(1, History, ID, NUMBER))
@@ -64,6 +64,9 @@ HISTORY: Final = optional(Field(_HISTORIES.from_plain, _HISTORIES.to_plain))
 _MARK: Final = one_of("a member status", "", LEAVING, PRUNED)
 _KNOWN: Final = Family[Known]("a member record", Form(1, Known, INFO, _MARK, NUMBER))
 KNOWN: Final = rows_of(Field(_KNOWN.from_plain, _KNOWN.to_plain), MAX_SEEN, f"more than {MAX_SEEN} servers")
+_PROBES: Final = Family[Probe]("a probe", Form(1, Probe, ID, ID, NUMBER, NUMBER, SECONDS, FLAG, TEXT))
+_PROBE: Final = optional(Field(_PROBES.from_plain, _PROBES.to_plain))
+_SILENT: Final = rows_of(ID, MAX_SEEN, f"more than {MAX_SEEN} servers")
 
 
 def _read_incarnation(plain: Any) -> int:
@@ -124,12 +127,12 @@ REQUESTS: Final = Family[Request](
     Form(_QUERY_TAG, requests.Query, ROW, FLAG, OPTIONAL_NUMBER, SECONDS),
     Form(3, requests.ReadMembership, FLAG),
     Form(4, requests.RemovePeer, OPTIONAL_TEXT, OPTIONAL_TEXT),
-    Form(5, requests.ChangeMembership, CHANGES),
+    Form(5, requests.ChangeMembership, CHANGES, TEXT, later=("",)),
     Form(6, requests.TransferLeadership, OPTIONAL_TEXT, OPTIONAL_TEXT),
     Form(7, requests.ReadIndex),
     Form(8, requests.ReadStatus, FLAG),
     Form(9, requests.RestoreStep, DATA),
-    Form(10, requests.Join, ID, ADDRESS),
+    Form(10, requests.Join, ID, ADDRESS, TEXT, OPTIONAL_NUMBER, later=("", None)),
     Form(11, requests.RenewLock, TEXT, TEXT, TEXT),
 )
 OUTCOMES: Final = Family[Outcome]("an outcome", Form(1, Outcome, OUTCOME_KIND, PLAIN, TEXT, PLAIN, FLAG))
@@ -192,7 +195,7 @@ MESSAGES: Final = Family[PeerMessage](
     ),
     Form(9, messages.TimeoutNow, NUMBER, ID, ID),
     Form(10, messages.IncarnationCheck, NUMBER, ID, ID, NUMBER, NUMBER, FLAG, FLAG),
-    Form(11, Ping, ID, ID),
+    Form(11, Ping, ID, ID, _PROBE, _SILENT, later=(None, ())),
     Form(12, MemberInfo, ID, ID, KNOWN),
 )
 

@@ -5,7 +5,6 @@ import pytest
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.bughunt.swarm import coverage
 from raftsim.bughunt.swarm.swarm_run import execute, validate
-from raftsim.server.server_health import health
 
 
 def plan_of(setup, *steps):
@@ -23,8 +22,8 @@ NEEDED_SERVER = plan_of({**AUTOPILOT, "min_quorum": 3}, (2.0, "kill_permanently"
 NON_VOTER = plan_of(AUTOPILOT, (2.0, "add", {"name": "n4"}), (2.0, "change", {**N1, "changes": {"n4": "learner"}}))
 
 
-def impatient_health(raft, id, config, _dead_after_s, now, **options):
-    return health(raft, id, config, 0 if id == max(raft.progress) else 60, now, **options)
+def impatient(reachability, id, _):
+    return 60.0 if id == max(reachability._raft.progress) else 0.0
 
 
 def ignore_restore(*_):
@@ -52,10 +51,10 @@ def test_correct_servers_pass(plan, fact):
         (LOCK, "server.lock_expiry.LEASE_TTLS", 1.8, "could rely on it"),
         (LOCK, "server.lock_expiry.LockExpiry.tick", lambda *_: None, "never expired"),
         (RESTORE, "machine.variables.Variables.replace", ignore_restore, "restore-1"),
-        (DEAD_SERVER, "server.autopilot._removal_blocker", lambda *_: "never", "didn't remove"),
-        (NEEDED_SERVER, "server.autopilot._removal_blocker", lambda *_: "", "min_quorum is 3"),
-        (NON_VOTER, "server.autopilot._promotion_blocker", lambda *_: "never", "didn't promote n4"),
-        (NON_VOTER, "server.autopilot.health", impatient_health, "which responded"),
+        (DEAD_SERVER, "server.membership_planner._removal_blocker", lambda *_: "never", "didn't remove"),
+        (NEEDED_SERVER, "server.membership_planner._removal_blocker", lambda *_: "", "min_quorum is 3"),
+        (NON_VOTER, "server.membership_planner._promotion_blocker", lambda *_: "never", "didn't promote n4"),
+        (NON_VOTER, "server.reachability.Reachability.unreached_s", impatient, "which responded"),
         (NON_VOTER, "sim.host.Host.ping", lambda _: None, "but it's healthy"),
     ],
 )

@@ -1,0 +1,69 @@
+"""A server's own part in joining. It asks whenever it has no leader, and the leader decides (membership_planner.py)."""
+
+from __future__ import annotations
+
+from math import inf
+
+from raftsim.raft.raft import Raft
+from raftsim.server.failure_detector import SILENCE_S
+
+
+class Standing:
+    """Tracks whether this server should ask to join its cluster."""
+
+    def __init__(self, raft: Raft, dead_after_s: float) -> None:
+        self._raft = raft
+        self._long_stall_s = max(dead_after_s - SILENCE_S, dead_after_s / 2)
+        self._refused_after: float | None = None  # the last contact with a leader before a leader's refusal
+        # The remaining fields only matter while a member runs a release whose log can't record removals.
+        self._is_member = raft.config.address(raft.id) is not None
+        self._unrecorded_removal_at: float | None = None
+        self._absent_at = -inf
+        self._last_tick = inf
+
+    @property
+    def may_ask(self) -> bool:
+        """Whether this process may ask to join without an operator's request."""
+        return self._refused_after != self._raft.leader_contact and self._unrecorded_removal_at is None
+
+    @property
+    def should_ask(self) -> bool:
+        """Whether this server may have been removed. If it's still a member, its request has no effect."""
+        return self._raft.leader is None and self.may_ask
+
+    def refused(self) -> None:
+        """Stop asking, because an operator removed this process. That ends when a leader contacts it again."""
+        self._refused_after = self._raft.leader_contact
+
+    @property
+    def can_add(self) -> bool:
+        """Whether this server is a member that can pass a join on to a leader."""
+        return self._raft.leader is not None and self._raft.config.address(self._raft.id) is not None
+
+    def adds(self, other_id: str) -> bool:
+        """Return whether `server join` adds another server from this cluster, instead of asking it to add this one."""
+        return self.can_add and self._raft.config.address(other_id) is None
+
+    def is_stalled(self, now: float) -> bool:
+        """Return whether the disk has been stalled for about as long as it takes to declare a server dead."""
+        return self._raft.durable.stalled(now) > self._long_stall_s
+
+    # Without a record, the leader would admit any server. So a server that sees such a removal stays out, unless it was
+    # suspended or stalled at the time.
+
+    def config_changed(self, now: float) -> None:
+        raft = self._raft
+        was_member, self._is_member = self._is_member, raft.config.address(raft.id) is not None
+        if self._is_member:
+            self._unrecorded_removal_at = None
+        elif was_member and raft.config.removal(raft.id) is None:
+            self._unrecorded_removal_at = now
+
+    def tick(self, now: float) -> None:
+        """Call this with every round of pings."""
+        if now - self._last_tick > SILENCE_S or self.is_stalled(now):
+            self._absent_at = now
+        self._last_tick = now
+        removed_at = self._unrecorded_removal_at
+        if removed_at is not None and abs(removed_at - self._absent_at) < SILENCE_S / 2:
+            self._unrecorded_removal_at = None

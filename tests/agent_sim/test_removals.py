@@ -1,0 +1,159 @@
+"""A removal is safe and stays in effect, and a removed server returns only in the cases that the manual lists."""
+
+from math import inf
+
+import pytest
+
+from raftsim.agent_sim.world import AgentWorld
+from raftsim.faults.kinds import disks, links, processes
+from tests.agent_sim.steps import FAST_RETRIES, get, put, request, settle, voters, wait_for
+from tests.agent_sim.test_joining import NAMES, RETRY_JOIN, join, peers
+
+CONFIG = {**FAST_RETRIES, "raftsim.dead_after": "5s"}
+HEALTH = "/v1/operator/autopilot/health"
+
+
+def remove(world, leader, name):
+    async def program(context):
+        url = f"{world.url(leader)}/v1/operator/raft/peer?address={world.rpc_address(name)}"
+        async with context.http() as http, http.delete(url) as response:
+            return response.ok, await response.text()
+
+    ok, text = world.call(program)
+    assert ok, text
+
+
+def broken_link(first, second):
+    return links.CutLinks(frozenset({(first, second), (second, first)}))
+
+
+def removal_causes(world, name):
+    return [removal.cause for removal in world.servers[name].agent.node.parts.raft.config.removed]
+
+
+@pytest.mark.parametrize("peer_protocol", [9, 10])
+@pytest.mark.parametrize("target", [0, 1], ids=["leader", "follower"])
+def test_responding_server_stays_out_until_it_restarts(target, peer_protocol):
+    with AgentWorld(config={**CONFIG, "raftsim.peer_protocol": peer_protocol}) as world:
+        names = settle(world)
+        removed, member = names[target], names[2]
+        remove(world, member, removed)
+        for fault in (processes.Pause(removed), links.Isolate(removed)):
+            world.run(0.5)
+            row = world.faults.try_inject(fault)
+            world.run(6)
+            world.faults.clear([row])
+            world.run(3)
+        assert len(peers(world, member)) == 2
+        assert removal_causes(world, member) == (["requested"] if peer_protocol == 10 else [])
+        world.crash(removed)
+        world.restart(removed)
+        wait_for(world, lambda: len(peers(world, member)) == 3, 5)
+        assert removal_causes(world, member) == []
+
+
+@pytest.mark.parametrize("peer_protocol", [9, 10])
+def test_join_retry_from_the_start_does_not_undo_a_removal(peer_protocol):
+    config = {"server.server_join.retry_interval": "12s", "raftsim.peer_protocol": peer_protocol}
+    with AgentWorld(config=config) as world:
+        settle(world)
+        for name in NAMES:
+            world.crash(name)
+        for name in NAMES:
+            world.restart(name)
+            world.run(1)
+        settle(world)
+        remove(world, "n2", "n1")
+        world.run(12)
+        assert len(peers(world, "n2")) == 2
+
+
+@pytest.mark.parametrize("asks_member", [False, True])
+def test_server_join_ends_the_exclusion(asks_member):
+    with AgentWorld(config=CONFIG) as world:
+        leader, removed, _ = settle(world)
+        remove(world, leader, removed)
+        world.run(4)
+        assert world.output(removed).count("stays out until") == 1
+        first, second = (leader, removed) if asks_member else (removed, leader)
+        assert join(world, first, world.rpc_address(second))["num_joined"] == 1
+        world.run(0.5)
+        world.pause(removed)
+        wait_for(world, lambda: removal_causes(world, leader) == ["dead"], 10)
+        world.resume(removed)
+        wait_for(world, lambda: len(peers(world, leader)) == 3, 5)
+
+
+@pytest.mark.parametrize(
+    ("fault", "before_s", "peer_protocol", "returns"),
+    [
+        *((fault, 0, protocol, True) for fault in ("pause", "isolate") for protocol in (9, 10)),
+        ("stall", 6, 9, True),
+        ("stall", 6, 10, True),
+        ("stall", 0, 10, False),
+        ("link", 0, 10, False),
+        ("link", 6, 10, False),
+    ],
+)
+def test_removal_during_a_fault(fault, before_s, peer_protocol, returns):
+    with AgentWorld(config={**CONFIG, "raftsim.autopilot": False, "raftsim.peer_protocol": peer_protocol}) as world:
+        leader, removed, _ = settle(world)
+        faults = {
+            "pause": processes.Pause(removed),
+            "isolate": links.Isolate(removed),
+            "stall": disks.StallDisk(removed, inf),
+            "link": broken_link(leader, removed),
+        }
+        world.faults.try_inject(faults[fault])
+        request(world, leader, "/v1/var/key", "PUT", '{"Items": {"value": "second"}}')
+        world.run(before_s)
+        remove(world, leader, removed)
+        world.run(4)
+        world.faults.clear(world.faults.rows)
+        world.run(10)
+        assert (len(peers(world, leader)) == 3) == returns
+
+
+def test_one_broken_link_does_not_cost_a_vote():
+    with AgentWorld(config=CONFIG) as world:
+        leader, cut, other = settle(world)
+        world.faults.try_inject(broken_link(leader, cut))
+        world.run(12)
+        assert voters(world, leader) == NAMES
+        world.crash(leader)
+        assert get(world, other) == "first"
+
+
+def test_broken_link_between_followers_lowers_the_failure_tolerance():
+    with AgentWorld() as world:
+        leader, first, second = settle(world)
+        assert request(world, leader, HEALTH)["FailureTolerance"] == 1
+        world.faults.try_inject(broken_link(first, second))
+        world.run(4.5)
+        assert request(world, leader, HEALTH)["FailureTolerance"] == 0
+        world.faults.clear(world.faults.rows)
+        wait_for(world, lambda: request(world, leader, HEALTH)["FailureTolerance"] == 1, 10)
+
+
+def test_removal_is_refused_while_it_depends_on_a_lagging_voter():
+    with AgentWorld() as world:
+        leader, healthy, slow = settle(world)
+        world.faults.try_inject(links.ChangeLinks(frozenset({(leader, slow)}), {"bytes_per_s": 50_000}))
+        put(world, "x" * 20_000, *map(str, range(30)))
+        with pytest.raises(AssertionError, match="isn't keeping up with the log"):
+            remove(world, leader, healthy)
+        world.run(12)
+        assert voters(world, leader) == NAMES
+        remove(world, leader, healthy)
+
+
+def test_servers_with_data_wait_for_each_other_despite_start_join():
+    with AgentWorld() as world:
+        settle(world)
+        for name in NAMES:
+            world.crash(name)
+        for name in NAMES:
+            world.configure(name, {RETRY_JOIN: None, "server.server_join.start_join": [*map(world.rpc_address, NAMES)]})
+            world.restart(name)
+            world.run(3)
+        assert [get(world, name) for name in NAMES] == ["first"] * 3
