@@ -52,9 +52,9 @@ def source_of(commit: str, directory: Path) -> Path:
 
 
 class UpgradedServer:
-    """One server of three, which can run from the source of any release."""
+    """A server that can run from the source of any release."""
 
-    def __init__(self, directory: Path, name: str, http: int, rpcs: dict[str, str]) -> None:
+    def __init__(self, directory: Path, name: str, http: int, rpcs: dict[str, str], *, rejoins: bool = False) -> None:
         self.rpc = rpcs[name]
         self.http = f"127.0.0.1:{http}"
         self.process: Running | None = None
@@ -66,6 +66,8 @@ class UpgradedServer:
             "server": {"enabled": True, "bootstrap_expect": len(rpcs)},
             "raftsim": {"servers": [{"name": name, "address": address} for name, address in rpcs.items()]},
         }
+        if rejoins:
+            document["server"]["server_join"] = {"retry_join": list(rpcs.values()), "retry_interval": "1s"}
         self._config.write_text(json.dumps(document))
 
     def start(self, source: Path) -> None:
@@ -86,7 +88,7 @@ class UpgradedServer:
         request = urllib.request.Request(f"http://{self.http}{path}", data, method=method)
         try:
             with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
-                return json.load(response)
+                return json.loads(response.read() or "{}")
         except OSError:
             return None
 
@@ -104,6 +106,32 @@ def upgrade(servers: list[UpgradedServer], old: Path, new: Path, clients: list[H
     """The last server changes between both releases, and leads in each of them. Then the others follow."""
     *others, moving = servers
     changes = [(moving, source) for source in (new, old, new, old, new)] + [(server, new) for server in others]
+    restart_with(changes, servers, clients)
+
+
+def upgrade_with_removals(servers, _old, new, clients):
+    """Halfway through, a leader of each release removes a running server of the other release."""
+    first, second, third, upgraded, outdated = servers
+    members = [first, second, third]
+    restart_with([(upgraded, new), (first, new)], servers, clients)
+
+    def remove(leader, server):
+        wait_until(lambda: leads(leader, servers))
+        path = f"/v1/operator/raft/peer?address={server.rpc}"
+        wait_until(lambda: leader.request("DELETE", path) is not None or server.rpc not in peers_of(leader))
+
+    remove(first, outdated)
+    remove(second, upgraded)
+    restart_with([(second, new), (third, new)], members, clients)
+    assert peers_of(third) == {member.rpc for member in members}
+
+
+def peers_of(server):
+    return {peer["address"] for peer in server.status()["configuration"]["servers"]}
+
+
+def restart_with(changes, servers, clients):
+    """Restart each server with its source, and make it the leader."""
     for server, source in changes:
         wait_for_operations(clients)
         server.end(next(SIGNALS))
@@ -148,10 +176,24 @@ def wait_for_operations(clients: list[Historian]) -> None:
     "commit", [PREVIOUS_RELEASE, *(pytest.param(commit, marks=pytest.mark.soak) for commit in OLDER_RELEASES)]
 )
 async def test_upgrade_under_load_loses_no_writes(commit: str, tmp_path: Path) -> None:
+    await check_under_load(upgrade, commit, tmp_path, size=3, rejoins=False)
+
+
+@pytest.mark.live
+@pytest.mark.upgrade
+@pytest.mark.timeout(1_200)
+async def test_removals_during_an_upgrade_stay_in_effect(tmp_path):
+    await check_under_load(upgrade_with_removals, PREVIOUS_RELEASE, tmp_path, size=5, rejoins=True)
+
+
+async def check_under_load(procedure, commit, tmp_path, *, size, rejoins):
     old = source_of(commit, tmp_path / "old")
-    ports = free_ports("127.0.0.1", 6)
-    rpcs = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(ports[:3], 1)}
-    servers = [UpgradedServer(tmp_path, name, http, rpcs) for name, http in zip(rpcs, ports[3:], strict=True)]
+    ports = free_ports("127.0.0.1", 2 * size)
+    rpcs = {f"n{number}": f"127.0.0.1:{port}" for number, port in enumerate(ports[:size], 1)}
+    servers = [
+        UpgradedServer(tmp_path, name, http, rpcs, rejoins=rejoins)
+        for name, http in zip(rpcs, ports[size:], strict=True)
+    ]
     try:
         for server in servers:
             server.start(old)
@@ -160,7 +202,7 @@ async def test_upgrade_under_load_loses_no_writes(commit: str, tmp_path: Path) -
             addresses = list(rpcs.values())
             clients = [await historian(stack, addresses, f"c{n}", PATIENT, [MIX], seed=1) for n in range(WRITERS)]
             async with asyncio.TaskGroup() as tasks:
-                changes = tasks.create_task(asyncio.to_thread(upgrade, servers, old, REPOSITORY, clients))
+                changes = tasks.create_task(asyncio.to_thread(procedure, servers, old, REPOSITORY, clients))
                 for client in clients:
                     tasks.create_task(work_beside(changes, client))
             await until_all_succeed(clients, f"{MIX.prefix}last", PATIENCE_S)
