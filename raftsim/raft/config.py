@@ -81,7 +81,7 @@ class Config:
     auto_leave: bool = False
     servers: tuple[Server, ...] = ()
     returning: tuple[str, ...] = ()  # Learners that lost their disks and will become voters again once they catch up.
-    removed: tuple[Removal, ...] = ()  # the latest removals of servers that haven't returned, oldest first
+    removed: tuple[Removal, ...] = ()  # each server's latest removal, oldest first, even if it has since returned
 
     @property
     def joint(self) -> bool:
@@ -106,7 +106,7 @@ class Config:
         return members + sum(len(removal.id) + len(removal.join_id) + 16 for removal in self.removed)
 
     def removal(self, id: str) -> Removal | None:
-        """Return the record of a former member's removal, or None if there is none."""
+        """Return the record of a server's latest removal, or None if there is none."""
         return next((removal for removal in self.removed if removal.id == id), None)
 
     def members(self) -> tuple[str, ...]:
@@ -175,11 +175,13 @@ def leave_joint(config: Config) -> Config:
 def with_removals(config: Config, changes: Iterable[Change], index: int, max_bytes: int) -> Config:
     """Update the removal records of `config`, which results from `changes` and will be the entry at `index`."""
     staying = {*config.voters, *config.learners, *config.learners_next}
-    removals = {removal.id: removal for removal in config.removed}
-    for change in changes:
-        if change.cause:
-            removals.setdefault(change.id, Removal(change.id, index, change.cause, change.join_id))
-    kept = [removal for removal in removals.values() if removal.id not in staying]
+    new = {
+        change.id: Removal(change.id, index, change.cause, change.join_id)
+        for change in changes
+        if change.cause and change.id not in staying
+    }
+    kept = [replace(old, join_id="") if old.id in staying else old for old in config.removed if old.id not in new]
+    kept += new.values()
     while kept and (len(kept) > MAX_REMOVALS or replace(config, removed=tuple(kept)).size > max_bytes):
         # A record that keeps a process out is worth the most, and so is the newest one.
         kept.remove(next((removal for removal in kept[:-1] if not removal.join_id), kept[0]))

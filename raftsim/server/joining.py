@@ -3,18 +3,24 @@
 from __future__ import annotations
 
 from math import inf
+from typing import Final
 
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import SILENCE_S
+from raftsim.server.ports import Clock
+
+# A refused server keeps asking, because an operator may have added it back while the leader couldn't reach it.
+_REFUSED_WAIT_S: Final = 30.0
 
 
 class Standing:
     """Tracks whether this server should ask to join its cluster."""
 
-    def __init__(self, raft: Raft, dead_after_s: float) -> None:
+    def __init__(self, raft: Raft, clock: Clock, dead_after_s: float) -> None:
         self._raft = raft
+        self._clock = clock
         self._long_stall_s = max(dead_after_s - SILENCE_S, dead_after_s / 2)
-        self._refused_after: float | None = None  # the last contact with a leader before a leader's refusal
+        self._refused_at = -inf
         # The remaining fields only matter while a member runs a release whose log can't record removals.
         self._is_member = raft.config.address(raft.id) is not None
         self._unrecorded_removal_at: float | None = None
@@ -24,7 +30,9 @@ class Standing:
     @property
     def may_ask(self) -> bool:
         """Whether this process may ask to join without an operator's request."""
-        return self._refused_after != self._raft.leader_contact and self._unrecorded_removal_at is None
+        now = self._clock.now()
+        is_refused = self._raft.leader_contact < self._refused_at and now < self._refused_at + _REFUSED_WAIT_S
+        return not is_refused and not self.is_stalled(now) and self._unrecorded_removal_at is None
 
     @property
     def should_ask(self) -> bool:
@@ -32,8 +40,8 @@ class Standing:
         return self._raft.leader is None and self.may_ask
 
     def refused(self) -> None:
-        """Stop asking, because an operator removed this process. That ends when a leader contacts it again."""
-        self._refused_after = self._raft.leader_contact
+        """Record that a leader refused this process, because an operator removed it."""
+        self._refused_at = self._clock.now()
 
     @property
     def can_add(self) -> bool:

@@ -129,7 +129,7 @@ class Node:
         # Start at a random number, so that a late reply to a request from before a restart can't match a new request.
         jobs = PendingRequests(clock, node_settings, observer, first_number=rng.getrandbits(48))
         detector = self.failure_detector = FailureDetector(info, self.raft, Roster(info))
-        self.standing = Standing(self.raft, node_settings.dead_after_s)
+        self.standing = Standing(self.raft, clock, node_settings.dead_after_s)
         self.reachability = Reachability(info, self.raft, network, detector, self.standing)
         self.reachability.sends_probes = node_settings.autopilot
         self.records = MemberRecords(

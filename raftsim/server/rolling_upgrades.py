@@ -12,7 +12,7 @@ preserve indexes and leases (machine/continuity.py). Peer protocol 10 introduced
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -68,14 +68,11 @@ class UpgradeGate:
             return None
         return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names})
 
-    def allows_removal_records(self, leaving: Collection[str]) -> bool:
-        """Return whether every member that may receive the next configuration can decode removal records.
-
-        If no running server knows a member, that member is down, so it won't receive its own removal.
-        """
+    def allows_removal_records(self) -> bool:
+        """Return whether the log already has removal records, or every member is known to be able to decode them."""
         config, known = self._raft.config, self._known
         return bool(config.removed) or all(
-            known[id].info.peer_protocol >= REMOVALS_SINCE if id in known else id in leaving for id in config.members()
+            id in known and known[id].info.peer_protocol >= REMOVALS_SINCE for id in config.members()
         )
 
     def _required_protocol(self, request: Request) -> int:

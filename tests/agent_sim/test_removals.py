@@ -1,5 +1,6 @@
 """A removal is safe and stays in effect, and a removed server returns only in the cases that the manual lists."""
 
+import json
 from math import inf
 
 import pytest
@@ -49,7 +50,6 @@ def test_responding_server_stays_out_until_it_restarts(target, peer_protocol):
         world.crash(removed)
         world.restart(removed)
         wait_for(world, lambda: len(peers(world, member)) == 3, 5)
-        assert removal_causes(world, member) == []
 
 
 @pytest.mark.parametrize("peer_protocol", [9, 10])
@@ -109,9 +109,26 @@ def test_removal_during_a_fault(fault, before_s, peer_protocol, returns):
         world.run(before_s)
         remove(world, leader, removed)
         world.run(4)
+        assert len(peers(world, leader)) == 2
         world.faults.clear(world.faults.rows)
         world.run(10)
         assert (len(peers(world, leader)) == 3) == returns
+
+
+def test_refused_server_returns_even_if_it_missed_that_it_was_added_back():
+    with AgentWorld(config=CONFIG) as world:
+        leader, removed, _ = settle(world)
+        remove(world, leader, removed)
+        world.run(4)
+        world.faults.try_inject(links.Isolate(removed))
+        change = {"op": "non-voter", "id": world.rpc_address(removed), "address": world.rpc_address(removed)}
+        request(world, leader, "/v1/raftsim/members", "PUT", json.dumps({"changes": [change]}))
+        wait_for(world, lambda: removal_causes(world, leader) == ["dead"], 10)
+        world.power_off(leader)  # This discards the entries that TCP would still deliver.
+        world.restart(leader)
+        world.run(3)
+        world.faults.clear(world.faults.rows)
+        wait_for(world, lambda: len(peers(world, leader)) == 3, 35)
 
 
 def test_one_broken_link_does_not_cost_a_vote():

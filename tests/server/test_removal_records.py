@@ -9,7 +9,7 @@ from raftsim.raft.entry_serialization import config_from_plain, config_to_plain
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.raft.roles import REMOVE
 from raftsim.server.peer_messages import PeerInfo
-from raftsim.server.requests import OK, ChangeMembership, RemovePeer
+from raftsim.server.requests import OK, ChangeMembership, Join, RemovePeer
 from tests.server.harness import leader_of_three, run_with
 
 
@@ -24,7 +24,7 @@ def leader_with_peers(**protocols):
     ("protocols", "is_recorded"),
     [
         ({"b": 10, "c": 10}, True),
-        ({"b": 10}, True),
+        ({"b": 10}, False),
         ({"c": 10}, False),
         ({"b": 9, "c": 10}, False),
         ({"b": 10, "c": 9}, False),
@@ -36,6 +36,14 @@ def test_removal_is_recorded_only_if_every_recipient_can_decode_it(protocols, is
     run_with(station, "bc", 0.5)
     assert outcomes[0].kind == OK
     assert len(config_to_plain(station.node.raft.config)) == (8 if is_recorded else 6)
+
+
+def test_first_record_shows_for_good_that_the_upgrade_is_complete():
+    station = leader_with_peers(b=10, c=10)
+    for request in (RemovePeer(id="c"), Join("c", "c"), Join("unknown", "d"), RemovePeer(id="c")):
+        station.ask(request)
+        run_with(station, "bc", 0.5)
+    assert station.node.raft.config.removed == (Removal("c", 6, "requested", "process c"),)
 
 
 def test_records_outlast_joint_consensus():
