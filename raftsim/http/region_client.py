@@ -22,6 +22,7 @@ from yarl import URL
 from raftsim.http.errors import HttpError
 from raftsim.http.outcome_errors import failure_response
 from raftsim.http.request_response import HttpRequest, HttpResponse, ResponseHead
+from raftsim.http.send_once import send_once
 from raftsim.http.server_interface import OtherRegion
 from raftsim.network.resolver import Resolver
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, Outcome
@@ -85,7 +86,9 @@ async def forward(
         except OSError as error:
             raise HttpError(500, f"rpc error: failed to get conn: {error.strerror}") from error
         connector = TCPConnector(resolver=_SharedResolver(region.resolver), use_dns_cache=False)
-        session = await stack.enter_async_context(ClientSession(connector=connector, timeout=timeout))
+        middlewares = () if request.method == "GET" else (send_once,)
+        session = ClientSession(connector=connector, timeout=timeout, middlewares=middlewares)
+        await stack.enter_async_context(session)
         try:
             response = await _first_response(session, request, region, via)
             is_buffered = response.status != 200 or "Content-Length" in response.headers

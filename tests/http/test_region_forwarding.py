@@ -145,3 +145,25 @@ async def test_lost_write_response_has_unknown_outcome() -> None:
         for method, outcome in (("PUT", "unknown"), ("GET", "refused")):
             status, text, headers = await send(here, "/v1/var/p?region=b", method)
             assert (status, text, headers["X-Raft-Outcome"]) == (500, "rpc error: EOF", outcome)
+
+
+@pytest.mark.parametrize("method", ["PUT", "POST", "DELETE"])
+@pytest.mark.parametrize("server_exits", [False, True])
+async def test_write_is_sent_once_if_its_response_is_lost(
+    there: tuple[FakeAgent, str], method: str, server_exits: bool
+) -> None:
+    """A retry that failed to connect would look like a write that was never sent, and go to the next server."""
+    received = []
+
+    async def lose(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        received.append(await reader.readuntil(b"}}"))
+        if server_exits:
+            first.close()
+        writer.close()
+
+    second, second_url = there
+    async with await asyncio.start_server(lose, HOST, 0) as first:
+        here = agent_with_region_b(f"http://{HOST}:{first.sockets[0].getsockname()[1]}", second_url)
+        _, _, headers = await send(here, "/v1/var/p?region=b", method, json={"Items": {"k": "v"}})
+    assert (len(received), second.asked) == (1, [])
+    assert headers["X-Raft-Outcome"] == "unknown"
