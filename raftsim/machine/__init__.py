@@ -8,6 +8,7 @@ An agent imports its state machine from the `raftsim.machine` configuration key,
 (`acl_*.py`) and the replicated configurations (`*_config.py`). `continuity.py` and `lease_merge.py` carry indexes and
 leases across a restore. `locks.py` is a small example of a custom state machine. `packing.py` encodes MessagePack for
 commands, snapshots, and the log. `decoder.py` decodes network input within a memory limit, using `value_count.py`.
+`record_reader.py` does the same for snapshots.
 """
 
 from raftsim.machine.base import Change, InvalidRequest, Listener, Machine, UnreadableState, run_to_completion

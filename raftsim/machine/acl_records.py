@@ -20,6 +20,7 @@ import msgpack
 
 from raftsim.machine.acl_policy import Rules, is_rules
 from raftsim.machine.base import Slices, take_bytes
+from raftsim.machine.record_reader import RecordReader
 
 S = TypeVar("S")
 T = TypeVar("T")
@@ -34,6 +35,7 @@ _FORMAT: Final = 1
 _LENGTH_BYTES: Final = 4
 _FRAME_BYTES: Final = 1 << 20
 _MAX_FRAME_BYTES: Final = 4 << 20
+_RECORD_VALUES: Final = 1 << 20  # A stored policy can fill a frame with repeated capabilities, at five bytes each.
 _HASH_BYTES: Final = 32
 
 
@@ -197,25 +199,29 @@ def pack_table(table: Table) -> Iterator[bytes]:
 
 
 def unpack_table(state: Iterable[bytes]) -> Slices[tuple[Table, Iterator[bytes]]]:
-    """Unpack the table, one frame per slice, and return it along with the rest of the state.
+    """Unpack the table in slices, and return it along with the rest of the state.
 
     Raises ValueError if a frame is invalid.
     """
     rest = iter(state)
     header_size = len(PREFIX) + _LENGTH_BYTES
-    rows: list[Any] = []
+    builder = _TableBuilder()
+    leftover: list[bytes] = []
     while True:
-        pieces = take_bytes(rest, header_size)
+        pieces = take_bytes(chain(leftover, rest), header_size)
         buffer = b"".join(pieces)
         if not buffer.startswith(PREFIX):
-            table = yield from _table(rows)
-            return table, chain(pieces, rest)
+            return builder.finish(), chain(pieces, rest)
         size = int.from_bytes(buffer[len(PREFIX) : header_size], "big")
         if size > _MAX_FRAME_BYTES:
             raise ValueError("invalid ACL state: a frame is too long")
+        if not size:  # A small archive could hold millions of these, and each takes a slice.
+            raise ValueError("invalid ACL state: a frame is empty")
         buffer += b"".join(take_bytes(rest, header_size + size - len(buffer)))
-        rows += _unpacked(buffer[header_size : header_size + size], size)
-        rest = chain([buffer[header_size + size :]], rest)
+        if len(buffer) < header_size + size:
+            raise ValueError("truncated ACL state")
+        yield from builder.add_frame(buffer[header_size : header_size + size])
+        leftover = [buffer[header_size + size :]]
         yield
 
 
@@ -223,42 +229,52 @@ def _framed(frame: bytearray) -> bytes:
     return PREFIX + len(frame).to_bytes(_LENGTH_BYTES, "big") + bytes(frame)
 
 
-def _unpacked(frame: bytes, size: int) -> list[Any]:
-    if len(frame) != size:
-        raise ValueError("truncated ACL state")
-    unpacker = msgpack.Unpacker(use_list=False, max_buffer_size=_MAX_FRAME_BYTES)
-    unpacker.feed(frame)
-    rows = []
-    end = 0  # after the loop, tell() would also count the fields of an incomplete record
-    try:
-        for row in unpacker:
-            rows.append(row)
-            end = unpacker.tell()
-    except (ValueError, msgpack.UnpackException) as error:
-        raise ValueError(f"invalid ACL state: {str(error) or type(error).__name__}") from None
-    if end != size:
-        raise ValueError("invalid ACL state: an object is truncated")
-    return rows
+class _TableBuilder:
+    """Builds a table from frames, and validates each record before it decodes the next one."""
+
+    def __init__(self) -> None:
+        self._table = Table()
+        self._policy_count: int | None = None  # None until the header is read
+        self._secrets: set[str] = set()
+
+    def add_frame(self, frame: bytes) -> Slices[None]:
+        reader = RecordReader("ACL", max_bytes=_MAX_FRAME_BYTES, max_values=_RECORD_VALUES)
+        for row in reader.read(frame):
+            policies, tokens = self._table.policies, self._table.tokens
+            if self._policy_count is None:
+                self._table, self._policy_count = _header(row)
+            elif len(policies) < self._policy_count:
+                policy = _policy(row)
+                yield from _insert(policies, policy.name, policy, POLICY_SLICE)
+            else:
+                token = _token(row)
+                if token.secret in self._secrets:
+                    raise ValueError("invalid ACL state: two tokens have the same secret")
+                self._secrets.add(token.secret)
+                yield from _insert(tokens, token.accessor, token, SLICE)
+        reader.finish()
+
+    def finish(self) -> Table:
+        count, found = self._policy_count or 0, len(self._table.policies)
+        if found != count:
+            raise ValueError(f"invalid ACL state: the header's policy count is {count}, but found {found}")
+        return self._table
 
 
-def _table(rows: list[Any]) -> Slices[Table]:
-    if not rows:
-        return Table()
-    match rows[0]:
-        case (format, int(bootstrap_index), int(tokens_index), int(policies_index), int(count)) if format == _FORMAT:
-            policies = yield from in_slices(_policy, rows[1 : 1 + count], POLICY_SLICE)
-            tokens = yield from in_slices(_token, rows[1 + count :])
-        case _:
-            raise ValueError(f"invalid ACL state: expected format {_FORMAT}")
-    if len(policies) != count:
-        raise ValueError(f"invalid ACL state: the header's policy count is {count}, but found {len(policies)}")
-    if len({token.secret for token in tokens}) != len(tokens):
-        raise ValueError("invalid ACL state: two tokens have the same secret")
-    by_name = {policy.name: policy for policy in policies}
-    by_accessor = {token.accessor: token for token in tokens}
-    if len(by_name) != len(policies) or len(by_accessor) != len(tokens):
+def _insert(records: dict[str, T], key: str, record: T, slice_size: int) -> Slices[None]:
+    if key in records:
         raise ValueError("invalid ACL state: duplicate policy name or token accessor")
-    return Table(bootstrap_index, tokens_index, policies_index, by_name, by_accessor)
+    if records and len(records) % slice_size == 0:
+        yield
+    records[key] = record
+
+
+def _header(row: Any) -> tuple[Table, int]:
+    """Return an empty table with the header's indexes, and the number of policies."""
+    match row:
+        case (format, int(bootstrap_index), int(tokens_index), int(policies_index), int(count)) if format == _FORMAT:
+            return Table(bootstrap_index, tokens_index, policies_index), count
+    raise ValueError(f"invalid ACL state: expected format {_FORMAT}")
 
 
 def _policy(row: Any) -> Policy:

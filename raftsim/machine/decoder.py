@@ -14,7 +14,7 @@ import msgpack
 
 from raftsim.machine.value_count import FORMATS, MAX_VALUES, check_value_count
 
-_SHORT_ARRAY: Final = 1024  # enough for a full Append, while nested incomplete arrays allocate at most 8 MiB
+SHORT_ARRAY: Final = 1024  # enough for a full Append, while nested incomplete arrays allocate at most 8 MiB
 _READ_BYTES: Final = 16 << 10
 _EMPTY_ARRAY: Final = b"\x90"
 _EMPTY_MAP: Final = b"\x80"
@@ -31,7 +31,7 @@ def decode(data: bytes, is_frame: bool = False) -> Any:
     else:
         try:
             return msgpack.unpackb(
-                data, use_list=False, max_array_len=_SHORT_ARRAY, max_ext_len=0, ext_hook=_reject_extension
+                data, use_list=False, max_array_len=SHORT_ARRAY, max_ext_len=0, ext_hook=_reject_extension
             )
         except ValueError:  # The data may still be valid, if its arrays are as long as they claim.
             _check_complete(data)

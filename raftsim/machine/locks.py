@@ -14,6 +14,7 @@ import msgpack
 
 from raftsim.machine import decoder
 from raftsim.machine.base import InvalidRequest, Machine, Slices
+from raftsim.machine.record_reader import RecordReader
 from raftsim.machine.sessions import Sessions
 
 MAX_LOCKS: Final = 100_000
@@ -120,25 +121,29 @@ def _parts(index: int, rows: list[tuple[str, str, int]]) -> Iterator[bytes]:
 
 def _unpack(state: Iterable[bytes]) -> Slices[tuple[int, dict[str, Lock]]]:
     """Unpack the last index and the locks, one part per slice. Raises ValueError if `state` is invalid."""
-    unpacker = msgpack.Unpacker(use_list=False)
-    objects: list[object] = []
-    size = 0
-    end = 0  # the offset after the last complete record
+    reader = RecordReader("lock service")
+    index: int | None = None
+    unread = 0
+    locks: dict[str, Lock] = {}
     for part in state:
-        size += len(part)
-        unpacker.feed(part)
-        try:
-            for record in unpacker:
-                objects.append(record)
-                end = unpacker.tell()
-        except (ValueError, msgpack.exceptions.UnpackException):
-            raise ValueError("invalid lock service state") from None
+        for record in reader.read(part):
+            if index is None:
+                index, unread = _header(record)
+            else:
+                name, owner, token = _row(record)
+                locks[name] = Lock(owner, token)
+                unread -= 1
         yield
-    if end != size:
-        raise ValueError("invalid lock service state: a record is truncated")
-    match objects:
-        case [(kind, format, int(index), int(count)), *rows] if (kind, format) == _HEADER and count == len(rows):
-            return index, {name: Lock(owner, token) for name, owner, token in map(_row, rows)}
+    reader.finish()
+    if index is None or unread:
+        raise ValueError("invalid lock service state")
+    return index, locks
+
+
+def _header(plain: object) -> tuple[int, int]:
+    match plain:
+        case (kind, format, int(index), int(count)) if (kind, format) == _HEADER:
+            return index, count
     raise ValueError("invalid lock service state")
 
 

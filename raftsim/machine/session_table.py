@@ -14,13 +14,13 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-import msgpack
-
 from raftsim.machine.base import Slices
 from raftsim.machine.packing import pack
+from raftsim.machine.record_reader import RecordReader, is_packed
 
 MAX_NUMBER: Final = (1 << 63) - 1
 FIRST_BOUND_ID: Final = 1 << 61  # IDs that are bound to a history range from here to twice this; lower IDs are indexes
+MAX_SESSION_BYTES: Final = 101 << 20  # Earlier releases can read a result of up to 100 MiB.
 
 _USED_FLAG: Final = 2 * FIRST_BOUND_ID
 _KIND: Final = "sessions"
@@ -101,10 +101,19 @@ def unpack_table(pieces: Iterator[bytes], limits: Limits) -> Slices[tuple[dict[i
 
     Raises ValueError if `pack_table` couldn't have produced the bytes.
     """
-    # Limit array and string lengths to the maximum valid values, so that a corrupt length can't cause a huge
-    # allocation.
-    reader = _Reader(pieces, longest=max(limits.results, 16))
-    match reader.next():
+    longest = max(limits.results, 16)
+    reader = RecordReader(
+        _KIND,
+        max_bytes=MAX_SESSION_BYTES + limits.result_bytes,
+        max_values=6 + 3 * longest,  # the row and its five fields, and a pair for each result
+        max_array_len=longest,
+        max_map_len=0,
+        max_ext_len=0,
+        max_str_len=longest,
+    )
+    records = _records(reader, pieces)
+    header = next(records)
+    match header:
         case (kind, version, int(count)) if kind == _KIND and version == _FORMAT and 0 <= count <= limits.sessions:
             sessions: dict[int, Session] = {}
         case _:
@@ -112,7 +121,11 @@ def unpack_table(pieces: Iterator[bytes], limits: Limits) -> Slices[tuple[dict[i
             raise ValueError(f"not a raftsim state (expected {expected}); it may have come from Nomad")
     last_used = 0
     for _ in range(count):
-        id, session = _session(reader.next())
+        id, session = _session(next(records))
+        for result in session.results.values():
+            is_valid = yield from is_packed(result)
+            if not is_valid:
+                raise ValueError("malformed session results")
         if session.used <= last_used or id in sessions:
             raise ValueError(f"sessions out of order: {id}")
         last_used = session.used
@@ -121,35 +134,11 @@ def unpack_table(pieces: Iterator[bytes], limits: Limits) -> Slices[tuple[dict[i
     return sessions, reader.rest()
 
 
-class _Reader:
-    """Reads MessagePack objects from pieces of bytes, without consuming more pieces than it needs."""
-
-    def __init__(self, pieces: Iterator[bytes], longest: int) -> None:
-        self._pieces = pieces
-        self._fed = 0
-        self._unpacker = msgpack.Unpacker(
-            use_list=False, max_array_len=longest, max_map_len=0, max_ext_len=0, max_str_len=longest
-        )
-
-    def next(self) -> Any:
-        while True:
-            try:
-                for value in self._unpacker:  # Iteration stops at an incomplete object.
-                    return value
-            except (ValueError, msgpack.UnpackException) as error:
-                raise ValueError(f"invalid {_KIND} state: {str(error) or type(error).__name__}") from None
-            piece = next(self._pieces, None)
-            if piece is None:
-                raise ValueError(f"truncated {_KIND} state")
-            self._fed += len(piece)
-            self._unpacker.feed(piece)
-
-    def rest(self) -> bytes:
-        """Return the buffered bytes that follow the last object.
-
-        The size must be exact, because the pure-Python msgpack raises an error on a longer read.
-        """
-        return bytes(self._unpacker.read_bytes(self._fed - self._unpacker.tell()))
+def _records(reader: RecordReader, pieces: Iterator[bytes]) -> Iterator[Any]:
+    """Yield records without consuming more pieces than they need. Raises ValueError when the pieces run out."""
+    for piece in pieces:
+        yield from reader.read(piece)
+    raise ValueError(f"truncated {_KIND} state")
 
 
 def _session(row: Any) -> tuple[int, Session]:
@@ -165,17 +154,9 @@ def _results(pairs: tuple[Any, ...], last_sequence: int) -> tuple[dict[int, byte
     results: dict[int, bytes] = {}
     for pair in pairs:
         match pair:
-            case (sequence, bytes(result)) if is_number(sequence) and sequence > last_sequence and _is_packed(result):
+            case (sequence, bytes(result)) if is_number(sequence) and sequence > last_sequence:
                 results[sequence] = result
                 last_sequence = sequence
             case _:
                 raise ValueError("malformed session results")
     return results, sum(map(len, results.values()))
-
-
-def _is_packed(data: bytes) -> bool:
-    try:
-        msgpack.unpackb(data)
-    except (ValueError, msgpack.UnpackException):
-        return False
-    return True

@@ -27,11 +27,11 @@ FORMATS: Final = (
 
 
 class TooManyValues(ValueError):
-    """The data declares more than MAX_VALUES values."""
+    """The data declares more values than the limit."""
 
 
-def check_value_count(data: bytes) -> None:
-    """Raise TooManyValues if `data` exceeds MAX_VALUES, or ValueError if a container is incomplete."""
+def check_value_count(data: bytes | bytearray, limit: int = MAX_VALUES) -> None:
+    """Raise TooManyValues if `data` exceeds `limit`, or ValueError if a container is incomplete."""
     offset = 0
     total = 0
     unread = 1
@@ -39,8 +39,8 @@ def check_value_count(data: bytes) -> None:
         while unread:
             total += unread
             batch, unread = unread, 0
-            if total > MAX_VALUES:
-                raise TooManyValues(f"too many values: the limit is {MAX_VALUES}")
+            if total > limit:
+                raise TooManyValues(f"too many values: the limit is {limit}")
             for _ in range(batch):
                 values_per_item, length, width = FORMATS[data[offset]]
                 offset += 1

@@ -8,14 +8,13 @@ identical bytes.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import astuple, dataclass
 from typing import Any, Final
 
-import msgpack
-
 from raftsim.machine.base import Lease, Slices
 from raftsim.machine.packing import pack
+from raftsim.machine.record_reader import RecordReader
 from raftsim.machine.variable_types import LockData, VariableData
 
 MAX_ITEMS_BYTES: Final = 64 << 10  # total size of one variable's keys and values
@@ -107,11 +106,18 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
 
     Raises ValueError if `pack_state` couldn't have produced the bytes.
     """
+    variables: list[Variable] = []
+    index = yield from scan_state(state, variables.append)
+    return index, variables
+
+
+def scan_state(state: Iterable[bytes], visit: Callable[[Variable], None]) -> Slices[int]:
+    """Like `unpack_state`, but pass each variable to `visit` instead of keeping it, and return only the last index."""
     objects = _unpack_objects(state)
     while (header := next(objects, None)) is _PAUSE:
         yield
     index, count = _parse_header(header)
-    variables: list[Variable] = []
+    found = 0
     last_key: Key | None = None
     for plain in objects:
         if plain is _PAUSE:
@@ -121,11 +127,12 @@ def unpack_state(state: Iterable[bytes]) -> Slices[tuple[int, list[Variable]]]:
         key = (variable.namespace, variable.path)
         if last_key is not None and key <= last_key:
             raise ValueError(f"variables out of order: {key} after {last_key}")
-        variables.append(variable)
+        visit(variable)
+        found += 1
         last_key = key
-    if len(variables) != count:
-        raise ValueError(f"the header's variable count is {count}, but found {len(variables)}")
-    return index, variables
+    if found != count:
+        raise ValueError(f"the header's variable count is {count}, but found {found}")
+    return index
 
 
 def count_variables(state: Iterable[bytes]) -> int:
@@ -145,32 +152,14 @@ def _parse_header(header: Any) -> tuple[int, int]:
 
 def _unpack_objects(state: Iterable[bytes]) -> Iterator[Any]:
     """Yield the unpacked objects, with _PAUSE between slices."""
-    # Limit lengths to the maximum valid values, so that a corrupt length can't cause a huge allocation. A state never
-    # contains extension types.
-    unpacker = msgpack.Unpacker(
-        use_list=False,
-        max_buffer_size=4 * _PART_BYTES,
-        max_str_len=MAX_ITEMS_BYTES,
-        max_map_len=MAX_ITEMS_BYTES,
-        max_array_len=16,
-        max_bin_len=0,
-        max_ext_len=0,
+    reader = RecordReader(
+        _KIND, max_str_len=MAX_ITEMS_BYTES, max_map_len=MAX_ITEMS_BYTES, max_array_len=16, max_bin_len=0, max_ext_len=0
     )
-    fed = 0
-    try:
-        for part in state:
-            fed += len(part)
-            for start in range(0, len(part), _SLICE_BYTES):
-                unpacker.feed(part[start : start + _SLICE_BYTES])
-                yield from unpacker
-                yield _PAUSE
-        # This raises if an object is incomplete. The pure-Python msgpack also raises if asked for more bytes than
-        # remain.
-        rest = unpacker.read_bytes(fed - unpacker.tell())
-    except (ValueError, msgpack.UnpackException) as error:
-        raise ValueError(f"invalid or truncated state: {str(error) or type(error).__name__}") from None
-    if rest:
-        raise ValueError("truncated state")
+    for part in state:
+        for start in range(0, len(part), _SLICE_BYTES):
+            yield from reader.read(part[start : start + _SLICE_BYTES])
+            yield _PAUSE
+    reader.finish()
 
 
 def _variable(plain: Any, last_index: int) -> Variable:

@@ -47,6 +47,7 @@ def test_table_larger_than_the_frame_limit_can_be_restored() -> None:
     [
         (frame((0, 2, 3, 4, 0)), "expected format"),
         (frame((2, 2, 3, 4, 0)), "expected format"),
+        (frame(), "empty"),
         (frame(HEADER), "policy count"),
         (frame((1, 2, 3, 4, 2), POLICY, POLICY), "duplicate"),
         (frame(HEADER, POLICY, TOKEN, ("accessor", "other", *TOKEN[2:])), "duplicate"),

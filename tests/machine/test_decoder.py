@@ -48,11 +48,8 @@ ENTRY_POINTS = {
 }
 # The number of direct uses of msgpack's decoders in each server or client file. All of them read stored data.
 STORED_DATA_DECODERS = {
-    "machine/acl_records.py": 1,
-    "machine/locks.py": 1,
-    "machine/session_table.py": 2,
+    "machine/record_reader.py": 4,
     "machine/sessions.py": 1,
-    "machine/variable_records.py": 1,
     "server/storage/log_records.py": 1,
     "server/storage/segment.py": 1,
     "server/storage/snapshot_file.py": 1,
