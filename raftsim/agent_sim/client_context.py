@@ -25,18 +25,3 @@ class ClientContext:
     def http(self, **options: Any) -> aiohttp.ClientSession:
         # Despite its name, this resolver just calls the event loop. If aiodns is installed, the default one doesn't.
         return aiohttp.ClientSession(connector=aiohttp.TCPConnector(resolver=aiohttp.ThreadedResolver()), **options)
-
-
-async def send_once(request: aiohttp.ClientRequest, handler: aiohttp.ClientHandlerType) -> aiohttp.ClientResponse:
-    """A middleware that keeps aiohttp from resending a PUT or DELETE, which could apply a write twice."""
-    try:
-        return await handler(request)
-    except aiohttp.ClientConnectorError:
-        raise
-    except (aiohttp.ClientOSError, aiohttp.ServerDisconnectedError) as error:
-        raise aiohttp.ClientConnectionError(str(error)) from error
-    except AttributeError as error:
-        # On Python 3.12 and later, aiohttp reads from a released connection if an upload fails immediately.
-        if (error.obj, error.name) != (None, "read"):
-            raise
-        raise aiohttp.ClientConnectionError("the connection broke before the upload") from error

@@ -12,7 +12,8 @@ Its limits are in `node_settings.py`. The other modules are grouped by subject:
   `graceful_leave.py`
 - membership: `member_records.py` gathers the evidence from `reachability.py` and `server_health.py`,
   `membership_planner.py` decides, and `autopilot.py` acts. `joining.py` is the joining server's side.
-- the leader's other work: `lock_expiry.py`, `token_expiry.py`, `root_key_activation.py`, `initial_config.py`
+- the leader's other work: `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
+  `root_key_activation.py`, `initial_config.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`
 - observability: `node_view.py`, `status_types.py`, `raft_status.py`, `latency_samples.py`, `change_events.py`,
   `secret_filter.py`, `committed_configurations.py`, `transfer_meter.py`, `transfer_text.py`

@@ -18,6 +18,7 @@ from raftsim.machine.autopilot_config import WithAutopilot
 from raftsim.machine.base import Listener, Machine, lease_keeping, leasing
 from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.sessions import Sessions
+from raftsim.machine.standard import is_standard
 from raftsim.raft.end_of_turn import has_output
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Restored, SnapshotMeta
 from raftsim.raft.messages import Append, AppendReply, InstallReply, Message, VoteReply
@@ -55,6 +56,7 @@ from raftsim.server.reachability import Reachability
 from raftsim.server.read_requests import LocalHandlers
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import REFUSED, Outcome, Relay, RelayReply, Request
+from raftsim.server.restore_expiry import RestoreExpiry
 from raftsim.server.rolling_upgrades import OldProtocolMachine, UpgradeGate
 from raftsim.server.root_key_activation import RootKeyActivation
 from raftsim.server.roster import Roster
@@ -111,6 +113,7 @@ class Node:
         self.messages_after_sync: deque[tuple[int, float, list[Message]]] = deque()
         self.links = PeerLinks(self.raft, network)
         self.urgent_heartbeats = UrgentHeartbeats(self.raft, network)
+        self.has_standard_machine = is_standard(machine)
         locks = leasing(machine)
         lease_keeper = lease_keeping(machine)
         self.replay = machine.replay if isinstance(machine, Sessions) else None
@@ -171,6 +174,7 @@ class Node:
             observe=self._observe,
         )
         self.lock_expiry = LockExpiry(self.raft, locks, machine, clock, self.router.submit_decision)
+        self.restore_expiry = RestoreExpiry(self.restore_buffer, self.router.submit_decision)
         self.token_expiry = TokenExpiry(acl_machine, clock, self.router.submit_decision)
         self.root_key_activation = RootKeyActivation(acl_machine, clock, self.router.submit_decision)
 
@@ -309,6 +313,7 @@ class Node:
             self.initial_config.tick(raft.term)
             self.autopilot.tick(now)
             self.lock_expiry.tick(now)
+            self.restore_expiry.tick(now)
             self.token_expiry.tick(now)
             self.root_key_activation.tick(now)
         if self.applied_index < self.apply_to and raft.restore is None:

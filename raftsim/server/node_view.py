@@ -80,6 +80,11 @@ class NodeView:
         """Return whether this server's settings include an initial "autopilot" or "scheduler" configuration."""
         return self._node.initial_config.has(name)
 
+    @property
+    def has_standard_machine(self) -> bool:
+        """Whether this server runs the default state machine, rather than a custom one."""
+        return self._node.has_standard_machine
+
     def initial_servers(self) -> tuple[tuple[str, str], ...]:
         """Return the (ID, address) pairs of the cluster's initial servers, or () once entry 1 has been compacted."""
         log = self._node.raft.log
@@ -177,6 +182,7 @@ class NodeParts(Protocol):
     initial_config: InitialConfig
     latencies: LatencySamples
     continuity: WithContinuity
+    has_standard_machine: bool
     applied_index: int
     durable_seq: int
 

@@ -11,6 +11,7 @@ Invariants:
 - The buffer's contents depend only on the log.
 - The buffer is bounded in both bytes and entries, regardless of what was proposed.
 - No snapshot is taken while the buffer holds parts (see `Compaction`), so snapshots don't need to include it.
+  The leader aborts an abandoned restore, so that snapshots resume (restore_expiry.py).
 """
 
 from __future__ import annotations
@@ -30,11 +31,13 @@ PART_BYTES: Final = 1 << 20
 # These two limits affect how servers apply the log, so they must never change between versions.
 MAX_BYTES: Final = 256 << 20  # maximum size of a restored state
 MAX_ENTRIES: Final = 1 << 18  # maximum span from the first step to the last, counting all entries in between
+INVALID_STATE: Final = "invalid state for this state machine: "
 _ATTEMPTS: Final = 3
 
 _BEGIN: Final = 0
 _PART: Final = 1
 _END: Final = 2
+_ABORT: Final = 3  # Every release discards the restore at a step of any other kind, so this needs no upgrade gate.
 
 Step = RestoreStep | Command
 
@@ -59,6 +62,10 @@ class RestoreBuffer:
         if self._restore_id and index >= self._restore_id + MAX_ENTRIES:
             self.forget()
         return self._restore_id > 0 or self._replacing is not None
+
+    def progress(self) -> tuple[int, int] | None:
+        """Return the restore's ID and its number of parts so far, or None if no restore is waiting for a step."""
+        return (self._restore_id, len(self._parts)) if self._restore_id else None
 
     def forget(self) -> None:
         """Discard the restore because it has completed, been abandoned, or been superseded by a snapshot.
@@ -133,7 +140,7 @@ class RestoreBuffer:
             self.replaced = index
             refusal = ""
         except ValueError as error:
-            refusal = f"invalid state for this state machine: {error}"
+            refusal = f"{INVALID_STATE}{error}"
         else:
             return None
         self._replacing = None
@@ -185,6 +192,11 @@ def restore_steps(
         return end_outcome
     result = RestoreStep.value_of(end_outcome)
     return _refused_outcome(end_outcome) if result["refused"] else Outcome(OK, {"index": result["index"]})
+
+
+def abort_step(restore_id: int) -> RestoreStep:
+    """Return the step that discards a restore. It has no effect if that restore has ended or been superseded."""
+    return _step(_ABORT, restore_id)
 
 
 def _retry_until_known(step: Step) -> Generator[Step, Outcome, Outcome]:

@@ -13,9 +13,10 @@ from typing import Final
 import aiohttp
 
 from raftsim.agent.acl_settings import RESET_FILE
-from raftsim.agent_sim.client_context import ClientContext, send_once
+from raftsim.agent_sim.client_context import ClientContext
 from raftsim.agent_sim.disk import SERVER_DIR
 from raftsim.agent_sim.world import AgentWorld
+from raftsim.http.send_once import send_once
 from raftsim.scenario.live.server_links import SETTINGS, ServerLinks
 from raftsim.scenario.model.operator_calls import OUTCOME, Call, Reply, outcome_of
 from raftsim.scenario.model.target import TargetError

@@ -10,7 +10,7 @@ from urllib.parse import parse_qsl
 import aiohttp
 from aiohttp.http_exceptions import ContentEncodingError
 
-from raftsim.agent_sim.client_context import ClientContext, send_once
+from raftsim.agent_sim.client_context import ClientContext
 from raftsim.bughunt.agent_swarm.oracle import archives, operator_checks, status_checks
 from raftsim.bughunt.agent_swarm.oracle.http_checks import check_response, outcome_of, parsing
 from raftsim.bughunt.agent_swarm.oracle.reply import Reply
@@ -18,6 +18,7 @@ from raftsim.bughunt.agent_swarm.oracle.request_style import Style
 from raftsim.bughunt.agent_swarm.oracle.results import RESPONSES
 from raftsim.bughunt.agent_swarm.oracle.truth import Call, Truth
 from raftsim.bughunt.agent_swarm.oracle.writes import Requested
+from raftsim.http.send_once import send_once
 from raftsim.server.requests import REFUSED
 
 _PLAIN: Final = Style()
