@@ -97,6 +97,8 @@ def member_of(name: str | None = "n1.global", **changes: Any) -> dict[str, Any]:
 class FakeNode(NodeView):
     """Reads its facts from a `FakeAgent`."""
 
+    has_standard_machine = False
+
     def __init__(self, agent: FakeAgent) -> None:
         self._agent = agent
 

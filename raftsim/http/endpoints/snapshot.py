@@ -22,9 +22,10 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER
-from raftsim.server.operator_restore import MAX_BYTES, Step, restore_steps
+from raftsim.server.operator_restore import INVALID_STATE, MAX_BYTES, Step, restore_steps
 from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState
 from raftsim.server.storage import snapshot_archive
+from raftsim.server.storage.archive_content import check_state
 from raftsim.server.storage.archive_meta import CANNOT_RESTORE, ArchiveError
 from raftsim.server.storage.snapshot_archive import archived_state, check_archive
 
@@ -115,6 +116,8 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
     try:
         meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
         meta.check(size)
+        if info.node.has_standard_machine:  # A custom state machine can only validate a state by restoring it.
+            await _check_state(work, file)
         state = archived_state(file)
         same_history = bool(meta.history_id) and meta.history_id == info.history_id
         steps = restore_steps(
@@ -129,6 +132,14 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
     if outcome.reason == INVALID:
         return text_response(500, f"{_FAILED}{CANNOT_RESTORE}{outcome.detail}")
     return failure_response(outcome)
+
+
+async def _check_state(work: BackgroundWork, file: BinaryIO) -> None:
+    """Raise ArchiveError if the state is invalid, so that it never reaches the log."""
+    try:
+        await work.in_slices(check_state(archived_state(file)))
+    except ValueError as error:
+        raise ArchiveError(f"{CANNOT_RESTORE}{INVALID_STATE}{error}") from None
 
 
 def _min_index(query: Query) -> int:

@@ -1,4 +1,4 @@
-"""Listings of the state in an archive, either as counts and sizes or as plain data."""
+"""Reads the state in an archive, to validate it or to list it as counts and sizes or as plain data."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ from raftsim.machine.acl_records import Table
 from raftsim.machine.acl_records import pack_table as pack_access
 from raftsim.machine.acl_records import unpack_table as unpack_access
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
-from raftsim.machine.base import run_to_completion
+from raftsim.machine.base import Slices, run_to_completion
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.session_table import Limits, Session, pack_table, pieces_of, unpack_table
-from raftsim.machine.variable_records import count_variables, unpack_state
+from raftsim.machine.variable_records import count_variables, scan_state, unpack_state
 
 UNKNOWN: Final = "State"
 
@@ -26,6 +26,12 @@ class Stat:
     name: str
     count: int
     size: int
+
+
+def check_state(state: Iterable[bytes]) -> Slices[None]:
+    """Raise ValueError if the default state machine would reject `state`. The variables aren't kept in memory."""
+    _, rest = yield from _split_in_slices(state)
+    yield from scan_state(rest, lambda _: None)
 
 
 def stats(state: Iterable[bytes], size: int) -> list[Stat]:
@@ -91,11 +97,15 @@ def split_state(state: Iterable[bytes]) -> tuple[OuterState, Iterable[bytes]]:
 
     Raises ValueError if the state isn't in raftsim's format.
     """
-    access, rest = run_to_completion(unpack_access(state))
+    return run_to_completion(_split_in_slices(state))
+
+
+def _split_in_slices(state: Iterable[bytes]) -> Slices[tuple[OuterState, Iterable[bytes]]]:
+    access, rest = yield from unpack_access(state)
     autopilot, rest = AUTOPILOT.split_snapshot(rest)
     scheduler, rest = SCHEDULER.split_snapshot(rest)
     pieces = pieces_of(rest)
-    sessions, leftover = run_to_completion(unpack_table(pieces, Limits()))
+    sessions, leftover = yield from unpack_table(pieces, Limits())
     return OuterState(access, autopilot, scheduler, sessions), chain([leftover], pieces)
 
 

@@ -21,6 +21,7 @@ from raftsim.http.endpoints import snapshot
 from raftsim.http.http_server import HttpServer
 from raftsim.machine.acl_records import MANAGEMENT
 from raftsim.machine.continuity import prepare_restore_command
+from raftsim.machine.standard import standard_machine
 from raftsim.network.limits import HttpLimits
 from raftsim.raft.config import of
 from raftsim.raft.log import SnapshotMeta
@@ -40,7 +41,7 @@ from raftsim.server.requests import (
 )
 from raftsim.server.storage import file_system
 from tests.http.contract import REFUSED, TEXT, UNKNOWN, Case, check, names
-from tests.http.fakes import PATIENCE_S, Client, FakeAgent, Reply, ok, refused, unknown
+from tests.http.fakes import PATIENCE_S, Client, FakeAgent, FakeNode, Reply, ok, refused, unknown
 from tests.http.test_responder import REGIONS, rest
 from tests.network.helpers import eventually
 from tests.server.storage.craft import archive, members, meta
@@ -224,6 +225,23 @@ async def test_archive_with_index_zero_is_rejected(server: HttpServer, agent: Fa
     assert reply.status[9:12] == "500"
     assert b"the snapshot is empty" in reply.body
     assert restored_state(agent) == b""
+    await client.close()
+
+
+async def test_only_a_valid_state_reaches_the_log(
+    server: HttpServer, agent: FakeAgent, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(FakeNode, "has_standard_machine", True)
+    agent.outcome = accepted()
+    valid = b"".join(standard_machine().snapshot())
+    client = await Client.connect(server.port)
+    for invalid in (b"junk", valid[:-1], valid + b"\x80"):
+        client.send(sized(archive(invalid)))
+        assert b"invalid state for this state machine" in (await client.reply()).body
+    assert agent.asked == [ReadMembership()] * 3
+    client.send(sized(archive(valid)))
+    assert (await client.reply()).status == "HTTP/1.1 200 OK"
+    assert restored_state(agent) == valid
     await client.close()
 
 
