@@ -24,6 +24,8 @@ CONFIG_SIZE: Final = 1024  # minimum size of a configuration for the purpose of 
 # practically impossible.
 INCARNATIONS: Final = 1 << 48
 
+EntryId = tuple[int, int]  # an entry's (term, index)
+
 
 class Log:
     def __init__(self, entries: Sequence[Entry], base_index: int = 0, base_term: int = 0) -> None:
@@ -168,6 +170,9 @@ class Restored:
 
     `incarnation` is the random number that identifies this disk (disk_incarnation.py). A disk without one (0) is
     treated as a founder's disk.
+
+    `commit` is a commit index that covers the snapshot and everything that the server has ever applied. Only a clean
+    shutdown stores one, so it's None after a crash.
     """
 
     hard: HardState = field(default_factory=HardState)
@@ -176,6 +181,7 @@ class Restored:
     base_term: int = 0
     snapshot: SnapshotMeta | None = None
     incarnation: int = 0
+    commit: int | None = None
 
 
 def bootstrapped(config: Config) -> Restored:

@@ -20,5 +20,6 @@ The server handles disk faults as follows:
     newer format or unrecognized file           Startup fails.
     corrupt or truncated snapshot               It's reported, and an older snapshot plus the log is used instead.
                                                 If that isn't possible, startup fails.
+    corrupt or unwritable commit marker         The next start proceeds as it does after a crash.
     partially saved or received snapshot        It's removed. A received one is also reported.
 """

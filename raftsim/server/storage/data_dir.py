@@ -17,7 +17,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from raftsim.raft.log import Restored, SnapshotMeta
+from raftsim.raft.log import EntryId, Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.history import History
 from raftsim.server.initial_disks import InitialDisks, with_disk
@@ -150,6 +150,10 @@ class DataDir:
     def refuse(self, reason: str) -> StorageError:
         """Make every future startup fail with `reason`, and return the error that it will raise."""
         return self._wal.refuse(reason)
+
+    def store_commit(self, commit: EntryId) -> None:
+        """Durably store `Restored.commit` for the next start. Call this after the last append. Raises StorageError."""
+        self._wal.store_commit(commit)
 
     def close(self) -> None:
         self._wal.close()

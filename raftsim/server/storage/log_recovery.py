@@ -34,7 +34,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 
 from raftsim.raft.log import Restored
-from raftsim.server.storage import durable_end
+from raftsim.server.storage import commit_marker, durable_end
 from raftsim.server.storage.durable_end import End
 from raftsim.server.storage.errors import REMEDY, LogRefused, StorageError
 from raftsim.server.storage.files import TEMPORARY, Directory
@@ -80,6 +80,8 @@ def read_log(directory: Directory, snapshots: Snapshots, segment_bytes: int = SE
     for _, corruption in snapshots.damaged:
         content.notes.append(f"{corruption}; recovering from older data and the log instead")
     _reconcile_with_snapshot(restored)
+    if content.image is not None:
+        restored.commit = _stored_commit(directory, content.image, restored)
     return content
 
 
@@ -89,6 +91,8 @@ def settle(directory: Directory, content: DiskContent) -> Segment | None:
     The last frame may exist only in the page cache, if its writer was killed before the sync or the sync failed. After
     a failed sync, the kernel may mark the page as clean, in which case another sync would do nothing. That's why the
     frame is rewritten.
+
+    The temporary files include the commit marker, whose removal must be durable before the server applies anything.
     """
     for name in directory.names():
         if name.endswith(TEMPORARY) and name != durable_end.FILE:
@@ -178,6 +182,17 @@ def _replay(image: Image, restored: Restored) -> None:
             raise image.damaged(str(error), image.last) from None
         except NotCovered as error:
             raise NotCovered(f"{image.path}: the log restarts at offset {image.last}, but {error}") from None
+
+
+def _stored_commit(directory: Directory, last: Image, restored: Restored) -> int | None:
+    """Return the commit index from a clean shutdown, if there is one and the recovered data reaches it."""
+    marker = commit_marker.read(directory, last.number, last.offset)
+    if marker is None:
+        return None
+    term, index = marker
+    if restored.snapshot is not None and index <= restored.snapshot.index:
+        return restored.snapshot.index  # a leader's snapshot can become durable during the shutdown
+    return index if _term_at(restored, index) == term else None
 
 
 def _term_at(restored: Restored, index: int) -> int | None:
