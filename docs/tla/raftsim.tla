@@ -21,7 +21,7 @@ RaftsimPersistState(i) ==
         currentTerm |-> synced.term, votedFor |-> synced.vote, log |-> synced.log,
         commitIndex |-> commitIndex[i], config |-> config[i]]]
 
-\* An unsynced term, vote, or entry may or may not survive a restart. The commit index is lost, as it is in raft.tla,
+\* An unsynced term, vote, or entry may or may not survive a restart. A crash loses the commit index, as in raft.tla,
 \* whereas etcd persists it. The server reapplies its log, starting from one of the configurations in that log.
 RaftsimRestart(i) ==
     LET synced == durableState[i]

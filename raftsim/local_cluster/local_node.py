@@ -49,6 +49,7 @@ _RAFT_FILES: Final = (
     "peers.info",
     "recovering",
     "recovering.tmp",
+    "commit-index.tmp*",
     "durable-end.tmp*",
     f"{_NUMBER}.wal*",
     f"{_NUMBER}-*.snap*",

@@ -1,34 +1,38 @@
 """Tracks whether a server has caught up since it started.
 
-The commit index isn't stored, so a restarted server has only its snapshot's state until a leader tells it which entries
-are committed. A wiped server has even less. Neither may save that state as a backup, or serve it while it knows of
-later writes. However, an empty server that hasn't heard from a leader looks the same as a new cluster's server, so it
-serves stale reads from its empty state.
+A server starts with only its snapshot's state, and a wiped server has even less. Until it has caught up, it must not
+serve that state, save it as a backup, or check tokens against it. However, an empty server that hasn't heard from a
+leader looks the same as a new cluster's server, so it serves stale reads from its empty state.
 
-Invariant: a server that has caught up has applied every entry that it applied before it started. An entry that an
-earlier leader committed precedes every entry of the current leader's term. An entry that the current leader committed
-is covered by the commit index in its next Append.
+Invariant: a server that has caught up has applied every entry that it applied before it started. There are two ways to
+find an entry that's late enough:
+
+- A clean shutdown stores one. After a crash, nothing on the disk will do, not even the end of the log, because a
+  follower applies committed entries before they're durable on its own disk.
+- A leader reveals one. An entry that an earlier leader committed precedes every entry of the current leader's term. An
+  entry that the current leader committed is covered by the commit index in its next Append.
 """
 
 from __future__ import annotations
 
-from raftsim.raft.log import COMMAND, RESTORE_STEP
+from raftsim.raft.log import EntryId
 from raftsim.raft.messages import Append
 from raftsim.raft.raft import Raft
 
 
 class CatchUp:
-    """Compares the applied index with what the server stored before it started, and with its first leader's progress.
+    """Compares the applied index with `stored_commit` (see `Restored.commit`), or with the first leader's progress.
 
     Create it before the server handles any input.
     """
 
-    def __init__(self, raft: Raft) -> None:
-        self.target: tuple[int, int] | None = None  # the (term, index) to reach, or None until there's a leader
+    def __init__(self, raft: Raft, stored_commit: int | None) -> None:
         self._raft = raft
+        self._stored_commit = stored_commit or 0
         self._stored_end = (raft.log.last_term, raft.log.last_index)
-        self._last_stored_write = _last_write(raft)
         self._started_empty = raft.log.last_term == 0
+        self.target = self._entry_id(stored_commit) if stored_commit else None  # the position to reach, if it's known
+        self.is_complete = False  # whether the state includes everything that this server has ever applied
 
     def on_append(self, message: Append) -> None:
         """Learn the leader's commit index, unless the message is a heartbeat that leaves it out."""
@@ -42,24 +46,30 @@ class CatchUp:
             # The end of the stored log matters if the leader's message was delayed from before the restart.
             self.target = max((self._raft.term, commit), self._stored_end)
 
-    def is_complete(self, applied: int) -> bool:
-        """Return whether the state at `applied` includes everything that this server has ever applied."""
-        term = self._raft.log.term_at(applied)
-        return self.target is not None and term is not None and (term, applied) >= self.target
+    def on_applied(self, applied: int) -> None:
+        """Record the applied index at the end of a turn."""
+        if self._reaches_target(applied):
+            self.is_complete = True
 
-    def lacks_writes(self, applied: int) -> bool:
-        """Return whether the state at `applied` may lack writes that this server had before a restart or a wipe."""
-        if not self._started_empty or self.target is None:
-            return applied < self._last_stored_write and not self.is_complete(applied)
-        if self._raft.log.term_at(applied) is None:
-            # A leader's snapshot has replaced the log. The old state is still served while that snapshot is restored.
-            return applied <= self.target[1]
-        return not self.is_complete(applied)
+    @property
+    def may_be_rewound(self) -> bool:
+        """Whether the state may lack writes that this server had before a restart or a wipe."""
+        looks_new = self._started_empty and self.target is None
+        return not (self.is_complete or looks_new)
 
+    def commit_to_store(self) -> EntryId | None:
+        """Return a committed entry that covers everything this server has ever applied, or None if none is known.
 
-def _last_write(raft: Raft) -> int:
-    """Return the index of the last entry that changes the state, or the snapshot's index if that's later."""
-    for index in range(raft.log.last_index, raft.commit, -1):
-        if raft.log.slice(index - 1, index)[0].kind in (COMMAND, RESTORE_STEP):
-            return index
-    return raft.commit
+        Call this once the server has stopped. The entry is durable as soon as all submitted writes are.
+        """
+        # `raft.commit` may include entries that arrived after the last turn, and those will never be written.
+        index = max(self._raft.applying, self._stored_commit)
+        return self._entry_id(index) if self._reaches_target(index) else None
+
+    def _reaches_target(self, index: int) -> bool:
+        entry = self._entry_id(index)
+        return self.target is not None and entry is not None and entry >= self.target
+
+    def _entry_id(self, index: int) -> EntryId | None:
+        term = self._raft.log.term_at(index)
+        return None if term is None else (term, index)

@@ -96,7 +96,7 @@ class Node:
     ) -> None:
         self.info = info
         self.raft = Raft(info.id, restored, settings, rng, clock.now())
-        self.catch_up = CatchUp(self.raft)
+        self.catch_up = CatchUp(self.raft, restored.commit)
         self.disk = disk
         self.network = network
         self.clock = clock
@@ -323,6 +323,8 @@ class Node:
         output = raft.drain(clock.now())
         while True:
             interrupted = output is not None and self._execute(output)
+            if not self.catch_up.is_complete:
+                self.catch_up.on_applied(self.applied_index)
             has_new_work = router.end_turn(self.applied_index, now)
             if not (has_new_work or interrupted):
                 break  # This turn gave the protocol no new work, and new inputs schedule their own turn.

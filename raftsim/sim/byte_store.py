@@ -129,6 +129,9 @@ class ByteStore(Store):
         try:
             if writes := [*in_flight.syncing, *in_flight.queued]:
                 self.append(writes)
+            if in_flight.commit is not None:
+                with suppress(StorageError):
+                    self._wal.store_commit(in_flight.commit)
             self._wal.close()
         except (StorageError, PowerCut):
             return self.crash(in_flight)

@@ -20,7 +20,7 @@ from random import Random
 from typing import Final, Literal, Protocol
 
 from raftsim.raft.config import Config
-from raftsim.raft.log import HardState, Restored, SnapshotMeta
+from raftsim.raft.log import EntryId, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import ChunkRequest, StoredChunk, Write
 from raftsim.server.ports import Disk
 from raftsim.server.storage.errors import NoSpace, StorageError
@@ -196,14 +196,14 @@ class SimDisk(Disk):
         """Simulate the process exiting after a disk failure, while the machine stays up."""
         return self._shut_down(self.store.kill)
 
-    def flush(self) -> int:
-        """Simulate a graceful shutdown, in which all writes survive."""
-        return self._shut_down(self.store.flush)
+    def flush(self, commit: EntryId | None = None) -> int:
+        """Simulate a graceful shutdown, in which all writes survive and `commit` is stored."""
+        return self._shut_down(self.store.flush, commit)
 
-    def _shut_down(self, shut_down: Callable[[InFlightWork], int]) -> int:
+    def _shut_down(self, shut_down: Callable[[InFlightWork], int], commit: EntryId | None = None) -> int:
         if self._draws is not None:
             self.rng.seed(repr(self._draws.at(self._timeline.now, self._key).random()))
-        last_seq = shut_down(InFlightWork(self._syncing, self._queued, self._saving))
+        last_seq = shut_down(InFlightWork(self._syncing, self._queued, self._saving, commit))
         self._syncing = []
         self._queued = []
         self._saving = None

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from raftsim.raft.log import Restored, SnapshotMeta
+from raftsim.raft.log import EntryId, Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.storage.errors import StorageError
 
@@ -18,11 +18,13 @@ class InFlightWork:
     """The work that a disk hasn't finished when its server goes down.
 
     This consists of the writes in the current sync, the writes queued for the next sync, and any snapshot being saved.
+    A graceful shutdown may also have a `commit` to store for the next start.
     """
 
     syncing: list[Write] = field(default_factory=list)
     queued: list[Write] = field(default_factory=list)
     saving: tuple[SnapshotMeta, Iterator[bytes]] | None = None
+    commit: EntryId | None = None
 
 
 class Store(Protocol):

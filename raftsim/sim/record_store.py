@@ -52,12 +52,15 @@ class RecordStore(Store):
             contents.base_term,
             contents.snapshot,
             contents.incarnation,
+            contents.commit,
         )
 
     def start(self) -> Restored:
         if self._refusal is not None:
             raise self._refusal
-        return self.peek()
+        restored = self.peek()
+        self._contents.commit = None
+        return restored
 
     def refuse(self, reason: str) -> StorageError:
         self._refusal = LogRefused("the log", reason)
@@ -100,6 +103,7 @@ class RecordStore(Store):
         """Replace the members in every stored configuration, like server/storage/quorum_recovery.py."""
         contents = self._contents
         contents.hard = hard
+        contents.commit = None
         contents.entries = [
             Entry(entry.term, CONFIG, members) if entry.kind == CONFIG else entry for entry in contents.entries
         ]
@@ -117,7 +121,12 @@ class RecordStore(Store):
         return self.crash(in_flight)
 
     def flush(self, in_flight: InFlightWork) -> int:
-        return self._shut_down([*in_flight.syncing, *in_flight.queued])
+        last_seq = self._shut_down([*in_flight.syncing, *in_flight.queued])
+        if in_flight.commit is not None:
+            _, index = in_flight.commit
+            snapshot = self._contents.snapshot
+            self._contents.commit = index if snapshot is None else max(index, snapshot.index)
+        return last_seq
 
     def _shut_down(self, surviving: list[Write]) -> int:
         self.append(surviving)

@@ -26,7 +26,7 @@ RECORDED_NAMES: Final[Mapping[str, str]] = {
 }
 
 
-# These fields are None, False, or empty in almost every message, so they're recorded only when set.
+# These fields are almost always None, False, or empty, so they're recorded only when set.
 RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "Append": ("lost_by", "urgent"),
     "AppendReply": ("urgent", "sync_ms"),
@@ -37,6 +37,7 @@ RARE_FIELDS: Final[Mapping[str, tuple[str, ...]]] = {
     "PeerInfo": ("join_id",),
     "Ping": ("probe", "silent"),
     "PlannedChange": ("rule", "address"),
+    "Restored": ("commit",),
 }
 
 

@@ -96,13 +96,14 @@ class Station:
         self.silenced: set[str] = set()  # the peers whose messages an injected fault holds back
         self.start()
 
-    def start(self, *, turn: bool = True) -> None:
+    def start(self, *, turn: bool = True, commit: int | None = None) -> None:
         """Start the node from the disk. Without `turn` the test runs the first turns."""
         self.lives += 1
         self.machine = Recorder()
         self.deadline = float("inf")
         self.turn_wanted = False
         restored = self.disk.restored()
+        restored.commit = commit
         self.saving: list[tuple[SnapshotMeta, Iterator[bytes]]] = []
         self.reading: list[tuple[ChunkRequest, int]] = []
         self.sent: list[PeerMessage] = []

@@ -14,6 +14,7 @@ from tests.server.harness import Station, depose, follower_of_b, heartbeat, lead
 
 SAVE = ReadState(stale=True)
 READ = Query(("all",), stale=True)
+TOKEN = Query(("acl", ""), stale=True)
 BEHIND = Outcome(REFUSED, reason=NOT_CAUGHT_UP, detail={"empty": False})
 WRITES = [Entry(1, COMMAND, b"%d" % number) for number in range(8)]
 LAST = 1 + len(WRITES)  # the index of the last write
@@ -52,7 +53,7 @@ def restarted(*, with_snapshot: bool = False, **node_settings: Any) -> Station:
 
 
 @pytest.mark.parametrize("with_snapshot", [False, True])
-@pytest.mark.parametrize("stale_request", [SAVE, READ])
+@pytest.mark.parametrize("stale_request", [SAVE, READ, TOKEN])
 def test_restarted_server_refuses_stale_reads_without_leader(stale_request: Request, with_snapshot: bool) -> None:
     assert outcome_of(restarted(with_snapshot=with_snapshot), stale_request) == BEHIND
 
@@ -136,22 +137,41 @@ def test_leader_has_caught_up_once_it_applies_an_entry_of_its_term(ready: bool) 
     assert outcome_of(station, SAVE).kind == (OK if ready else REFUSED)
 
 
-def test_restarted_server_still_looks_up_tokens() -> None:
-    assert outcome_of(restarted(), Query(("acl", ""), stale=True)).kind == OK
-
-
-@pytest.mark.parametrize("noops", [0, 1, 2])
-@pytest.mark.parametrize("writes", [0, 1, 2])
-def test_stale_read_after_a_restart_waits_only_for_stored_writes(writes: int, noops: int) -> None:
+@pytest.mark.parametrize("stale_request", [SAVE, READ, TOKEN])
+def test_log_without_writes_proves_nothing_after_a_crash(stale_request: Request) -> None:
     station = follower_of_b(snapshot_threshold_entries=5)
     station.receive(Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0))
     station.work()
-    station.receive(Append(1, "b", "a", 5, 1, WRITES[:writes] + [Entry(1, NOOP)] * noops, 5, 0))
-    station.sync()
+    station.receive(Append(1, "b", "a", 5, 1, WRITES[4:], LAST, 0))
+    assert station.node.applied_index == LAST
     restart(station)
-    assert outcome_of(station, READ).kind == (REFUSED if writes else OK)
-    station.receive(heartbeat(station, term=2, leader="c", commit=5 + writes))
-    assert outcome_of(station, READ).kind == OK
+    assert station.node.applied_index == station.node.raft.log.last_index == 5
+    assert outcome_of(station, stale_request) == BEHIND
+
+
+@pytest.mark.parametrize("with_snapshot", [False, True])
+def test_stored_commit_index_is_replayed_before_anything_is_served(with_snapshot: bool) -> None:
+    station = restarted(with_snapshot=with_snapshot, apply_batch_entries=1)
+    station.start(turn=False, commit=LAST - 1)
+    assert station.node.catch_up.commit_to_store() == (1, LAST - 1)
+    state, commands = (outcome.value for outcome in station.ask(SAVE, READ))
+    assert b"".join(state.parts) == b"|".join(commands) == WHOLE.removesuffix(b"|7")
+
+
+def test_no_commit_index_is_stored_until_it_covers_the_run_before_a_crash() -> None:
+    station = restarted()
+    assert station.node.catch_up.commit_to_store() is None
+    station.receive(heartbeat(station, term=2, leader="c", commit=4))
+    assert station.node.catch_up.commit_to_store() is None
+    station.receive(Append(2, "c", "a", LAST, 1, [Entry(2, NOOP)], LAST + 1, 0))
+    assert station.node.catch_up.commit_to_store() == (2, LAST + 1)
+
+
+def test_stored_commit_index_omits_entries_from_after_the_last_turn() -> None:
+    station = follower_of_b()
+    station.receive(Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0))
+    station.node.receive(Append(1, "b", "a", 5, 1, WRITES[4:], LAST, 0))
+    assert (station.node.raft.commit, station.node.catch_up.commit_to_store()) == (LAST, (1, 5))
 
 
 def test_overwritten_writes_do_not_block_stale_reads() -> None:
@@ -163,13 +183,17 @@ def test_overwritten_writes_do_not_block_stale_reads() -> None:
     assert outcome_of(station, READ) == Outcome(OK, ())
 
 
-def test_old_state_is_readable_during_a_snapshot_restore_only_if_past_the_target() -> None:
+@pytest.mark.parametrize(("writes", "is_readable"), [(2, False), (3, True)])
+def test_old_state_is_readable_during_a_snapshot_restore_only_if_caught_up(writes: int, is_readable: bool) -> None:
     station = Station("a", of("a", "b", "c"))
-    station.receive(Append(1, "b", "a", 1, 0, WRITES[:1], 4, 0))
+    station.receive(Append(1, "b", "a", 1, 0, WRITES[:writes], 4, 0))
     station.receive(Install(1, "b", "a", SnapshotMeta(LAST, 1, of("a", "b", "c"), 1), 0, WHOLE, last=True, round=0))
-    station.sync()
-    assert [station.node.catch_up.lacks_writes(applied) for applied in (3, 4, 5)] == [True, True, False]
-    assert not station.node.catch_up.is_complete(5)
+    while station.disk.unsynced:
+        station.node.synced(station.disk.keep_write())
+    assert station.node.raft.log.base_index == LAST
+    outcomes: list[Outcome] = []
+    station.node.request(READ, outcomes.append)
+    assert bool(outcomes) == is_readable
 
 
 @pytest.mark.parametrize("urgent", [False, True])

@@ -377,9 +377,8 @@ def test_expired_stale_read_does_not_hold_up_later_ones() -> None:
     assert later == [Outcome(OK, (b"2",))]
 
 
-@pytest.mark.parametrize("query", [Query(("acl", "digest"), stale=True), policies_after(0)], ids=["token", "blocking"])
 @pytest.mark.parametrize("has_snapshot", [False, True])
-def test_token_lookups_and_blocking_queries_wait_only_for_the_snapshot(query: Query, has_snapshot: bool) -> None:
+def test_blocking_queries_wait_only_for_the_snapshot(has_snapshot: bool) -> None:
     station = follower_of_b(snapshot_threshold_entries=2)
     feed(station, commit=2)
     if has_snapshot:
@@ -387,7 +386,7 @@ def test_token_lookups_and_blocking_queries_wait_only_for_the_snapshot(query: Qu
     feed(station, commit=3)
     station.start(turn=False)
     outcomes: list[Outcome] = []
-    station.node.request(query, outcomes.append)
+    station.node.request(policies_after(0), outcomes.append)
     assert len(outcomes) == (0 if has_snapshot else 1)
     station.turn()
     assert [outcome.kind for outcome in outcomes] == [OK]

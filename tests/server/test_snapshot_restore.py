@@ -104,7 +104,7 @@ def test_restore_restarts_after_crash() -> None:
 def test_stale_query_waits_for_startup_restore() -> None:
     """An empty state is no valid stale answer: it was true only before the cluster existed."""
     station = installed(b"one|two")
-    station.start(turn=False)
+    station.start(turn=False, commit=5)
     outcomes: list[Outcome] = []
     station.node.request(STALE, outcomes.append)
     one_turn(station)

@@ -105,6 +105,8 @@ class Server:
         self.log.replace(restored["base_index"] + 1, restored["entries"])
         self.durable = Durable(self.term, self.vote, self.log.last)
         self.commit = min(self.log.last, floor) if snapshot is None else snapshot["index"]
+        if type(restored.get("commit")) is int:  # optional, so the schema doesn't check it
+            self.commit = restored["commit"]
 
     def install(self, meta: Mapping[str, Any]) -> None:
         """Install a received snapshot once it's durable. It replaces the log unless the log contains its last entry."""

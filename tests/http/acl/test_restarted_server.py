@@ -14,10 +14,11 @@ def test_stale_requests_report_that_the_server_is_behind() -> None:
     for name in world.names:
         world.crash(name)
     world.restart(cluster.leader)
-    for path in ("/v1/var/app?stale", "/v1/operator/snapshot?stale"):
+    for path in ("/v1/var/app?stale", "/v1/operator/snapshot?stale", "/v1/agent/members"):
         reply = cluster.ask("GET", path)
         assert reply.status == 500
         assert "copy its data directory" in reply.text
+    assert cluster.ask("PUT", "/v1/agent/join?address=n2").status == 200
 
     waiting = cluster.begin("GET", "/v1/var/app?stale")
     world.restart(cluster.follower)
@@ -48,3 +49,34 @@ def test_deleted_token_in_the_snapshot_does_not_read_newer_data(path: str) -> No
     world.restart(cluster.follower)
     cluster.pass_time(4)
     assert [reply.status for reply in waiting] == [403]
+
+
+@pytest.mark.parametrize(
+    ("exits", "statuses"),
+    [
+        (["stop"], [200, 403]),
+        (["stop", "stop"], [200, 403]),
+        (["crash"], [500, 500]),
+        (["crash", "stop"], [500, 500]),
+        (["stop", "crash"], [500, 500]),
+    ],
+)
+def test_survivor_never_checks_tokens_against_its_snapshot(exits: list[str], statuses: list[int]) -> None:
+    cluster = SimulatedAclCluster()
+    world = cluster.target._world
+    deleted = cluster.ask("PUT", "/v1/acl/token", {"Type": "management"}).json
+    node = world.hosts[cluster.leader].node
+    assert node is not None
+    node.compaction.begin(node.applied_index)
+    cluster.pass_time(0.5)
+    cluster.delete(deleted)
+    valid = cluster.ask("PUT", "/v1/acl/token", {"Type": "management"}).json
+    for name in world.names:
+        if name != cluster.leader:
+            world.crash(name)
+    for how in exits:
+        getattr(world, how)(cluster.leader)
+        world.restart(cluster.leader)
+
+    for path in ("/v1/operator/raft/configuration?stale", "/v1/acl/token/self?stale", "/v1/vars?stale"):
+        assert [cluster.ask("GET", path, token=token["SecretID"]).status for token in (valid, deleted)] == statuses
