@@ -295,7 +295,12 @@ class Inbound(Connection):
         self._identify(hello)
 
     def _identify(self, hello: Hello) -> None:
-        """Accept the peer after confirming that no other process is running as the same server."""
+        """Accept the peer if it meant to dial this server, and no other process is running as the same peer."""
+        if hello.target not in ("", self.own_hello.info.id):
+            # Accepting this connection would displace the one that the peer uses for this server.
+            self._take = self._reject_payload
+            self.refuse(f"the peer expected server {hello.target!r} at this address", persistent=True)
+            return
         self._cancel_deadline()
         self.frames.max_frame_bytes = self.limits.max_frame_bytes
         self._held = []

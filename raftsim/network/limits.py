@@ -28,7 +28,7 @@ class RpcLimits:
     # Whether a query with too many values is replaced by the empty query. Only set this for the built-in state machine,
     # which rejects both as invalid.
     limit_queries: bool = False
-    max_guests: int = 256  # number of addresses to remember for servers outside the configuration
+    max_guests: int = 256  # number of links to servers outside the configuration
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,12 +7,13 @@ The dialer sends a Hello and the acceptor responds with its own. After that, the
 from __future__ import annotations
 
 import asyncio
+from dataclasses import replace
 
 from raftsim.network.connection import Connection
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire import cluster_key, refusal
 from raftsim.network.wire.frames import HEADER_BYTES
-from raftsim.network.wire.handshake import Hello, accept_hello, encode_hello
+from raftsim.network.wire.handshake import Hello, WrongServer, accept_hello, encode_hello
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.peer_messages import PeerInfo
 
@@ -26,7 +27,7 @@ class Outbound(Connection):
         self._deliver_urgent = port.deliver_urgent
         self._disk_conflict = port.disk_conflict
         self._is_accepted = False
-        self.peer_id = peer_id
+        self.own_hello = replace(self.own_hello, target=peer_id)
         self.greeted: asyncio.Future[PeerInfo] = asyncio.get_running_loop().create_future()
         self.violation: ProtocolViolation | None = None
 
@@ -57,14 +58,17 @@ class Outbound(Connection):
         """Handle the peer's Hello, followed by its proof if both servers have a key. Raises ProtocolViolation."""
         if self.hellos:
             self.key.check(payload, cluster_key.ACCEPTOR, *self.hellos)
-            self.transport.write(self.key.proof(cluster_key.DIALER, *self.hellos))
         else:
-            hello = accept_hello(payload, self.own_hello, expected=self.peer_id)
+            hello = accept_hello(payload, self.own_hello)
             self.key.demand(hello.nonce)
             self._peer_hello = hello
             if self.key.secret and hello.nonce:
                 self.hellos = encode_hello(self.own_hello)[HEADER_BYTES:], payload
                 return
+        if self._peer_hello.info.id != self.own_hello.target:
+            raise WrongServer(self.own_hello.target, self._peer_hello)
+        if self.hellos:
+            self.transport.write(self.key.proof(cluster_key.DIALER, *self.hellos))
         if conflict := self._disk_conflict(self._peer_hello):
             raise ProtocolViolation(conflict)
         self._is_accepted = True

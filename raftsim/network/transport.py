@@ -1,8 +1,11 @@
 """The TCP implementation of the network port, with an outbound link to each peer and a listener for inbound links.
 
+A link belongs to a server ID, and uses the address that was learned last: from a change of the configuration, or from
+that server itself.
+
 Servers outside the configuration are allowed to connect, because this server's configuration may be out of date.
-They're called guests. The address in a guest's Hello is saved for replies, and the link to a guest is closed when it
-goes idle.
+They're called guests. Any server that's connected can be answered at the address in its Hello, so membership only
+decides whether an idle link is closed.
 
 A server sends its messages on the connection that it dialed. Urgent messages (see `is_urgent`) instead use the reverse
 direction of the connection that the peer dialed. It carries nothing else, so they never wait behind buffered data.
@@ -29,7 +32,7 @@ from raftsim.network.rpc_port import RpcPort, Service
 from raftsim.network.time_slices import CpuClock, TimeSlices
 from raftsim.network.tls.ports import TlsPorts
 from raftsim.network.wire.cluster_key import NO_KEY, ClusterKey
-from raftsim.network.wire.handshake import Hello
+from raftsim.network.wire.handshake import Hello, WrongServer
 from raftsim.network.wire.message_codec import decode, encode
 from raftsim.network.wire.refusal import IdentityTaken
 from raftsim.raft.errors import ProtocolViolation
@@ -118,11 +121,11 @@ class TcpNetwork:
         self._listener = Listener(self._port)
         self._node: Receiver | None = None
         self._peers: dict[str, str] = {}
-        self._hello_addresses: dict[str, str] = {}  # peer addresses from Hellos, which override the configuration
-        self._guests: dict[str, str] = {}  # ID -> address, oldest first
-        self._links: dict[str, Link] = {}  # links to all peers, and to guests that this server is sending to
+        self._links: dict[str, Link] = {}  # links to all peers, and to active guests
         self._tasks: set[asyncio.Task[None]] = set()  # tasks for these links, including links that are closing
-        self._expiries: dict[str, asyncio.TimerHandle] = {}
+        self._expiries: dict[
+            str, asyncio.TimerHandle
+        ] = {}  # one for each link to a guest, least recently renewed first
 
     async def start(self, node: Receiver, listen: tuple[str, int]) -> None:
         """Listen for peers. Raises OSError with a user-facing message if the port can't be opened."""
@@ -132,7 +135,7 @@ class TcpNetwork:
 
     async def stop(self) -> None:
         """Send any queued messages, then close all connections."""
-        self._guests.clear()
+        self._listener.abort()  # Otherwise, a connected server could cause a new link.
         for peer_id in list(self._links):
             self._close(peer_id)
         await self._claims.stop()
@@ -167,7 +170,7 @@ class TcpNetwork:
         return self._transmit(message) if self._faults is None else self._faults.send(message, self._transmit)
 
     def _transmit(self, message: PeerMessage) -> bool:
-        link = self._links.get(message.dst) or self._guest_link(message.dst)
+        link = self._links.get(message.dst) or self._dial_back(message.dst)
         if link is None or not link.up:
             return False
         frame = encode(message)
@@ -206,22 +209,11 @@ class TcpNetwork:
 
     def set_peers(self, addresses: Mapping[str, str]) -> None:
         for peer_id in sorted(self._peers.keys() - addresses.keys()):
-            link = self._links[peer_id]
-            if not link.up and link.address in addresses.values():
-                # Each further dial would displace this server's connection to the peer that has taken the address.
-                self._guests.pop(peer_id, None)
-                self._close(peer_id)
-            else:
-                self._close_when_idle(peer_id, self._limits.linger_s)
-        # If the configuration changes a peer's address, it supersedes the address from that peer's Hello.
-        unchanged = addresses.items() & self._peers.items()
-        self._hello_addresses = {
-            peer_id: self._hello_addresses[peer_id] for peer_id, _ in unchanged if peer_id in self._hello_addresses
-        }
-        self._peers = dict(addresses)
-        for peer_id, address in sorted(addresses.items()):
+            self._close_when_idle(peer_id, self._limits.linger_s)
+        for peer_id, address in sorted(addresses.items() - self._peers.items()):
             self._cancel_expiry(peer_id)
-            self._dial(peer_id, self._hello_addresses.get(peer_id, address))
+            self._dial(peer_id, address)
+        self._peers = dict(addresses)
 
     def silences(self, peer: str) -> bool:
         return self._faults is not None and self._faults.silences(peer)
@@ -230,8 +222,8 @@ class TcpNetwork:
         """Handle a server from this cluster that's known to be up. If it's a peer, dial it at `peer.address`."""
 
         def dial_unless_rejected(conflict: str) -> None:
-            if not conflict:
-                self._peer_is_up(peer)
+            if not conflict and peer.id in self._peers:
+                self._dial(peer.id, peer.address).redial()
 
         self.check_identity(peer, process, dial_unless_rejected)
 
@@ -244,12 +236,6 @@ class TcpNetwork:
             on_result(conflict)
 
         self._claims.check(peer, process, report)
-
-    def _peer_is_up(self, peer: PeerInfo) -> None:
-        if peer.id in self._peers:
-            # The configuration may still have the peer's old address, and it can't be updated without this link.
-            self._hello_addresses[peer.id] = peer.address
-            self._dial(peer.id, peer.address).redial()
 
     # Outbound links
 
@@ -276,12 +262,17 @@ class TcpNetwork:
         link.task.add_done_callback(self._tasks.discard)
         return link
 
-    def _guest_link(self, peer_id: str) -> Link | None:
-        address = self._guests.get(peer_id)
-        if address is None:
+    def _dial_back(self, peer_id: str) -> Link | None:
+        """Return a link to the address in this server's Hello, or None if the server isn't connected."""
+        connection = self._listener.connection_from(peer_id)
+        if connection is None:
             return None
-        link = self._dial(peer_id, address)
-        self._close_when_idle(peer_id, self._limits.guest_idle_s)
+        link = self._dial(peer_id, connection.peer_hello.info.address)
+        link.redial()
+        if peer_id not in self._peers:
+            self._close_when_idle(peer_id, self._limits.guest_idle_s)
+            if len(self._expiries) > self._limits.max_guests:
+                self._close(next(iter(self._expiries)))
         return link
 
     def _close(self, peer_id: str) -> None:
@@ -301,7 +292,11 @@ class TcpNetwork:
         self._expiries[peer_id] = loop.call_later(idle_s, self._expire, peer_id, idle_s)
 
     def _expire(self, peer_id: str, idle_s: float) -> None:
-        if self._links[peer_id].used:
+        link = self._links[peer_id]
+        connection = self._listener.connection_from(peer_id)
+        # A guest that's still sending may need a response, which would be lost while a new link connects.
+        is_sending = connection is not None and connection.silence_s < self._limits.guest_idle_s
+        if link.used or (link.up and is_sending):
             self._close_when_idle(peer_id, idle_s)
         else:
             self._close(peer_id)
@@ -312,26 +307,13 @@ class TcpNetwork:
         """Report a server that has dialed in, and dial it immediately, since it's evidently up."""
         assert self._node is not None
         self._node.peer_accepted(hello)
-        peer = hello.info
-        if peer.id in self._peers:
-            self._peer_is_up(peer)
-            return
-        self._guests.pop(peer.id, None)
-        self._guests[peer.id] = peer.address
-        if len(self._guests) > self._limits.max_guests:
-            oldest = next(iter(self._guests))
-            del self._guests[oldest]
-            if oldest in self._links and oldest not in self._peers:
-                self._close(oldest)
-        link = self._guest_link(peer.id)
-        assert link is not None
-        link.redial()
+        self._dial_back(hello.info.id)
 
     def _deliver(self, peer: PeerInfo, payload: bytes) -> None:
         # A server that's catching up passes through old configurations, which may have a former address of the leader.
         link = self._links.get(peer.id)
         if link is not None and link.address != peer.address and not link.up:
-            self._peer_is_up(peer)
+            self._dial_back(peer.id)
         self._receive(peer, decode(payload, self._limits.limit_queries))
 
     def _deliver_urgent(self, hello: Hello, payload: bytes) -> None:
@@ -366,6 +348,11 @@ class TcpNetwork:
         self._node.link_rejected(peer_id, str(error))
         if isinstance(error, IdentityTaken):
             self._node.identity_taken(str(error))
+        elif isinstance(error, WrongServer):
+            # If both servers have moved, this may be the only way for them to find each other.
+            reached = error.hello.info
+            if reached.id in self._links and self._links[reached.id].address != reached.address:
+                self.found(reached, error.hello.process)
 
     def _deliver_to_node(self, message: PeerMessage) -> None:
         if self._observer is not None:

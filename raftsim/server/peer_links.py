@@ -25,8 +25,7 @@ class PeerLinks:
         self._last_config = config
         links = {server.id: server.address for server in config.servers if server.id != raft.id}
         for removed_id in sorted(raft.progress.keys() & self.addresses.keys() - links.keys()):
-            if self.addresses[removed_id] not in links.values():  # Otherwise, another server has replaced it.
-                links[removed_id] = self.addresses[removed_id]
+            links[removed_id] = self.addresses[removed_id]
         if links != self.addresses:
             self.addresses = links
             self._network.set_peers(links)

@@ -184,6 +184,7 @@ async def test_unexpected_server_at_peer_address_is_rejected(pair: Pair, caplog:
     pair.networks[0].set_peers({"n2": f"127.0.0.1:{pair.ports[1]}", "n7": f"127.0.0.1:{pair.ports[1]}"})
     await eventually(lambda: any("expected server 'n7', but reached 'n2'" in line for line in warnings(caplog)))
     assert not pair.networks[0].send(vote("n1", "n7"))
+    await pair.check_undisturbed()
 
 
 async def test_reverse_traffic_on_one_way_link_is_rejected(ports: list[int], caplog: pytest.LogCaptureFixture) -> None:

@@ -124,7 +124,7 @@ async def test_oldest_guest_is_evicted(peers: Peers) -> None:
 
 
 async def test_dropped_peer_still_gets_the_last_messages(peers: Peers) -> None:
-    a = await peers.start("n1", knows="n2 n3")
+    a = await peers.start("n1", knows="n2 n3", limits=RpcLimits(guest_idle_s=0.2))
     b = await peers.start("n2")
     c = await peers.start("n3", knows="n1")
     await connected(a, links=2)
@@ -220,10 +220,10 @@ async def test_blocked_peers_silently_lose_messages_in_both_directions(peers: Pe
     assert a.node.lost == b.node.lost == []
 
 
-def dial_in(member: Member, id: str, port: int) -> FakeTransport:
+def dial_in(member: Member, id: str, port: int, target: str = "") -> FakeTransport:
     """Connect to `member` as a server that advertises `port`."""
     transport = FakeTransport(Inbound(member.network._listener))
-    transport.receive(encode_hello(Hello("c", info_of(id, port))))
+    transport.receive(encode_hello(Hello("c", info_of(id, port), target=target)))
     return transport
 
 
@@ -247,6 +247,41 @@ async def test_guest_link_stays_open_while_it_is_used(peers: Peers, dialer: Fake
     assert dialer.open_ports() == {2}
     await asyncio.sleep(30)
     assert not dialer.open_ports()
+
+
+@pytest.mark.parametrize("keeps_sending", [False, True])
+async def test_removed_peer_can_be_answered_while_it_is_connected(peers, dialer, keeps_sending: bool) -> None:
+    host = await peers.start("n1")
+    host.network.set_peers({"n2": "127.0.0.1:2"})
+    connection = dial_in(host, "n2", 2)
+    host.network.set_peers({})
+    for _ in range(10):
+        await asyncio.sleep(10)
+        if keeps_sending:
+            connection.receive(encode(vote("n2", "n1")))
+    assert host.network.send(vote("n1", "n2")) == keeps_sending
+    await asyncio.sleep(1)
+    assert host.network.send(vote("n1", "n2"))
+    connection.close()
+    await asyncio.sleep(100)
+    assert not dialer.open_ports()
+
+
+@pytest.mark.usefixtures("dialer")
+async def test_dial_for_another_server_does_not_displace_a_connection(peers: Peers) -> None:
+    host = await peers.start("n1")
+    working, misdirected = (dial_in(host, "n2", 2, target) for target in ("n1", "n7"))
+    assert misdirected.closed
+    assert not working.closed
+
+
+@pytest.mark.usefixtures("dialer")
+async def test_peer_is_found_at_the_address_of_another_peer(peers: Peers) -> None:
+    host = await peers.start("n1")
+    host.network.set_peers({"n2": "127.0.0.1:3", "n3": "127.0.0.1:9"})
+    await asyncio.sleep(5)
+    assert host.network.reachable_peers() == ["127.0.0.1:3"]
+    assert host.network.send(vote("n1", "n3"))
 
 
 async def test_only_links_to_removed_peers_expire(peers: Peers, dialer: FakeDialer) -> None:

@@ -2,8 +2,7 @@
 
 A Hello is the first frame in each direction, and contains the server ID, cluster ID, history, and protocol version.
 The dialer sends first. The acceptor replies with its own Hello even if it rejects the dialer's, so that both sides can
-log the reason. Both sides have the same data and reach the same conclusion, except that only the dialer can check that
-it reached the server it intended to.
+log the reason. Both sides have the same data and reach the same conclusion.
 
 Servers running different versions can connect as long as each understands the other, which allows rolling upgrades. A
 Hello therefore starts with the server's protocol version and the oldest version that it supports. These two fields must
@@ -35,6 +34,7 @@ class Hello:
     `process` is a random string that's unique to each process, and `nonce` is used to prove the shared key.
     `reads_urgent` means that the sender accepts urgent messages on the connections that it dials (transport.py).
     `incarnation` and `is_empty_founder` describe the sender's disk (server/initial_disks.py).
+    `target` is the ID of the server that the dialer wants to reach. It's empty in the acceptor's Hello.
     Earlier releases don't send these fields, `region`, or `history`.
     """
 
@@ -47,6 +47,15 @@ class Hello:
     reads_urgent: bool = False
     incarnation: int = 0
     is_empty_founder: bool = False
+    target: str = ""
+
+
+class WrongServer(ProtocolViolation):
+    """Raised when a dial reaches another server of the same cluster. `hello` is from that server."""
+
+    def __init__(self, target: str, hello: Hello) -> None:
+        super().__init__(f"expected server {target!r}, but reached {hello.info.id!r}")
+        self.hello = hello
 
 
 HELLOS: Final = Family[Hello](
@@ -63,7 +72,8 @@ HELLOS: Final = Family[Hello](
         FLAG,
         INCARNATION,
         FLAG,
-        later=("", "", b"", None, False, 0, False),
+        TEXT,
+        later=("", "", b"", None, False, 0, False, ""),
     ),
 )
 
@@ -97,8 +107,8 @@ def read_hello(payload: bytes, own_version: int = PEER_PROTOCOL) -> Hello:
     raise ProtocolViolation("the remote side doesn't speak the raftsim peer protocol")
 
 
-def accept_hello(payload: bytes, own_hello: Hello, *, expected: str | None = None) -> Hello:
-    """Decode and validate a peer's Hello. `expected` is the ID of the server that was dialed.
+def accept_hello(payload: bytes, own_hello: Hello) -> Hello:
+    """Decode and validate a peer's Hello.
 
     Raises ProtocolViolation with the reason if this server must not connect to the peer.
     """
@@ -111,6 +121,4 @@ def accept_hello(payload: bytes, own_hello: Hello, *, expected: str | None = Non
         raise ProtocolViolation(conflict)
     if hello.info.id == own_hello.info.id:
         raise ProtocolViolation(f"the peer has the same ID as this server ({own_hello.info.id!r})")
-    if expected is not None and hello.info.id != expected:
-        raise ProtocolViolation(f"expected server {expected!r}, but reached {hello.info.id!r}")
     return hello

@@ -28,7 +28,7 @@ def payload_of(hello: Hello) -> bytes:
 
 
 def test_hello_identifies_the_peer() -> None:
-    assert accept_hello(payload_of(THEIRS), MINE, expected="n2") == THEIRS
+    assert accept_hello(payload_of(THEIRS), MINE) == THEIRS
     assert accept_hello(payload_of(MINE), THEIRS) == MINE
 
 
@@ -39,9 +39,7 @@ def test_hello_identifies_the_peer() -> None:
             replace(THEIRS, cluster_id="cluster-b"),
             "'cluster-b'.*'cluster-a'",
         ),
-        (replace(THEIRS, info=replace(THEIRS.info, id="n0")), "'n2'.*'n0'"),
         (replace(THEIRS, info=MINE.info), "same ID"),
-        (replace(THEIRS, info=replace(THEIRS.info, id="n3")), "'n2'.*'n3'"),
         (replace(THEIRS, info=replace(THEIRS.info, address="nowhere")), "invalid address 'nowhere'"),
         (replace(THEIRS, info=replace(THEIRS.info, raft_protocol=-1)), "expected a non-negative"),
         (replace(THEIRS, info=replace(THEIRS.info, id="")), "expected an ID"),
@@ -49,7 +47,7 @@ def test_hello_identifies_the_peer() -> None:
 )
 def test_rejection_reasons(theirs: Hello, reason: str) -> None:
     with pytest.raises(ProtocolViolation, match=reason):
-        accept_hello(payload_of(theirs), MINE, expected="n2")
+        accept_hello(payload_of(theirs), MINE)
 
 
 @pytest.mark.parametrize("region", ["rome", ""])  # earlier releases do not send it
@@ -110,15 +108,16 @@ def test_arbitrary_field_never_admits_wrong_peer(value: Any) -> None:
     mine, theirs = (replace(hello, region="global", history=History("history-a")) for hello in (MINE, THEIRS))
     for payload in with_each_field_replaced(payload_of(theirs), value):
         try:
-            accepted = accept_hello(payload, mine, expected="n2")
+            accepted = accept_hello(payload, mine)
         except ProtocolViolation:
             continue
-        assert (accepted.cluster_id, accepted.info.id) == ("cluster-a", "n2")
+        assert accepted.cluster_id == "cluster-a"
+        assert accepted.info.id != mine.info.id
 
 
 def test_wire_layout_is_stable() -> None:
     hello = replace(MINE, region="global", process="p", nonce=b"x", history=History("h", 3))
     info = (1, "n1", "n1.global", "127.0.0.1:4647", 2, "dc1", "", 9)
     required = ("raftsim", 9, 6, 1, "cluster-a", info)
-    assert payload_of(hello) == msgpack.packb((*required, "global", "p", b"x", (1, "h", 3), False, 0, False))
+    assert payload_of(hello) == msgpack.packb((*required, "global", "p", b"x", (1, "h", 3), False, 0, False, ""))
     assert accept_hello(msgpack.packb(required), THEIRS) == MINE
