@@ -43,7 +43,7 @@ class StoredState:
     """What a server finds in its data directory.
 
     - `cluster_id` is from the identity file, or "" if there's none.
-    - `has_data` is whether the server has a term, a founder's vote, or anything in its log besides the plan.
+    - `has_data` is whether the server has a term, a completed bootstrap, or anything in its log besides the plan.
     - `plan` holds the initial servers in the log of a server without data.
     - `cluster_file` is the outcome of the last discovery, which outlasts a wiped log.
     """

@@ -9,10 +9,12 @@ from typing import Final
 
 from raftsim.agent.cluster_file import CLUSTER_FILE, read_cluster_file, write_cluster_file
 from raftsim.agent.peers_json import PEERS_JSON
+from raftsim.agent.reserved_incarnation import reserve_incarnation
 from raftsim.agent.startup import BootstrapSettings, StoredState
-from raftsim.raft.config import Config, Server
+from raftsim.raft.config import Config, Server, initial
 from raftsim.raft.log import HardState
 from raftsim.server.discovery_view import Decision
+from raftsim.server.initial_disks import lists_disks, without_disks
 from raftsim.server.storage.data_dir import WAL, check_links
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.file_system import FileSystem
@@ -48,7 +50,7 @@ def prepare_server_dir(server_dir: Path, files: FileSystem) -> None:
 def read_stored_state(server_dir: Path, files: FileSystem, segment_bytes: int = SEGMENT_BYTES) -> StoredState:
     """Raises ConfigError, StorageError, or OSError."""
     identity = stored_identity(server_dir, files)
-    plan = _unused_plan(server_dir, files, segment_bytes, has_identity=identity is not None)
+    plan = _unused_plan(server_dir, files, segment_bytes, identity)
     return StoredState(
         cluster_id=identity.cluster_id if identity else "",
         has_data=plan is None,
@@ -64,7 +66,7 @@ def stored_identity(server_dir: Path, files: FileSystem) -> Identity | None:
 
 
 def _unused_plan(
-    server_dir: Path, files: FileSystem, segment_bytes: int, *, has_identity: bool
+    server_dir: Path, files: FileSystem, segment_bytes: int, identity: Identity | None
 ) -> tuple[Server, ...] | None:
     """Return the initial servers in the log, or None unless the log shows that it has never held any data.
 
@@ -74,14 +76,18 @@ def _unused_plan(
     try:
         segments = segment_numbers(files.directory(wal, make=False)) if files.is_dir(wal) else []
         if len(segments) != 1:
-            return None if segments or has_identity else ()
+            return None if segments or identity else ()
         log = inspect(server_dir, files, segment_bytes).restored
     except (StorageError, OSError):
         return None
     if log.hard != HardState() or log.base_index or log.snapshot or len(log.entries) > 1:
         return None
     first = log.entries[0].data if log.entries else None
-    return first.servers if isinstance(first, Config) else ()
+    if not isinstance(first, Config):
+        return ()
+    if identity and lists_disks(first.servers) and set(first.voters) <= dict(identity.started).keys():
+        return None  # The bootstrap is complete, so the others may have elected a leader and need this vote.
+    return without_disks(first.servers)
 
 
 def discard_unused_log(server_dir: Path, files: FileSystem) -> None:
@@ -97,6 +103,10 @@ def discard_unused_log(server_dir: Path, files: FileSystem) -> None:
         try:
             # The segment goes last. Without it, the identity or the end marker would look like a lost log.
             directory = files.directory(raft)
+            identity = read_identity(directory)
+            if identity and identity.incarnation:
+                # This disk has never voted, so it can keep its vote if it returns to the same bootstrap.
+                reserve_incarnation(directory, identity.incarnation)
             with suppress(FileNotFoundError):
                 directory.remove(FILE)
             directory.sync()
@@ -109,7 +119,7 @@ def discard_unused_log(server_dir: Path, files: FileSystem) -> None:
 
 def record_decision(server_dir: Path, settings: BootstrapSettings, decision: Decision, files: FileSystem) -> None:
     """Write the cluster file, or remove it if the settings already list the initial servers. Raises OSError."""
-    if decision.first is None or decision.first != settings.plan:
+    if decision.first is None or initial(without_disks(decision.first.servers)) != settings.plan:
         write_cluster_file(server_dir, decision, settings.recorded(), files)
     elif files.exists(server_dir / CLUSTER_FILE):
         directory = files.directory(server_dir, make=False)

@@ -60,7 +60,7 @@ class _NullPorts:
 class WaitingServer(Contacts):
     """A server that doesn't belong to a cluster yet.
 
-    `met` lists the servers contacted at an operator's request.
+    `met` lists the servers contacted at an operator's request. `incarnation` is the reserved one, if any.
     """
 
     def __init__(
@@ -74,6 +74,7 @@ class WaitingServer(Contacts):
         startup: Startup,
         dialer: Dialer,
         acceptor: Acceptor,
+        incarnation: int = 0,
     ) -> None:
         super().__init__(dialer)
         self.met: list[str] = []
@@ -94,7 +95,7 @@ class WaitingServer(Contacts):
             cluster_id="",
             history_id="",  # it has no history yet, and never registers a session
         )
-        self._discovery = _discovery_for(info, settings, startup, regions)
+        self._discovery = _discovery_for(info, settings, startup, regions, incarnation)
         self.node = NodeView(self._node, self._discovery)
         self._has_plan = settings.plan is not None
         self._waits_to_be_added = self._has_plan or startup.action is Action.JOIN
@@ -180,17 +181,30 @@ class WaitingServer(Contacts):
         self._node.clients_gone(waited)
 
 
-def _discovery_for(info: PeerInfo, settings: BootstrapSettings, startup: Startup, regions: Regions) -> Discovery:
+def _discovery_for(
+    info: PeerInfo, settings: BootstrapSettings, startup: Startup, regions: Regions, incarnation: int
+) -> Discovery:
     regional = (regions.mine,)
     process = secrets.token_hex(8)
     contacts, cluster_id = startup.contacts, settings.cluster_id
     if startup.action is Action.JOIN:
         return Discovery(info, 0, (), regional, process, contacts=contacts, configured_id=cluster_id, only_joins=True)
     if settings.plan is not None:
-        return PlannedDiscovery(info, settings.plan, regional, process, contacts=contacts, configured_id=cluster_id)
+        return PlannedDiscovery(
+            info, settings.plan, regional, process, contacts=contacts, configured_id=cluster_id, incarnation=incarnation
+        )
     listed = settings.retry_join
     further = set(contacts) - set(listed)
-    return Discovery(info, settings.expect, listed, regional, process, contacts=further, configured_id=cluster_id)
+    return Discovery(
+        info,
+        settings.expect,
+        listed,
+        regional,
+        process,
+        contacts=further,
+        configured_id=cluster_id,
+        incarnation=incarnation,
+    )
 
 
 def _max_discovery_tries(config: AgentConfig, info: PeerInfo, plan: Config | None) -> int:

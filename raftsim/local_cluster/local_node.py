@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from raftsim.agent.process import DEAD, ProcessId
+from raftsim.agent.reserved_incarnation import FILE as INCARNATION_FILE
 from raftsim.agent.server_files import FAULTS, NODE_ID
 from raftsim.base import system
 from raftsim.base.log_markers import ERROR_PREFIX, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
@@ -45,6 +46,7 @@ _NUMBER: Final = "[0-9]" * 10
 _RAFT_FILES: Final = (
     "LOCK",
     f"{IDENTITY_FILE}*",
+    f"{INCARNATION_FILE}*",
     "peers.json",
     "peers.info",
     "recovering",

@@ -6,7 +6,7 @@ reply carries that number, and the configuration records which incarnation holds
 incarnation don't count toward elections, commits, or reads. As far as Raft is concerned, they come from a different
 server at the same address.
 
-It takes two membership changes to give the new incarnation a vote (`membership.replace_wiped_voters`). The first
+It takes two membership changes to give the new incarnation a vote (server/membership_planner.py). The first
 demotes the lost voter, which requires a quorum without it. The second promotes the new server once it has caught up. If
 a majority of the servers are wiped, no leader can be elected, and an operator must decide whether to continue with the
 remaining data (peers.json).
@@ -14,9 +14,13 @@ remaining data (peers.json).
 It isn't safe to simply reinstate the old vote once the server has caught up. A vote that the lost disk cast in a higher
 term may still be in flight to a candidate, and the server could then vote a second time in that term.
 
-The initial configuration is created before its servers have contacted each other, so it can't list their incarnations.
-Instead, it assigns the votes to *founders*, whose incarnation is 0. An initial server that starts with an empty disk
-may be new, or it may have lost its disk. It moves through these states:
+The initial servers exchange their incarnations in discovery, and the initial configuration lists them. A disk that's
+replaced during the bootstrap is therefore handled like any other. A server only starts the first election once all of
+the other initial servers have connected to it, which shows that none has chosen another cluster (server/discovery.py).
+
+The rest of this module handles an initial configuration without incarnations, such as from a bootstrap with a release
+before 0.5.0. It assigns the votes to *founders*, whose incarnation is 0. An initial server that starts with an empty
+disk may be new, or it may have lost its disk. It moves through these states:
 
 ASKING: The server sends its incarnation to all the other initial servers. It has no vote.
     It moves to FOUNDER once all of them have confirmed that they know this incarnation.
@@ -101,7 +105,7 @@ def _become_founder(raft: RaftState, now: float) -> None:
 def on_incarnation_check(raft: RaftState, message: IncarnationCheck, now: float) -> None:
     bootstrap = raft.bootstrap
     peer = message.src
-    if raft.term == 0 and raft.config.is_voter(peer):
+    if raft.term == 0 and raft.config.has_vote(peer, 0):
         bootstrap.met[peer] = message.incarnation
     if peer in bootstrap.peers and _state(raft) in (ASKING, REPLACED):
         _record_reply(raft, message, now)

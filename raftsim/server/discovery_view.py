@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.raft.config import Config
+from raftsim.raft.config import Config, Server
 from raftsim.server.history import History
 from raftsim.server.initial_disks import InitialDisks
 from raftsim.server.peer_messages import PeerInfo
@@ -38,9 +38,12 @@ class DiscoveryView:
     - `reported_stage`: see `stage`.
     - `configured_id`: the cluster ID in an undecided server's configuration.
     - `started`: the initial servers that a member knows to have run before the first election (initial_disks.py).
+    - `incarnation`: the incarnation of its disk (raft/disk_incarnation.py).
+    - `first_disks`: replaces `first` if the initial configuration lists incarnations. An earlier release would build a
+      different first entry from `first`.
 
     Releases before 0.3.0 don't send `coordinated` and the later fields. Releases before 0.4.0 don't send `history` and
-    the later fields.
+    the later fields, and releases before 0.5.0 don't send the last two.
     """
 
     info: PeerInfo
@@ -57,6 +60,12 @@ class DiscoveryView:
     reported_stage: str = ""
     configured_id: str = ""
     started: InitialDisks = ()
+    incarnation: int = 0
+    first_disks: tuple[Server, ...] = ()
+
+    @property
+    def initial_servers(self) -> tuple[Server, ...]:
+        return self.first_disks or tuple(Server(id, address) for id, address in self.first)
 
     @property
     def stage(self) -> str:
@@ -83,7 +92,7 @@ class DiscoveryView:
         return self.regional[0].region if self.regional else ""
 
     def has_initial_server(self, id: str) -> bool:
-        return any(initial_id == id for initial_id, _ in self.first)
+        return any(server.id == id for server in self.initial_servers)
 
 
 @dataclass(frozen=True, slots=True)

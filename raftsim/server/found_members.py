@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from raftsim.raft.config import Server, initial
+from raftsim.raft.config import Config, initial
 from raftsim.server.cluster_id import printable
 from raftsim.server.discovery_view import BOOTSTRAPPING, LED, MAX_INITIAL_SERVERS, Decision, DiscoveryView
 from raftsim.server.peer_messages import PeerInfo
@@ -11,8 +11,9 @@ from raftsim.server.peer_messages import PeerInfo
 class FoundMembers:
     """The latest view of each member, by address. A member that stops responding is remembered."""
 
-    def __init__(self, own_info: PeerInfo) -> None:
+    def __init__(self, own_info: PeerInfo, incarnation: int) -> None:
         self._own_info = own_info
+        self._incarnation = incarnation
         self._views: dict[str, DiscoveryView] = {}
         self._silent: set[str] = set()
 
@@ -35,7 +36,7 @@ class FoundMembers:
     def addresses(self) -> set[str]:
         """Return the members' addresses, and the initial servers' addresses from an unfinished bootstrap."""
         awaiting = filter(self._awaits_this_server, self._views.values())
-        initial_addresses = {address for view in awaiting for _, address in view.first}
+        initial_addresses = {server.address for view in awaiting for server in view.initial_servers}
         return {*self._views, *initial_addresses} - {self._own_info.address}
 
     def decide(self) -> Decision | None:
@@ -61,9 +62,13 @@ class FoundMembers:
             # If this server has been a member, it was wiped since. It may then only start over if a majority of the
             # initial servers are still waiting. Half isn't enough, because replacements of their disks may have voted.
             was_wiped = any(self._own_info.id in dict(other.started) for other in members)
-            waiting = sum(other.stage == BOOTSTRAPPING for other in members)
-            if not was_wiped or 2 * waiting > len(view.first):
-                return Decision(view.cluster_id, view.known_history, initial(Server(*server) for server in view.first))
+            first = initial(view.initial_servers)
+            was_wiped |= not _can_vote(first, self._own_info.id, self._incarnation)
+            waiting = sum(
+                other.stage == BOOTSTRAPPING and _can_vote(first, other.info.id, other.incarnation) for other in members
+            )
+            if not was_wiped or 2 * waiting > len(first.servers):
+                return Decision(view.cluster_id, view.known_history, first)
         return None
 
     def _awaits_this_server(self, view: DiscoveryView) -> bool:
@@ -89,6 +94,11 @@ class FoundMembers:
             "data. To bootstrap a new cluster instead, stop all servers, move every data directory aside, and start "
             "them again"
         )
+
+
+def _can_vote(first: Config, id: str, incarnation: int) -> bool:
+    """Return whether an initial server's disk has a vote in the first election, or can get one as a founder."""
+    return first.incarnation(id) in (0, incarnation)
 
 
 def _supersedes(member: DiscoveryView, other: DiscoveryView) -> bool:

@@ -1,7 +1,8 @@
-"""Keeps a founder's vote with one disk if a disk is replaced during the bootstrap (raft/disk_incarnation.py).
+"""Keeps an initial server's vote with one disk if a disk is replaced during the bootstrap (raft/disk_incarnation.py).
 
-Until the first election, an initial server's new disk can become a founder even though its old disk already is one. If
-the old disk returned later, it would vote without the entries that the new disk has acknowledged.
+An initial configuration that lists the disks needs nothing else. One that involves a release before 0.5.0 gives the
+votes to founders instead. Until the first election, a new disk can then become a founder even though the old disk
+already is one. If the old disk returned later, it would vote without the entries that the new disk has acknowledged.
 
 Each initial server therefore records which disks the others have before it confirms them, and later members copy
 that record. A founder that restarts without any entry from a leader is only accepted with the recorded disk. Rejecting
@@ -10,14 +11,24 @@ it loses nothing, because it has acknowledged nothing.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import TypeAlias
 
+from raftsim.raft.config import Server
 from raftsim.raft.log import Restored
 from raftsim.server.cluster_id import printable
 from raftsim.server.peer_messages import PeerInfo
 
 # The IDs and incarnations of initial servers. The incarnation is 0 if the server's release doesn't report it.
 InitialDisks: TypeAlias = tuple[tuple[str, int], ...]
+
+
+def lists_disks(initial_servers: Iterable[Server]) -> bool:
+    return any(server.incarnation for server in initial_servers)
+
+
+def without_disks(servers: Iterable[Server]) -> tuple[Server, ...]:
+    return tuple(Server(server.id, server.address) for server in servers)
 
 
 def with_disk(disks: InitialDisks, server_id: str, incarnation: int) -> InitialDisks:

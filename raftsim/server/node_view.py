@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from typing import Final, Protocol
 
 from raftsim.machine.continuity import WithContinuity
-from raftsim.raft.config import Config
+from raftsim.raft.config import Config, Server
 from raftsim.raft.log import Restored
 from raftsim.raft.output import Committed, ConfigChanged, RoleChanged
 from raftsim.raft.raft import Raft
@@ -85,14 +85,14 @@ class NodeView:
         """Whether this server runs the default state machine, rather than a custom one."""
         return self._node.has_standard_machine
 
-    def initial_servers(self) -> tuple[tuple[str, str], ...]:
-        """Return the (ID, address) pairs of the cluster's initial servers, or () once entry 1 has been compacted."""
+    def initial_servers(self) -> tuple[Server, ...]:
+        """Return the cluster's initial servers, or () once entry 1 has been compacted."""
         log = self._node.raft.log
         first = log.slice(0, 1) if log.base_index == 0 else []
         config = first[0].data if first else None
         if not isinstance(config, Config):
             return ()
-        return tuple((server.id, server.address) for server in config.servers)
+        return config.servers
 
     def members(self) -> list[KnownServer]:
         """Return the cluster members and their health as this server sees them (see `FailureDetector.members`)."""

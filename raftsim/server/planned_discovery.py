@@ -31,11 +31,19 @@ class PlannedDiscovery(Discovery):
         *,
         contacts: Iterable[str] = (),
         configured_id: str = "",
+        incarnation: int = 0,
     ) -> None:
         other_addresses = [server.address for server in plan.servers if server.id != own_info.id]
         expect = len(plan.servers)
         super().__init__(
-            own_info, expect, other_addresses, regional, process, contacts=contacts, configured_id=configured_id
+            own_info,
+            expect,
+            other_addresses,
+            regional,
+            process,
+            contacts=contacts,
+            configured_id=configured_id,
+            incarnation=incarnation,
         )
         self._plan = plan
         self._planned = tuple((server.id, server.address) for server in plan.servers)
@@ -89,14 +97,15 @@ class PlannedDiscovery(Discovery):
         return "; ".join(parts)
 
     def _ineligible_reason(self, view: DiscoveryView, asked: str) -> str:
+        first = [(server.id, server.address) for server in view.initial_servers]
         # Only a bootstrap needs equal plans. A running cluster may have grown, or been recovered with other members.
-        if view.stage not in (LEADERLESS, LED) and view.first and sorted(view.first) != sorted(self._planned):
-            addresses = ", ".join(address for _, address in view.first)
+        if view.stage not in (LEADERLESS, LED) and first and sorted(first) != sorted(self._planned):
+            addresses = ", ".join(address for _, address in first)
             return f"{view.info.name} has different initial servers: {addresses}"
         if reason := super()._ineligible_reason(view, asked):
             return reason
         # Before 0.3.0, a compacted log looks like the empty log of a server that joins during the bootstrap.
-        is_ambiguous = view.cluster_id and not view.coordinated and not view.first
+        is_ambiguous = view.cluster_id and not view.coordinated and not first
         if is_ambiguous and view.cluster_id not in (legacy_cluster_id(self._plan.servers), self._configured_id):
             return (
                 f"{view.info.name} runs a release before 0.3.0 and doesn't report the initial servers of cluster "

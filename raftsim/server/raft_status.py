@@ -138,6 +138,8 @@ def _memory(raft: RaftState) -> MemoryStatus | None:
     """
     bootstrap = raft.bootstrap
     config = raft.config
+    if raft.term == 0 and bootstrap.awaited:
+        return {"not_met": sorted(bootstrap.awaited), "lost_since_met_by": []}
     if bootstrap.founder or config.has_vote(raft.id, bootstrap.incarnation):
         return None
     if not bootstrap.peers:

@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent import stored_state
+from raftsim.agent.reserved_incarnation import reserve_incarnation
 from raftsim.agent.startup import StoredState
 from raftsim.agent.stored_state import discard_unused_log, prepare_server_dir, read_stored_state
 from raftsim.raft.config import of
-from raftsim.raft.log import SnapshotMeta, bootstrapped
+from raftsim.raft.log import INCARNATIONS, SnapshotMeta, bootstrapped
 from raftsim.server.storage.data_dir import DataDir
 from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.files import OsDirectory
@@ -69,6 +70,19 @@ def test_log_never_looks_lost_while_it_is_discarded(planned, monkeypatch):
     monkeypatch.setattr(OsDirectory, "sync", sync)
     discard_unused_log(planned, OS_FILES)
     assert steps == [(False, True)] * files + [(False, False)]
+
+
+def test_discarded_log_keeps_its_incarnation(tmp_path):
+    DataDir.open(tmp_path, cluster_id="c", server_id="a", incarnation=7).close()
+    discard_unused_log(tmp_path, OS_FILES)
+    assert reserve_incarnation(OsDirectory(tmp_path / "raft")) == 7
+
+
+@pytest.mark.parametrize("content", [b"", b"\xff", b"-1", b"9" * 30])
+def test_corrupt_reserved_incarnation_is_replaced(tmp_path, content):
+    (tmp_path / "incarnation").write_bytes(content)
+    first, second = (reserve_incarnation(OsDirectory(tmp_path)) for _ in range(2))
+    assert 0 < first == second <= INCARNATIONS
 
 
 def test_interrupted_discard_can_be_repeated(planned):

@@ -27,7 +27,7 @@ def test_initial_servers_are_known_until_the_first_entry_is_compacted() -> None:
     station = leader_of_three(snapshot_threshold_entries=4, trailing_entries=1)
     station.ask(Join("d", "host:4"))
     do(station, b"x")
-    assert station.node.view.initial_servers() == (("a", "a"), ("b", "b"), ("c", "c"))
+    assert station.node.view.initial_servers() == of("a", "b", "c").servers
     station.save()
     assert station.node.view.initial_servers() == ()
 

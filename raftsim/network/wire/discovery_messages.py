@@ -15,6 +15,7 @@ from raftsim.network.wire.frames import (
 from raftsim.network.wire.message_codec import ADDRESS, HISTORY, INCARNATION, INFO
 from raftsim.network.wire.records import DATA, FLAG, ID, NUMBER, OPTIONAL_NUMBER, TEXT, Family, Field, Form
 from raftsim.network.wire.refusal import unpack_unless_refused
+from raftsim.raft.config import Server
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery_view import MAX_INITIAL_SERVERS, DiscoveryView
 from raftsim.server.regions import MAX_SERVERS, RegionServer
@@ -58,9 +59,21 @@ def _read_server(value: Any) -> tuple[str, str]:
 
 def _read_initial_servers(value: Any) -> tuple[tuple[str, str], ...]:
     servers: tuple[tuple[str, str], ...] = _SERVERS.read(value)
-    if len({id for id, _ in servers}) < len(servers):
-        raise ProtocolViolation("duplicate server in the initial configuration")
+    _require_unique([id for id, _ in servers])
     return servers
+
+
+def _read_first_disks(value: Any) -> tuple[Server, ...]:
+    servers: tuple[Server, ...] = _VOTERS.read(value)
+    _require_unique([server.id for server in servers])
+    if not all(server.incarnation for server in servers):
+        raise ProtocolViolation("expected an incarnation for every initial server")
+    return servers
+
+
+def _require_unique(ids: list[str]) -> None:
+    if len(set(ids)) < len(ids):
+        raise ProtocolViolation("duplicate server in the initial configuration")
 
 
 def _read_disk(value: Any) -> tuple[str, int]:
@@ -81,6 +94,8 @@ _TOO_MANY: Final = "too many initial servers"
 _MET: Final = records.rows_of(ADDRESS, MAX_INITIAL_SERVERS + 1, _TOO_MANY)
 _DISKS: Final = records.rows_of(Field(_read_disk), MAX_INITIAL_SERVERS + 1, _TOO_MANY)
 _SERVERS: Final = records.rows_of(Field(_read_server), MAX_INITIAL_SERVERS + 1, _TOO_MANY)
+_VOTER: Final = Family[Server]("an initial server", Form(1, Server, ID, ADDRESS, INCARNATION))
+_VOTERS: Final = records.rows_of(Field(_VOTER.from_plain, _VOTER.to_plain), MAX_INITIAL_SERVERS + 1, _TOO_MANY)
 _REGION_SERVERS: Final = Family[RegionServer](
     "a server in a region", Form(1, RegionServer, ID, ADDRESS, Field(_read_url))
 )
@@ -106,7 +121,9 @@ _VIEWS: Final = Family[DiscoveryView](
         TEXT,
         TEXT,
         _DISKS,
-        later=((), "", False, False, None, "", "", ()),
+        INCARNATION,
+        Field(_read_first_disks, _VOTERS.write),
+        later=((), "", False, False, None, "", "", (), 0, ()),
     ),
 )
 _VIEW: Final = Field(_VIEWS.from_plain, _VIEWS.to_plain)

@@ -203,4 +203,7 @@ class AgentServers:
 
 
 def _has_bootstrapped(host: AgentHost) -> bool:
-    return host.agent is not None and not host.agent.is_waiting and host.agent.node.parts.raft.hard.founder
+    if host.agent is None or host.agent.is_waiting:
+        return False
+    raft = host.agent.node.parts.raft
+    return raft.config.has_vote(raft.id, raft.bootstrap.incarnation) and not raft.bootstrap.awaited

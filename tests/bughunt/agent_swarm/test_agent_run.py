@@ -135,8 +135,8 @@ def test_bootstrap_by_hand_may_take_a_lookup_for_each_server():
     passes(plan_of(servers=5, bootstrap="by_hand", hostnames=True, lookup_s=5.5, drill={"action": "bootstrap"}))
 
 
-@pytest.mark.parametrize(("wiped_at_s", "is_refused"), [(0.3, True), (3, False)])
-def test_old_disk_is_only_discarded_if_it_was_replaced_before_the_first_election(wiped_at_s, is_refused):
+@pytest.mark.parametrize("wiped_at_s", [0.3, 3])
+def test_old_disk_is_kept_even_if_it_was_replaced_before_the_first_election(wiped_at_s):
     run = AgentRun(plan_of((7, "start_old_disk", {"count": 1})))
     timeline = run.world.timeline
     for name in run.deployment.members:
@@ -145,7 +145,7 @@ def test_old_disk_is_only_discarded_if_it_was_replaced_before_the_first_election
     timeline.at(wiped_at_s + 0.01, run.deployment.start, "n1")
     result = run.execute()
     assert result.verdict == "pass"
-    assert (repair.DISCARDED_DISK in result.facts) == is_refused
+    assert repair.DISCARDED_DISK not in result.facts
 
 
 @pytest.fixture

@@ -5,6 +5,7 @@ import pytest
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.bughunt.agent_swarm.agent_run import AgentRun
 from raftsim.faults.kinds.disks import StallDisk
+from raftsim.network.limits import RpcLimits
 from raftsim.raft.messages import Install
 from raftsim.sim.disk import DiskModel
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
@@ -56,7 +57,9 @@ def test_servers_stop_dialing_an_id_whose_address_was_taken():
     assert run.execute().verdict == "pass"
     lines = run.world.recorder.output
     replaced_at = next(line.time for line in lines if "non-voters=" in line.text)
-    assert [line for line in lines if "but reached" in line.text and line.time > replaced_at + 0.05] == []
+    closed_at = replaced_at + RpcLimits().linger_s + 0.05
+    assert [line for line in lines if "but reached" in line.text and line.time > closed_at] == []
+    assert [line for line in lines if "lost the connection" in line.text and line.time > replaced_at] == []
 
 
 def test_server_rejoins_if_autopilot_removes_it_while_its_disk_is_stalled():

@@ -19,6 +19,7 @@ from raftsim.network.wire.discovery_messages import (
     is_discovery_message,
 )
 from raftsim.network.wire.frames import FrameDecoder
+from raftsim.raft.config import Server
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.discovery_view import MAX_INITIAL_SERVERS, DiscoveryView
 from raftsim.server.history import History
@@ -139,11 +140,23 @@ def test_wire_layout_is_stable() -> None:
         reported_stage="stage",
         configured_id="id",
         started=(("n3", 7),),
+        incarnation=8,
+        first_disks=(Server("n4", "d:5", 9),),
     )
     required = (1, PLAIN_INFO, "c", 3, ("a:1",), True, (("n2", "b:2"),))
     plain = (*required, ((1, "eu", "c:3", "http://c:4"),), "p", False, True, (1, "h", 2), "stage", "id", (("n3", 7),))
+    plain += (8, ((1, "n4", "d:5", 9),))
     assert payload_of(DiscoveryRequest(view)) == msgpack.packb(("raftsim-knock", 2, 1, plain, False, b""))
     assert payload_of(Answer(view, "full")) == msgpack.packb(("raftsim-knock", 2, 2, plain, "full"))
+
+
+@pytest.mark.parametrize(
+    ("second", "reason"), [(Server("a", "b:2", 2), "duplicate"), (Server("b", "b:2"), "expected an incarnation")]
+)
+def test_invalid_initial_disks_are_rejected(second: Server, reason: str) -> None:
+    view = DiscoveryView(INFO, first_disks=(Server("a", "a:1", 1), second))
+    with pytest.raises(ProtocolViolation, match=reason):
+        decode_answer(payload_of(Answer(view)))
 
 
 def test_fields_omitted_by_older_servers_get_defaults() -> None:

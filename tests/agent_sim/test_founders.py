@@ -10,6 +10,12 @@ from tests.agent_sim.steps import FAST_RETRIES, get, put, settle, voters, wait_f
 CONFIG = {**FAST_RETRIES, "autopilot.server_stabilization_time": "1s"}
 
 
+@pytest.fixture(autouse=True)
+def bootstrap_with_founders(monkeypatch):
+    """Report no incarnation in discovery, like a release before 0.5.0."""
+    monkeypatch.setattr("raftsim.agent.agent.reserve_incarnation", lambda _: 0)
+
+
 def is_founder(host):
     return host.agent is not None and not host.agent.is_waiting and host.agent.node.parts.raft.hard.founder
 
