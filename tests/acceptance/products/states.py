@@ -222,9 +222,10 @@ def tls(folder: Path) -> Iterator[Row]:
         def address(self, name: str) -> str:
             return super().address(name).replace("http:", "https:")
 
-    os.environ["SSL_CERT_FILE"] = Secured.ca  # for the requests of the test; `environment` does not have it
+    os.environ["SSL_CERT_FILE"] = Secured.ca  # for the requests of the test
     with Secured(folder) as servers:
         env = servers.environment(roles(servers)[1])
+        del env["SSL_CERT_FILE"]
         address = env.pop("VAULT_ADDR")
         given, ca = f"-address={address}", {"VAULT_CACERT": Secured.ca}
         wait_until(lambda: re.search(HEALTHY, raftsim("why", env=env | ca | {"VAULT_ADDR": address})))
