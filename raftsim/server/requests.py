@@ -38,7 +38,6 @@ NOT_FOUND: Final = "not found"  # detail: the {"id": x} or {"address": x} that i
 LAST_VOTER: Final = "last voter"  # detail: the non-voters that would remain, as [[id, address], ...]
 NOT_LEADER: Final = "not leader"  # only used between servers; the forwarding server keeps looking for the leader
 LAGGING: Final = "lagging"  # detail: how far behind the server to be promoted is
-REMOVED: Final = "removed"  # only for a server's own Join; detail: the log index of its removal
 NOT_A_VOTER: Final = "not a voter"  # detail: the server that can't become leader
 TRANSFERRING: Final = "transferring"  # another leadership transfer is in progress
 BUSY: Final = "busy"  # detail: the limit that was reached
@@ -216,8 +215,8 @@ class Join:
     A new server replaces any member with the same address, unless that member has moved. The request succeeds with a
     value of None once the change is committed.
 
-    If the server is asking on its own, `join_id` identifies its process, and `removal` is the detail of the last
-    REMOVED refusal that it got.
+    If the server is asking on its own, `join_id` identifies its process, and `removal` is the `removal_of` the last
+    refusal that it got.
     """
 
     id: str
@@ -309,6 +308,16 @@ def join_failure(outcome: Outcome) -> str:
     if outcome.kind == UNKNOWN:
         return f"the outcome is unknown, so the server may have been added: {outcome.reason}"
     return "" if outcome.kind == OK else f"nothing was changed: {outcome.reason}"
+
+
+def refused_as_removed(index: int) -> Outcome:
+    """Return the refusal of a server's own `Join`, because of its removal at `index`. Clients never get this."""
+    return Outcome(REFUSED, reason=INVALID, detail={"removed_at": index})
+
+
+def removal_of(outcome: Outcome) -> int:
+    """Return the index in a `refused_as_removed` outcome, or 0 for any other outcome."""
+    return outcome.detail.get("removed_at", 0) if isinstance(outcome.detail, dict) else 0
 
 
 def rollback_of(outcome: Outcome) -> Rollback | None:

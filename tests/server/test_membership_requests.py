@@ -110,7 +110,7 @@ def test_remove_peer_by_address_or_id() -> None:
     assert (
         removal(config, RemovePeer(address="host:2"))
         == removal(config, RemovePeer(id="two"))
-        == Change("remove", "two")
+        == Change("remove", "two", cause=REQUESTED)
     )
     for request, wanted in (
         (RemovePeer(id="host:2"), {"id": "host:2"}),
@@ -122,7 +122,7 @@ def test_remove_peer_by_address_or_id() -> None:
 def test_last_voter_cannot_be_removed() -> None:
     alone = simple(of("a"), [Change(LEARNER, "b", "host:2")])
     assert removal(alone, RemovePeer(id="a")) == Outcome(REFUSED, reason=LAST_VOTER, detail=[["b", "host:2"]])
-    assert removal(alone, RemovePeer(id="b")) == Change("remove", "b")
+    assert removal(alone, RemovePeer(id="b")) == Change("remove", "b", cause=REQUESTED)
 
 
 def test_non_member_cannot_be_removed() -> None:

@@ -29,7 +29,7 @@ from tests.network.wire import strategies
 from tests.network.wire.corruption import with_each_field_replaced
 
 INFO = PeerInfo("n1", "n1.global", "127.0.0.1:4647", 3)
-PLAIN_INFO = (1, "n1", "n1.global", "127.0.0.1:4647", 3, "dc1", "", INFO.peer_protocol)
+PLAIN_INFO = (1, "n1", "n1.global", "127.0.0.1:4647", 3, "dc1", "", INFO.peer_protocol, "")
 addresses = st.sampled_from(["127.0.0.1:1", "[::1]:4647", "host:65535"])
 initial_servers = st.lists(
     st.tuples(st.text(min_size=1, max_size=5), addresses), max_size=3, unique_by=lambda one: one[0]
@@ -146,8 +146,8 @@ def test_wire_layout_is_stable() -> None:
     required = (1, PLAIN_INFO, "c", 3, ("a:1",), True, (("n2", "b:2"),))
     plain = (*required, ((1, "eu", "c:3", "http://c:4"),), "p", False, True, (1, "h", 2), "stage", "id", (("n3", 7),))
     plain += (8, ((1, "n4", "d:5", 9),))
-    assert payload_of(DiscoveryRequest(view)) == msgpack.packb(("raftsim-knock", 2, 1, plain, False, b""))
-    assert payload_of(Answer(view, "full")) == msgpack.packb(("raftsim-knock", 2, 2, plain, "full"))
+    assert payload_of(DiscoveryRequest(view)) == msgpack.packb(("raftsim-knock", 2, 1, plain, False, b"", None))
+    assert payload_of(Answer(view, "full")) == msgpack.packb(("raftsim-knock", 2, 2, plain, "full", 0))
 
 
 @pytest.mark.parametrize(

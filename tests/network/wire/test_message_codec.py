@@ -36,21 +36,21 @@ WATCH = (5, "n1", "n2", 1, (2, ("get", "default", "a"), True, 7, 2.5))
 READ_INDEX = (5, "n1", "n2", 1, (7,))
 READ_STATUS = (5, "n1", "n2", 1, (8, True))
 RESTORE_STEP = (5, "n1", "n2", 1, (9, b"x"))
-CHANGE = (5, "n1", "n2", 1, (5, (("voter", "n3", ""), ("learner", "n4", "127.0.0.1:4677"), ("remove", "n5", ""))))
+CHANGE = (5, "n1", "n2", 1, (5, (("voter", "n3", ""), ("learner", "n4", "127.0.0.1:4677"), ("remove", "n5", "")), ""))
 TRANSFER = (5, "n1", "n2", 1, (6, None, "127.0.0.1:4657"))
 RELAY_REPLY = (6, "n2", "n1", 1, (1, "ok", {"a": b"1"}, "", None, True))
 VOTE_REPLY = (2, 7, "n2", "n1", True, False, "reason", 5)
-PING = (11, "n1", "n2")
-MEMBER = (1, (1, "n3", "n3.global", "127.0.0.1:4667", 3, "dc1", "0.4.0", 9), "leaving", 4)
+PING = (11, "n1", "n2", (1, "n1", "n3", 7, 20, 1.5, True, "process"), ("n4",))
+MEMBER = (1, (1, "n3", "n3.global", "127.0.0.1:4667", 3, "dc1", "0.5.0", 10, "process"), "leaving", 4)
 MEMBER_INFO = (12, "n1", "n2", (MEMBER,))
 COMMAND_REQUEST = (5, "n1", "n2", 1, (1, b"x"))
 READ_MEMBERSHIP = (5, "n1", "n2", 1, (3, True))
 REMOVE_PEER = (5, "n1", "n2", 1, (4, "n3", None))
-REMOVE_BY_ADDRESS = (5, "n1", "n2", 1, (5, (("remove", "", "127.0.0.1:4667"),)))
-JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667"))
+REMOVE_BY_ADDRESS = (5, "n1", "n2", 1, (5, (("remove", "", "127.0.0.1:4667"),), "dead"))
+JOIN = (5, "n1", "n2", 1, (10, "n3", "127.0.0.1:4667", "process", 8))
 RENEW_LOCK = (5, "n1", "n2", 1, (11, "default", "a", "lock"))
 # The values of the trailing fields that earlier releases omit, by tag.
-DEFAULTS = {3: (None, False), 4: (False, None), 7: (b"",), 8: (None, None)}
+DEFAULTS = {3: (None, False), 4: (False, None), 7: (b"",), 8: (None, None), 11: (None, ())}
 PEER_MESSAGES = [
     VOTE,
     VOTE_REPLY,
@@ -194,10 +194,10 @@ def test_unknown_trailing_fields_are_ignored(plain: tuple[Any, ...]) -> None:
 def test_fields_omitted_by_older_servers_get_defaults() -> None:
     plain = INFOS.to_plain(PeerInfo("n1", "n1.global", "127.0.0.1:4647", 2))
     assert INFOS.from_plain(plain).peer_protocol == PEER_PROTOCOL
-    assert INFOS.from_plain(plain[:-1]).peer_protocol == OLDEST_PROTOCOL
+    assert INFOS.from_plain(plain[:-2]).peer_protocol == OLDEST_PROTOCOL
     with pytest.raises(ProtocolViolation):
-        INFOS.from_plain(plain[:-2])
-    for layout in (APPEND, REPLY, INSTALL, INSTALL_REPLY):
+        INFOS.from_plain(plain[:-3])
+    for layout in (APPEND, REPLY, INSTALL, INSTALL_REPLY, PING):
         defaults = DEFAULTS[layout[0]]
         oldest = layout[: -len(defaults)]
         assert decode(msgpack.packb(oldest)) == decode(msgpack.packb(oldest + defaults))
