@@ -96,6 +96,7 @@ class AgentHost(Host):
         super().__init__(name, ip, environment)
         self.config_files = SimFileSystem()
         self.overrides: AgentOverrides | None = None
+        self.link_faults: LinkFaults | None = None  # for an agent without `overrides`
         self.agent: Agent | None = None
         self.leader_term = 0  # 0 unless the server is a leader
         self.halted = ""
@@ -270,6 +271,7 @@ class AgentHost(Host):
             observer=handlers,
             rng=rng,
             filter_workers=False,
+            link_faults=self.link_faults,
         )
         dialer = Dialer(Resolver(self.lookup))
         machine = self._new_machine(config)

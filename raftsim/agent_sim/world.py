@@ -6,6 +6,7 @@ import gc
 import json
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from dataclasses import replace
 from ipaddress import IPv4Network
 from typing import Any, Final, Self, TypeVar
 
@@ -250,10 +251,33 @@ class AgentWorld:
         self.hosts[name] = self.servers[name] = host
         self.dns.publish(self.hostname(name), host.ip)
 
-    def move(self, name: str) -> str:
-        """Power off a server, give it a new IP address, and return the address. This doesn't update DNS."""
+    def add_region(self, name: str) -> str:
+        """Start the only server of a region without ACLs, and return its URL. Its host has the region's name.
+
+        It isn't one of `servers`, and observers don't get its events.
+        """
+        recorder = Recorder(self.timeline, ())
+        recorder.output = self.recorder.output
+        recorder.invariants.violations = self.recorder.invariants.violations
+        environment = replace(self._environment, recorder=recorder)
+        host = self.hosts[name] = AgentHost(name, next(self._free_ips), environment, DiskModel())
+        values = {
+            "name": name,
+            "region": name,
+            "data_dir": DATA_DIR.as_posix(),
+            "bind_addr": host.ip,
+            "server.enabled": True,
+            "server.bootstrap_expect": 1,
+            **{key: self._shared_config.get(key) for key in ("server.encrypt", "server.raft_protocol")},
+        }
+        host.config_files.write(CONFIG_FILE, json.dumps(_nested(values)).encode())
+        host.start()
+        return f"http://{host.ip}:{HTTP_PORT}"
+
+    def move(self, name: str, ip: str = "") -> str:
+        """Power off a server, give it `ip` or an unused address, and return the address. This doesn't update DNS."""
         self.power_off(name)
-        ip = self.servers[name].ip = next(self._free_ips)
+        ip = self.servers[name].ip = ip or next(self._free_ips)
         self.configure(name, {})
         return ip
 
