@@ -7,6 +7,9 @@
 - `storm_faults.py`: the faults
 - `procedures.py`: the operator's procedures, and ordinary mistakes in them
 - `drills.py`: what a healthy cluster must get through without losing its quorum
+- `degraded.py`: the drill that operates a cluster during a lasting fault
+- `availability.py`: what a connected majority must do before the repair
+- `excuses.py`: the documented limits that exempt a run from a check
 - `cluster_operator.py`: the operator's requests, which bring the membership in line with the deployment
 - `deployment.py`: which servers should run, and their configuration files
 - `stored_logs.py`: what the disks hold, and whether that's enough to elect a leader

@@ -14,7 +14,7 @@ from raftsim.agent_sim.client_context import ClientContext
 from raftsim.agent_sim.host import SIGKILL
 from raftsim.agent_sim.traced_events import TracedEvents
 from raftsim.agent_sim.world import AgentWorld
-from raftsim.bughunt.agent_swarm import repair
+from raftsim.bughunt.agent_swarm import availability, excuses, repair
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, Operator
 from raftsim.bughunt.agent_swarm.cluster_setup import Setup
 from raftsim.bughunt.agent_swarm.deployment import Deployment
@@ -35,7 +35,7 @@ from raftsim.trace.file import Header
 __all__ = ["FACTS", "STORM_S", "AgentRun", "execute", "generate", "record", "trace_header", "validate"]
 
 _FINISHED: Final = {name: f"{name} finished in the storm" for name in OPERATIONS}
-FACTS: Final = (*_FINISHED.values(), *repair.FACTS, *oracle.FACTS)
+FACTS: Final = (*_FINISHED.values(), availability.SERVED, *repair.FACTS, *oracle.FACTS)
 STAYS_UP: Final = "stays up"
 
 _TOKEN: Final = "5ec2e700-0000-4000-8000-000000000000"
@@ -128,7 +128,7 @@ class AgentRun:
             self._requests += 1
         elif event.kind == ROLE and event.subject.role == LEADER:
             self.deployment.has_had_leader = True
-        elif event.kind == HALT and not self.deployment.may_exit(event.node, event.subject):
+        elif event.kind == HALT and not self.deployment.excuse_exit(event.node, event.subject):
             self._report_exit(event, event.subject)
         elif event.kind == START:
             self._started.add(event.node)
@@ -159,12 +159,13 @@ class AgentRun:
 
     def _find_hung_shutdown(self) -> Violation | None:
         """The exit code doesn't show this, because it's usually 1 after SIGTERM."""
-        if self.setup.has_slow_disks:
-            return None
         for line in self.world.recorder.output:
+            if SHUTDOWN_TIMED_OUT not in line.text:
+                continue
             began_after_storm = line.time - STOP_TIMEOUT_S > self.plan.storm_s
-            if began_after_storm and SHUTDOWN_TIMED_OUT in line.text:
+            if began_after_storm and not self.setup.has_slow_disks:
                 return Violation(DRILL, line.time, line.host, f"{line.host} logged: {line.text}")
+            self.deployment.facts[excuses.SLOW_SHUTDOWN] += 1
         return None
 
     # Users and faults
@@ -220,8 +221,11 @@ class AgentRun:
             operator = Operator(self.deployment, self.oracle, api)
             try:
                 await self._work_through_storm(operator)
+                self._begin(operator, "majority", Random(f"{self.plan.seed}/majority"))
+                await availability.check_majority(operator)
                 self._begin(operator, "repair", Random(f"{self.plan.seed}/repair"))
-                await repair.repair(operator)
+                await repair.repair(operator, self.plan.storm_s)
+                await repair.check_logs(operator)
                 operator.is_calm = True
                 if self.setup.drill:
                     self._begin(operator, "drill", Random(f"{self.plan.seed}/drill/choices"))

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import json
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager, nullcontext
 from random import Random
 from typing import Any, Final, NoReturn
 from urllib.parse import urlencode
 
+from raftsim.bughunt.agent_swarm import excuses
 from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND
 from raftsim.bughunt.agent_swarm.deployment import Deployment
 from raftsim.bughunt.agent_swarm.oracle.oracle import HttpApi, Oracle, Reply
@@ -21,6 +22,8 @@ DRILL: Final = "drill"
 PROMPT_S: Final = 15.0  # half of the default retry interval
 NO_LEADER: Final = "no server reports a committed configuration"
 REQUEST_S: Final = 6.0  # longer than a server waits for a leader
+HEALTH: Final = "/v1/operator/autopilot/health"
+_PROBE: Final = "/v1/var/probe"
 _FIRST_POLL_S: Final = 0.1
 _SLOWEST_POLL_S: Final = 1.0
 _MEMBERS: Final = "/v1/raftsim/members"
@@ -38,6 +41,8 @@ class Operator:
         self.waiting_for = ""
         self.is_calm = False  # whether the cluster has been repaired
         self._api = api
+        self._preferred: Sequence[str] = ()
+        self._promoted: set[str] = set()  # IDs
 
     # Waiting
 
@@ -80,21 +85,48 @@ class Operator:
             await self._api.request(via, "PUT", "/v1/acl/bootstrap", body=secret)
         return reply
 
-    async def insist(self, method: str, path: str, body: Any = None, *, via: str = "") -> Reply:
+    async def insist(
+        self, method: str, path: str, body: Any = None, *, via: str = "", statuses: Collection[int] = (200,)
+    ) -> Reply:
         """Repeat a request until it succeeds."""
-        while (reply := await self.request(method, path, body, via=via)).status != 200:
+        while (reply := await self.request(method, path, body, via=via)).status not in statuses:
             self.waiting_for = f"{method} {path.partition('?')[0]} on {via or 'any server'} {describe(reply)}"
             await asyncio.sleep(_SLOWEST_POLL_S / 2)
         return reply
 
+    async def find_service_problem(self, names: Sequence[str]) -> str:
+        """Return "" if one of these servers serves a write and a read."""
+        leader = self.world.leader()
+        if leader is None:
+            return "there's no leader"
+        via = leader if leader in names else self.rng.choice(names)
+        for method, body in (("PUT", {"Items": {"data": ""}}), ("GET", None)):
+            reply = await self.request(method, _PROBE, body, via=via)
+            if reply.status != 200:
+                return f"{method} on {via} {describe(reply)}"
+        return ""
+
+    async def reconnect(self) -> None:
+        await self._api.reconnect()
+
+    @contextmanager
+    def using(self, names: Sequence[str]) -> Iterator[None]:
+        """Send requests to these servers by default."""
+        self._preferred = names
+        try:
+            yield
+        finally:
+            self._preferred = ()
+
     def _choose_server(self) -> str:
         # This stands for a load balancer's health checks. Without them, most of a run would be spent on timeouts.
-        running = self.deployment.running
+        running = self._preferred or self.deployment.running
         led = [name for name in running if (status := self.world.status(name)) and status["leader"]]
         return self.rng.choice(led or running or self.deployment.members)
 
     def peer_query(self, id: str, address: str) -> str:
-        return urlencode({"id": id} if id and self.rng.random() < 0.5 else {"address": address})
+        by_id = id and (self.rng.random() < 0.5 or address in self.deployment.reused_addresses)
+        return urlencode({"id": id} if by_id else {"address": address})
 
     async def change(self, *changes: tuple[str, str]) -> Reply:
         """Apply (operation, server name) pairs in one step."""
@@ -153,7 +185,7 @@ class Operator:
         peers = await self.peers()
         if not peers:
             return await self._help_to_elect()
-        self._start_disabled_members()
+        self.start_disabled_members()
         listed = {peer["id"] for peer in peers}
         names = [name for name in deployment.members if promotes or deployment.id_of(name) not in listed]
         problems = [problem for name in names if (problem := await self._admit(name, peers))]
@@ -170,7 +202,7 @@ class Operator:
             deployment.shut_down(name)
         return "a retired server may have rejoined before it stopped" if retired else ""
 
-    def _start_disabled_members(self) -> None:
+    def start_disabled_members(self) -> None:
         """Start the servers that an unfinished procedure left down."""
         for name in self.deployment.members:
             if name not in self.deployment.enabled:
@@ -178,11 +210,12 @@ class Operator:
 
     async def _help_to_elect(self) -> str:
         deployment = self.deployment
-        self._start_disabled_members()
+        self.start_disabled_members()
         outdated = list(filter(deployment.has_outdated_settings, deployment.running))
         # A needless restart could hide a stuck election.
         if outdated and self.world.leader() is None and not deployment.can_elect_unaided():
             for name in outdated:
+                deployment.facts[excuses.NEW_SETTINGS] += 1
                 deployment.restart(name)
         if deployment.setup.bootstrap == BY_HAND and not deployment.has_had_leader:
             for name in deployment.members[1:]:
@@ -203,17 +236,28 @@ class Operator:
             return ""
         if peer["returning"] or (setup.autopilot and not setup.promotes_by_hand):
             return f"{name} hasn't been promoted"
-        return f"promoting {name} {describe(await self.change(('voter', name)))}"
+        reply = await self.change(("voter", name))
+        if reply.status == 200:
+            if id in self._promoted:
+                deployment.facts[excuses.PROMOTED_AGAIN] += 1
+            self._promoted.add(id)
+        return f"promoting {name} {describe(reply)}"
 
     async def _add(self, name: str, peers: list[MemberStatus]) -> str:
         if self.deployment.has_outdated_settings(name):
+            self.deployment.facts[excuses.NEW_SETTINGS] += 1
             self.deployment.restart(name)
             return f"{name} is restarting"
         if self.deployment.joins_on_its_own(name):
             return f"{name} hasn't joined"
         for peer in peers:
             if peer["address"] == self.world.rpc_address(name):
+                if peer["id"] in map(self.deployment.id_of, self.deployment.members):
+                    return f"another member is still listed at the address of {name}"
                 return f"removing the old ID of {name} {describe(await self.remove(peer['id'], peer['address']))}"
+        id = self.deployment.id_of(name)
+        if any(id in version.config.members() for version in self.oracle.truth.latest.ledger.versions):
+            self.deployment.facts[excuses.ADDED_BACK] += 1
         reply = await (
             self.join(name) if self.deployment.setup.bootstrap == BY_HAND else self.change(("non-voter", name))
         )

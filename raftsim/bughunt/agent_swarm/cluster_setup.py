@@ -41,6 +41,8 @@ _LAYOUT: Final[Choices] = {
     "updates_expect": (False, True),
     "promotes_by_hand": SOMETIMES,
     "slot_s": SLOTS_S,
+    "join_limit": (*["none"] * 6, "start_join", "retry_max"),
+    "minority": ("up", "crash", "power_off", "cut"),
 }
 _TUNING: Final[Choices] = {
     "snapshot_threshold": (0, 4, 10, 30),
@@ -72,6 +74,8 @@ class Setup:
     updates_expect: bool = False  # whether bootstrap_expect follows the cluster's size
     promotes_by_hand: bool = False  # instead of waiting for autopilot
     slot_s: float = SLOT_S
+    join_limit: str = "none"  # the setting that limits a server's attempts to join
+    minority: str = "up"  # what happens to the other servers while a majority must serve
     snapshot_threshold: int = 0  # 0 for the default
     short_waits: bool = False
     autopilot: bool = True
@@ -87,6 +91,10 @@ class Setup:
     @property
     def dead_after_s(self) -> float:
         return 5.0 if self.short_waits else 60.0
+
+    @property
+    def retry_interval_s(self) -> float:
+        return 2.0 if self.short_waits else 30.0
 
     @property
     def lookup_outlasts_dead_after(self) -> bool:
@@ -130,7 +138,7 @@ class Setup:
         if self.short_waits:
             config["raftsim.dead_after"] = f"{self.dead_after_s:g}s"
             config["autopilot.server_stabilization_time"] = "1s"
-            config["server.server_join.retry_interval"] = "2s"
+            config["server.server_join.retry_interval"] = f"{self.retry_interval_s:g}s"
         if self.has_slow_disks:  # as the manual advises
             config["autopilot.last_contact_threshold"] = f"{0.2 + 2 * self.sync_s:g}s"
         if self.debug_log:

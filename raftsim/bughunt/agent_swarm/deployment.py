@@ -10,16 +10,19 @@ from typing import Any, Final
 
 from raftsim.agent_sim.disk import Disk
 from raftsim.agent_sim.world import AgentWorld
-from raftsim.bughunt.agent_swarm import exits
+from raftsim.bughunt.agent_swarm import excuses, exits
 from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND, DNS, LISTED, LOCAL, SEED, SERF, SERF_PORT, Setup
 from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, can_elect, has_data, logs_by_history
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.network.addresses import RPC_PORT
+from raftsim.network.link_faults import LinkFaults
 
 ONE: Final = ("leader", "follower", "any")
 GROUPS: Final = (*ONE, *ONE, "changing", "changing", "same", "minority", "majority", "founders", "added", "all")
 _SERVICE_NAME: Final = "servers.test"
 _RETRY_JOIN: Final = "server.server_join.retry_join"
+_RETRY_MAX: Final = 2
+_RESTART_S: Final = 0.1
 
 
 class Deployment:
@@ -49,6 +52,9 @@ class Deployment:
         self.disk_errors: defaultdict[str, set[str]] = defaultdict(set)
         self.refusals: dict[str, tuple[str, ...]] = {}
         self.old_disks: dict[str, Disk] = {}
+        self.reused_addresses: set[str] = set()  # These don't identify one member.
+        self.dropped_links: Counter[tuple[str, str]] = Counter()  # the number of active faults, by server IDs
+        self._gave_up: set[str] = set()
         self.losses = 0
         self.has_had_leader = False
         self.was_recovered = False
@@ -89,14 +95,24 @@ class Deployment:
     def can_elect_unaided(self) -> bool:
         """Return whether the running servers have the logs and the addresses that they need to elect a leader."""
         logs = next(iter(logs_by_history(self.world, self.running)), [])
-        return can_elect([log for log in logs if log.has_had_leader and not self._has_old_address(log, logs)])
+        return can_elect([log for log in logs if log.has_had_leader and not self.has_old_address(log, logs)])
 
-    def _has_old_address(self, server: StoredLog, logs: Iterable[StoredLog]) -> bool:
+    def has_old_address(self, server: StoredLog, logs: Iterable[StoredLog]) -> bool:
         stored_addresses = {log.config.address(server.identity.server_id) for log in logs}
         return server.name in self._moved and stored_addresses != {self.world.rpc_address(server.name)}
 
-    def may_exit(self, name: str, message: str) -> bool:
-        return exits.is_explained(message, (*self.disk_errors[name], *self.refusals.get(name, ())))
+    def excuse_exit(self, name: str, message: str) -> bool:
+        """Return whether a server had a reason to exit. One that gave up joining is restarted without the limit."""
+        if exits.is_explained(message, (*self.disk_errors[name], *self.refusals.get(name, ()))):
+            self.facts[excuses.DISK_EXIT] += 1
+            return True
+        gave_up = self.setup.join_limit != "none" and exits.is_explained(message, exits.JOIN_FAILED)
+        if not gave_up or has_data(self.world, name):
+            return False
+        self.facts[excuses.GAVE_UP] += 1
+        self._gave_up.add(name)
+        self.world.timeline.at(self.world.now + _RESTART_S, self.revive, [name])
+        return True
 
     def client_bytes(self) -> int:
         """Return how many bytes all clients have sent, which limits the size of the state and the log."""
@@ -116,7 +132,10 @@ class Deployment:
         if self.world.servers[name].process is None and not self.world.faults.of(DiskFault, name):
             self.disk_errors.pop(name, None)
         self._loaded_settings[name] = self._join_settings(name)
-        self.world.configure(name, self._loaded_settings[name])
+        self.world.configure(name, self._loaded_settings[name] | self._join_limit(name))
+        self._gave_up.discard(name)
+        host = self.world.servers[name]
+        host.link_faults = host.link_faults or LinkFaults()
         self.world.restart(name)
 
     def revive(self, names: Iterable[str]) -> None:
@@ -176,9 +195,19 @@ class Deployment:
         if name in self.founders:
             self.founders.remove(name)
 
-    def move(self, name: str) -> None:
-        """Give a server a new IP address, and leave it down."""
-        self.world.move(name)
+    def prevent_second_bootstrap(self, names: Iterable[str]) -> None:
+        """Prepare servers for a wipe. A sole initial server without a join list would bootstrap another cluster."""
+        for name in names:
+            if name in self.founders and not self.joins_on_its_own(name):
+                self.facts[excuses.SOLE_FOUNDER] += 1
+                self.stop_founding(name)
+
+    def move(self, name: str, ip: str = "") -> None:
+        """Give a server `ip` or an unused IP address, and leave it down."""
+        self.world.move(name, ip)
+        if ip and not self.setup.hostnames:
+            self.reused_addresses.add(self.world.rpc_address(name))
+            self.stop_founding(name)  # `raftsim.servers` has another server's ID for this address.
         self.publish_names()
         if self.setup.hostnames:
             return
@@ -225,6 +254,15 @@ class Deployment:
             _RETRY_JOIN: join_list or None,
             "raftsim.servers": self._initial_servers() if lists_servers and is_founder else None,
             "raftsim.join": style == LOCAL and not is_founder and not join_list,
+        }
+
+    def _join_limit(self, name: str) -> dict[str, Any]:
+        addresses = self._join_list(name) or None
+        limit = "none" if name in self._gave_up else self.setup.join_limit
+        return {
+            _RETRY_JOIN: None if limit == "start_join" else addresses,
+            "server.server_join.start_join": addresses if limit == "start_join" else None,
+            "server.server_join.retry_max": _RETRY_MAX if limit == "retry_max" else None,
         }
 
     def _join_list(self, name: str) -> list[str]:

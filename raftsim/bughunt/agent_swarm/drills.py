@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from raftsim.bughunt.agent_swarm.actions import Actions
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, PROMPT_S, Operator
+from raftsim.bughunt.agent_swarm.degraded import LASTING_FAULTS, degraded
 from raftsim.bughunt.agent_swarm.deployment import ONE
 from raftsim.bughunt.agent_swarm.idle_clients import lose_power_with_connections
 from raftsim.bughunt.agent_swarm.procedures import (
@@ -54,9 +55,7 @@ async def outage(operator: Operator, fault: str, servers: str, *, until_dead: bo
         return
     names = deployment.select(servers, operator.rng)
     if fault == "wipe":
-        for name in names:
-            if not deployment.joins_on_its_own(name):
-                deployment.stop_founding(name)  # A sole initial server would bootstrap another cluster.
+        deployment.prevent_second_bootstrap(names)
     active = cut(deployment, names, "servers", "both") if fault == "cut" else FAULTS[fault].run(deployment, names)
     operator.oracle.nudge()
     next(active)
@@ -102,6 +101,13 @@ async def blackout(operator: Operator) -> None:
 
 
 DRILLS.add()(bootstrap)
+DRILLS.add(
+    fault=tuple(LASTING_FAULTS),
+    size=(100, 60_000),
+    wait=("none", "detected", "dead"),
+    task=("stop", "remove", "change"),
+    new_leader=(False, True),
+)(degraded)
 
 
 @DRILLS.add(connections=(10, 100))

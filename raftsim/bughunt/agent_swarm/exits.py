@@ -11,6 +11,7 @@ from typing import Final
 DISK_ERROR: Final = os.strerror(errno.EIO)
 DISK_FULL: Final = os.strerror(errno.ENOSPC)
 NEWER_THAN_LEADER: Final = "recovered with peers.json from a server with an older log"
+JOIN_FAILED: Final = ("gave up after", "failed to join the cluster after")
 OLD_DISK: Final = (
     "belongs to server",
     "but raftsim.servers specifies",

@@ -31,7 +31,7 @@ _FOLLOW_UPS: Final = {
     **dict.fromkeys(("remove", "replace"), "start_retired_server"),
 }
 _RESTART_SHARE: Final = 0.15  # of the faults, so that servers also start while they have one
-_OUTAGE_SHARE: Final = 0.3
+_DRILL_WEIGHTS: Final = {"degraded": 14, "outage": 8, "remove": 5}  # The other drills have a weight of 1.
 
 _Drawn = tuple[float, str, dict[str, Any]]
 
@@ -47,7 +47,7 @@ def generate(seed: int, storm_s: float = STORM_S) -> RunPlan:
 
 
 def _draw_drill(rng: Random) -> dict[str, Any]:
-    name = "outage" if rng.random() < _OUTAGE_SHARE else rng.choice(list(DRILLS))
+    [name] = rng.choices(list(DRILLS), [_DRILL_WEIGHTS.get(name, 1) for name in DRILLS])
     return {"action": name, **draw(DRILLS[name].choices, rng)}
 
 

@@ -16,7 +16,7 @@ from raftsim.agent.peers_json import PEERS_JSON
 from raftsim.agent_sim.disk import SERVER_DIR
 from raftsim.bughunt.agent_swarm import exits
 from raftsim.bughunt.agent_swarm.actions import Actions
-from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, Operator, describe
+from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, HEALTH, Operator, describe
 from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND, SOMETIMES
 from raftsim.bughunt.agent_swarm.deployment import ONE
 from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, logs_by_history
@@ -81,6 +81,8 @@ async def remove(operator: Operator, server: str, how: str, times: int) -> None:
 
     async with operator.promptly(f"removing {name}"):
         await operator.until(find_problem)
+    if how == "running":  # An operator may not stop it right away, and it must stay out until then.
+        await asyncio.sleep(deployment.setup.retry_interval_s if operator.is_calm else operator.rng.choice((0, 3, 10)))
 
 
 @PROCEDURES.add(servers=(*ONE, "majority"), joint=(False, True))
@@ -114,6 +116,35 @@ async def move(operator: Operator, servers: str) -> None:
     await start_servers(operator, names)
 
 
+@PROCEDURES.add(server=ONE, swaps=SOMETIMES, late_s=(0.0, 3.0, 15.0))
+async def reuse_address(operator: Operator, server: str, late_s: float, *, swaps: bool) -> None:
+    """Move a server to another member's address. That member starts at another address after `late_s`."""
+    await operator.wait_for_leader()
+    deployment, hosts = operator.deployment, operator.world.servers
+    # If the address is the server's ID, this is the same as wiping the other member.
+    if len(deployment.members) < 2 or (deployment.setup.raft_protocol == 2 and not deployment.setup.hostnames):
+        return
+    [name] = _choose(operator, server)
+    owner = operator.rng.choice([other for other in deployment.members if other != name])
+    old_ip, new_ip = hosts[name].ip, hosts[owner].ip
+    deployment.enabled -= {name, owner}
+    deployment.move(owner, old_ip if swaps else "")
+    deployment.move(name, new_ip)
+    await start_servers(operator, [name])
+    await asyncio.sleep(late_s)
+    await start_servers(operator, [owner])
+
+
+@PROCEDURES.add(count=(1, 2, 2, 3, 4))
+async def change_members(operator: Operator, count: int) -> None:
+    """Request random changes in one step, which the cluster may reject. They can affect a server more than once."""
+    deployment, rng = operator.deployment, operator.rng
+    names = _choose(operator, rng.choice(("same", "any", "all")))
+    changes = [(rng.choice(("voter", "non-voter", "remove")), rng.choice(names)) for _ in range(count)]
+    deployment.removed.update(name for op, name in changes if op == "remove")
+    await operator.change(*changes)
+
+
 @PROCEDURES.add(server=ONE)
 async def demote(operator: Operator, server: str) -> None:
     if len(operator.deployment.members) > 1:
@@ -126,6 +157,7 @@ async def transfer(operator: Operator) -> None:
     for name in operator.deployment.select("follower", operator.rng):
         query = operator.peer_query(operator.deployment.id_of(name), operator.world.rpc_address(name))
         await operator.insist("PUT", f"/v1/operator/raft/transfer-leadership?{query}")
+        await operator.request("GET", HEALTH)
 
 
 @PROCEDURES.add(graceful=(False, True))
@@ -189,7 +221,9 @@ async def restore(operator: Operator, times: int = 1) -> None:
         await back_up(operator)
     for _ in range(times):
         operator.oracle.nudge()
-        await operator.insist("PUT", _SNAPSHOT, operator.archive)
+        # A retry would hide whatever an interrupted restore leaves behind.
+        send = operator.insist if operator.is_calm or operator.rng.random() < 0.5 else operator.request
+        await send("PUT", _SNAPSHOT, operator.archive)
 
 
 @PROCEDURES.add(fresh_backup=(False, True))

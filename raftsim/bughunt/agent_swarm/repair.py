@@ -10,7 +10,8 @@ import asyncio
 from typing import Final
 
 from raftsim.bughunt.agent_swarm import exits
-from raftsim.bughunt.agent_swarm.cluster_operator import REQUEST_S, Operator, describe
+from raftsim.bughunt.agent_swarm.cluster_operator import HEALTH, REQUEST_S, Operator, describe
+from raftsim.bughunt.agent_swarm.oracle.results import BOUNDED_LOG
 from raftsim.bughunt.agent_swarm.procedures import recover_from, start_empty_cluster
 from raftsim.bughunt.agent_swarm.stored_logs import can_elect, logs_by_history
 
@@ -27,11 +28,11 @@ REPAIR_S: Final = 120.0  # allows for a recovery, two retry intervals, and autop
 _SETTLE_S: Final = 4.0  # for a leader to roll back a change, and for a bootstrap to finish
 
 
-async def repair(operator: Operator) -> None:
+async def repair(operator: Operator, storm_s: float) -> None:
     deployment, world = operator.deployment, operator.world
     inspect_at = world.now + _SETTLE_S
     # TCP doubles its timeout, so it can deliver a request as long after the storm as the storm lasted.
-    requests_end_s = 2 * world.now + REQUEST_S
+    requests_end_s = 2 * storm_s + REQUEST_S
 
     async def find_problem() -> str:
         nonlocal inspect_at
@@ -114,7 +115,7 @@ async def find_health_problem(operator: Operator) -> str:
     for name in operator.deployment.members:
         if problem := await _find_server_problem(operator, name):
             return problem
-    reply = await operator.request("GET", "/v1/operator/autopilot/health")
+    reply = await operator.request("GET", HEALTH)
     return "" if reply.status == 200 else f"autopilot's health check {describe(reply)}"
 
 
@@ -122,7 +123,7 @@ def _find_missing_vote(operator: Operator) -> str:
     """Check the disks, because a wiped server is listed as a voter until the leader has demoted it."""
     members = operator.deployment.members
     logs = next(iter(logs_by_history(operator.world, members)), [])
-    voters = {log.name for log in logs if log.config.has_vote(log.identity.server_id, log.incarnation)}
+    voters = {log.name for log in logs if log.has_vote_in(log.config)}
     return next((f"{name} has no vote on its disk" for name in members if name not in voters), "")
 
 
@@ -138,6 +139,26 @@ async def _find_server_problem(operator: Operator, name: str) -> str:
         if not is_right:
             return f"{name} lists {other} as {' and '.join(statuses) or 'missing'}"
     return ""
+
+
+async def check_logs(operator: Operator) -> None:
+    """Check that every member still takes snapshots. No run reaches the default threshold."""
+    deployment = operator.deployment
+    threshold = deployment.setup.snapshot_threshold
+    if not threshold:
+        return
+    required_index = operator.oracle.truth.latest.index - threshold
+
+    async def find_problem() -> str:
+        for logs in logs_by_history(operator.world, deployment.members):
+            for log in logs:
+                if log.snapshot_index < min(required_index, log.end[1] - threshold):
+                    await operator.find_service_problem([log.name])  # A failed snapshot is retried after more writes.
+                    return f"{log.name}'s snapshot covers {log.snapshot_index} of {log.end[1]} entries"
+        return ""
+
+    async with operator.within(REPAIR_S, BOUNDED_LOG, "compacting the logs"):
+        await operator.until(find_problem)
 
 
 async def check_users(operator: Operator) -> None:

@@ -23,6 +23,12 @@ class StoredLog:
     incarnation: int
     end: tuple[int, int]
     config: Config
+    snapshot_index: int
+
+    def has_vote_in(self, config: Config) -> bool:
+        """A configuration lists a founder either with 0 or with its disk's own incarnation."""
+        id = self.identity.server_id
+        return config.has_vote(id, self.incarnation) or config.has_vote(id, self.identity.incarnation)
 
     @property
     def has_had_leader(self) -> bool:
@@ -53,14 +59,17 @@ def can_elect(logs: Sequence[StoredLog]) -> bool:
 
 
 def _would_win(candidate: StoredLog, logs: Sequence[StoredLog]) -> bool:
-    config = candidate.config
-    votes = {
-        log.identity.server_id
-        for log in logs
-        if log.end <= candidate.end and config.has_vote(log.identity.server_id, log.incarnation)
-    }
-    halves = [config.voters, config.outgoing] if config.joint else [config.voters]
-    return all(2 * len(votes.intersection(half)) > len(half) for half in halves)
+    return is_quorum([log for log in logs if log.end <= candidate.end], [candidate.config])
+
+
+def is_quorum(logs: Sequence[StoredLog], configs: Iterable[Config]) -> bool:
+    """Return whether these disks hold a majority of the votes in every configuration."""
+    for config in configs:
+        votes = {log.identity.server_id for log in logs if log.has_vote_in(config)}
+        halves = [config.voters, config.outgoing] if config.joint else [config.voters]
+        if any(2 * len(votes.intersection(half)) <= len(half) for half in halves):
+            return False
+    return True
 
 
 def _read(world: AgentWorld, name: str) -> StoredLog | None:
@@ -75,4 +84,5 @@ def _read(world: AgentWorld, name: str) -> StoredLog | None:
     configs = [Config() if restored.snapshot is None else restored.snapshot.config]
     configs += [entry.data for entry in restored.entries if isinstance(entry.data, Config)]
     incarnation = 0 if restored.hard.founder else identity.incarnation
-    return StoredLog(name, identity, incarnation, (last_term, inspection.last_index), configs[-1])
+    snapshot_index = 0 if restored.snapshot is None else restored.snapshot.index
+    return StoredLog(name, identity, incarnation, (last_term, inspection.last_index), configs[-1], snapshot_index)

@@ -6,12 +6,13 @@ import signal
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack
 from math import inf
+from random import Random
 from typing import Any, Final
 
 from raftsim.base import system
 from raftsim.bughunt.agent_swarm import exits
 from raftsim.bughunt.agent_swarm.actions import Actions, Choices
-from raftsim.bughunt.agent_swarm.deployment import GROUPS, Deployment
+from raftsim.bughunt.agent_swarm.deployment import GROUPS, ONE, Deployment
 from raftsim.bughunt.agent_swarm.file_trap import ERRORS, OTHER_FILES, POWER, FileTrap
 from raftsim.faults.fault import Fault
 from raftsim.faults.kinds import clocks, disks, links, processes
@@ -109,6 +110,49 @@ def _links(deployment: Deployment, names: list[str], peers: str, direction: str)
 @FAULTS.add(peers=_PEERS, direction=_DIRECTIONS)
 def cut(deployment: Deployment, names: list[str], peers: str, direction: str) -> Iterator[None]:
     return _during(deployment, [links.CutLinks(_links(deployment, names, peers, direction))])
+
+
+def _links_to(deployment: Deployment, names: list[str], peer: str, direction: str) -> list[Link]:
+    """Return the links between `names` and either all other members or one. The leader's peer is always a follower."""
+    world = deployment.world
+    others = [name for name in deployment.members if name not in names]
+    if peer != "all":
+        Random(f"{world.seed}/{world.now}").shuffle(others)
+        others = sorted(others, key=lambda name: (name == world.leader()) != (peer == "leader"))[:1]
+    return sorted(link for link in _links(deployment, names, "servers", direction) if not set(link).isdisjoint(others))
+
+
+@FAULTS.add(servers=ONE, peer=("leader", "follower"))
+def cut_link(deployment: Deployment, names: list[str], peer: str) -> Iterator[None]:
+    return _during(deployment, [links.CutLinks(frozenset(_links_to(deployment, names, peer, "both")))])
+
+
+@FAULTS.add(peer=("all", "all", "leader", "follower"), direction=("in", "out", "both"))
+def drop_messages(deployment: Deployment, names: list[str], peer: str, direction: str) -> Iterator[None]:
+    """Drop whole messages. Cutting the packets in one direction would stop TCP in both."""
+
+    def apply() -> None:
+        for host in deployment.world.servers.values():
+            if host.link_faults is not None:
+                host.link_faults.cuts = frozenset(+deployment.dropped_links)
+
+    dropped = []
+    for sender, receiver in _links_to(deployment, names, peer, direction):
+        deployment.world.recorder.record_fault("drop messages", sender, receiver)
+        dropped.append((deployment.id_of(sender), deployment.id_of(receiver)))
+    deployment.dropped_links.update(dropped)
+    apply()
+    yield
+    deployment.dropped_links.subtract(dropped)
+    apply()
+
+
+@FAULTS.add()
+def reset_connections(deployment: Deployment, names: list[str]) -> Iterator[None]:
+    for name in names:
+        with deployment.world.rejecting_connections(name):
+            pass
+    yield
 
 
 @FAULTS.add(shape=("halves", "bridge", "ring"))

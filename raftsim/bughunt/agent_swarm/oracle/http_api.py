@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Callable, Mapping
 from typing import Any, Final, Protocol, Self
 from urllib.parse import parse_qsl
@@ -13,6 +14,7 @@ from aiohttp.http_exceptions import ContentEncodingError
 from raftsim.agent_sim.client_context import ClientContext
 from raftsim.bughunt.agent_swarm.oracle import archives, operator_checks, status_checks
 from raftsim.bughunt.agent_swarm.oracle.http_checks import check_response, outcome_of, parsing
+from raftsim.bughunt.agent_swarm.oracle.member_requests import requested_change
 from raftsim.bughunt.agent_swarm.oracle.reply import Reply
 from raftsim.bughunt.agent_swarm.oracle.request_style import Style
 from raftsim.bughunt.agent_swarm.oracle.results import RESPONSES
@@ -58,19 +60,20 @@ class HttpApi:
         self._truth = shared.truth
         self._context = context
         self._user = user
+        self._known_ips: defaultdict[str, set[str]] = defaultdict(set)
 
     async def __aenter__(self) -> Self:
         _ignore_failed_uploads()
-        self._session = self._new_session()
+        self.session = self._new_session()
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        await self._session.close()
+        await self.session.close()
 
     async def reconnect(self) -> None:
         """Forget the pooled connections and cached DNS results."""
-        await self._session.close()
-        self._session = self._new_session()
+        await self.session.close()
+        self.session = self._new_session()
 
     def _new_session(self) -> aiohttp.ClientSession:
         return self._context.http(middlewares=[send_once], timeout=aiohttp.ClientTimeout())
@@ -99,14 +102,19 @@ class HttpApi:
         restore = archives.requested_restore(reply, body) if body and route == _SNAPSHOT else None
         if restore is not None:
             self._shared.requested.restores.append(restore)
-        url = self._truth.world.url(via) + path
+        if change := requested_change(self._truth, reply, body):
+            self._shared.requested.changes.append(change)
+        host = self._truth.world.servers[via]
+        ip, url = host.ip, self._url(via) + path
         self._truth.unanswered[self._user] += 1
         self._truth.peak_unanswered |= self._truth.unanswered
         try:
             async with (
                 asyncio.timeout(timeout_s),
-                self._session.request(method, url, **style.options(reply.token, body)) as response,
+                self.session.request(method, url, **style.options(reply.token, body)) as response,
             ):
+                if host.ip != ip:
+                    raise ConnectionError("the response may be from the address's next owner")
                 if on_line is not None and response.ok:
                     self._receive(reply, response, b"")
                     async for line in response.content:
@@ -122,7 +130,16 @@ class HttpApi:
                 self._truth.fail(RESPONSES, call, "got a body that can't be decompressed")
         if restore is not None:
             archives.settle_restore(self._truth, reply, restore)
+        if change is not None:
+            change.settle(reply, self._truth.world.now)
         return reply
+
+    def _url(self, name: str) -> str:
+        """Bypass the DNS cache once a server has moved, because the checks must know which server responds."""
+        world = self._truth.world
+        ip, url = world.servers[name].ip, world.url(name)
+        self._known_ips[name].add(ip)
+        return url.replace(world.hostname(name), ip) if len(self._known_ips[name]) > 1 else url
 
     def _receive(self, reply: Reply, response: aiohttp.ClientResponse, body: bytes) -> None:
         self._truth.unanswered[self._user] -= 1

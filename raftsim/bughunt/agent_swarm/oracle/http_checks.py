@@ -10,7 +10,7 @@ from typing import Final
 
 from raftsim.bughunt.agent_swarm.oracle.reply import Reply
 from raftsim.bughunt.agent_swarm.oracle.results import ACCESS, RESPONSES, STATUS
-from raftsim.bughunt.agent_swarm.oracle.truth import Truth
+from raftsim.bughunt.agent_swarm.oracle.truth import Call, Truth
 from raftsim.server.requests import OK, REFUSED, UNKNOWN
 
 # The manual's errors with status 500, and the X-Raft-Outcome headers that each may have. The first match applies.
@@ -118,13 +118,18 @@ def check_own_view(truth: Truth, reply: Reply, **reported: object) -> None:
 def _check_access(truth: Truth, reply: Reply) -> None:
     """Only management tokens are valid here, because users never send a request that a policy allows."""
     local_call = replace(reply.call, stale=True)
+    oldest = truth.applied_before_restart(reply.call)
+
+    def validities(call: Call) -> Iterator[bool]:
+        return (reply.token in version.state.secrets for version in truth.versions(call) if version.index >= oldest)
+
     if reply.status == 403:
         truth.results.count("access denied")
-        if not truth.find(local_call, lambda version: reply.token not in version.state.secrets):
+        if all(validities(local_call)):
             truth.fail(ACCESS, reply.call, "was denied, although its token was valid")
     elif _reveals_data(reply):
         call = local_call if reply.path.startswith(_LOCAL) else reply.call
-        if not truth.find(call, lambda version: reply.token in version.state.secrets):
+        if not any(validities(call)):
             truth.fail(ACCESS, reply.call, f"was served without a valid token: {reply}")
 
 

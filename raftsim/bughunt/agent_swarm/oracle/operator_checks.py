@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from typing import Final
 
 from raftsim.bughunt.agent_swarm.oracle.ledger import Version
 from raftsim.bughunt.agent_swarm.oracle.reply import Reply
@@ -16,6 +17,8 @@ from raftsim.bughunt.agent_swarm.oracle.truth import Truth
 from raftsim.raft.config import Config
 from raftsim.raft.roles import LEADER
 
+_INTRODUCTION_S: Final = 3.0  # Servers that have been in contact for this long know each other's names.
+
 
 def check_configuration(truth: Truth, reply: Reply) -> None:
     truth.results.count("configuration read")
@@ -23,11 +26,25 @@ def check_configuration(truth: Truth, reply: Reply) -> None:
     servers = document["Servers"] or []
     members = [(server["ID"], server["Address"], server["Voter"], server["Leader"]) for server in servers]
     _require(truth, reply, (document["Index"], members), lambda view: (view.config_index, _members(view)))
-    names = {"(unknown)", *(f"{name}.global" for name in truth.world.names)}
     for server in servers:
-        protocols = (2, "unknown") if server["ID"] == server["Address"] else ("3", "unknown")
-        if server["Node"] not in names or server["RaftProtocol"] not in protocols:
+        if (server["Node"], server["RaftProtocol"]) not in _descriptions(truth, reply, server["ID"], server["Address"]):
             truth.fail(MEMBERSHIP, reply.call, f"returned the wrong name or protocol in {server}")
+
+
+def _descriptions(truth: Truth, reply: Reply, id: str, address: str) -> list[tuple[str, object]]:
+    """Return the names and protocols that a member may be listed with."""
+    call = reply.call
+    # A server can be added before it has started with its ID.
+    hosts = [run.host for run in truth.runs if run.identity.server_id == id] or truth.world.names
+    known: list[tuple[str, object]] = [(f"{host}.global", 2 if id == address else "3") for host in hosts]
+    views = truth.local_views(call) if call.stale else truth.leader_views(call)
+    responders = {view.id for view in views}
+    runs = [run for run in truth.receivers(replace(call, via="")) if run.identity.server_id in responders]
+    start = call.sent_at - _INTRODUCTION_S
+    has_met = all(run.started_at < start for run in runs) and all(
+        truth.were_in_contact(responder, id, start, call.sent_at) for responder in responders
+    )
+    return known if has_met else [*known, ("(unknown)", "unknown")]
 
 
 def check_members(truth: Truth, reply: Reply) -> None:

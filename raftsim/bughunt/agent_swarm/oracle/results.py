@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import Final
 
+from raftsim.bughunt.agent_swarm import excuses
 from raftsim.check.violation import Violation
 
 LINEARIZABLE: Final = "linearizable requests"
@@ -24,6 +25,13 @@ STATUS: Final = "accurate status"
 RESPONSES: Final = "documented responses"
 BOOTSTRAP: Final = "single bootstrap"
 CATCH_UP: Final = "bounded catch-up"
+MAJORITY: Final = "majority serves"
+TOLERANCE: Final = "true failure tolerance"
+SAFE_CHANGES: Final = "changes keep service"
+LASTING_REMOVALS: Final = "lasting removals"
+CLEANUP: Final = "only dead servers removed"
+OVERLAP: Final = "overlapping votes"
+BOUNDED_LOG: Final = "bounded log"
 
 # What a run may exercise. A fact that no run of a search reports shows a gap in the search.
 FACTS: Final = (
@@ -48,6 +56,8 @@ FACTS: Final = (
     "transfer checked",
     "backup checked",
     "restore checked",
+    "forwarded write",
+    *excuses.FACTS,
 )
 
 

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from raftsim.bughunt.agent_swarm.oracle.http_checks import check_own_view
 from raftsim.bughunt.agent_swarm.oracle.reply import Reply
-from raftsim.bughunt.agent_swarm.oracle.results import STATUS
+from raftsim.bughunt.agent_swarm.oracle.results import STATUS, TOLERANCE
+from raftsim.bughunt.agent_swarm.oracle.server_run import View
 from raftsim.bughunt.agent_swarm.oracle.truth import Truth
 from raftsim.raft.roles import LEADER
+
+DETECTION_S: Final = 6.0  # for the leader to notice a failure, even if its clock runs at half speed
 
 
 def check_status(truth: Truth, reply: Reply) -> None:
@@ -54,8 +59,24 @@ def check_autopilot_health(truth: Truth, reply: Reply) -> None:
     voters = [server for server in servers if server["Voter"]]
     spare_voters = sum(server["Healthy"] for server in voters) - (len(voters) // 2 + 1)
     is_healthy = bool(servers) and all(server["Healthy"] for server in servers)
-    expected = 200 if is_healthy else 429, is_healthy, max(0, spare_voters), sorted(server["ID"] for server in voters)
+    # Joint configurations and broken links can lower the tolerance.
+    tolerance = max(0, min(spare_voters, health["FailureTolerance"]))
+    expected = 200 if is_healthy else 429, is_healthy, tolerance, sorted(server["ID"] for server in voters)
     actual = reply.status, health["Healthy"], health["FailureTolerance"], sorted(health["Voters"] or [])
     if actual != expected:
         problem = f"reported the status, health, tolerance, and voters {actual}, but its servers imply {expected}"
         truth.fail(STATUS, reply.call, problem)
+    since_s = reply.call.sent_at - DETECTION_S
+    most = max((_spare_voters(truth, view, since_s) for view in truth.leader_views(reply.call)), default=tolerance)
+    if tolerance > most:
+        truth.fail(TOLERANCE, reply.call, f"reported a tolerance of {tolerance}, but only {most} voters can fail")
+
+
+def _spare_voters(truth: Truth, leader: View, since_s: float) -> int:
+    """Return how many voters could fail, if every server that was heard from since `since_s` is healthy."""
+    spare = (
+        sum(id == leader.id or truth.deliveries.last_heard(id) >= since_s for id in half) - (len(half) // 2 + 1)
+        for half in (leader.config.voters, leader.config.outgoing)
+        if half
+    )
+    return max(0, min(spare, default=0))

@@ -9,6 +9,7 @@ from typing import Final
 
 from raftsim.agent_sim.disk import LOG_DIR
 from raftsim.agent_sim.world import AgentWorld
+from raftsim.bughunt.agent_swarm.oracle.deliveries import Deliveries
 from raftsim.bughunt.agent_swarm.oracle.ledger import Ledger, Version
 from raftsim.bughunt.agent_swarm.oracle.results import BOOTSTRAP, CATCH_UP, Results
 from raftsim.bughunt.agent_swarm.oracle.server_run import ServerRun, View
@@ -20,6 +21,9 @@ from raftsim.trace.events import COMMIT, CRASH, DELIVER, FAULT, SEND, START, Eve
 
 _SNAPSHOT_COPIES: Final = 5
 _SNAPSHOT_SLACK_BYTES: Final = 1 << 20
+CONTACT_GAP_S: Final = (
+    2.0  # longer than the ping interval, and shorter than the silence that makes a server unreachable
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +57,8 @@ class Truth:
         self.unanswered: Counter[str] = Counter()  # each user's HTTP requests without a response
         self.peak_unanswered: Counter[str] = Counter()
         self.faulty_disks: set[str] = set()  # the hosts that have ever had a disk fault
+        self.deliveries = Deliveries()
+        self._hosts: dict[str, str] = {}  # by server ID
         self._empty = self.latest = Ledger("").latest  # `latest` is the last version that any history committed.
         self._has_bootstrapped = False
         self._emptied_hosts: set[str] = set()
@@ -65,6 +71,10 @@ class Truth:
 
     def observe(self, event: Event) -> None:
         kind = event.kind
+        if kind == DELIVER:
+            sender = event.subject.src
+            is_timely = self.world.links.is_reliable((self._hosts.get(sender, ""), event.node))
+            self.deliveries.record(sender, event.subject.dst, event.time, is_timely=is_timely)
         if kind == SEND or (kind == DELIVER and not isinstance(event.subject, Install)):
             return
         if kind == FAULT:
@@ -85,6 +95,8 @@ class Truth:
     def _on_fault(self, name: str, *arguments: str) -> None:
         if name in ("wipe", "add", "attach disk"):
             self._emptied_hosts.add(arguments[0])
+        elif name in ("stop", "signal") and (run := self.running.get(arguments[0])):
+            run.signaled_at = min(run.signaled_at, self.world.now)
         elif name == "disk":
             self.faulty_disks.add(arguments[0])
         elif name == "clock":
@@ -98,8 +110,14 @@ class Truth:
         ledger = self._ledger(identity.known_history.id)
         if identity.recovery is not None and identity.recovery.previous.id != ledger.history_id:
             ledger.parent = self._ledger(identity.recovery.previous.id)
-        self.running[host] = ServerRun(host, identity, ledger, restored, self.world.now)
-        self.runs.append(self.running[host])
+        run = self.running[host] = ServerRun(host, identity, ledger, restored, self.world.now)
+        earlier = (
+            old for old in self.runs if old.ledger is ledger and old.identity.incarnation == identity.incarnation
+        )
+        applied = max((old.views[-1].applied_index for old in earlier), default=0)
+        run.applied_before = min(applied, restored.base_index + len(restored.entries))
+        self.runs.append(run)
+        self._hosts[identity.server_id] = host
 
     def _ledger(self, history_id: str) -> Ledger:
         if history_id not in self.ledgers:
@@ -140,6 +158,16 @@ class Truth:
     def longest_reading(self, elapsed_s: float) -> float:
         """Return the most that any server's clock may have advanced in `elapsed_s` seconds."""
         return elapsed_s * self._fastest_clock + self._clock_jumps_s
+
+    def were_in_contact(self, first: str, second: str, start: float, end: float) -> bool:
+        """Return whether the servers with these IDs certainly reached each other throughout a period."""
+        gap_s = self.deliveries.longest_gap_s(first, second, start, end)
+        return first == second or self.longest_reading(gap_s) < CONTACT_GAP_S
+
+    def applied_before_restart(self, call: Call) -> int:
+        """Return the index below which the responding server's state would have been rewound by a restart."""
+        run = self.running.get(call.via)
+        return run.applied_before if run is not None and run.started_at < call.sent_at else 0
 
     def receivers(self, call: Call) -> list[ServerRun]:
         """Return the servers that may have received a request."""

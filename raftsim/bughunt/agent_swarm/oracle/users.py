@@ -10,6 +10,7 @@ from typing import Any, Final
 from raftsim.bughunt.agent_swarm.oracle.http_api import Shared
 from raftsim.bughunt.agent_swarm.oracle.lock_user import LockUser
 from raftsim.bughunt.agent_swarm.oracle.operator_users import Guest, Monitor
+from raftsim.bughunt.agent_swarm.oracle.remote_user import RemoteUser
 from raftsim.bughunt.agent_swarm.oracle.user import Habits, User
 from raftsim.bughunt.agent_swarm.oracle.variable_users import ClientUser, HttpUser
 from raftsim.bughunt.agent_swarm.oracle.watchers import BlockingReader, ClientWatcher, StreamReader
@@ -26,6 +27,7 @@ _PROGRAMS: Final[Mapping[str, tuple[_Program, _Program]]] = {
     "stream": (StreamReader, StreamReader),
     "monitor": (Monitor, Monitor),
     "guest": (Monitor, Guest),
+    "remote": (RemoteUser, RemoteUser),
 }
 _RANGES: Final = {
     "seed": (0, 1 << 53),
@@ -46,6 +48,8 @@ def draw_users(rng: Random) -> list[dict[str, Any]]:
     users += [_draw(rng, kind, 3) for kind in ("watch", "blocking", "stream") if rng.random() < 0.5]
     idle = {"lifetime": 0, "alertness": 0.0, "session": True}
     users += [_draw(rng, "client", rng.choice([10, 30, 300])) | idle for _ in range(rng.randint(0, 4))]
+    if rng.random() < 0.2:
+        users.append(_draw(rng, "remote", 1.2) | {"alertness": 1.0})
     return users
 
 

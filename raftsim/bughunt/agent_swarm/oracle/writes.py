@@ -7,6 +7,7 @@ from math import inf
 from typing import Final, Literal
 
 from raftsim.bughunt.agent_swarm.oracle.ledger import Version
+from raftsim.bughunt.agent_swarm.oracle.member_requests import MemberRequest
 from raftsim.bughunt.agent_swarm.oracle.replay import Document, Key, State, lock_of
 from raftsim.bughunt.agent_swarm.oracle.truth import Call
 from raftsim.server.requests import UNKNOWN
@@ -65,3 +66,4 @@ class Requested:
     writes: dict[Write, Call] = field(default_factory=dict)
     restores: list[Restore] = field(default_factory=list)
     leases: list[Lease] = field(default_factory=list)
+    changes: list[MemberRequest] = field(default_factory=list)
