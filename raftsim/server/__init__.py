@@ -12,6 +12,7 @@ Its limits are in `node_settings.py`. The other modules are grouped by subject:
   `graceful_leave.py`
 - membership: `member_records.py` gathers the evidence from `reachability.py` and `server_health.py`,
   `membership_planner.py` decides, and `autopilot.py` acts. `joining.py` is the joining server's side.
+  `removal_checks.py` has the evidence that a removal waits for.
 - the leader's other work: `lock_expiry.py`, `token_expiry.py`, `restore_expiry.py`,
   `root_key_activation.py`, `initial_config.py`
 - snapshots: `compaction.py`, `snapshot_restore.py`, `operator_restore.py`

@@ -46,6 +46,11 @@ class MemberRecord:
     is_dead: bool = False  # no member has reached it within `dead_after_s`
     join_id: str = ""
 
+    @property
+    def can_vote(self) -> bool:
+        """Whether a change may depend on this member's vote."""
+        return self.keeps_up and self.lost_disk_s is None
+
 
 class MemberRecords:
     """Builds the records on the leader. A new leader starts with no history."""

@@ -163,7 +163,7 @@ def _quorum_blocker(change: PlannedChange, config: Config, records: Records) -> 
         voters.add(change.id)
     elif change.op != MOVE:
         voters.discard(change.id)
-    usable = sum(1 for id in voters if records[id].keeps_up and records[id].lost_disk_s is None)
+    usable = sum(1 for id in voters if records[id].can_vote)
     if usable <= len(voters) // 2:
         return f"only {usable}/{len(voters)} of the resulting voters keep up with the log, which isn't a majority"
     return ""

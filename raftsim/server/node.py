@@ -54,6 +54,7 @@ from raftsim.server.pending_requests import PendingRequests
 from raftsim.server.ports import Clock, Disk, Network, Observer
 from raftsim.server.reachability import Reachability
 from raftsim.server.read_requests import LocalHandlers
+from raftsim.server.removal_checks import RemovalChecks
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.requests import REFUSED, Outcome, Relay, RelayReply, Request
 from raftsim.server.restore_expiry import RestoreExpiry
@@ -156,6 +157,7 @@ class Node:
             network=network,
             jobs=jobs,
             records=self.records,
+            removals=RemovalChecks(self.raft, self.reachability, gate),
             local_handlers=local_handlers,
             gate=gate,
             detector=self.failure_detector,
@@ -212,6 +214,7 @@ class Node:
             self.clock.schedule_turn()
         elif message.probe is not None:
             self.reachability.receive(message.src, message.probe, self.clock.now())
+            self._turn_if_due()
         else:
             self.failure_detector.ping_received(message, self.clock.now())
 

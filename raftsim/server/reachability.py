@@ -9,6 +9,7 @@ Evidence is dated by when the leader sent its message, so a delayed reply can't 
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import replace
 from math import inf
 
@@ -38,6 +39,8 @@ class Reachability:
         self._last_tick = -inf
         self._awake_since = -inf
         self._next_probes = -inf
+        self._links: dict[tuple[str, str], float] = {}  # when each link that's being probed was last known to work
+        self._links_probed_at = -inf
 
     def tick(self, now: float) -> None:
         """Call this in every turn while the server is the leader. Heartbeats trigger turns often enough."""
@@ -62,6 +65,24 @@ class Reachability:
                 if first_hop == target or self._detector.is_alive(first_hop, now):
                     self._send(first_hop, probe)
 
+    def probe_links(self, links: Iterable[tuple[str, str]], since: float, now: float) -> list[tuple[str, str]]:
+        """Probe links between followers, and return those that aren't known to have worked after `since`.
+
+        Links that can't be probed are assumed to work.
+        """
+        raft = self._raft
+        self._links = {link: self._links.get(link, -inf) for link in links if self._can_probe(link)}
+        unconfirmed = [link for link, worked_at in self._links.items() if worked_at < since]
+        if self._links_probed_at < max(since, now - raft.settings.heartbeat_interval_s):
+            self._links_probed_at = now
+            for first_hop, target in unconfirmed:
+                self._send(first_hop, Probe(raft.id, target, raft.term, raft.round, now))
+        return unconfirmed
+
+    def _can_probe(self, link: tuple[str, str]) -> bool:
+        infos = [self._detector.roster.info(id) for id in (self._raft.id, *link)]
+        return self.sends_probes and all(info is not None and info.peer_protocol >= REMOVALS_SINCE for info in infos)
+
     def receive(self, sender: str, probe: Probe, now: float) -> None:
         raft = self._raft
         destination = probe.leader if probe.answered else probe.target
@@ -71,6 +92,9 @@ class Reachability:
             join_id = "" if self._standing.is_stalled(now) else self._info.join_id
             self._send(sender, replace(probe, answered=True, join_id=join_id))
         elif probe.term == raft.term and probe.target in raft.progress:
+            link = sender, probe.target
+            if link in self._links:
+                self._links[link] = max(self._links[link], probe.sent_at)
             latest = self._answer(probe.target)
             if latest is None or probe.sent_at > latest.sent_at:
                 self._answers[probe.target] = probe

@@ -44,11 +44,13 @@ def failure_tolerance(
 ) -> int:
     """Return how many servers can fail while connected, healthy voters remain a majority in all of `configs`."""
     groups = [group for config in configs for group in (config.voters, config.outgoing) if group]
-    spare = [_connected([id for id in group if id in healthy], broken_links) - len(group) // 2 - 1 for group in groups]
+    spare = [
+        count_connected([id for id in group if id in healthy], broken_links) - len(group) // 2 - 1 for group in groups
+    ]
     return max(min(spare, default=0), 0)
 
 
-def _connected(ids: list[str], broken_links: Collection[tuple[str, str]]) -> int:
+def count_connected(ids: list[str], broken_links: Collection[tuple[str, str]]) -> int:
     """Return the size of a subset in which all servers can reach each other. There may be a larger one."""
     while ends := [id for first, second in broken_links if first in ids and second in ids for id in (first, second)]:
         worst, _ = Counter(ends).most_common(1)[0]

@@ -62,7 +62,7 @@ def test_servers_stop_dialing_an_id_whose_address_was_taken():
     assert [line for line in lines if "lost the connection" in line.text and line.time > replaced_at] == []
 
 
-def test_server_rejoins_if_autopilot_removes_it_while_its_disk_is_stalled():
+def test_server_is_a_member_after_a_long_disk_stall():
     steps = [fault(3, "stall_disk", "follower", 12), (4, "load_data", {"count": 2, "size": 500})]
     passes(plan_of(*steps, storm_s=16))
 
