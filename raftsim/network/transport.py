@@ -123,9 +123,8 @@ class TcpNetwork:
         self._peers: dict[str, str] = {}
         self._links: dict[str, Link] = {}  # links to all peers, and to active guests
         self._tasks: set[asyncio.Task[None]] = set()  # tasks for these links, including links that are closing
-        self._expiries: dict[
-            str, asyncio.TimerHandle
-        ] = {}  # one for each link to a guest, least recently renewed first
+        # One for each link to a guest, least recently renewed first.
+        self._expiries: dict[str, asyncio.TimerHandle] = {}
 
     async def start(self, node: Receiver, listen: tuple[str, int]) -> None:
         """Listen for peers. Raises OSError with a user-facing message if the port can't be opened."""

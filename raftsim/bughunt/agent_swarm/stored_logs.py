@@ -24,6 +24,7 @@ class StoredLog:
     end: tuple[int, int]
     config: Config
     snapshot_index: int
+    term: int
 
     def has_vote_in(self, config: Config) -> bool:
         """A configuration lists a founder either with 0 or with its disk's own incarnation."""
@@ -59,6 +60,9 @@ def can_elect(logs: Sequence[StoredLog]) -> bool:
 
 
 def _would_win(candidate: StoredLog, logs: Sequence[StoredLog]) -> bool:
+    started = {*dict(candidate.identity.started), *(log.identity.server_id for log in logs)}
+    if candidate.term == 0 and not started.issuperset(candidate.config.voters):
+        return False  # The first election waits for every initial server.
     return is_quorum([log for log in logs if log.end <= candidate.end], [candidate.config])
 
 
@@ -85,4 +89,6 @@ def _read(world: AgentWorld, name: str) -> StoredLog | None:
     configs += [entry.data for entry in restored.entries if isinstance(entry.data, Config)]
     incarnation = 0 if restored.hard.founder else identity.incarnation
     snapshot_index = 0 if restored.snapshot is None else restored.snapshot.index
-    return StoredLog(name, identity, incarnation, (last_term, inspection.last_index), configs[-1], snapshot_index)
+    return StoredLog(
+        name, identity, incarnation, (last_term, inspection.last_index), configs[-1], snapshot_index, restored.hard.term
+    )

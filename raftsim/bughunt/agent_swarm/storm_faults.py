@@ -132,9 +132,11 @@ def drop_messages(deployment: Deployment, names: list[str], peer: str, direction
     """Drop whole messages. Cutting the packets in one direction would stop TCP in both."""
 
     def apply() -> None:
-        for host in deployment.world.servers.values():
-            if host.link_faults is not None:
-                host.link_faults.cuts = frozenset(+deployment.dropped_links)
+        for name, host in deployment.world.servers.items():
+            if (faults := host.link_faults) is not None:
+                # A server assumes that every cut is on one of its own links.
+                id = deployment.id_of(name)
+                faults.cuts = frozenset(link for link in +deployment.dropped_links if id in link or link in faults.cuts)
 
     dropped = []
     for sender, receiver in _links_to(deployment, names, peer, direction):

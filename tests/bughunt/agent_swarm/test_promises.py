@@ -1,11 +1,14 @@
 """Plans in which 0.4.0 broke a promise about membership or availability."""
 
+from dataclasses import replace
+
 import pytest
 
 from raftsim.bughunt.agent_swarm import availability, excuses
 from raftsim.bughunt.agent_swarm.agent_run import AgentRun
 from raftsim.bughunt.agent_swarm.oracle import results
 from raftsim.bughunt.agent_swarm.procedures import remove_wrong_peer
+from raftsim.bughunt.agent_swarm.repair import DATA_LOST
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
 
 MONITOR = 0, "user", {"kind": "monitor", "interval_s": 0.5, "timeout_s": 1}
@@ -90,3 +93,13 @@ def test_majority_that_cannot_elect_fails_before_the_repair():
     run = AgentRun(plan_of(servers=2, storm_s=4))
     run.world.timeline.at(3, run.world.cut_links, [("n1", "n2")])
     assert run.execute().failed_check == results.MAJORITY
+
+
+def test_dropping_a_followers_messages_does_not_affect_heartbeats_on_other_links():
+    plan = degraded("drop_in", "stop", size=60_000)
+    passes(replace(plan, setup={**plan.setup, "kb_per_s": 40}))
+
+
+def test_bootstrap_is_repeated_if_an_initial_server_loses_its_id_before_it_connects():
+    plan = plan_of(fault(0, "wipe", "any", 0.01, trigger="start"), raft_protocol=3, storm_s=3)
+    assert DATA_LOST in passes(plan).facts
