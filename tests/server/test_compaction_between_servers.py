@@ -34,7 +34,7 @@ def test_startup_restores_snapshot_before_applying_entries() -> None:
     assert [kind for kind, _ in station.told] == [RESTORE]
     assert station.peers == {"b": "b", "c": "c"}
     station.receive(heartbeat(station, term=2, leader="b", commit=5))
-    assert state_of(station) == (b"1", b"2", b"3")
+    assert tuple(station.machine.commands) == (b"1", b"2", b"3")
 
 
 def test_startup_without_snapshot_restores_nothing() -> None:
@@ -113,7 +113,7 @@ def test_late_local_snapshot_does_not_replace_newer_received_snapshot() -> None:
     station.save()
     assert (station.node.raft.log.base_index, station.node.raft.snapshot) == (5, META)
     station.start()
-    assert (state_of(station), station.node.applied_index) == ((b"one", b"two"), 5)
+    assert (tuple(station.machine.commands), station.node.applied_index) == ((b"one", b"two"), 5)
 
 
 # sent

@@ -14,7 +14,7 @@ from tests.server.test_discovery_cluster_id import plan_of
 
 
 def found(*views: DiscoveryView) -> FoundMembers:
-    members = FoundMembers(info("a"))
+    members = FoundMembers(info("a"), incarnation=7)
     for view in views:
         members.add(view)
     return members
