@@ -187,3 +187,12 @@ def pre_vote_is_not_persisted(story: Story) -> None:
 def acknowledged_without_being_applied(story: Story) -> None:
     story.tell("n1", REQUEST, (7, Command(b"put")))
     story.tell("n1", OUTCOME, (7, Outcome("ok")))
+
+
+@breaks("commit quorum")
+def one_follower_stores_and_another_acknowledges(story):
+    story.elect("n1", 1, "n2")
+    story.write("n2", None, 2, Entry(1, NOOP))
+    story.sync("n1", "n2")
+    story.tell("n1", DELIVER, AppendReply(1, "n3", "n1", ok=True, index=2))
+    story.commit("n1", 2, LEADER)
