@@ -14,7 +14,7 @@ PURE_PYTHON_ONLY = {
     "they extend a compiled class, which Python code cannot": (
         *(f"tests/server/storage/test_{name}.py" for name in ("log_recovery", "snapshots", "wal", "wal_crashes")),
         *(f"tests/server/storage/test_{name}.py" for name in ("durable_end", "injected_bugs", "segment")),
-        *(f"tests/server/storage/test_{name}.py" for name in ("snapshot_file", "snapshots_crashes")),
+        *(f"tests/server/storage/test_{name}.py" for name in ("commit_marker", "snapshot_file", "snapshots_crashes")),
         "tests/check/test_whole.py::test_both_checkers_accept_correct_runs",
         "tests/machine/test_sessions.py::test_injected_bug_is_detected",
         "tests/sim/test_chaos.py",
