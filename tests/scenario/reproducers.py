@@ -30,7 +30,7 @@ REPRODUCERS = [
     ("minority-partition", "force-without-a-word", "leadership transfer"),
     ("mixed-versions", "newest-is-enough", EXPECTATION),
     ("paused-leader", "reads-unconfirmed", "read index"),
-    ("power-cut", "count-own-unsynced", "committed is durable"),
+    ("power-cut", "count-own-unsynced", "commit quorum"),
     ("power-cut", "promise-before-sync", "durable before send"),
     ("power-cut", "torn-taken-for-damage", LIVENESS),
     ("removed-while-away", "nobody-is-loyal", EXPECTATION),
