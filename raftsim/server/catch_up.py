@@ -10,7 +10,8 @@ find an entry that's late enough:
 - A clean shutdown stores one. After a crash, nothing on the disk will do, not even the end of the log, because a
   follower applies committed entries before they're durable on its own disk.
 - A leader reveals one. An entry that an earlier leader committed precedes every entry of the current leader's term. An
-  entry that the current leader committed is covered by the commit index in its next Append.
+  entry that the current leader committed is covered by the commit index in its next Append. That leader
+  must not be older than one from before the restart, which `apply_limit` ensures.
 """
 
 from __future__ import annotations
@@ -45,6 +46,11 @@ class CatchUp:
         if self.target is None:
             # The end of the stored log matters if the leader's message was delayed from before the restart.
             self.target = max((self._raft.term, commit), self._stored_end)
+
+    def apply_limit(self, commit: int) -> int:
+        """Return how far the server may apply. Until its term is durable, it only applies what a crash would keep."""
+        durable = self._raft.durable
+        return commit if durable.hard.term == self._raft.term else min(commit, durable.index)
 
     def on_applied(self, applied: int) -> None:
         """Record the applied index at the end of a turn."""

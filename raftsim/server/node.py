@@ -224,7 +224,11 @@ class Node:
         self.durable_seq = seq
         now = self.clock.now()
         self.latencies.record_sync(now)
+        committed = self.raft.applying
         self.raft.persisted(seq, now)
+        if self.apply_to < committed:
+            self.apply_to = max(self.apply_to, self.catch_up.apply_limit(committed))
+            self.clock.schedule_turn()
         while self.messages_after_sync and self.messages_after_sync[0][0] <= seq:
             _, since, messages = self.messages_after_sync.popleft()
             _report_sync_time(messages, now - since, self.raft.settings)
@@ -366,7 +370,7 @@ class Node:
         if output.restore is not None:
             self._start_restore(output.restore)
         if output.apply is not None:
-            self.apply_to = output.apply[1]
+            self.apply_to = max(self.apply_to, self.catch_up.apply_limit(output.apply[1]))
             if self.snapshot_restore.meta is None:
                 self._apply()
         for number, index in output.reads:

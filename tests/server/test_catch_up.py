@@ -87,6 +87,7 @@ def test_stale_commit_index_from_new_leader_does_not_complete_catch_up() -> None
     assert station.node.applied_index == 4
     assert outcome_of(station, SAVE) == outcome_of(station, READ) == BEHIND
     station.receive(Append(2, "c", "a", LAST, 1, [Entry(2, NOOP)], LAST + 1, 0))
+    station.sync()
     assert saved(station) == WHOLE
 
 
@@ -180,6 +181,7 @@ def test_overwritten_writes_do_not_block_stale_reads() -> None:
     station.sync()
     restart(station)
     station.receive(Append(2, "c", "a", 1, 0, [Entry(2, NOOP)], 2, 0))
+    station.sync()
     assert outcome_of(station, READ) == Outcome(OK, ())
 
 
@@ -187,6 +189,7 @@ def test_overwritten_writes_do_not_block_stale_reads() -> None:
 def test_old_state_is_readable_during_a_snapshot_restore_only_if_caught_up(writes: int, is_readable: bool) -> None:
     station = Station("a", of("a", "b", "c"))
     station.receive(Append(1, "b", "a", 1, 0, WRITES[:writes], 4, 0))
+    station.sync()
     station.receive(Install(1, "b", "a", SnapshotMeta(LAST, 1, of("a", "b", "c"), 1), 0, WHOLE, last=True, round=0))
     while station.disk.unsynced:
         station.node.synced(station.disk.keep_write())
@@ -202,3 +205,19 @@ def test_heartbeat_without_a_commit_index_sets_no_target(urgent: bool) -> None:
     station.receive(Append(1, "b", "a", 0, 0, urgent=urgent))
     station.receive(Append(1, "b", "a", LAST, 1, commit=LAST + 5))
     assert outcome_of(station, SAVE) == BEHIND
+
+
+@pytest.mark.parametrize("is_synced", [False, True])
+def test_deposed_leader_cannot_rewind_a_server_that_crashed_in_a_new_term(is_synced: bool) -> None:
+    station = follower_of_b()
+    station.receive(Append(1, "b", "a", 1, 0, WRITES[:4], 5, 0))
+    station.sync()
+    station.receive(Append(2, "c", "a", 5, 1, [*WRITES[4:], Entry(2, NOOP)], LAST + 1, 0))
+    if is_synced:
+        station.sync()
+        assert station.node.applied_index == LAST + 1
+    (before,) = station.ask(READ)
+    station.disk.unsynced.clear()
+    restart(station)
+    station.receive(heartbeat(station, term=1, leader="b", commit=5))
+    assert outcome_of(station, READ) == (BEHIND if is_synced else before)

@@ -232,6 +232,7 @@ def test_deposed_leader_completes_requests_for_applied_entries(far_behind: int) 
     station = harness.leader_of_three(apply_batch_entries=4)
     station.node.far_behind = far_behind
     outcomes = station.ask(*(Command(put(number)) for number in range(30)))
+    station.sync()
     term = station.node.raft.term
     station.receive(Append(term + 1, "b", "a", 32, term, [Entry(term + 1, NOOP, b"")], 33, 1))
     assert [outcome.kind for outcome in outcomes] == [OK] * 4 + [UNKNOWN] * 26

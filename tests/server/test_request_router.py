@@ -93,6 +93,7 @@ def test_command_whose_entry_was_replaced_is_never_ok() -> None:
 def test_command_that_the_next_leader_commits_in_the_same_turn_is_ok() -> None:
     station = leader_of_three()
     outcomes = station.ask(Command(b"mine"))
+    station.sync()
     station.receive(Append(2, "b", "a", 3, 1, [Entry(2, NOOP)], 4, 1))
     assert outcomes == [Outcome(OK, (3, b"mine"))]
 
