@@ -9,9 +9,9 @@ it has exited, nothing responds with that server ID.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from dataclasses import dataclass
-from typing import Final
+from typing import Any, Final
 
 from raftsim.network.dialer import Dialer
 from raftsim.network.discovery_request import request_discovery
@@ -61,7 +61,21 @@ class IdentityClaims:
         if not process or self._holder(info.id, claim) == claim:
             on_result("")
             return
-        task = asyncio.get_running_loop().create_task(self._settle(info, claim, on_result))
+        self._run(self._settle(info, claim, on_result))
+
+    def check_address(self, info: PeerInfo, process: str, on_result: Callable[[str], None]) -> None:
+        """Like `check`, but also reject a process that doesn't respond at the address that it advertises."""
+
+        async def query() -> None:
+            if await self._is_alive(info.id, _Claim(process, info.address)):
+                self.check(info, process, on_result)
+            else:
+                on_result(f"{info.name} doesn't respond at its advertised address {info.address}. Check advertise.rpc")
+
+        self._run(query())
+
+    def _run(self, check: Coroutine[Any, Any, None]) -> None:
+        task = asyncio.get_running_loop().create_task(check)
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
 

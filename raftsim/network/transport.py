@@ -236,6 +236,10 @@ class TcpNetwork:
 
         self._claims.check(peer, process, report)
 
+    def check_address(self, peer: PeerInfo, process: str, on_result: Callable[[str], None]) -> None:
+        """See `IdentityClaims.check_address`."""
+        self._claims.check_address(peer, process, on_result)
+
     # Outbound links
 
     def _dial(self, peer_id: str, address: str) -> Link:

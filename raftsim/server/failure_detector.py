@@ -141,10 +141,8 @@ class FailureDetector:
 
     def moved_to(self, server: Server, now: float) -> str | None:
         """Return a live member's new address, or None if the configuration is up to date."""
-        known = self.roster.known.get(server.id)
-        if known is None or known.info.raft_protocol == 2 or not self.is_alive(server.id, now):
-            return None
-        return known.info.address if known.info.address != server.address else None
+        info = self.roster.info(server.id)
+        return info.moved_from(server.address) if info and self.is_alive(server.id, now) else None
 
     def last_heard(self, id: str) -> float:
         """Return when the server's last message arrived, or -inf if it has exited or been silent for a long time."""

@@ -81,7 +81,7 @@ class MemberRecords:
         for server in self._raft.config.servers:
             record = self._own_record() if server.id == self._raft.id else self._follower_record(server.id, now)
             record.info = self._detector.roster.info(server.id)
-            record.moved_to = self._detector.moved_to(server, now)
+            record.moved_to = self._reachability.moved_to(server, now)
             record.is_leaving = self._detector.is_marked(server.id)
             self._add_health(record, now)
             records[server.id] = record

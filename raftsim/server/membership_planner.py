@@ -78,7 +78,8 @@ def plan_changes(config: Config, records: Records, policy: Policy) -> list[Plann
 def plan_join(config: Config, records: Records, join: Join) -> list[Change] | Removal:
     """Return the changes for a join, or the removal because of which it's refused.
 
-    A removed server's own request must cite its removal, which proves that the request isn't a delayed one.
+    An automatic request for a removed server must cite the removal. That proves that the server itself is asking, and
+    that the request isn't a delayed one.
 
     A new server replaces any member with the same address, because that member must have lost its data, including its
     ID. The caller must wait until that member is unreachable. A member that moves never replaces another member,

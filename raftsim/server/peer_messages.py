@@ -17,8 +17,9 @@ REMOVALS_SINCE: Final = 10  # the version that introduced probes, and removal re
 class Probe:
     """A leader's check that `target` is running, or the answer (reachability.py). Other members forward both.
 
-    `term`, `round`, and `sent_at` say when the leader sent the probe. An answer has the target's `join_id`, unless the
-    target's disk has been stalled for a long time.
+    `term`, `round`, and `sent_at` say when the leader sent the probe, and `address` is where it expected the target. An
+    answer has the target's `join_id`, unless the target's disk has been stalled for a long time. It has `moved_to` if
+    the target is at another address.
     """
 
     leader: str
@@ -26,8 +27,10 @@ class Probe:
     term: int
     round: int
     sent_at: float
+    address: str = ""
     answered: bool = False
     join_id: str = ""
+    moved_to: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +59,10 @@ class PeerInfo:
     build: str = ""
     peer_protocol: int = PEER_PROTOCOL
     join_id: str = ""
+
+    def moved_from(self, address: str) -> str | None:
+        """Return this server's address if it should replace `address`. In Raft protocol 2, servers can't move."""
+        return None if self.raft_protocol == 2 or self.address == address else self.address
 
 
 @dataclass(frozen=True, slots=True)

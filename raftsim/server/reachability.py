@@ -13,6 +13,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 from math import inf
 
+from raftsim.raft.config import Server
 from raftsim.raft.raft import Raft
 from raftsim.server.failure_detector import SILENCE_S, FailureDetector
 from raftsim.server.joining import Standing
@@ -60,7 +61,7 @@ class Reachability:
         self._next_probes = now + (interval_s if silent else raft.settings.heartbeat_interval_s)
         self._answers = {id: answer for id, answer in self._answers.items() if id in raft.progress}
         for target in silent:
-            probe = Probe(raft.id, target, raft.term, raft.round, now)
+            probe = self._new_probe(target, now)
             for first_hop in raft.progress:
                 if first_hop == target or self._detector.is_alive(first_hop, now):
                     self._send(first_hop, probe)
@@ -76,8 +77,12 @@ class Reachability:
         if self._links_probed_at < max(since, now - raft.settings.heartbeat_interval_s):
             self._links_probed_at = now
             for first_hop, target in unconfirmed:
-                self._send(first_hop, Probe(raft.id, target, raft.term, raft.round, now))
+                self._send(first_hop, self._new_probe(target, now))
         return unconfirmed
+
+    def _new_probe(self, target: str, now: float) -> Probe:
+        raft = self._raft
+        return Probe(raft.id, target, raft.term, raft.round, now, raft.config.address(target) or "")
 
     def _can_probe(self, link: tuple[str, str]) -> bool:
         infos = [self._detector.roster.info(id) for id in (self._raft.id, *link)]
@@ -89,8 +94,9 @@ class Reachability:
         if destination != raft.id:
             self._send(destination, probe)
         elif not probe.answered:
-            join_id = "" if self._standing.is_stalled(now) else self._info.join_id
-            self._send(sender, replace(probe, answered=True, join_id=join_id))
+            info = self._info
+            join_id = "" if self._standing.is_stalled(now) else info.join_id
+            self._send(sender, replace(probe, answered=True, join_id=join_id, moved_to=info.moved_from(probe.address)))
         elif probe.term == raft.term and probe.target in raft.progress:
             link = sender, probe.target
             if link in self._links:
@@ -137,3 +143,10 @@ class Reachability:
         """Return the join ID of the follower's process that was last reached, or "" if it has none."""
         answer = self._answer(id)
         return self._detector.join_id(id) if answer is None else answer.join_id
+
+    def moved_to(self, server: Server, now: float) -> str | None:
+        """Return a member's new address, or None. Until it's updated, only other members may be able to reach it."""
+        answer = self._answer(server.id)
+        if answer is None or answer.address != server.address or self.is_unreachable(server.id, now):
+            return self._detector.moved_to(server, now)
+        return answer.moved_to

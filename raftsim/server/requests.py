@@ -215,8 +215,8 @@ class Join:
     A new server replaces any member with the same address, unless that member has moved. The request succeeds with a
     value of None once the change is committed.
 
-    If the server is asking on its own, `join_id` identifies its process, and `removal` is the `removal_of` the last
-    refusal that it got.
+    Unless an operator is asking, `join_id` identifies the process that is. If that's the server itself, `removal` is
+    the `removal_of` the last refusal that it got.
     """
 
     id: str

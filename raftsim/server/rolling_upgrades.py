@@ -68,12 +68,18 @@ class UpgradeGate:
             return None
         return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names})
 
-    def allows_removal_records(self) -> bool:
-        """Return whether the log already has removal records, or every member is known to be able to decode them."""
+    def allows_removal_records(self, may_return: Iterable[str]) -> bool:
+        """Return whether the log already has removal records, or no member is known to be too old to decode them.
+
+        As with a restore, a member that has been down since the others started doesn't count. Otherwise, removals
+        wouldn't last during an outage. But the servers in `may_return` must be known, so that one that missed an
+        upgrade isn't shut out by its own cleanup.
+        """
         config, known = self._raft.config, self._known
-        return bool(config.removed) or all(
-            id in known and known[id].info.peer_protocol >= REMOVALS_SINCE for id in config.members()
-        )
+        if config.removed:
+            return True
+        protocols = [known[id].info.peer_protocol for id in config.members() if id in known]
+        return all(protocol >= REMOVALS_SINCE for protocol in protocols) and all(id in known for id in may_return)
 
     def _required_protocol(self, request: Request) -> int:
         if isinstance(request, Command):

@@ -64,7 +64,9 @@ HISTORY: Final = optional(Field(_HISTORIES.from_plain, _HISTORIES.to_plain))
 _MARK: Final = one_of("a member status", "", LEAVING, PRUNED)
 _KNOWN: Final = Family[Known]("a member record", Form(1, Known, INFO, _MARK, NUMBER))
 KNOWN: Final = rows_of(Field(_KNOWN.from_plain, _KNOWN.to_plain), MAX_SEEN, f"more than {MAX_SEEN} servers")
-_PROBES: Final = Family[Probe]("a probe", Form(1, Probe, ID, ID, NUMBER, NUMBER, SECONDS, FLAG, TEXT))
+_PROBES: Final = Family[Probe](
+    "a probe", Form(1, Probe, ID, ID, NUMBER, NUMBER, SECONDS, TEXT, FLAG, TEXT, optional(ADDRESS))
+)
 _PROBE: Final = optional(Field(_PROBES.from_plain, _PROBES.to_plain))
 _SILENT: Final = rows_of(ID, MAX_SEEN, f"more than {MAX_SEEN} servers")
 
