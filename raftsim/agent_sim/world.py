@@ -222,7 +222,11 @@ class AgentWorld:
         By default, a server expects and joins the initial servers. The agent reads the file at startup and on SIGHUP.
         """
         self._own_configs.setdefault(name, {}).update(changes)
-        values = {
+        self.servers[name].config_files.write(CONFIG_FILE, json.dumps(_nested(self.settings(name))).encode())
+
+    def settings(self, name: str) -> dict[str, Any]:
+        """Return the dotted keys of a server's configuration."""
+        return {
             "name": name,
             "data_dir": DATA_DIR.as_posix(),
             "bind_addr": self.servers[name].ip,
@@ -234,7 +238,6 @@ class AgentWorld:
             **self._shared_config,
             **self._own_configs[name],
         }
-        self.servers[name].config_files.write(CONFIG_FILE, json.dumps(_nested(values)).encode())
 
     def add(self, name: str, config: Mapping[str, Any] | None = None) -> None:
         """Start a new server with an empty disk. Raises ValueError if the name is taken."""

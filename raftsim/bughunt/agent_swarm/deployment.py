@@ -53,6 +53,7 @@ class Deployment:
         self.refusals: dict[str, tuple[str, ...]] = {}
         self.old_disks: dict[str, Disk] = {}
         self.reused_addresses: set[str] = set()  # These don't identify one member.
+        self.overrides: dict[str, dict[str, Any]] = {}  # the unusual settings of servers that aren't members
         self.dropped_links: Counter[tuple[str, str]] = Counter()  # the number of active faults, by server IDs
         self._gave_up: set[str] = set()
         self.losses = 0
@@ -132,7 +133,7 @@ class Deployment:
         if self.world.servers[name].process is None and not self.world.faults.of(DiskFault, name):
             self.disk_errors.pop(name, None)
         self._loaded_settings[name] = self._join_settings(name)
-        self.world.configure(name, self._loaded_settings[name] | self._join_limit(name))
+        self.world.configure(name, self._loaded_settings[name] | self._join_limit(name) | self.overrides.get(name, {}))
         self._gave_up.discard(name)
         host = self.world.servers[name]
         host.link_faults = host.link_faults or LinkFaults()
@@ -224,6 +225,20 @@ class Deployment:
                 keeps_addresses = any(has_data(self.world, log.name) for logs in histories for log in logs)
                 if keeps_addresses and self.setup.raft_protocol == 3:
                     self._moved = moved  # These servers need `retry_join`.
+
+    def keep_join_lists(self, names: Iterable[str]) -> None:
+        """Don't give these servers a join list just because they've moved."""
+        self._moved.difference_update(names)
+
+    def set_join_list(self, name: str, addresses: list[str]) -> None:
+        """Make a server that isn't a member join through `addresses`, or wait to be added if there are none."""
+        self.overrides[name] = {
+            "server.bootstrap_expect": 0,
+            "raftsim.join": not addresses,
+            _RETRY_JOIN: addresses or None,
+            "server.server_join.start_join": None,
+            "server.server_join.retry_max": None,
+        }
 
     def publish_names(self) -> None:
         world = self.world

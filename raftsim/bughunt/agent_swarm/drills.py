@@ -17,6 +17,7 @@ from raftsim.bughunt.agent_swarm.deployment import ONE
 from raftsim.bughunt.agent_swarm.idle_clients import lose_power_with_connections
 from raftsim.bughunt.agent_swarm.procedures import (
     PROCEDURES,
+    advertise_wrong_address,
     bootstrap,
     load_data,
     start_servers,
@@ -101,6 +102,7 @@ async def blackout(operator: Operator) -> None:
 
 
 DRILLS.add()(bootstrap)
+DRILLS.add()(advertise_wrong_address)
 DRILLS.add(
     fault=tuple(LASTING_FAULTS),
     size=(100, 60_000),

@@ -21,6 +21,7 @@ from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND, SOMETIMES
 from raftsim.bughunt.agent_swarm.deployment import ONE
 from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, logs_by_history
 from raftsim.faults.kinds.disks import DiskFault
+from raftsim.network.addresses import RPC_PORT
 
 PROCEDURES: Final[Actions[Awaitable[None]]] = Actions()
 MISTAKES: Final[Actions[Awaitable[None]]] = Actions()
@@ -29,6 +30,7 @@ _LARGEST_CLUSTER: Final = 7
 _START_GAPS_S: Final = (0.002, 0.02, 0.1, 0.5)
 _LATE_SERVER_SHARE: Final = 0.7
 _LATE_S: Final = 3.0  # long enough for the other servers to finish their first search
+_RETURN_S: Final = 5.0  # long enough for a removed server to return
 _SNAPSHOT: Final = "/v1/operator/snapshot"
 
 
@@ -85,6 +87,22 @@ async def remove(operator: Operator, server: str, how: str, times: int) -> None:
         await asyncio.sleep(deployment.setup.retry_interval_s if operator.is_calm else operator.rng.choice((0, 3, 10)))
 
 
+@PROCEDURES.add(server=ONE)
+async def make_spare(operator: Operator, server: str) -> None:
+    """Remove and wipe a server, and let it wait to be added. A member then restarts with its old join list."""
+    deployment, world = operator.deployment, operator.world
+    members = set(deployment.members)
+    await remove(operator, server, "dead", 1)
+    for name in members.difference(deployment.members):
+        deployment.take_disk(name)
+        deployment.set_join_list(name, [])
+        await start_servers(operator, [name])
+        for member in filter(world.is_up, deployment.select("any", operator.rng)):
+            world.crash(member)
+            world.restart(member)
+        await asyncio.sleep(_RETURN_S)
+
+
 @PROCEDURES.add(servers=(*ONE, "majority"), joint=(False, True))
 async def replace(operator: Operator, servers: str, *, joint: bool) -> None:
     await operator.wait_for_leader()
@@ -130,6 +148,8 @@ async def reuse_address(operator: Operator, server: str, late_s: float, *, swaps
     deployment.enabled -= {name, owner}
     deployment.move(owner, old_ip if swaps else "")
     deployment.move(name, new_ip)
+    if operator.is_calm and len(deployment.members) > 2:  # Both can find a member that hasn't moved.
+        deployment.keep_join_lists([name, owner])
     await start_servers(operator, [name])
     await asyncio.sleep(late_s)
     await start_servers(operator, [owner])
@@ -343,12 +363,28 @@ async def start_retired_server(operator: Operator) -> None:
     retired = [name for name in operator.world.names if name not in deployment.members]
     deployment.losses += len(retired[-1:])  # Its disk may be from before a recovery.
     await start_servers(operator, retired[-1:])
-    await asyncio.sleep(5)
+    await asyncio.sleep(_RETURN_S)
 
 
-@MISTAKES.add(server=ONE)
+@MISTAKES.add(server=(*ONE, "same"))
 async def remove_wrong_peer(operator: Operator, server: str) -> None:
     for name in _choose(operator, server):
         operator.deployment.removed.add(name)
         await operator.remove(operator.deployment.id_of(name), operator.world.rpc_address(name))
-    await asyncio.sleep(2)
+    await asyncio.sleep(_RETURN_S)
+
+
+@MISTAKES.add()
+async def advertise_wrong_address(operator: Operator) -> None:
+    """Start a new server that advertises an unused address, and remove it while it's running."""
+    await operator.wait_for_leader()
+    deployment, world = operator.deployment, operator.world
+    [name] = deployment.add(1)
+    deployment.retire(name)
+    address = f"10.1.0.{len(world.names)}:{RPC_PORT}"
+    deployment.set_join_list(name, list(map(world.rpc_address, deployment.members)))
+    deployment.overrides[name]["advertise.rpc"] = address
+    await start_servers(operator, [name])
+    await asyncio.sleep(1)
+    await operator.remove("", address)
+    await asyncio.sleep(_RETURN_S)

@@ -67,14 +67,20 @@ def _check_cleanup(truth: Truth, version: Version, server: Server) -> None:
     run = _process(truth, version, server.id, start, end)
     if run is None or run.signaled_at <= end:  # A stopping server may remove itself.
         return
+    if witness := _witness(truth, version, leader, server.id, start, end):
+        message = f"{version} removed {run.host} without a request, although {witness} could reach it"
+        truth.results.fail(results.CLEANUP, version.committed_at, run.host, message)
+
+
+def _witness(truth: Truth, version: Version, leader: str, id: str, start: float, end: float) -> str:
+    """Return a member that was in contact with both the leader and member `id` throughout a period, or ""."""
     members = set(version.ledger.at(start).config.members()).intersection(version.previous.config.members())
-    if server.id not in members:
-        return
-    for witness in sorted(members):
-        if truth.were_in_contact(leader, witness, start, end) and truth.were_in_contact(witness, server.id, start, end):
-            message = f"{version} removed {run.host} without a request, although {witness} could reach it"
-            truth.results.fail(results.CLEANUP, version.committed_at, run.host, message)
-            return
+    witnesses = (
+        member
+        for member in sorted(members)
+        if truth.were_in_contact(leader, member, start, end) and truth.were_in_contact(member, id, start, end)
+    )
+    return next(witnesses, "") if id in members else ""
 
 
 def _check_stays_out(
@@ -88,10 +94,21 @@ def _check_stays_out(
     start = min(removal.call.sent_at, proposed_at) - _RECONNECT_S
     end = max(proposed_at, removal.call.sent_at + CONTACT_GAP_S)  # This requires contact after the request.
     run = _process(truth, version, server.id, start, back.committed_at)
-    if run is None:
+    runs = (other for other in truth.runs if other.ended_at > proposed_at and other.started_at < back.committed_at)
+    askers = [other for other in runs if other.identity.server_id == server.id and not other.waits_to_be_added]
+    if not askers:
+        problem = "it didn't ask to join"
+    elif all(other.address != back.config.address(server.id) for other in askers):
+        problem = "it isn't running at that address"
+    elif run is None:
         truth.results.count(excuses.RETURN_AFTER_RESTART)
-    elif run.host in truth.faulty_disks or not truth.were_in_contact(leader, server.id, start, end):
+        return
+    elif run.host in truth.faulty_disks or not (
+        truth.were_in_contact(leader, server.id, start, end) or _witness(truth, version, leader, server.id, start, end)
+    ):
         truth.results.count(excuses.RETURN_AFTER_SILENCE)
+        return
     else:
-        message = f"{back} added {run.host} back, although {removal.call} had removed it while it was responding"
-        truth.results.fail(results.LASTING_REMOVALS, back.committed_at, run.host, message)
+        problem = "it was responding at the time"
+    message = f"{back} added {server.id} back, although {removal.call} had removed it and {problem}"
+    truth.results.fail(results.LASTING_REMOVALS, back.committed_at, run.host if run else "", message)

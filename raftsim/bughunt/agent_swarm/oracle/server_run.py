@@ -40,6 +40,8 @@ class ServerRun:
         self.ended_at = inf
         self.signaled_at = inf  # when it was first sent a signal, which may have told it to stop
         self.applied_before = 0  # the last entry on its disk that an earlier process had applied
+        self.address = ""  # where other servers can reach it
+        self.waits_to_be_added = False  # whether its settings keep it from asking to join
         self.restored_index = 0
         self._snapshot = snapshot = restored.snapshot
         self._entries = dict(enumerate(restored.entries, restored.base_index + 1))

@@ -116,6 +116,8 @@ class Truth:
         )
         applied = max((old.views[-1].applied_index for old in earlier), default=0)
         run.applied_before = min(applied, restored.base_index + len(restored.entries))
+        run.address = self.world.rpc_address(host)
+        run.waits_to_be_added = bool(self.world.settings(host).get("raftsim.join"))
         self.runs.append(run)
         self._hosts[identity.server_id] = host
 
