@@ -52,6 +52,7 @@ _RAFT_FILES: Final = (
     "recovering",
     "recovering.tmp",
     "commit-index.tmp*",
+    "peer-protocols.tmp*",
     "durable-end.tmp*",
     f"{_NUMBER}.wal*",
     f"{_NUMBER}-*.snap*",

@@ -5,8 +5,8 @@ next sync. The second saves this server's snapshots. The third reads snapshots f
 As a result, snapshot work never delays a sync, and a long save never delays a follower.
 
 Errors are fail-stop: the server halts, because the disk's contents are unknown (B36). The only exception is running out
-of space for a snapshot, in which case the snapshot is skipped. Otherwise, servers with identical disks would all halt
-at the same entry.
+of space for a snapshot or for the peers' protocols, in which case that write is skipped. Otherwise, servers with
+identical disks would all halt at the same entry.
 """
 
 from __future__ import annotations
@@ -48,6 +48,7 @@ class DiskThreads:
     def __init__(
         self, data: DataDir, node: Completions, on_failure: Callable[[str], None], new_worker: NewWorker = Worker
     ) -> None:
+        self.peer_protocols = data.read_peer_protocols()
         self._data = data
         self._node = node
         self._loop = asyncio.get_running_loop()
@@ -66,6 +67,12 @@ class DiskThreads:
         self._stopping = True
         for worker in (self._writer, self._saver, self._reader):
             await worker.stop()
+
+    def store_peer_protocols(self, protocols: dict[str, int]) -> None:
+        """Store the peers' protocols in the background, if they've changed."""
+        if protocols != self.peer_protocols:
+            self.peer_protocols = protocols
+            self._saver.put(lambda: self._store_peer_protocols(protocols))
 
     # The Disk interface
 
@@ -100,6 +107,12 @@ class DiskThreads:
             saved = None
             logger.error("no space for a snapshot, so the log will keep growing: %s", error)
         self._loop.call_soon_threadsafe(self._node.snapshot_saved, saved)
+
+    def _store_peer_protocols(self, protocols: dict[str, int]) -> None:
+        try:
+            self._data.store_peer_protocols(protocols)
+        except NoSpace:
+            self.peer_protocols = {}  # The next call tries again.
 
     def _until_stopped(self, state: Iterator[bytes]) -> Iterator[bytes]:
         for part in state:

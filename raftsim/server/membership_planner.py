@@ -78,9 +78,6 @@ def plan_changes(config: Config, records: Records, policy: Policy) -> list[Plann
 def plan_join(config: Config, records: Records, join: Join) -> list[Change] | Removal:
     """Return the changes for a join, or the removal because of which it's refused.
 
-    An automatic request for a removed server must cite the removal. That proves that the server itself is asking, and
-    that the request isn't a delayed one.
-
     A new server replaces any member with the same address, because that member must have lost its data, including its
     ID. The caller must wait until that member is unreachable. A member that moves never replaces another member,
     because the other one may come back at a new address, for example after being rescheduled.
@@ -89,7 +86,7 @@ def plan_join(config: Config, records: Records, join: Join) -> list[Change] | Re
     if current_address is not None:
         return [] if current_address == join.address else [Change(MOVE, join.id, join.address)]
     removal = config.removal(join.id)
-    if join.join_id and removal is not None and (join.join_id == removal.join_id or join.removal != removal.index):
+    if removal is not None and _is_kept_out(join, removal):
         return removal
     replaced = [
         Change(REMOVE, server.id, cause=REPLACED)
@@ -97,6 +94,15 @@ def plan_join(config: Config, records: Records, join: Join) -> list[Change] | Re
         if server.address == join.address and records[server.id].moved_to is None
     ]
     return [*replaced, Change(LEARNER, join.id, join.address)]
+
+
+def _is_kept_out(join: Join, removal: Removal) -> bool:
+    if not join.join_id:  # An operator is asking.
+        return False
+    if join.removal is None:  # A member has found the server through its own join list.
+        return removal.cause == REQUESTED
+    # Citing the removal proves that the server's request isn't a delayed one.
+    return join.join_id == removal.join_id or join.removal != removal.index
 
 
 def _changes_for(record: MemberRecord, config: Config, records: Records, policy: Policy) -> Iterator[PlannedChange]:

@@ -149,7 +149,7 @@ class Node:
             requests.ContactServers: self._refuse_contact,
         }
         known = self.failure_detector.roster.known
-        gate = UpgradeGate(self.raft, self.continuity, locks, known)
+        self.gate = gate = UpgradeGate(self.raft, self.continuity, locks, known)
         self.router = RequestRouter(
             raft=self.raft,
             machine=self.continuity,

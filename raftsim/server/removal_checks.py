@@ -58,8 +58,7 @@ class RemovalChecks:
                 raise Rejected(reason, f"{change.id} is still running at {config.address(change.id)}")
 
     def _with_removal_records(self, job: Job, changes: list[Change], records: Records, now: float) -> list[Change]:
-        automatic = [change.id for change in changes if change.cause not in ("", REQUESTED)]
-        if not self._gate.allows_removal_records(automatic):
+        if not self._gate.allows_removal_records([change.id for change in changes if change.cause == REQUESTED]):
             return [replace(change, cause="") for change in changes]
         return [
             replace(change, join_id=self._process_to_exclude(job, records[change.id], now))

@@ -216,7 +216,7 @@ class Join:
     value of None once the change is committed.
 
     Unless an operator is asking, `join_id` identifies the process that is. If that's the server itself, `removal` is
-    the `removal_of` the last refusal that it got.
+    the `removal_of` the last refusal that it got, or 0.
     """
 
     id: str

@@ -12,7 +12,7 @@ preserve indexes and leases (machine/continuity.py). Peer protocol 10 introduced
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any, Final
 
@@ -38,6 +38,7 @@ class UpgradeGate:
         self._machine = machine
         self._leasing = leasing
         self._known = known
+        self.stored_protocols: dict[str, int] = {}  # `peer_protocols` from before the last restart
 
     def refusal(self, request: Request) -> Outcome | None:
         """Return a refusal if the request needs servers to be upgraded first, or None otherwise."""
@@ -68,18 +69,21 @@ class UpgradeGate:
             return None
         return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names})
 
-    def allows_removal_records(self, may_return: Iterable[str]) -> bool:
-        """Return whether the log already has removal records, or no member is known to be too old to decode them.
+    def allows_removal_records(self, dismissed: Collection[str]) -> bool:
+        """Return whether the log already has removal records, or every member is known to be able to decode them.
 
-        As with a restore, a member that has been down since the others started doesn't count. Otherwise, removals
-        wouldn't last during an outage. But the servers in `may_return` must be known, so that one that missed an
-        upgrade isn't shut out by its own cleanup.
+        The `dismissed` servers, which an operator is removing, only count if they're known to be too old.
         """
-        config, known = self._raft.config, self._known
-        if config.removed:
-            return True
-        protocols = [known[id].info.peer_protocol for id in config.members() if id in known]
-        return all(protocol >= REMOVALS_SINCE for protocol in protocols) and all(id in known for id in may_return)
+        config = self._raft.config
+        protocols = dict.fromkeys(dismissed, REMOVALS_SINCE) | self.peer_protocols()
+        protocols[self._raft.id] = self._known[self._raft.id].info.peer_protocol
+        return bool(config.removed) or all(protocols.get(id, 0) >= REMOVALS_SINCE for id in config.members())
+
+    def peer_protocols(self) -> dict[str, int]:
+        """Return the protocol that each other server last announced. A driver stores this for the next start."""
+        members = self._raft.config.members()
+        stored = {id: protocol for id, protocol in self.stored_protocols.items() if id in members}
+        return stored | {id: known.info.peer_protocol for id, known in self._known.items() if id != self._raft.id}
 
     def _required_protocol(self, request: Request) -> int:
         if isinstance(request, Command):

@@ -5,6 +5,7 @@ from math import inf
 
 import pytest
 
+from raftsim.agent_sim.disk import LOG_DIR
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.faults.kinds import disks, links, processes
 from tests.agent_sim.steps import FAST_RETRIES, get, put, request, settle, voters, wait_for
@@ -174,3 +175,39 @@ def test_servers_with_data_wait_for_each_other_despite_start_join():
             world.restart(name)
             world.run(3)
         assert [get(world, name) for name in NAMES] == ["first"] * 3
+
+
+@pytest.mark.parametrize(
+    ("peer_protocol", "is_corrupt", "causes"), [(10, False, ["requested"]), (9, False, []), (10, True, [])]
+)
+def test_full_restart_keeps_what_is_known_about_a_missing_members_release(peer_protocol, is_corrupt, causes):
+    with AgentWorld(5, config=FAST_RETRIES) as world:
+        settle(world)
+        world.crash("n5")
+        world.configure("n5", {"raftsim.peer_protocol": peer_protocol})
+        world.restart("n5")
+        world.run(2)
+        for _ in range(2):
+            for name in world.names:
+                world.power_off(name)
+            for name in world.names[:4]:
+                if is_corrupt:
+                    world.disk(name).files.write(LOG_DIR / "peer-protocols.tmp", b"garbage")
+                world.restart(name)
+            world.run(2)
+        remove(world, "n1", "n4")
+        world.run(0.5)
+        assert removal_causes(world, "n1") == causes
+
+
+def test_member_adds_the_replacement_for_a_server_that_autopilot_removed():
+    with AgentWorld(config=CONFIG) as world:
+        leader, dead, member = settle(world)
+        world.wipe(dead)
+        wait_for(world, lambda: removal_causes(world, leader) == ["dead"], 10)
+        world.configure(dead, {RETRY_JOIN: None, "server.bootstrap_expect": 0, "raftsim.join": True})
+        world.restart(dead)
+        world.run(1)
+        world.crash(member)
+        world.restart(member)
+        wait_for(world, lambda: len(peers(world, leader)) == 3, 10)

@@ -228,6 +228,7 @@ def test_join_never_grants_a_vote_and_is_idempotent(cluster, id, address):
         ("p1", "", None, True),
         ("", "p1", 7, True),
         ("", "p1", None, False),
+        ("", "p1", 0, False),
         ("", "p1", 6, False),
     ],
 )

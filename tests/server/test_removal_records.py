@@ -25,12 +25,12 @@ def leader_with_peers(**protocols):
     [
         ({"b": 10, "c": 10}, True),
         ({"b": 10}, True),
-        ({"c": 10}, True),
+        ({"c": 10}, False),
         ({"b": 9, "c": 10}, False),
         ({"b": 10, "c": 9}, False),
     ],
 )
-def test_removal_is_recorded_unless_a_member_is_known_to_be_too_old(protocols, is_recorded):
+def test_removal_is_recorded_only_if_every_recipient_can_decode_it(protocols, is_recorded):
     station = leader_with_peers(**protocols)
     outcomes = station.ask(RemovePeer(id="c"))
     run_with(station, "bc", 0.5)
@@ -38,9 +38,9 @@ def test_removal_is_recorded_unless_a_member_is_known_to_be_too_old(protocols, i
     assert len(config_to_plain(station.node.raft.config)) == (8 if is_recorded else 6)
 
 
-@pytest.mark.parametrize(("known", "is_recorded"), [("b", False), ("c", True)])
+@pytest.mark.parametrize(("known", "is_recorded"), [("b", False), ("c", False), ("bc", True)])
 def test_cleanup_does_not_shut_out_a_server_that_may_have_missed_the_upgrade(known, is_recorded):
-    station = leader_with_peers(**{known: 10})
+    station = leader_with_peers(**dict.fromkeys(known, 10))
     outcomes = station.ask(ChangeMembership(((REMOVE, "c", ""),), "dead"))
     run_with(station, "b", 0.5)
     assert outcomes[0].kind == OK

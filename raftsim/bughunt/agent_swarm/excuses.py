@@ -16,6 +16,7 @@ SOLE_FOUNDER: Final = "excused: a wiped server had no join list"
 SLOW_SHUTDOWN: Final = "excused: a shutdown timed out under faults or slow disks"
 RETURN_AFTER_RESTART: Final = "excused: a removed server returned after a restart"
 RETURN_AFTER_SILENCE: Final = "excused: a removed server returned after being unreachable"
+UNKNOWN_RELEASE: Final = "excused: a member's release was unknown during a removal"
 
 FACTS: Final = (
     NOT_BOOTSTRAPPED,
@@ -30,4 +31,5 @@ FACTS: Final = (
     SLOW_SHUTDOWN,
     RETURN_AFTER_RESTART,
     RETURN_AFTER_SILENCE,
+    UNKNOWN_RELEASE,
 )

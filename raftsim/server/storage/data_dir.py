@@ -12,7 +12,7 @@ which tells the other servers that it isn't the server they made a voter.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
@@ -21,7 +21,7 @@ from raftsim.raft.log import EntryId, Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.history import History
 from raftsim.server.initial_disks import InitialDisks, with_disk
-from raftsim.server.storage import errors
+from raftsim.server.storage import errors, peer_protocols
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem, HeldLock
 from raftsim.server.storage.files import Directory
@@ -45,7 +45,9 @@ class DataDir:
     snapshots and compact the log.
     """
 
-    def __init__(self, lock: HeldLock, directory: Directory, wal: Wal, identity: Identity) -> None:
+    def __init__(
+        self, lock: HeldLock, directory: Directory, wal: Wal, identity: Identity, wal_directory: Directory
+    ) -> None:
         self.identity = identity
         self.restored = wal.restored
         wal.restored = Restored()  # so that the log doesn't keep the entries in memory
@@ -53,6 +55,7 @@ class DataDir:
         self._lock = lock
         self._directory = directory
         self._wal = wal
+        self._wal_directory = wal_directory
         self._snapshots = wal.snapshots
 
     @classmethod
@@ -88,11 +91,12 @@ class DataDir:
             try:
                 identity = Identity(cluster_id, server_id, incarnation, history, started=started)
                 stored = read_identity(directory)
-                wal = open_wal(directory, directory_at(raft / WAL), directory_at(raft / SNAPSHOTS), identity, settings)
+                wal_directory = directory_at(raft / WAL)
+                wal = open_wal(directory, wal_directory, directory_at(raft / SNAPSHOTS), identity, settings)
             except BaseException:
                 lock.release()
                 raise
-        return cls(lock, directory, wal, stored or identity)
+        return cls(lock, directory, wal, stored or identity, wal_directory)
 
     def append(self, writes: Sequence[Write]) -> None:
         """Make `writes` durable in order, blocking until done. A write's chunk is stored after its record.
@@ -154,6 +158,16 @@ class DataDir:
     def store_commit(self, commit: EntryId) -> None:
         """Durably store `Restored.commit` for the next start. Call this after the last append. Raises StorageError."""
         self._wal.store_commit(commit)
+
+    def read_peer_protocols(self) -> dict[str, int]:
+        """Raises StorageError."""
+        with as_storage_error(self._wal.path):
+            return peer_protocols.read(self._wal_directory)
+
+    def store_peer_protocols(self, protocols: Mapping[str, int]) -> None:
+        """Block until `protocols` are durable. Raises StorageError."""
+        with as_storage_error(self._wal.path):
+            peer_protocols.write(self._wal_directory, protocols)
 
     def close(self) -> None:
         self._wal.close()

@@ -34,7 +34,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 
 from raftsim.raft.log import Restored
-from raftsim.server.storage import commit_marker, durable_end
+from raftsim.server.storage import commit_marker, durable_end, peer_protocols
 from raftsim.server.storage.durable_end import End
 from raftsim.server.storage.errors import REMEDY, LogRefused, StorageError
 from raftsim.server.storage.files import TEMPORARY, Directory
@@ -95,7 +95,7 @@ def settle(directory: Directory, content: DiskContent) -> Segment | None:
     The temporary files include the commit marker, whose removal must be durable before the server applies anything.
     """
     for name in directory.names():
-        if name.endswith(TEMPORARY) and name != durable_end.FILE:
+        if name.endswith(TEMPORARY) and name not in (durable_end.FILE, peer_protocols.FILE):
             directory.remove(name)
     image = content.image
     if image is None:

@@ -23,6 +23,11 @@ class Deliveries:
     def last_heard(self, sender: str) -> float:
         return self._last_heard.get(sender, -inf)
 
+    def count(self, sender: str, receiver: str, start: float, end: float) -> int:
+        """Return how many timely messages arrived during a period."""
+        times = self._timely[sender, receiver]
+        return bisect_right(times, end) - bisect_right(times, start)
+
     def longest_gap_s(self, first: str, second: str, start: float, end: float) -> float:
         """Return the longest time without a timely message in either direction, including a gap that spans `start`."""
         gaps = []

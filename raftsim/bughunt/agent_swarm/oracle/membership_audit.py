@@ -110,5 +110,17 @@ def _check_stays_out(
         return
     else:
         problem = "it was responding at the time"
+    others = set(version.previous.config.members()) - {server.id, leader}
+    if not version.previous.config.removed and not _has_met(truth, version, leader, others, start):
+        truth.results.count(excuses.UNKNOWN_RELEASE)
+        return
     message = f"{back} added {server.id} back, although {removal.call} had removed it and {problem}"
     truth.results.fail(results.LASTING_REMOVALS, back.committed_at, run.host if run else "", message)
+
+
+def _has_met(truth: Truth, version: Version, id: str, others: set[str], time: float) -> bool:
+    """Return whether a server had heard from each of `others` by `time`, with its current disk and in this history."""
+    runs = [run for run in truth.runs if run.ledger is version.ledger and run.identity.server_id == id]
+    disk = next((run.identity.incarnation for run in reversed(runs) if run.started_at < version.committed_at), None)
+    since = min((run.started_at for run in runs if run.identity.incarnation == disk), default=time)
+    return all(truth.deliveries.count(other, id, since, time) > 0 for other in others)

@@ -117,7 +117,10 @@ class Truth:
         applied = max((old.views[-1].applied_index for old in earlier), default=0)
         run.applied_before = min(applied, restored.base_index + len(restored.entries))
         run.address = self.world.rpc_address(host)
-        run.waits_to_be_added = bool(self.world.settings(host).get("raftsim.join"))
+        settings = self.world.settings(host)
+        has_join_list = any(settings.get(f"server.server_join.{key}") for key in ("retry_join", "start_join"))
+        has_data = restored.snapshot is not None or len(restored.entries) > 1
+        run.waits_to_be_added = not has_join_list and (has_data or bool(settings.get("raftsim.join")))
         self.runs.append(run)
         self._hosts[identity.server_id] = host
 
