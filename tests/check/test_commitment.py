@@ -60,9 +60,8 @@ def snapshot_replaces_a_conflicting_log_below_the_commit_index(story: Story) -> 
     story.send(AppendReply(2, "n1", "n2", ok=True, index=2))
 
 
-@keeps
-def uncounted_copy_replaced_by_an_earlier_leader(story: Story) -> None:
-    """n3 has index 5, and loses it to the leader of term 2 after the leader of term 3 has committed it."""
+def commit_without_counting_a_copy(story: Story) -> None:
+    """n3 has index 5, which the leader of term 3 commits without it. The leader of term 2 has another entry there."""
     story.lead_and_commit()
     for followers in (("n2", "n3", "n4"), ("n2", "n3", "n4", "n5")):
         story.commit("n1", story.change("n1", of("n1", *followers), *followers), LEADER)
@@ -77,7 +76,28 @@ def uncounted_copy_replaced_by_an_earlier_leader(story: Story) -> None:
     story.replicate("n1", "n4", 3, 5)
     story.replicate("n1", "n5", 3, 5)
     story.commit("n1", 6, LEADER, term=3)
+
+
+@keeps
+def uncounted_copy_replaced_by_an_earlier_leader(story: Story) -> None:
+    commit_without_counting_a_copy(story)
     story.replicate("n2", "n3", 2, 5)
+
+
+@keeps
+def uncounted_copy_replaced_in_the_write_that_reaches_the_later_term(story: Story) -> None:
+    commit_without_counting_a_copy(story)
+    story.role("n3", FOLLOWER, 2)
+    story.role("n3", FOLLOWER, 3)
+    story.write("n3", (3, None), 5, Entry(2, NOOP))
+
+
+@breaks("committed is immutable")
+def copy_replaced_by_an_earlier_leader_after_reaching_the_later_term(story: Story) -> None:
+    commit_without_counting_a_copy(story)
+    story.role("n3", FOLLOWER, 3)
+    story.write("n3", (3, None))
+    story.write("n3", None, 5, Entry(2, NOOP))
 
 
 @breaks("commit quorum")
