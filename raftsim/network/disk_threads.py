@@ -4,9 +4,9 @@ There are three threads. The first writes the log using group commit, so all wri
 next sync. The second saves this server's snapshots. The third reads snapshots for followers and deletes old segments.
 As a result, snapshot work never delays a sync, and a long save never delays a follower.
 
-Errors are fail-stop: the server halts, because the disk's contents are unknown (B36). The only exception is running out
-of space for a snapshot or for the peers' protocols, in which case that write is skipped. Otherwise, servers with
-identical disks would all halt at the same entry.
+Errors are fail-stop: the server halts, because the disk's contents are unknown (B36). But a snapshot is skipped if
+there's no space for it. Otherwise, servers with identical disks would all halt at the same entry. The peers' protocols
+aren't essential either, so storing them is retried.
 """
 
 from __future__ import annotations
@@ -109,9 +109,7 @@ class DiskThreads:
         self._loop.call_soon_threadsafe(self._node.snapshot_saved, saved)
 
     def _store_peer_protocols(self, protocols: dict[str, int]) -> None:
-        try:
-            self._data.store_peer_protocols(protocols)
-        except NoSpace:
+        if not self._data.store_peer_protocols(protocols):
             self.peer_protocols = {}  # The next call tries again.
 
     def _until_stopped(self, state: Iterator[bytes]) -> Iterator[bytes]:

@@ -8,6 +8,7 @@ import pytest
 from raftsim.agent_sim.disk import LOG_DIR
 from raftsim.agent_sim.world import AgentWorld
 from raftsim.faults.kinds import disks, links, processes
+from raftsim.server.storage import peer_protocols
 from tests.agent_sim.steps import FAST_RETRIES, get, put, request, settle, voters, wait_for
 from tests.agent_sim.test_joining import NAMES, RETRY_JOIN, join, peers
 
@@ -211,3 +212,20 @@ def test_member_adds_the_replacement_for_a_server_that_autopilot_removed():
         world.crash(member)
         world.restart(member)
         wait_for(world, lambda: len(peers(world, leader)) == 3, 10)
+
+
+def test_server_keeps_running_and_retries_if_it_cannot_store_a_peers_protocol():
+    with AgentWorld() as world:
+        leader, name, rolled_back = settle(world)
+        directory = world.disk(name).files.directory(LOG_DIR)
+        world.run(1)
+        fault = world.faults.inject(disks.FailDisk(name, "create"))
+        world.crash(rolled_back)
+        world.configure(rolled_back, {"raftsim.peer_protocol": 9})
+        world.restart(rolled_back)
+        world.run(2)
+        assert world.is_up(name)
+        assert peer_protocols.read(directory) == {}
+        world.faults.clear([fault])
+        world.run(2)
+        assert peer_protocols.read(directory) == {world.rpc_address(leader): 10, world.rpc_address(rolled_back): 9}

@@ -160,14 +160,12 @@ class DataDir:
         self._wal.store_commit(commit)
 
     def read_peer_protocols(self) -> dict[str, int]:
-        """Raises StorageError."""
-        with as_storage_error(self._wal.path):
-            return peer_protocols.read(self._wal_directory)
+        return peer_protocols.read(self._wal_directory)
 
-    def store_peer_protocols(self, protocols: Mapping[str, int]) -> None:
-        """Block until `protocols` are durable. Raises StorageError."""
+    def store_peer_protocols(self, protocols: Mapping[str, int]) -> bool:
+        """Try to make `protocols` durable, and return whether they are. Raises StorageError."""
         with as_storage_error(self._wal.path):
-            peer_protocols.write(self._wal_directory, protocols)
+            return peer_protocols.write(self._wal_directory, protocols)
 
     def close(self) -> None:
         self._wal.close()
