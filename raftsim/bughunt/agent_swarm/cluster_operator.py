@@ -194,7 +194,8 @@ class Operator:
         ids = set(map(deployment.id_of, deployment.members))
         if "" in ids:
             return "a member has stopped"
-        for peer in peers:
+        running = set(map(deployment.id_of, deployment.running))
+        for peer in sorted(peers, key=lambda peer: peer["id"] in running):  # Removing a dead peer may need a live one.
             if peer["id"] not in ids:
                 return f"removing {peer['address']} {describe(await self.remove(peer['id'], peer['address']))}"
         retired = sorted(deployment.enabled.difference(deployment.members))

@@ -121,3 +121,14 @@ def test_dropping_a_followers_messages_does_not_affect_heartbeats_on_other_links
 def test_bootstrap_is_repeated_if_an_initial_server_loses_its_id_before_it_connects():
     plan = plan_of(fault(0, "wipe", "any", 0.01, trigger="start"), raft_protocol=3, storm_s=3)
     assert DATA_LOST in passes(plan).facts
+
+
+def test_operator_removes_a_dead_peer_before_a_running_one():
+    run = AgentRun(plan_of(storm_s=4, autopilot=False))
+    for action, name in (
+        (run.deployment.retire, "n1"),
+        (run.deployment.retire, "n3"),
+        (run.deployment.shut_down, "n3"),
+    ):
+        run.world.timeline.at(3.5, action, name)
+    assert run.execute().verdict == "pass"
