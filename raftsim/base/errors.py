@@ -45,3 +45,19 @@ def failing(kind: type[Exception], prefix: str = "", *, code: int = 1) -> Iterat
 
 class Refused(Exception):
     """Raised when a step is rejected. The message explains why."""
+
+
+class RequestFailed(Exception):
+    """Raised by an outcome's `unwrap`. `kind` is "refused", "conflict", or "unknown" if the request may take effect."""
+
+    def __init__(self, kind: str, reason: str) -> None:
+        super().__init__(kind, reason)
+        self.kind = kind
+        self.reason = reason
+
+    def __str__(self) -> str:
+        return f"{self.kind}: {self.reason}"
+
+
+class VacuousTestWarning(UserWarning):
+    """A part of a test had no effect, so a pass proves less than it seems to."""

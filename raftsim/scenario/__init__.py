@@ -30,6 +30,7 @@ __all__ = [
     "InvariantBroken",
     "Outcome",
     "PeerChange",
+    "RequestFailed",
     "TargetError",
 ]
 
@@ -43,11 +44,13 @@ _MODULES: Final = {
     "Head": ".language.head_types",
     "InvariantBroken": ".model.target",
     "PeerChange": ".model.membership",
+    "RequestFailed": "..base.errors",
     "TargetError": ".model.target",
     "Outcome": "..server.requests",
 }
 
 if TYPE_CHECKING:
+    from raftsim.base.errors import RequestFailed
     from raftsim.scenario.language.condition_types import Condition, FinalCondition
     from raftsim.scenario.language.head_types import Head
     from raftsim.scenario.language.problems import BadScenario

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final, Generic, Literal, TypeVar, cast
 
+from raftsim.base.errors import RequestFailed
 from raftsim.raft.log import SnapshotMeta
 from raftsim.server.result_types import (
     ContactResult,
@@ -296,6 +297,31 @@ class Outcome:
     reason: str = ""
     detail: Any = None
     forwarded: bool = False
+
+    @property
+    def ok(self) -> bool:
+        """Whether the request succeeded. If it didn't, `kind` says whether it may still take effect."""
+        return self.kind == OK and not self.conflict
+
+    @property
+    def conflict(self) -> bool:
+        """Whether a failed check-and-set or a lock left a variable unchanged. `kind` is still "ok"."""
+        value = self.value
+        return isinstance(value, dict) and "variable" in value and value.get("result") in ("conflict", "locked")
+
+    def unwrap(self) -> Any:
+        """Return `value`, or raise RequestFailed unless the request succeeded."""
+        if not self.ok:
+            raise failure_of(self)
+        return self.value
+
+
+def failure_of(outcome: Outcome) -> RequestFailed:
+    """Describe an outcome that isn't `ok`."""
+    if outcome.conflict:
+        is_locked = outcome.value["result"] == "locked"
+        return RequestFailed("conflict", "the variable is locked" if is_locked else "the check-and-set index is wrong")
+    return RequestFailed(outcome.kind, f"{outcome.reason}: {outcome.detail}" if outcome.detail else outcome.reason)
 
 
 Submit = Callable[[Request, Callable[[Outcome], None]], None]  # submits a request, with a callback for its outcome

@@ -17,7 +17,7 @@ from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.selectors import LEADER, named, numbered_follower
 from raftsim.scenario.model.target import Target
 from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
-from raftsim.scenario.steps.attempts import AttemptChange, AttemptRequest
+from raftsim.scenario.steps.attempts import AttemptChange, AttemptRequest, finish_attempt
 from raftsim.scenario.steps.final_checks import RETRY_DELAY_S
 from raftsim.scenario.steps.run_context import RunContext
 from raftsim.scenario.steps.run_report import Report
@@ -135,7 +135,7 @@ class Controller:
         groups = view.server_groups
         running = [name for name in self._target.names if self._target.is_up(name)]
         if not running:
-            return Outcome(REFUSED, reason="no servers are running")
+            return finish_attempt(self._context, request, Outcome(REFUSED, reason="no servers are running"))
 
         def suitability(name: str) -> tuple[bool, ...]:
             is_member = not groups.configurations.excludes(self._target.ids[name])

@@ -13,14 +13,17 @@ Duration: TypeAlias = str | float | timedelta
 Servers: TypeAlias = str | Sequence["Servers"] | AbstractSet[str] | Mapping[str, "Servers"]
 """A selector, such as `"n1"`, `"leader"`, `["n1", "n2"]`, or `{"zone": "eu"}`."""
 
+Selected: TypeAlias = Any
+"""The name of the server that a step acted on, or a tuple of names if there were several."""
+
 
 class SelectorStep(Protocol):
     """The method for a fault without parameters."""
 
-    def __call__(self, servers: Servers, *, as_: str | None = None) -> None: ...
+    def __call__(self, servers: Servers, *, as_: str | None = None) -> Selected: ...
 
 
 class MappingStep(Protocol):
     """The method for a fault with parameters."""
 
-    def __call__(self, spec: dict[str, Any], *, as_: str | None = None) -> None: ...
+    def __call__(self, spec: dict[str, Any], *, as_: str | None = None) -> Selected: ...

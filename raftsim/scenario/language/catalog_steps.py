@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from raftsim.faults.catalog import STEP_FAULTS
 from raftsim.faults.fault import AnyFault, ServerFault
 from raftsim.scenario.language import schema as schemas
-from raftsim.scenario.language.argument_types import Servers
+from raftsim.scenario.language.argument_types import Selected, Servers
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.fault_parameters import parameter_schemas, read_parameters, required_keys
 from raftsim.scenario.language.schema import object_with
@@ -18,7 +18,7 @@ from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.selectors import ALL
 from raftsim.scenario.steps.inject_and_repair import InjectFault
 
-_Method = TypeVar("_Method", bound=Callable[..., None])
+_Method = TypeVar("_Method", bound=Callable[..., Selected])
 
 
 def add_catalog_steps(steps: type[StepMethods]) -> None:
@@ -28,15 +28,15 @@ def add_catalog_steps(steps: type[StepMethods]) -> None:
             setattr(steps, name, _mapping_step(kind) if kind.parameters() else selector_step(kind))
 
 
-def selector_step(kind: type[ServerFault[Any]], action: type[InjectFault] = InjectFault) -> Callable[..., None]:
+def selector_step(kind: type[ServerFault[Any]], action: type[InjectFault] = InjectFault) -> Callable[..., Selected]:
     """Return the method for a step such as `pause: leader`."""
 
-    def method(self: StepMethods, servers: Servers, *, as_: str | None = None) -> None: ...
+    def method(self: StepMethods, servers: Servers, *, as_: str | None = None) -> Selected: ...
 
     return step(for_servers(partial(action, kind)), schemas.SELECTOR)(_named_after(kind, method))
 
 
-def _mapping_step(kind: type[ServerFault[Any]]) -> Callable[..., None]:
+def _mapping_step(kind: type[ServerFault[Any]]) -> Callable[..., Selected]:
     """Return the method for a step such as `slow: {node: leader, apply: 5ms}`."""
     parameters = kind.parameters()
     keys = {"node": schemas.SELECTOR, **parameter_schemas(parameters)}
@@ -49,7 +49,7 @@ def _mapping_step(kind: type[ServerFault[Any]]) -> Callable[..., None]:
             raise field.problem(f"{kind.name!r} requires {alternatives}, got {field.show()}")
         return InjectFault(kind, spec.require("node", names.selector, ALL), names.bind(block), values, field.render())
 
-    def method(self: StepMethods, spec: dict[str, Any], *, as_: str | None = None) -> None: ...
+    def method(self: StepMethods, spec: dict[str, Any], *, as_: str | None = None) -> Selected: ...
 
     schema = object_with(keys, required=("node", *required_keys(parameters, kind.defaults())))
     return step(read, schema)(_named_after(kind, method))

@@ -16,7 +16,7 @@ from raftsim.faults.kinds.slow_apply import SlowApply
 from raftsim.faults.parameters import REPAIR_KEYS
 from raftsim.faults.partition_shapes import SHAPES
 from raftsim.scenario.language import schema as schemas
-from raftsim.scenario.language.argument_types import MappingStep, SelectorStep, Servers
+from raftsim.scenario.language.argument_types import MappingStep, Selected, SelectorStep, Servers
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.catalog_steps import selector_step
 from raftsim.scenario.language.fault_parameters import parameter_schemas, read_parameters
@@ -184,7 +184,7 @@ class FaultSteps(StepMethods):
     wipe: SelectorStep
 
     @step(_crash, schemas.SELECTOR)
-    def crash(self, servers: Servers, *, as_: str | None = None, wipe: bool = False) -> None:
+    def crash(self, servers: Servers, *, as_: str | None = None, wipe: bool = False) -> Selected:
         """Kill servers (`kill -9` in live mode). Unsynced data may be lost. `wipe: true` also erases their disks."""
 
     pause: SelectorStep = selector_step(Pause, InjectPause)
@@ -214,11 +214,11 @@ class FaultSteps(StepMethods):
         """Partition the network by cutting the links between servers that don't share a group."""
 
     @step(_disk, {**object_with(_DISK, required=("node",)), "maxProperties": 2})
-    def disk(self, spec: dict[str, Any], *, as_: str | None = None) -> None:
+    def disk(self, spec: dict[str, Any], *, as_: str | None = None) -> Selected:
         """Inject or clear a disk fault."""
 
     @step(for_servers(Resume), schemas.SELECTOR)
-    def resume(self, servers: Servers) -> None:
+    def resume(self, servers: Servers) -> Selected:
         """Resume paused servers."""
 
     @step(_heal, enum_of(("all",)))

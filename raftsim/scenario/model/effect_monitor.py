@@ -32,6 +32,11 @@ class Watch:
     effect: Effect
     fault: AnyFault | None = None
     settings: Mapping[_Setting, object] = field(default_factory=dict)
+    final_count: int | None = None
+
+    def count(self) -> int:
+        """Return how many times the fault took effect before it ended, or so far."""
+        return int(self.effect.count()) if self.final_count is None else self.final_count
 
 
 class EffectMonitor:
@@ -82,7 +87,8 @@ class EffectMonitor:
         for watch in list(watches):
             if watch in self.watches:
                 self.watches.remove(watch)
-                self._report(watch.text, int(watch.effect.count()), watch.effect.no_effect_reason)
+                watch.final_count = watch.count()
+                self._report(watch.text, watch.final_count, watch.effect.no_effect_reason)
 
     def is_redundant(self, cut: Cut) -> bool:
         """Return whether earlier faults have already cut all of these links.

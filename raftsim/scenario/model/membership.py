@@ -6,6 +6,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal, Self
 
+from raftsim.base.errors import RequestFailed
+from raftsim.scenario.model.explicit_outcome import warn_about_truth_value
 from raftsim.server.status_types import ConfigurationStatus
 
 
@@ -46,3 +48,18 @@ class PeerChange:
     kind: Literal["ok", "refused", "unknown"]
     server: str
     reason: str = ""
+
+    @property
+    def ok(self) -> bool:
+        """Whether the change was committed."""
+        return self.kind == "ok"
+
+    def unwrap(self) -> str:
+        """Return `server`, or raise RequestFailed unless the change was committed."""
+        if not self.ok:
+            raise RequestFailed(self.kind, self.reason)
+        return self.server
+
+    def __bool__(self) -> bool:
+        warn_about_truth_value(self.kind)
+        return True

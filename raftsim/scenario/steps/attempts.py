@@ -10,6 +10,7 @@ from raftsim.products.facts import RAFTSIM
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.direct_writes import write_in_request, write_outcome
+from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
 from raftsim.scenario.model.membership import PeerChange
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.operator_calls import Reply, change_members, remove_peer
@@ -17,11 +18,12 @@ from raftsim.scenario.model.selectors import ALL, Selector
 from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
 from raftsim.scenario.steps.operator_actions import current_membership
 from raftsim.scenario.steps.run_context import RunContext
-from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query
+from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query, failure_of
 from raftsim.sim.sample_requests import request_text
 from raftsim.trace.sentences import printable
 
 CHANGE_OPS: Final = {"add": LEARNER, "promote": VOTER, "demote": LEARNER, "remove": REMOVE}
+_REQUEST_NAMES: Final = {WriteVariable: "write", ReadVariable: "read", Command: "command", Query: "query"}
 _MAX_LABEL: Final = 60  # characters of a request to show in the output
 
 
@@ -48,7 +50,7 @@ class AttemptRequest:
         elif isinstance(self.request, Command):
             context.report.writes[outcome.kind] += 1
         _report(context, f"{self._label()[:_MAX_LABEL]} via {name}", outcome.kind, outcome.reason)
-        return outcome
+        return finish_attempt(context, self.request, outcome)
 
     def _label(self) -> str:
         match self.request:
@@ -60,6 +62,17 @@ class AttemptRequest:
                 return f"command {request_text(self.request.data)}"
             case Query():
                 return f"query {self.request.query}"
+
+
+def finish_attempt(context: RunContext, request: ClientRequest, outcome: Outcome) -> Outcome:
+    """Count a request's outcome, and return it in the form that a test receives."""
+    name = _REQUEST_NAMES[type(request)]
+    if outcome.ok:
+        context.on_attempt(name, OK, "")
+    else:
+        failure = failure_of(outcome)
+        context.on_attempt(name, failure.kind, failure.reason)
+    return ExplicitOutcome.of(outcome)
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,6 +109,8 @@ class AttemptChange:
             kind = UNKNOWN  # Most products add a running server without being asked.
         result = PeerChange(kind, ", ".join(servers), "" if kind == OK else reply.body)
         _report(context, f"{self.change} {result.server or self.server.text}", kind, result.reason)
+        if self.wait:
+            context.on_attempt(self.change, kind, result.reason)
         return result
 
     def _select(self, view: ObservedState, context: RunContext) -> tuple[str, ...]:

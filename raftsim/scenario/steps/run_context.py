@@ -72,6 +72,9 @@ class RunContext:
         self.requests = RequestHistory(target.now)
         self.has_outside_input: Callable[[], bool] = lambda: False  # whether a user or another program has intervened
         self.attempted_changes: list[CallTicket] = []  # the membership requests that may still be pending
+        self.on_attempt: Callable[[str, str, str], None] = lambda *_: None  # takes the request, result, and reason
+        self.announced: tuple[str, ...] = ()  # the servers in the last call to `announce`
+        self.removal_count = 0
         self.vacuous: list[str] = []  # messages about faults that had no effect
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
@@ -123,6 +126,7 @@ class RunContext:
 
         `value` is the step's value as written. `subject` replaces the plain list of servers, and `suffix` follows it.
         """
+        self.announced = servers
         subject = (subject or ", ".join(servers)) + suffix
         text = f"{verb} {value} = {subject}"
         self.sum_up_elections()
@@ -355,6 +359,7 @@ class RunContext:
         self._configured = configuration["index"], members
         self.server_groups.removed -= members - old_members
         self.server_groups.removed |= old_members - members
+        self.removal_count += len(old_members - members)
         planned_changes = status["autopilot"]["wishes"] if status["autopilot"] else ()
         for change in planned_changes:
             peer = self._names_by_id.get(change["id"], "")
