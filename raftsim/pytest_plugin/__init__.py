@@ -6,7 +6,8 @@ rest of raftsim isn't imported until a test uses one of the fixtures.
 - `pytest_live_cluster.py` and `pytest_virtual_time.py`, next to this package: the hooks, which `-p` selects by name.
   Like `virtual_state.py`, they're always loaded, so they import the simulator and the servers only inside functions.
 - `shell_variables.py`: always loaded, because it records the environment that pytest started with
-- `live_clusters.py`, `virtual_runs.py`: loaded when a test needs them
+- `evidence_summary.py`, `scenario_files.py`: the hooks for property tests and scenario files, also always loaded
+- `live_clusters.py`, `virtual_runs.py`, `scenario_items.py`: loaded when a test needs them
 """
 
 from __future__ import annotations
@@ -17,7 +18,12 @@ import pytest
 
 # The fixtures need the stash from pytest 7 and the hook wrappers from pluggy 1.1.
 if hasattr(pytest, "StashKey") and "wrapper" in inspect.signature(pytest.hookimpl).parameters:
-    pytest_plugins = ["raftsim.pytest_live_cluster", "raftsim.pytest_virtual_time"]
+    pytest_plugins = [
+        "raftsim.pytest_live_cluster",
+        "raftsim.pytest_virtual_time",
+        "raftsim.pytest_plugin.evidence_summary",
+        "raftsim.pytest_plugin.scenario_files",
+    ]
 else:
 
     def pytest_report_header() -> str:

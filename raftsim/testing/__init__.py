@@ -8,6 +8,9 @@
 Both fixtures send requests and change the membership through `controller.py`, which runs scenario steps and checks
 the history in `partial_history.py`. `fixture_faults.py` and `durations.py` translate their arguments.
 
+A property test's cluster is in `tested_cluster.py`, and `examples.py` ties it to a Hypothesis example. The `evidence`
+modules report what a pass proved, and `unused_names.py` finds settings that have no effect.
+
 pytest discovers the plugin automatically once raftsim is installed.
 """
 
@@ -20,12 +23,14 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.testing.cluster import RaftsimCluster
 
 if TYPE_CHECKING:
+    from raftsim.base.errors import VacuousTestWarning as VacuousTestWarning
+    from raftsim.testing.cluster_settings import ClusterSettings as ClusterSettings
     from raftsim.testing.state_machine import ClusterStateMachine as ClusterStateMachine
-    from raftsim.testing.strategies import TestedCluster as TestedCluster
     from raftsim.testing.strategies import clusters as clusters
     from raftsim.testing.strategies import fault_steps as fault_steps
     from raftsim.testing.strategies import faults as faults
     from raftsim.testing.strategies import membership_changes as membership_changes
+    from raftsim.testing.tested_cluster import TestedCluster as TestedCluster
     from raftsim.testing.virtual.simulate import simulate as simulate
     from raftsim.testing.virtual.virtual_cluster import VirtualCluster as VirtualCluster
     from raftsim.virtual.failure import SimulationStalled as SimulationStalled
@@ -35,12 +40,14 @@ if TYPE_CHECKING:
 
 # These are imported on first use, because tests with live servers don't need the simulator or Hypothesis.
 _LAZY_IMPORTS: Final = {
+    "ClusterSettings": "testing.cluster_settings",
     "ClusterStateMachine": "testing.state_machine",
     "OutsideSimulation": "virtual.isolation",
     "SimulationWarning": "virtual.isolation",
     "SimulationStalled": "virtual.failure",
     "StandsStill": "virtual.failure",
-    "TestedCluster": "testing.strategies",
+    "TestedCluster": "testing.tested_cluster",
+    "VacuousTestWarning": "base.errors",
     "VirtualCluster": "testing.virtual.virtual_cluster",
     "clusters": "testing.strategies",
     "fault_steps": "testing.strategies",

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import shlex
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import lru_cache
+from inspect import iscoroutinefunction, isgeneratorfunction
 from pathlib import Path
-from typing import ClassVar, Final
+from typing import ClassVar, Final, Unpack
 
-from hypothesis import Phase, note, settings
+from hypothesis import Phase, currently_in_test_context, settings
 from hypothesis import strategies as st
-from hypothesis.errors import HypothesisException, StopTest
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from raftsim.base.tiers import PROTOCOL, Tier
@@ -18,13 +20,33 @@ from raftsim.bughunt.mutants.mutant import flag
 from raftsim.machine.base import Machine
 from raftsim.scenario import Head
 from raftsim.scenario.incomplete_machine import require_methods
+from raftsim.testing.cluster_settings import ClusterSettings, combined_head
 from raftsim.testing.command_coverage import CommandCoverage
-from raftsim.testing.strategies import Step, TestedCluster, clusters, fault_steps, membership_changes
+from raftsim.testing.evidence import BUILT_IN
+from raftsim.testing.evidence_totals import collecting
+from raftsim.testing.examples import (
+    NOT_FAILURES,
+    ClusterChoices,
+    cluster_choices,
+    ignored_keys,
+    record_events,
+    show,
+    start_example,
+)
+from raftsim.testing.hypothesis_rules import Function, LaterInitializers, observe_rules, rule_functions
+from raftsim.testing.strategies import fault_steps, membership_changes
+from raftsim.testing.tested_cluster import Step, TestedCluster
+from raftsim.testing.unused_names import unused_names
 
 _KEYS: Final = st.sampled_from("abc")
 _SERVER_NUMBERS: Final = st.integers(0, 8)
-_CLUSTERS: Final = st.runner().flatmap(lambda test: type(test)._clusters())
-_NOT_FAILURES: Final = (HypothesisException, StopTest, KeyboardInterrupt)
+_FINAL_CHECKS: Final = "teardown", "the final checks"
+
+
+@st.composite
+def _clusters(draw: st.DrawFn, /) -> TestedCluster:
+    test: ClusterStateMachine = draw(st.runner())
+    return test.cluster_for(**draw(cluster_choices(type(test).nodes)))
 
 
 class ClusterStateMachine(RuleBasedStateMachine):
@@ -32,7 +54,9 @@ class ClusterStateMachine(RuleBasedStateMachine):
 
     Subclass it, add rules that use `self.cluster`, and assign the subclass's `TestCase` to a name that starts with
     `Test`. Raft's invariants are checked after every event. Each example ends by repairing the cluster, calling
-    `check_final_state`, and running the `verify` step.
+    `check_final_state`, running the `verify` step, and checking `expect`.
+
+    After a pass, pytest's summary shows what the examples did. Anything that had no effect gets a `VacuousTestWarning`.
     """
 
     machine: ClassVar[str | Callable[[], Machine]] = ""
@@ -47,8 +71,11 @@ class ClusterStateMachine(RuleBasedStateMachine):
     tier: ClassVar[Tier] = PROTOCOL
     """Set this to "agent" to simulate whole agents, which is slower."""
 
+    cluster_settings: ClassVar[ClusterSettings] = ClusterSettings()
+    """The most common settings, such as `ClusterSettings(loss="1%")`."""
+
     head: ClassVar[Head] = {}
-    """Other top-level scenario keys, such as `network` or `clients`."""
+    """Other top-level scenario keys, such as `clients` or `background`."""
 
     mutant: ClassVar[str] = ""
     """A known bug to inject into the servers."""
@@ -71,7 +98,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
             report_multiple_bugs=False,
         )
         cls._coverage = CommandCoverage(cls.__name__)
-        cls.TestCase.runTest = cls._coverage.checking(cls.TestCase.runTest)  # type: ignore[assignment]
+        cls.TestCase.runTest = collecting()(cls._coverage.checking(cls.TestCase.runTest))  # type: ignore[assignment]
 
     def __init__(self) -> None:
         super().__init__()
@@ -79,20 +106,30 @@ class ClusterStateMachine(RuleBasedStateMachine):
             require_methods(new_machine())
         self._write_count = 0
         self._outer_error = sys.exception()  # The test itself may be running in an `except` block.
+        observe_rules(self, _running)
+        self._later_initializers = LaterInitializers(self, "start_cluster")
 
-    @classmethod
-    def _clusters(cls) -> st.SearchStrategy[TestedCluster]:
-        head: Head = cls.head if cls.tier == PROTOCOL else {**cls.head, "tier": cls.tier}
-        return clusters(cls.machine, cls.nodes, mutant=cls.mutant, **head)
+    def cluster_for(self, **choices: Unpack[ClusterChoices]) -> TestedCluster:
+        """Create the cluster for Hypothesis's choices. The steps that a failing test prints start with this call."""
+        cls = type(self)
+        cluster = start_example(choices, _head_of(cls), cls.machine, cls.mutant, cls.__name__)
+        cluster._expression = f"state.cluster_for({', '.join(f'{key}={value}' for key, value in choices.items())})"
+        recorder = cluster._recorder
+        recorder.source = BUILT_IN
+        recorder.require_check(*_FINAL_CHECKS, "call super().teardown()")
+        recorder.evidence.rule_runs.update({rule.__name__: 0 for rule in rule_functions(self) if _is_users(rule)})
+        recorder.evidence.ignored_settings.update(_ignored_settings(cls))
+        return cluster
 
-    @initialize(cluster=_CLUSTERS)
+    @initialize(cluster=_clusters())
     def start_cluster(self, cluster: TestedCluster) -> None:
         """Wait for a leader, and write a variable so that every example has something to lose."""
         self.cluster = cluster
         cluster.wait_for_leader(within="60s")
         if not type(self).machine:
             cluster.check({"fresh_write": True})
-        self.set_up()
+        with _running(self, self.set_up):
+            self.set_up()
 
     @rule(step=fault_steps())
     def inject_fault(self, step: Step) -> None:
@@ -139,14 +176,21 @@ class ClusterStateMachine(RuleBasedStateMachine):
         try:
             if sys.exception() is self._outer_error:
                 self.cluster.repair()
-                self.check_final_state()
+                with _running(self, self.check_final_state):
+                    self.check_final_state()
                 # The step is impossible if no command was acknowledged.
                 self._coverage.add_example(is_idle=not self.cluster.try_step({"verify": True}))
+                self.cluster.check_expectations()
+                self.cluster._recorder.add_check(*_FINAL_CHECKS)
+                if currently_in_test_context():
+                    record_events(self.cluster._recorder.total())
         finally:
             error = sys.exception()
-            if error is not self._outer_error and not isinstance(error, _NOT_FAILURES):
+            if error is not self._outer_error and not isinstance(error, NOT_FAILURES):
                 self._coverage.add_example(is_idle=False)
                 self._save()
+            if not currently_in_test_context():
+                self.cluster.close()
 
     def _save(self) -> None:
         """Save this example. Hypothesis runs the smallest one last, so it replaces the others."""
@@ -156,7 +200,50 @@ class ClusterStateMachine(RuleBasedStateMachine):
             path.parent.mkdir(parents=True, exist_ok=True)
             self.cluster.save_scenario(path, f"To replay: {command}")
         except (OSError, ValueError) as error:
-            note(f"Can't save this example as a scenario: {error}")
+            show(f"Can't save this example as a scenario: {error}")
         else:
-            note(f"To replay: {command}")
-            note("The scenario doesn't include your Python assertions. If one of them failed, rerun this test instead.")
+            show(f"To replay: {command}")
+            show("The scenario omits your Python assertions. If one failed, rerun this test or paste the steps above.")
+
+
+def _head_of(test: type[ClusterStateMachine]) -> Head:
+    head = test.head
+    if isinstance(test.cluster_settings, ClusterSettings):  # An older test may use the name for its own data.
+        head = combined_head(test.cluster_settings, head)
+    return head if test.tier == PROTOCOL else {**head, "tier": test.tier}
+
+
+@lru_cache(maxsize=16)
+def _ignored_settings(test: type[ClusterStateMachine]) -> tuple[str, ...]:
+    messages = [*ignored_keys(test.head, test.nodes), *unused_names(test, ClusterStateMachine)]
+    named_settings: object = test.cluster_settings
+    if not isinstance(named_settings, ClusterSettings):
+        messages.append("cluster_settings has no effect, because it isn't a ClusterSettings")
+    messages += [
+        f"{hook.__name__} never runs, because it's a coroutine or a generator"
+        for hook in (test.set_up, test.check_final_state)
+        if iscoroutinefunction(hook) or isgeneratorfunction(hook)
+    ]
+    return tuple(messages)
+
+
+def _is_users(function: Function) -> bool:
+    return function.__module__ != __name__
+
+
+@contextmanager
+def _running(test: object, function: Function) -> Iterator[None]:
+    """Attribute the block's requests and faults to a rule or a hook. A mixin's rule may also run in other tests."""
+    if isinstance(test, ClusterStateMachine):
+        test._later_initializers.release()
+    if not isinstance(test, ClusterStateMachine) or not hasattr(test, "cluster") or not _is_users(function):
+        yield
+        return
+    recorder, name = test.cluster._recorder, function.__name__
+    if name in recorder.evidence.rule_runs:
+        recorder.evidence.rule_runs[name] += 1
+    recorder.source = name
+    try:
+        yield
+    finally:
+        recorder.source = BUILT_IN

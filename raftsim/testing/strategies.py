@@ -5,29 +5,21 @@ Hypothesis prints the run's full output for the smallest failing example.
 
 from __future__ import annotations
 
-import random
 from collections.abc import Callable
-from typing import Any, Final, Unpack
+from typing import Final, Unpack
 
-from hypothesis import note
 from hypothesis import strategies as st
-from hypothesis.control import cleanup
 
-from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.machine.base import Machine
-from raftsim.scenario import Cluster
-from raftsim.scenario.language.head_types import ClusterSection, Head
-from raftsim.scenario.language.read_steps import VERBS
-from raftsim.scenario.steps.run_context import Ended, Line
-from raftsim.scenario.steps.run_report import INVALID, VACUOUS
+from raftsim.scenario.language.head_types import Head
+from raftsim.testing.examples import cluster_choices, ignored_keys, start_example
+from raftsim.testing.tested_cluster import Step, TestedCluster
 
 # Maximum number of steps in a list. The average length is about 20% lower, because very short lists would miss bugs
 # that need several faults in a row.
 MAX_STEPS: Final = 20
-Step = dict[str, Any]  # the same format as in a scenario file
 
 _SERVERS: Final = ("leader", "leader", "follower")
 _TIMES: Final = ("100ms", "1s")
@@ -60,36 +52,6 @@ _CHANGES: Final[list[Step]] = [
         {"remove": "minority"},
     )
 ]
-
-
-class TestedCluster(Cluster):
-    """A simulated cluster with a method for each scenario step. Use `command` and `write` to send requests."""
-
-    __test__ = False  # Otherwise, pytest would collect this class because of its name.
-
-    def __repr__(self) -> str:
-        return f"<{len(self.names)} simulated servers>"
-
-    def fault(self, step: Step) -> None:
-        """Run a step, or do nothing if the step is currently impossible, such as killing a server that's down."""
-        self.try_step(step)
-
-    def try_step(self, step: Step) -> bool:
-        """Run a step like `fault`, and return whether it was possible."""
-        verb = next((key for key in step if key in VERBS), next(iter(step), ""))
-        options = {key: value for key, value in step.items() if key != verb}
-        try:
-            self._execute(verb, step.get(verb), options)
-        except Ended as end:
-            if end.verdict not in (INVALID, VACUOUS):
-                raise
-            return False
-        return True
-
-    def repair(self) -> None:
-        """Clear all faults except `slow`, and wait for the servers to converge."""
-        self.calm()
-        self._converge()
 
 
 def fault_steps() -> st.SearchStrategy[Step]:
@@ -134,24 +96,6 @@ def clusters(
     `mutant` injects one of the bugs that `raftsim mutants` lists, to show whether a test would notice it.
     `head` contains any other top-level scenario keys, such as `tier`.
     """
-    seed = draw(st.integers(0, 1000))
-    size = draw(st.sampled_from((3, 5))) if nodes is None else nodes
-    cluster: ClusterSection = {"nodes": size, "snapshot": {"threshold": draw(st.integers(2, 10)), "trailing": 0}}
-    head["cluster"] = cluster | head.get("cluster", {})
-    simulated = _cluster_class(mutant).simulated
-    random_state = random.getstate()
-    started = simulated(seed, _note_line, **head, machine=machine) if machine else simulated(seed, _note_line, **head)
-    random.setstate(random_state)  # The agent tier seeds the global generator, which a strategy must not change.
-    cleanup(started.close)
-    return started
-
-
-def _cluster_class(mutant: str) -> type[TestedCluster]:
-    if mutant and mutant not in CATALOGUE:
-        raise ValueError(f"unknown mutant {mutant!r}. To list them, run 'raftsim mutants -list'")
-    cluster_class: type[TestedCluster] = package(mutant).module("testing.strategies").TestedCluster
-    return cluster_class
-
-
-def _note_line(line: Line) -> None:
-    note(f"{line.time_s:8.3f}s  {line.text}")
+    cluster = start_example(draw(cluster_choices(nodes)), head, machine, mutant)
+    cluster._recorder.evidence.ignored_settings.update(ignored_keys(head, nodes))
+    return cluster

@@ -30,4 +30,4 @@ def test_judge_is_still_a_field_and_a_keyword():
 
 
 def test_plugin_modules_keep_their_names():
-    assert pytest_plugin.pytest_plugins == ["raftsim.pytest_live_cluster", "raftsim.pytest_virtual_time"]
+    assert pytest_plugin.pytest_plugins[:2] == ["raftsim.pytest_live_cluster", "raftsim.pytest_virtual_time"]

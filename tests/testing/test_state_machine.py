@@ -9,8 +9,9 @@ from runpy import run_path
 
 import pytest
 from hypothesis import Phase, settings
+from hypothesis import strategies as st
 from hypothesis.errors import FailedHealthCheck
-from hypothesis.stateful import rule, run_state_machine_as_test
+from hypothesis.stateful import Bundle, initialize, invariant, rule, run_state_machine_as_test
 
 from raftsim.cli.main import main
 from raftsim.scenario import InvariantBroken
@@ -138,3 +139,52 @@ def test_readme_example_passes(tmp_path):
     test = run_path(str(file))["TestLossyCluster"]
     test.settings = settings(test.settings, max_examples=scaled(10, at_least=10))
     test().runTest()
+
+
+class Accounts(ClusterStateMachine):
+    accounts = Bundle("accounts")
+
+    def set_up(self):
+        self.deposits = []
+
+    @initialize(target=accounts, name=st.sampled_from("xy"))
+    def add_account(self, name):
+        assert self.deposits == []
+        self.cluster.write(name, "line 1\nline 2").unwrap()
+        return name
+
+    @rule(account=accounts)
+    def deposit(self, account):
+        self.deposits.append((self.cluster.write(account, "1").kind, self.cluster.now))
+
+
+class FailsInInvariant(Accounts):
+    @invariant()
+    def has_few_deposits(self):
+        assert len(self.deposits) < 3, self.deposits
+
+
+class FailsAtTheEnd(Accounts):
+    def check_final_state(self):
+        assert len(self.deposits) < 3, self.deposits
+
+
+class FailsWithAgents(FailsAtTheEnd):
+    tier = "agent"
+    inject_fault = change_membership = None
+
+
+@pytest.mark.hypothesis
+@pytest.mark.parametrize("test", [FailsInInvariant, FailsAtTheEnd, FailsWithAgents])
+def test_printed_steps_fail_in_the_same_way(test):
+    options = settings(
+        test.TestCase.settings, max_examples=scaled(100, at_least=100), stateful_step_count=15, phases=[Phase.generate]
+    )
+    with pytest.raises(AssertionError, match="< 3") as original:
+        run_state_machine_as_test(test, settings=options)
+    output = "\n".join(original.value.__notes__)
+    steps = output[output.index("state = ") : output.index("To replay")]
+    assert steps.index("state.start_cluster") < steps.index("state.add_account")
+    with pytest.raises(AssertionError) as pasted:
+        exec(steps, {test.__name__: test})
+    assert str(pasted.value).splitlines()[0] == str(original.value).splitlines()[0]

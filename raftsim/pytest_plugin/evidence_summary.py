@@ -1,0 +1,40 @@
+"""Shows what each passing property test did, in pytest's summary."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Generator
+from typing import Any, Final
+
+import pytest
+
+_SUMMARIES: Final = pytest.StashKey[list[tuple[str, str]]]()
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, object, object]:
+    evidence_totals = sys.modules.get("raftsim.testing.evidence_totals")  # Only property tests import it.
+    if evidence_totals is None:
+        return (yield)
+    with evidence_totals.collecting() as totals:
+        item.stash[_SUMMARIES] = totals.summaries
+        return (yield)
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
+    report = yield
+    if call.when == "call" and (summaries := item.stash.get(_SUMMARIES, None)):
+        report.raftsim_evidence = summaries  # pytest-xdist passes a report's attributes on to the main process.
+    return report
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    reports = [report for report in terminalreporter.stats.get("passed", ()) if hasattr(report, "raftsim_evidence")]
+    if not reports or terminalreporter.verbosity < -1:
+        return
+    terminalreporter.section("raftsim property tests")
+    for report in reports:
+        for requests, faults in report.raftsim_evidence:
+            terminalreporter.line(f"{report.nodeid.removesuffix('::runTest')}: {requests}")
+            terminalreporter.line(f"  {faults}")

@@ -1,0 +1,125 @@
+"""What a property test's examples did, and which parts of the test therefore proved nothing."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+from raftsim.server.requests import OK
+
+# The kinds of action
+REQUEST: Final = "request"
+FAULT: Final = "fault"
+STEP: Final = "step"  # any other step that may be skipped
+CHECK: Final = "check"
+
+NO_EFFECT: Final = "no effect"
+BUILT_IN: Final = "built-in rules"  # the source of the actions that the test's author didn't choose
+
+_MAX_REASONS: Final = 20
+_MAX_REASON_CHARS: Final = 300
+_MANY_ATTEMPTS: Final = 20  # A step can be impossible a few times by chance, such as while there's no leader.
+
+
+class Action(NamedTuple):
+    """`source` is the rule or setting that caused the action. `target` is a fault's selector."""
+
+    source: str
+    kind: str
+    name: str
+    target: str = ""
+
+
+@dataclass
+class Tally:
+    """The results of an action's attempts, and the reasons for those that weren't OK."""
+
+    results: Counter[str] = field(default_factory=Counter)
+    reasons: Counter[str] = field(default_factory=Counter)
+
+    def add(self, result: str, reason: str = "") -> None:
+        self.results[result] += 1
+        if result != OK:
+            self._add_reason((reason or result)[:_MAX_REASON_CHARS], 1)
+
+    def merge(self, other: Tally) -> None:
+        self.results += other.results
+        for reason, count in other.reasons.items():
+            self._add_reason(reason, count)
+
+    def _add_reason(self, reason: str, count: int) -> None:
+        if reason in self.reasons or len(self.reasons) < _MAX_REASONS:
+            self.reasons[reason] += count
+
+
+@dataclass
+class Evidence:
+    """The totals of one or more passing examples. `rule_runs` also lists the user's rules that didn't run."""
+
+    examples: int = 0
+    actions: defaultdict[Action, Tally] = field(default_factory=lambda: defaultdict(Tally))
+    rule_runs: Counter[str] = field(default_factory=Counter)
+    events: Counter[str] = field(default_factory=Counter)  # by singular noun
+    ignored_settings: set[str] = field(default_factory=set)
+
+    def merge(self, other: Evidence) -> None:
+        self.ignored_settings |= other.ignored_settings
+        self.examples += other.examples
+        self.rule_runs.update(other.rule_runs)
+        self.events.update(other.events)
+        for action, tally in other.actions.items():
+            self.actions[action].merge(tally)
+
+    def outcomes(self) -> dict[str, Counter[str]]:
+        """Return the outcomes of each source's requests."""
+        outcomes: defaultdict[str, Counter[str]] = defaultdict(Counter)
+        for action, tally in self.actions.items():
+            if action.kind == REQUEST:
+                outcomes[action.source] += tally.results
+        return dict(outcomes)
+
+    def faults(self) -> Counter[str]:
+        """Return how many steps with each kind of fault took effect."""
+        faults: Counter[str] = Counter()
+        for action, tally in self.actions.items():
+            if action.kind == FAULT and tally.results[OK]:
+                faults[action.name] += tally.results[OK]
+        return faults
+
+    def summary(self) -> tuple[str, str]:
+        """Return a line about the requests, and a line about what the cluster went through."""
+        results = {rule: _count(runs, "run") for rule, runs in self.rule_runs.items()}
+        results |= {source: _list_counts(outcomes) for source, outcomes in self.outcomes().items()}
+        sources = sorted(results, key=lambda source: (source == BUILT_IN, source))
+        requests = [f"{source}: {results[source]}" for source in sources]
+        events = ", ".join(_count(count, noun) for noun, count in self.events.items())
+        faults = _list_counts(self.faults()) or "none"
+        return "; ".join([_count(self.examples, "example"), *requests]), f"faults: {faults}; {events}"
+
+    def gaps(self) -> Iterator[str]:
+        """Yield a message for each of the user's rules, requests, faults, and checks that never had an effect."""
+        yield from sorted(self.ignored_settings)
+        for rule, runs in self.rule_runs.items():
+            if not runs:
+                yield f"{rule} never ran. Check its preconditions and bundles, or raise max_examples"
+        successful = {(action.source, action.kind) for action, tally in self.actions.items() if tally.results[OK]}
+        for action, tally in self.actions.items():
+            if action.source == BUILT_IN or tally.results[OK]:
+                continue
+            attempts = tally.results.total()
+            is_one_of_many = action.kind in (FAULT, STEP) and (action.source, FAULT) in successful
+            if attempts >= _MANY_ATTEMPTS or not is_one_of_many:
+                subject = f"{action.name} {action.target}".strip()
+                failure = {REQUEST: "never succeeded", CHECK: "never ran"}.get(action.kind, "never took effect")
+                [(reason, _)] = tally.reasons.most_common(1)
+                yield f"{action.source}: {subject} {failure} in {_count(attempts, 'attempt')}: {reason}"
+
+
+def _count(count: int, noun: str) -> str:
+    return f"{count:,} {noun}{'' if count == 1 else 's'}"
+
+
+def _list_counts(counts: Counter[str]) -> str:
+    return ", ".join(f"{count:,} {name}" for name, count in counts.most_common())

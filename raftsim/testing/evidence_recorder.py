@@ -1,0 +1,108 @@
+"""Records the evidence of one simulated cluster."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from raftsim.raft.roles import LEADER
+from raftsim.scenario.model.effect_monitor import Watch
+from raftsim.scenario.model.scenario_model import Step
+from raftsim.scenario.steps.basic_actions import Put
+from raftsim.scenario.steps.fault_actions import Hold, LinkStep, PartitionStep, StopStep
+from raftsim.scenario.steps.inject_and_repair import InjectFault
+from raftsim.scenario.steps.put_and_get import Batch
+from raftsim.scenario.steps.run_context import Ended, RunContext
+from raftsim.server.requests import OK
+from raftsim.testing.evidence import CHECK, FAULT, NO_EFFECT, REQUEST, STEP, Action, Evidence
+from raftsim.trace.events import RESTORE, ROLE, SNAPSHOT, Event
+
+
+class EventCounts:
+    """An observer. Polling the servers' statuses would miss events."""
+
+    def __init__(self) -> None:
+        self.counts = Counter({"election": 0, "removal": 0, "snapshot": 0, "snapshot load": 0})
+
+    def __call__(self, event: Event) -> None:
+        kind = event.kind
+        if kind == SNAPSHOT:
+            self.counts["snapshot"] += 1
+        elif kind == RESTORE:
+            self.counts["snapshot load"] += 1
+        elif kind == ROLE and event.subject.role == LEADER:
+            self.counts["election"] += 1
+
+
+class EvidenceRecorder:
+    """Attributes each request and step to `source`, which is the rule that's running."""
+
+    def __init__(self, context: RunContext) -> None:
+        self.source = "test"
+        self.evidence = Evidence(examples=1)
+        self._context = context
+        # These results are only known at the end.
+        self._faults: list[tuple[Action, list[Watch]]] = [
+            (Action("head", FAULT, "background"), [watch]) for watch in context.background
+        ]
+        self._batches: list[tuple[Action, Batch]] = []
+        self._required_checks: dict[Action, str] = {}
+        context.on_attempt = self._add_request
+
+    def _add_request(self, name: str, result: str, reason: str) -> None:
+        self.evidence.actions[Action(self.source, REQUEST, name)].add(result, reason)
+
+    def require_check(self, source: str, name: str, reason: str) -> None:
+        """Count a check as skipped for `reason`, unless `add_check` follows."""
+        self._required_checks[Action(source, CHECK, name)] = reason
+
+    def add_check(self, source: str, name: str) -> None:
+        self.evidence.actions[Action(source, CHECK, name)].add(OK)
+
+    @contextmanager
+    def running(self, step: Step) -> Iterator[None]:
+        context, action = self._context, self._action(step)
+        watches, rows, skipped = set(context.effects.watches), set(context.fault_table.rows), len(context.vacuous)
+        try:
+            yield
+        except Ended as end:
+            self.evidence.actions[action].add(NO_EFFECT, end.problem)
+            raise
+        if isinstance(step.action, Put):
+            self._batches.append((Action(self.source, REQUEST, "write"), context.batches[-1]))
+        if new_watches := [watch for watch in context.effects.watches if watch not in watches]:
+            self._faults.append((action, new_watches))
+        elif action.kind == FAULT and rows.issuperset(context.fault_table.rows):
+            self.evidence.actions[action].add(NO_EFFECT, "; ".join(context.vacuous[skipped:]))
+        else:
+            self.evidence.actions[action].add(OK)
+
+    def _action(self, step: Step) -> Action:
+        match step.action:
+            case InjectFault(kind=kind, server=server):
+                return Action(self.source, FAULT, kind.name, server.text)
+            case Hold() | LinkStep() | PartitionStep() | StopStep():
+                return Action(self.source, FAULT, step.verb)
+            case _:
+                return Action(self.source, STEP, step.verb)
+
+    def total(self) -> Evidence:
+        """Return the evidence so far, including the effects of active faults."""
+        evidence = Evidence()
+        evidence.merge(self.evidence)
+        context, actions = self._context, evidence.actions
+        for action, watches in self._faults:
+            took_effect = any(watch.count() for watch in watches)
+            actions[action].add(OK if took_effect else NO_EFFECT, watches[0].effect.no_effect_reason)
+        for action, batch in self._batches:
+            for result in batch.counts().elements():
+                actions[action].add(result, ", ".join(sorted(batch.failures)))
+        for name, results in context.server_groups.history.client_results.items():
+            action = Action("head", STEP, f"client {name}")
+            actions[action].add(OK if results.acked(0.0) else NO_EFFECT, "no operation was acknowledged")
+        for action, reason in self._required_checks.items():
+            if action not in actions:
+                actions[action].add(NO_EFFECT, reason)
+        evidence.events["removal"] = context.removal_count
+        return evidence

@@ -1,0 +1,53 @@
+"""Adds up the examples' evidence for as long as a test runs. Hypothesis has no hook for the end of a test."""
+
+from __future__ import annotations
+
+import warnings
+from collections import defaultdict
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Final
+
+from raftsim.base.errors import VacuousTestWarning
+from raftsim.testing.evidence import Evidence
+
+
+class Totals:
+    """`summaries` has the lines for each property that passed, once the test has ended."""
+
+    def __init__(self) -> None:
+        self.summaries: list[tuple[str, str]] = []
+        self.evidence: defaultdict[str, Evidence] = defaultdict(Evidence)  # by class name, or "" for `@given`
+        self.failed: set[str] = set()  # A test may expect the failure, and shrinking skews the counts.
+
+
+_current: Final[ContextVar[Totals | None]] = ContextVar("totals", default=None)
+
+
+def add_example(name: str, evidence: Evidence) -> None:
+    if totals := _current.get():
+        totals.evidence[name].merge(evidence)
+
+
+def add_failure(name: str) -> None:
+    if totals := _current.get():
+        totals.failed.add(name)
+
+
+@contextmanager
+def collecting() -> Iterator[Totals]:
+    """Collect evidence in a block, and then warn about its gaps. An outer block also gets the summaries."""
+    outer, totals = _current.get(), Totals()
+    token = _current.set(totals)
+    try:
+        yield totals
+    finally:
+        _current.reset(token)
+    for name, evidence in totals.evidence.items():
+        if name not in totals.failed:
+            totals.summaries.append(evidence.summary())
+            for gap in evidence.gaps():
+                warnings.warn(f"{name}: {gap}" if name else gap, VacuousTestWarning, stacklevel=3)
+    if outer is not None:
+        outer.summaries += totals.summaries

@@ -1,0 +1,116 @@
+"""Starts the cluster of a Hypothesis example, and reports its evidence when the example ends.
+
+The steps that Hypothesis prints for a failure also run without Hypothesis, so an example may not be in progress.
+"""
+
+from __future__ import annotations
+
+import random
+import sys
+from collections.abc import Callable
+from functools import partial
+from textwrap import indent
+from typing import Final, TypedDict
+
+from hypothesis import currently_in_test_context, event, note
+from hypothesis import strategies as st
+from hypothesis.control import cleanup
+from hypothesis.errors import HypothesisException, StopTest
+
+from raftsim.bughunt.mutants.catalogue import CATALOGUE
+from raftsim.bughunt.mutants.run_with_mutant import package
+from raftsim.machine.base import Machine
+from raftsim.scenario.language.head_types import ClusterSection, Head, HeadWithMachine
+from raftsim.scenario.steps.run_context import Line
+from raftsim.testing import evidence_totals
+from raftsim.testing.evidence import Evidence
+from raftsim.testing.evidence_recorder import EventCounts
+from raftsim.testing.tested_cluster import TestedCluster
+
+NOT_FAILURES: Final = (HypothesisException, StopTest, KeyboardInterrupt)
+_IGNORED_KEYS: Final = ("needs", "optional")
+
+
+class ClusterChoices(TypedDict):
+    """What Hypothesis chooses about a cluster. A scenario key overrides its choice."""
+
+    seed: int
+    nodes: int
+    snapshot_threshold: int
+
+
+@st.composite
+def cluster_choices(draw: st.DrawFn, /, nodes: int | None) -> ClusterChoices:
+    return {
+        "seed": draw(st.integers(0, 1000)),
+        "nodes": draw(st.sampled_from((3, 5))) if nodes is None else nodes,
+        "snapshot_threshold": draw(st.integers(2, 10)),
+    }
+
+
+def ignored_keys(head: Head, nodes: int | None) -> list[str]:
+    """Return a message for each setting that has no effect on a property test."""
+    messages = [
+        f"{key!r} has no effect, because it only applies to real products" for key in _IGNORED_KEYS if key in head
+    ]
+    if "violates" in head:
+        messages.append("'violates' doesn't make a property test expect a failure. Use pytest.raises")
+    listed = head.get("cluster", {}).get("nodes", nodes)
+    if nodes is not None and nodes != (len(listed) if isinstance(listed, list | tuple) else listed):
+        messages.append("nodes has no effect, because the 'cluster' key also sets it")
+    return messages
+
+
+def start_example(
+    choices: ClusterChoices, head: Head, machine: str | Callable[[], Machine], mutant: str, test_name: str = ""
+) -> TestedCluster:
+    if mutant and mutant not in CATALOGUE:
+        raise ValueError(f"unknown mutant {mutant!r}. To list them, run 'raftsim mutants -list'")
+    cluster_class: type[TestedCluster] = package(mutant).module("testing.tested_cluster").TestedCluster
+    chosen: ClusterSection = {
+        "nodes": choices["nodes"],
+        "snapshot": {"threshold": choices["snapshot_threshold"], "trailing": 0},
+    }
+    keys: HeadWithMachine = {"machine": machine, **head, "cluster": chosen | head.get("cluster", {})}
+    if not keys["machine"]:
+        del keys["machine"]
+    events = EventCounts()
+    random_state = random.getstate()
+    cluster = cluster_class._simulated(choices["seed"], _show_line, keys, [events])
+    random.setstate(random_state)  # The agent tier seeds the global generator, which a strategy must not change.
+    cluster._recorder.evidence.events = events.counts
+    if currently_in_test_context():
+        cleanup(partial(_end_example, cluster, test_name, sys.exception()))
+    return cluster
+
+
+def show(text: str) -> None:
+    """Add a line to the output of a failing test."""
+    if currently_in_test_context():
+        note(text)
+    else:
+        sys.stdout.write(f"{text}\n")
+
+
+def _show_line(line: Line) -> None:
+    show(indent(f"{line.time_s:8.3f}s  {line.text}", "#"))  # The printed steps must remain valid Python.
+
+
+def _end_example(cluster: TestedCluster, test_name: str, outer_error: BaseException | None) -> None:
+    error = sys.exception()
+    if error is outer_error:
+        evidence_totals.add_example(test_name, cluster._recorder.total())
+    elif not isinstance(error, NOT_FAILURES):
+        evidence_totals.add_failure(test_name)
+    cluster.close()
+
+
+def record_events(evidence: Evidence) -> None:
+    """Add an example's evidence to Hypothesis's statistics."""
+    for source, outcomes in evidence.outcomes().items():
+        for outcome in outcomes:
+            event(f"{source}: {outcome}")
+    for fault in evidence.faults():
+        event(f"fault took effect: {fault}")
+    for noun in +evidence.events:
+        event(noun)

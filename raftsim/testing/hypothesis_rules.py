@@ -1,0 +1,56 @@
+"""Orders and observes the rules of a stateful test. Hypothesis has no public interface for either."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from functools import wraps
+from typing import Any, Final
+
+from hypothesis.stateful import INITIALIZE_RULE_MARKER, INVARIANT_MARKER, RULE_MARKER, RuleBasedStateMachine
+
+Function = Callable[..., Any]
+Around = Callable[[Any, Function], AbstractContextManager[None]]
+
+_IS_OBSERVED: Final = "_raftsim_is_observed"
+
+
+def is_called_by_hypothesis(value: object) -> bool:
+    return any(hasattr(value, marker) for marker in (RULE_MARKER, INITIALIZE_RULE_MARKER, INVARIANT_MARKER))
+
+
+def rule_functions(machine: RuleBasedStateMachine) -> list[Function]:
+    """Return the functions of the rules, except for `@initialize` rules."""
+    return [rule.function for rule in machine.rules]
+
+
+def observe_rules(machine: RuleBasedStateMachine, around: Around) -> None:
+    """Run each rule inside `around(machine, function)`. Classes and instances share their rules."""
+    for rule in (*machine.rules, *machine._initialize_rules_to_run):
+        if not hasattr(rule.function, _IS_OBSERVED):
+            rule.function = _observed(rule.function, around)
+
+
+def _observed(function: Function, around: Around) -> Function:
+    @wraps(function)
+    def run(machine: RuleBasedStateMachine, /, **arguments: Any) -> Any:
+        with around(machine, function):
+            return function(machine, **arguments)
+
+    setattr(run, _IS_OBSERVED, True)
+    return run
+
+
+class LaterInitializers:
+    """Holds back the other `@initialize` rules until the one named `first` has run."""
+
+    def __init__(self, machine: RuleBasedStateMachine, first: str) -> None:
+        self._due = machine._initialize_rules_to_run
+        self._held = []
+        if due := [rule for rule in self._due if rule.function.__name__ == first]:
+            self._held = [rule for rule in self._due if rule not in due]
+            self._due[:] = due
+
+    def release(self) -> None:
+        self._due += self._held
+        self._held = []

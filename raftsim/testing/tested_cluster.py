@@ -1,0 +1,75 @@
+"""The simulated cluster that a property test receives."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from raftsim.scenario import Cluster
+from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.model import scenario_model
+from raftsim.scenario.steps.basic_actions import expect
+from raftsim.scenario.steps.coroutines import run_until_complete
+from raftsim.scenario.steps.run_context import Ended, RunContext
+from raftsim.scenario.steps.run_report import INVALID, VACUOUS
+from raftsim.testing.evidence_recorder import EvidenceRecorder
+
+Step = dict[str, Any]  # the same format as in a scenario file
+
+
+class TestedCluster(Cluster):
+    """A simulated cluster with a method for each scenario step. Use `command` and `write` to send requests."""
+
+    __test__ = False  # Otherwise, pytest would collect this class because of its name.
+
+    def __init__(self, context: RunContext, scenario: scenario_model.Scenario) -> None:
+        super().__init__(context, scenario)
+        self._expression = ""  # the Python code that creates this cluster again
+        self._recorder = EvidenceRecorder(context)
+        for condition in scenario.expect:
+            self._recorder.require_check("expect", condition.text, "call check_expectations() at the end of the test")
+
+    def __repr__(self) -> str:
+        return self._expression or f"<{len(self.names)} simulated servers>"
+
+    def fault(self, step: Step) -> None:
+        """Run a step, or do nothing if the step is currently impossible, such as killing a server that's down."""
+        self.try_step(step)
+
+    def try_step(self, step: Step) -> bool:
+        """Run a step like `fault`, and return whether it was possible."""
+        verb = next((key for key in step if key in VERBS), next(iter(step), ""))
+        options = {key: value for key, value in step.items() if key != verb}
+        try:
+            self._execute(verb, step.get(verb), options)
+        except Ended as end:
+            if end.verdict not in (INVALID, VACUOUS):
+                raise
+            return False
+        return True
+
+    def repair(self) -> None:
+        """Clear all faults except `slow`, and wait for the servers to converge."""
+        self.calm()
+        self._converge()
+
+    def check_expectations(self) -> None:
+        """Check the conditions in `expect`. Unlike `finish`, this allows faults that had no effect in this example."""
+        for condition in self._scenario.expect:
+            try:
+                run_until_complete(expect(self._context, (condition,), "expect"))
+            except Ended as end:
+                if end.verdict != INVALID:
+                    raise
+                self._recorder.require_check("expect", condition.text, end.problem)
+            else:
+                self._recorder.add_check("expect", condition.text)
+
+    def finish(self) -> None:
+        """Check `expect`, that the reads and writes are linearizable, and that every fault took effect."""
+        super().finish()
+        for condition in self._scenario.expect:
+            self._recorder.add_check("expect", condition.text)
+
+    def _run_step(self, step: scenario_model.Step) -> None:
+        with self._recorder.running(step):
+            super()._run_step(step)

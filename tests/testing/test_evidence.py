@@ -1,0 +1,221 @@
+"""A passing property test says what it did, and warns about each part that had no effect."""
+
+import re
+
+import pytest
+from hypothesis import Phase, assume, given, settings
+from hypothesis import strategies as st
+from hypothesis.stateful import Bundle, invariant, precondition, rule
+
+from raftsim.scenario import Ended
+from raftsim.testing import ClusterSettings, ClusterStateMachine, VacuousTestWarning, clusters
+from raftsim.testing.evidence_totals import collecting
+
+SHORT = {"max_examples": 4, "phases": [Phase.generate], "derandomize": True, "database": None}
+
+
+class Quiet(ClusterStateMachine):
+    """Only has the rules of its subclasses, so that even a short search runs them."""
+
+    inject_fault = change_membership = recover = write_variable = read_variable = None
+    nodes = 3
+
+
+class Idle(Quiet):
+    @rule()
+    def wait(self):
+        self.cluster.run("1ms")
+
+
+@pytest.fixture(autouse=True)
+def save_failures_in_tmp_path(tmp_path, monkeypatch):
+    monkeypatch.setattr(ClusterStateMachine, "failure_directory", tmp_path)
+
+
+def run(test, step_count=3):
+    test.TestCase.settings = settings(test.TestCase.settings, stateful_step_count=step_count, **SHORT)
+    with collecting() as totals:
+        test.TestCase().runTest()
+    [summary] = totals.summaries
+    return summary
+
+
+def warning_of(test, **options):
+    with pytest.warns(VacuousTestWarning) as caught:
+        run(test, **options)
+    [warning] = caught
+    return str(warning.message)
+
+
+def with_rule(action, **attributes):
+    class Subject(Quiet):
+        @rule()
+        def act(self):
+            action(self.cluster)
+
+    for name, value in attributes.items():
+        setattr(Subject, name, value)
+    return Subject
+
+
+CUT_POWER = {"disk": {"node": "leader", "cut_power": 10}}
+
+
+@pytest.mark.parametrize(
+    ("action", "message"),
+    [
+        (lambda cluster: cluster.fault(CUT_POWER), r"cut_power leader never took effect .*stores bytes"),
+        (lambda cluster: cluster.fault({"crash": "follower:3"}), r"crash follower:3 never took .*match any server"),
+        (lambda cluster: cluster.clock({"node": "n1", "rate": 1}), r"clock n1 never took .*already runs at this rate"),
+        (lambda cluster: (cluster.isolate("n1"), cluster.heal()), r"isolate n1 never took .*no messages were dropped"),
+        (lambda cluster: cluster.fault({"resume": "all"}), r"resume never took effect .*that is paused"),
+        (lambda cluster: cluster.write("order", 100), r"write never succeeded .*invalid"),
+        (lambda cluster: (cluster.value("a"), cluster.write("a:1", "b")), r"write never succeeded .*invalid"),
+        (lambda cluster: cluster.write("a", "b", cas=999), r"command never succeeded .*check-and-set"),
+        (lambda cluster: cluster.remove_peer("follower:3"), r"remove never succeeded .*match any server"),
+    ],
+)
+def test_action_without_an_effect_gets_a_warning(action, message):
+    assert re.match(f"Subject: act: {message}", warning_of(with_rule(action)))
+
+
+def test_other_faults_do_not_hide_one_that_is_never_possible():
+    def action(cluster):
+        cluster.restart(cluster.kill("n1"))
+        for _ in range(5):
+            cluster.fault({"crash": "follower:3"})
+
+    assert "crash follower:3 never took effect" in warning_of(with_rule(action))
+
+
+def test_named_setting_makes_the_fault_possible():
+    def action(cluster):
+        cluster.fault(CUT_POWER)
+        cluster.attempt({"remove": "follower:1"}, wait=False)
+        cluster.run("100ms")
+
+    _, faults = run(with_rule(action, cluster_settings=ClusterSettings(disk_form="bytes")), step_count=2)
+    assert "cut_power" in faults
+
+
+def test_rules_that_never_run_get_warnings():
+    class Blocked(Idle):
+        accounts = Bundle("accounts")
+
+        @rule(account=accounts)
+        def close_account(self, account):
+            raise AssertionError(account)
+
+        @precondition(lambda _: False)
+        @rule()
+        def audit(self):
+            raise AssertionError
+
+    with pytest.warns(VacuousTestWarning, match="(audit|close_account) never ran") as caught:
+        run(Blocked)
+    assert len(caught) == 2
+
+
+@pytest.mark.parametrize(
+    ("attributes", "message"),
+    [
+        ({"check_final": lambda _: None}, "Did you mean check_final_state?"),
+        ({"setUp": lambda _: None}, "Did you mean set_up?"),
+        ({"servers": 5}, "Did you mean nodes?"),
+        ({"background": {"every": "1s"}}, 'Use head = {"background": ...}'),
+        ({"latency": "1ms"}, "ClusterSettings(delay=...)"),
+        ({"max_examples": 500}, "Set max_examples in TestCase.settings"),
+        ({"settings": ClusterSettings(loss="1%")}, "Assign it to cluster_settings"),
+        ({"cluster_settings": {"loss": "1%"}}, "isn't a ClusterSettings"),
+        ({"place_order": lambda self: self.cluster.write("a", "b")}, "add @rule()"),
+        ({"check_final_state": lambda _: (yield)}, "never runs"),
+        ({"teardown": lambda _: None}, "call super().teardown()"),
+        ({"head": {"cluster": {"nodes": 5}}}, "nodes has no effect"),
+        ({"head": {"violates": "election safety"}}, "Use pytest.raises"),
+        ({"head": {"expect": {"acked": "present"}}}, "nothing to verify"),
+    ],
+)
+def test_ignored_setting_gets_a_warning(attributes, message):
+    assert message in warning_of(type("Subject", (Idle,), {"__module__": __name__, **attributes}))
+
+
+def test_names_that_the_test_uses_get_no_warning():
+    class Helpful(Idle):
+        clients = Bundle("clients")
+        heartbeat = "1ms"
+
+        @invariant()
+        def has_a_leader(self):
+            assert self.find_leader()
+
+        def find_leader(self):
+            self.cluster.run(self.heartbeat)
+            return self.cluster.leader
+
+    assert run(Helpful)[0].startswith("4 examples; wait: ")
+
+
+@pytest.mark.parametrize(
+    "attributes", [{"head": {"expect": {"voters": 99}}}, {"cluster_settings": ClusterSettings(expect={"voters": 99})}]
+)
+def test_expect_is_checked(attributes):
+    with pytest.raises(Ended, match="voters: 99"):
+        run(with_rule(lambda _: None, **attributes))
+
+
+def test_setting_a_key_twice_is_an_error():
+    test = with_rule(lambda _: None, head={"network": {"loss": "2%"}}, cluster_settings=ClusterSettings(loss="1%"))
+    with pytest.raises(ValueError, match=r"head also sets network\.loss"):
+        run(test)
+
+
+def test_every_named_setting_reaches_the_cluster():
+    chosen = ClusterSettings(
+        loss="1%",
+        duplicate=0.02,
+        reorder=True,
+        delay=("1ms", "3ms"),
+        sync=("1ms", "2ms"),
+        heartbeat="20ms",
+        election=("200ms", "300ms"),
+        raft_protocol=3,
+        always={"term": "< 99"},
+    )
+    test = with_rule(lambda _: None, cluster_settings=chosen, head={"network": {"queue_bytes": 100_000}})
+    scenario = test().cluster_for(seed=0, nodes=3, snapshot_threshold=2)._scenario
+    network, raft = scenario.network.model, scenario.cluster.settings
+    assert (network.loss, network.duplicate, network.fifo, network.queue_bytes) == (0.01, 0.02, False, 100_000)
+    assert (raft.heartbeat_interval_s, raft.election_timeout_max_s, scenario.cluster.raft_protocol) == (0.02, 0.3, 3)
+    assert (scenario.disks.model.sync_max_s, len(scenario.always)) == (0.002, 1)
+    assert test.head == {"network": {"queue_bytes": 100_000}}
+
+
+@pytest.mark.parametrize("tier", ["protocol", "agent"])
+def test_summary_counts_what_happened_in_complete_examples(tier):
+    @settings(**SHORT | {"max_examples": 2}, deadline=None)
+    @given(clusters(nodes=3, tier=tier, cluster={"snapshot": {"threshold": 2}}), st.booleans())
+    def check(cluster, is_wanted):
+        assume(is_wanted)
+        cluster.wait_for_leader()
+        cluster.write("a", "b").unwrap()
+        cluster.write("a:", "b")
+        old = cluster.kill("leader")
+        cluster.fault({"crash": old})
+        cluster.wait_for_leader(other_than=old)
+        cluster.remove_peer(old).unwrap()
+
+    with collecting() as totals:
+        check()
+    [(requests, faults)] = totals.summaries
+    assert requests == "2 examples; test: 4 ok, 2 refused"
+    assert re.match(r"faults: 2 crash; 4 elections, 2 removals, [1-9]\d* snapshots", faults)
+
+
+def test_strategy_warns_if_nothing_checks_its_expect():
+    @settings(**SHORT, deadline=None)
+    @given(clusters(expect={"voters": 99}))
+    def check(cluster):
+        cluster.wait_for_leader()
+
+    with pytest.warns(VacuousTestWarning, match="call check_expectations"), collecting():
+        check()
