@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import errno
 from collections.abc import Callable
 from math import inf
 from pathlib import Path
@@ -12,19 +11,20 @@ from raftsim.agent_sim.durable_state import DurableState
 from raftsim.agent_sim.host import Environment
 from raftsim.faults.fault import EffectCount
 from raftsim.network.disk_threads import SNAPSHOT_THREAD
-from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.storage.data_dir import WAL
 from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.segment import number_of
 from raftsim.sim.disk import DiskModel
+from raftsim.sim.file_primitives import FilePrimitives
 from raftsim.sim.simulated_file_system import SimFileSystem
+from raftsim.sim.simulated_files import SimFiles
 
 DATA_DIR: Final = Path("/data")
 SERVER_DIR: Final = DATA_DIR / "server"
 LOG_DIR: Final = SERVER_DIR / "raft" / WAL
 
 
-class Disk:
+class Disk(FilePrimitives):
     """Implements `SimulatedDisk` from faults/kinds/disks.py, which describes the faults.
 
     Only the disk threads' work takes time or stalls. File operations on the event loop are instantaneous.
@@ -35,7 +35,6 @@ class Disk:
         self.starts = 0  # the number of processes that have started on this disk
         self.host = host
         self.last_states: dict[Identity, DurableState] = {}  # from the last process with each identity
-        self._device = self.files.disk
         self._timeline = environment.subnet.timeline
         self._draws = environment.draws
         self._recorder = environment.recorder
@@ -82,43 +81,11 @@ class Disk:
         self._slowness = factor
         return self._count_from_now("slow")
 
-    def fail(self, operation: str) -> EffectCount:
-        self._record("fail", operation, "EIO")
-        self._device.failing[operation] = errno.EIO
-        return self._count_from_now("fail")
-
-    def fill(self, room: int) -> EffectCount:
-        self._record("full", str(room))
-        self._device.fill(room)
-        return self._count_from_now("fill")
-
-    def read_only(self) -> EffectCount:
-        self._record("read-only")
-        self._device.failing |= dict.fromkeys(MUTATING, errno.EROFS)
-        return self._count_from_now("read_only")
-
     def rot_log(self, offset: int) -> EffectCount:
         names = self.files.directory(LOG_DIR).names() if self.files.is_dir(LOG_DIR) else []
-        path = (LOG_DIR / next(filter(number_of, names), "")).as_posix()
-        self._device.rot(path, offset)
-        self._record("rot", path, str(offset))
+        self.rot((LOG_DIR / next(filter(number_of, names), "")).as_posix(), offset)
         starts = self.starts
         return lambda: self.starts - starts  # the next start reads the corrupt log
-
-    def cut_power(self, after: int) -> EffectCount:
-        self._record("power cut", str(after))
-        self._device.power = after
-        return self._count_from_now("cut_power")
-
-    def lie(self) -> EffectCount:
-        self._record("lying syncs")
-        self._device.lying = True
-        return self._count_from_now("lie")
-
-    def misdirect(self, by_bytes: int) -> EffectCount:
-        self._record("misdirected write", str(by_bytes))
-        self._device.misdirect_bytes = by_bytes
-        return self._count_from_now("misdirect")
 
     def repair(self) -> None:
         self._record("mend")
@@ -127,10 +94,12 @@ class Disk:
         self._stalled_until = 0.0
         self._timeline.at(self._timeline.now, self._retry_stalled, None)
 
+    def effect_count(self, fault: str) -> int:
+        return self._device.effect_count[fault]
+
+    @property
+    def _device(self) -> SimFiles:
+        return self.files.disk
+
     def _record(self, *fault: str) -> None:
         self._recorder.record_fault("disk", self.host, *fault)
-
-    def _count_from_now(self, fault: str) -> EffectCount:
-        counts = self._device.effect_count
-        before = counts[fault]
-        return lambda: counts[fault] - before

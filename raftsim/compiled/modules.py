@@ -98,6 +98,8 @@ _NOT_COMPILED: Final = {
     "raft/entry_serialization.py": "its match patterns destructure unvalidated data",
     "server/status_types.py": "it only declares types",
     "check/recorded_events.py": "its objects' attributes are loaded from a file",
+    "sim/file_primitives.py": "the agent tier's disk can't inherit from a compiled class",
+    "sim/disk_faults.py": "its base class isn't compiled",
     "sim/keyed_random.py": "a compiled class can't inherit from `Random`",
     "check/violation.py": "a compiled class can't inherit from a built-in exception",
 }
