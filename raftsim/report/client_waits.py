@@ -10,10 +10,8 @@ from typing import Final
 
 from raftsim.check import Operation
 from raftsim.report.report_model import Client, Latency, WriteStall
+from raftsim.trace.client_history import OK, REFUSED, UNKNOWN
 
-OK: Final = "ok"
-REFUSED: Final = "refused"
-UNKNOWN: Final = "unknown"
 MAX_CLIENTS: Final = 12  # number of clients to list, starting with the longest wait
 READS: Final = frozenset({"read", "get", "list"})
 RETRY_WINDOW_S: Final = 0.5  # maximum delay between a failure and a retry for both to count as one continuous wait

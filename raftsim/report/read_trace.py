@@ -12,8 +12,8 @@ from raftsim.report.read_roles import Roles
 from raftsim.report.read_scenes import Scenes
 from raftsim.report.report_model import Clients, Trace, Traffic
 from raftsim.report.requests import Requests
+from raftsim.trace.client_history import Decode
 from raftsim.trace.events import COMMIT, DROP, SEND, SYNCED
-from raftsim.trace.export.histories import Decode
 from raftsim.trace.file import TraceReader
 from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names

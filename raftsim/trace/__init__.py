@@ -5,6 +5,7 @@
 - `file.py` reads and writes trace files, `record.py` defines their events, and `trace_parts.py` indexes long ones.
 - `comparison.py`, `cause_chain.py`, `highlights.py`, and `excerpt.py` compare traces and select events from them.
 - `state_checkpoint.py` and `active_faults.py` reconstruct the cluster state at a given point in a trace.
+- `client_history.py` reads the clients' operations, for checkers and exports.
 - `sentences.py` describes events in English, using `server_names.py` and `command_text.py`.
 - `server_event_buffer.py` holds a live server's recent events, and `merge.py` combines them across a cluster.
 - `recent_events.py` and `simulation_buffer.py` retain the last few minutes of a running cluster for the web UI.

@@ -6,9 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.report.client_waits import OK, REFUSED, UNKNOWN, TimedRequest, longest_write_stall
+from raftsim.report.client_waits import TimedRequest, longest_write_stall
 from raftsim.report.report_model import Election, Span, Trace, Traffic, WriteStall
 from raftsim.report.story import MAX_SENTENCES, live_summary, story, summary
+from raftsim.trace.client_history import OK, REFUSED, UNKNOWN
 from tests.report.runs import from_text
 
 QUIET = Trace(

@@ -13,9 +13,10 @@ import pytest
 from raftsim.check import OK, VIOLATED, Operation, Register, linearizable
 from raftsim.machine.sessions import register_command, session_command
 from raftsim.machine.variable_commands import decode_command, put_command
+from raftsim.trace.client_history import UnsupportedHistory
 from raftsim.trace.events import DELIVER, OUTCOME, REQUEST, ROLE, SEND, START, SYNCED, WRITE
 from raftsim.trace.export import etcd_tla, jepsen_history, perfetto_json, porcupine_history, shiviz_log
-from raftsim.trace.export.histories import UnsupportedHistory, operations
+from raftsim.trace.export.histories import operations
 from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 from tests.trace import runs
@@ -143,7 +144,7 @@ def test_retried_session_command_is_one_operation() -> None:
 def test_non_register_operations_are_rejected() -> None:
     for command, why in (
         (put_command("a", "b", {}, 3, 0), "check-and-set by index"),
-        (b"x", "command that can't be exported"),
+        (b"x", "command that the checker doesn't recognize"),
     ):
         record = Record(0.0, 1, "n1", REQUEST, None, [1, {"type": "Command", "data": command.hex()}])
         with pytest.raises(UnsupportedHistory, match=f"event 1 is a {why}"):

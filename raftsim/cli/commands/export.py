@@ -17,7 +17,7 @@ from raftsim.cli.arguments.file_arguments import bad_traces, reject_input_as_out
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.terminal import data_output
 from raftsim.machine.variable_commands import decode_command
-from raftsim.trace.export.histories import UnsupportedHistory
+from raftsim.trace.client_history import UnsupportedHistory
 from raftsim.trace.file import TraceReader
 from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names

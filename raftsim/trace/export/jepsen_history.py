@@ -12,7 +12,8 @@ from collections.abc import Callable, Iterable, Iterator
 from difflib import get_close_matches
 from typing import Final
 
-from raftsim.trace.export.histories import WRITE, Decode, Operation, UnsupportedHistory, operations
+from raftsim.trace.client_history import WRITE, Decode, UnsupportedHistory
+from raftsim.trace.export.histories import Operation, operations
 from raftsim.trace.record import Record
 
 _TYPES: Final = {"ok": ":ok", "refused": ":fail", "unknown": ":info"}

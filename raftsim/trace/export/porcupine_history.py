@@ -9,8 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from raftsim.trace.client_history import Decode
 from raftsim.trace.event_json import compact
-from raftsim.trace.export.histories import Decode, operations
+from raftsim.trace.export.histories import operations
 from raftsim.trace.record import Record
 
 
