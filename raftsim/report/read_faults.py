@@ -1,17 +1,19 @@
-"""Extract the server, link, disk, and clock faults from a trace, along with their durations."""
+"""Extract the faults from a trace, along with their durations."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from math import isfinite
+from dataclasses import replace
+from math import inf
 from typing import Final
 
 from raftsim.report.report_model import Span
 from raftsim.trace import events
-from raftsim.trace.active_faults import ONE_OFF_FAULTS
+from raftsim.trace.active_faults import ActiveFaults, TracedFault
 from raftsim.trace.record import Record
-from raftsim.trace.sentences import disk_text
+from raftsim.trace.sentences import WORDS, disk_text, phrase
+from raftsim.trace.server_names import Names
 
 DOWN: Final = "down"
 PAUSED: Final = "frozen"
@@ -20,7 +22,13 @@ LINK: Final = "link"
 DISK: Final = "disk"
 CLOCK: Final = "clock"
 SLOW: Final = "slow"
-RATE_TOLERANCE = 1e-9  # smallest deviation in clock rate that's reported
+_ALL_SERVERS: Final = "*"
+_LINK_TEXTS: Final = {
+    "link": "is degraded",
+    "clog": "is stalled",
+    "stall": "has a stalled connection",
+    "drop messages": "drops messages",
+}
 
 
 class Faults:
@@ -28,10 +36,10 @@ class Faults:
 
     def __init__(self) -> None:
         self.spans: list[Span] = []
-        self._open: dict[tuple[str, str, str], float] = {}  # (server, what, detail) -> start time
-        self._cuts: dict[tuple[str, str], float] = {}
-        self._degraded: dict[tuple[str, str], float] = {}  # degraded link -> start time
-        self._links: defaultdict[tuple[str, str, float, float | None], list[str]] = defaultdict(list)
+        self._faults = ActiveFaults()
+        self._outages: dict[tuple[str, str, str], float] = {}  # (server, what, detail) -> start time
+        # Faults on a server's links that start and end together are merged into one span.
+        self._links: defaultdict[Span, list[str]] = defaultdict(list)
         self._servers: dict[str, None] = {}
 
     def note(self, record: Record) -> None:
@@ -46,7 +54,7 @@ class Faults:
                 self._begin(node, DOWN, f"({record.fields})", now)
             case events.CRASH:
                 self._end(node, PAUSED, now)
-                if not any(key[:2] == (node, DOWN) for key in self._open):  # a halted server is already down
+                if not any(key[:2] == (node, DOWN) for key in self._outages):  # a halted server is already down
                     self._begin(node, DOWN, "", now)
             case events.PAUSE:
                 self._begin(node, PAUSED, "", now)
@@ -58,76 +66,76 @@ class Faults:
                 self._fault(record.fields, now)
 
     def finish(self) -> None:
-        self._heal(None)
-        for src, dst in list(self._degraded):
-            self._end_link_fault(src, dst, None)
-        for server, what in {key[:2]: None for key in self._open}:
+        self._add_spans(self._faults.unrepaired, None)
+        for server, what in {key[:2]: None for key in self._outages}:
             self._end(server, what, None)
-        for (src, description, from_s, to_s), peers in self._links.items():
-            self.spans.append(Span(src, LINK, f"to {', '.join(sorted(peers))} {description}", from_s, to_s))
+        for span, peers in self._links.items():
+            self.spans.append(replace(span, detail=f"to {', '.join(sorted(peers))} {span.detail}"))
         self.spans.sort(key=lambda span: (span.from_s, span.server))
 
     def _fault(self, words: Sequence[str], now: float) -> None:
         """Record a `fault` event. Crashes, restarts, and the like are handled through the server's own events."""
-        match words:
-            case "cut", src, dst:
-                self._cuts.setdefault((src, dst), now)
-            case "heal", *_:
-                self._heal(now)
-            case "link", src, dst, model:
-                self._end_link_fault(src, dst, now)
-                if model != "None":
-                    self._degraded[src, dst] = now
-            case "clog", src, dst, for_s:
-                self._links[src, "is stalled", now, now + float(for_s)].append(dst)
-            case "stall", src, dst, for_s, _:
-                self._links[src, "has a stalled connection", now, now + float(for_s)].append(dst)
-            case "clock", server, rate, jump:
-                self._end(server, CLOCK, now)
-                if float(jump):
-                    self._add_one_off(server, CLOCK, f"jumps {float(jump):g} s ahead", now)
-                if abs(float(rate) - 1) > RATE_TOLERANCE:
-                    self._begin(server, CLOCK, f"runs at {float(rate):g}x speed", now)
-            case "slow apply", server, apply_s:
-                self._end(server, SLOW, now)
-                if float(apply_s):
-                    self._begin(server, SLOW, f"to apply entries ({float(apply_s):g} s each)", now)
-            case "disk", server, "mend":
-                self._end(server, DISK, now)
-            case "disk", server, "stall", for_s if isfinite(float(for_s)):
-                self.spans.append(Span(server, DISK, "hangs", now, now + float(for_s)))
-            case "disk", server, what, *_:
-                begin = self._add_one_off if what in ONE_OFF_FAULTS else self._begin
-                begin(server, DISK, disk_text(words), now)
+        started, ended = self._faults.note(now, words)
+        self._add_spans(ended, now)
+        match started:
+            case TracedFault("clock", (server,), settings=(_, jump_s)) if float(jump_s):
+                self._add_one_off(server, CLOCK, f"jumps {float(jump_s):g} s ahead", now)
+
+    def _add_spans(self, faults: Iterable[TracedFault], now: float | None) -> None:
+        """Add the spans of faults that end now, unless they have already expired."""
+        cuts_by_start: defaultdict[float, list[tuple[str, str]]] = defaultdict(list)
+        for fault in faults:
+            match fault.target or (_ALL_SERVERS,):
+                case src, dst if fault.family == "cut":
+                    cuts_by_start[fault.since].append((src, dst))
+                case src, dst if fault.family in _LINK_TEXTS:
+                    self._links[_span(src, LINK, _LINK_TEXTS[fault.family], fault, now)].append(dst)
+                case (server,) if description := _describe(fault):
+                    names = list(self._servers) if server == _ALL_SERVERS else [server]
+                    self.spans += [_span(name, *description, fault, now) for name in names]
+        for since, pairs in cuts_by_start.items():
+            self._add_cuts(pairs, since, now)
 
     def _begin(self, server: str, what: str, detail: str, now: float) -> None:
-        self._open.setdefault((server, what, detail), now)
+        self._outages.setdefault((server, what, detail), now)
 
     def _end(self, server: str, what: str, now: float | None) -> None:
         """End all of a server's faults of this kind."""
-        for key in [key for key in self._open if key[:2] == (server, what)]:
-            self.spans.append(Span(*key, from_s=self._open.pop(key), to_s=now))
-
-    def _end_link_fault(self, src: str, dst: str, now: float | None) -> None:
-        """End a link fault. Faults on a server's links that start and end together are merged into one span."""
-        since = self._degraded.pop((src, dst), None)
-        if since is not None:
-            self._links[src, "is degraded", since, now].append(dst)
+        for key in [key for key in self._outages if key[:2] == (server, what)]:
+            self.spans.append(Span(*key, from_s=self._outages.pop(key), to_s=now))
 
     def _add_one_off(self, server: str, what: str, detail: str, now: float) -> None:
         self.spans.append(Span(server, what, detail, now, now))
 
-    def _heal(self, now: float | None) -> None:
-        """End all link cuts. If a server was isolated from most of its peers, only that server gets a span."""
-        cuts_by_start: defaultdict[float, list[tuple[str, str]]] = defaultdict(list)
-        for pair, since in self._cuts.items():
-            cuts_by_start[since].append(pair)
-        for since, pairs in cuts_by_start.items():
-            isolated = [name for name in self._servers if 2 * len(_peers(name, pairs)) > len(self._servers) - 1]
-            affected = isolated or sorted({src for src, _ in pairs})
-            for name in affected:
-                self.spans.append(_cut_span(name, pairs, since, now))
-        self._cuts.clear()
+    def _add_cuts(self, pairs: Sequence[tuple[str, str]], from_s: float, to_s: float | None) -> None:
+        """Add simultaneous cuts. If a server was isolated from most of its peers, only that server gets a span."""
+        isolated = [name for name in self._servers if 2 * len(_peers(name, pairs)) > len(self._servers) - 1]
+        affected = isolated or sorted({src for src, _ in pairs})
+        self.spans += [_cut_span(name, pairs, from_s, to_s) for name in affected]
+
+
+def _span(server: str, what: str, detail: str, fault: TracedFault, now: float | None) -> Span:
+    if not fault.is_end_recorded:
+        detail = f"{detail} for an unknown time".lstrip()
+    end_s = fault.until if now is None else min(fault.until, now)
+    to_s = None if end_s == inf else end_s
+    return Span(server, what, detail, fault.since, to_s, is_end_recorded=fault.is_end_recorded)
+
+
+def _describe(fault: TracedFault) -> tuple[str, str] | None:
+    """Return the `what` and `detail` of a fault on one server, or None for a clock that only jumped."""
+    match fault.name, *fault.settings:
+        case "clock", rate, _:
+            return (CLOCK, f"runs at {float(rate):g}x speed") if fault.until == inf else None
+        case "slow apply", apply_s:
+            return SLOW, f"to apply entries ({float(apply_s):g} s each)"
+        case "disk fail", path, error:
+            return DISK, f"fails one operation on {path} with {error}"
+    if fault.family == "disk":
+        return DISK, disk_text(fault.words)
+    has_sentence = fault.family in WORDS["fault"]
+    detail = phrase("fault", fault.family, fault.words, Names({})) if has_sentence else ", ".join(fault.settings)
+    return fault.name, f"({detail})" if detail else ""
 
 
 def _peers(name: str, pairs: Iterable[tuple[str, str]]) -> set[str]:

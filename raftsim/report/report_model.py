@@ -130,6 +130,7 @@ class Span:
     cut_from: tuple[str, ...] = field(default=(), metadata=_INTERNAL)  # peers with a cut link in either direction
     # True if at least one peer's link is cut in both directions.
     cut_both_ways: bool = field(default=False, metadata=_INTERNAL)
+    is_end_recorded: bool = field(default=True, metadata=_INTERNAL)  # if false, `to_s` equals `from_s`
 
 
 @dataclass(frozen=True, slots=True)

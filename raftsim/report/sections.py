@@ -21,6 +21,7 @@ from raftsim.report.report_model import (
 from raftsim.report.widgets import table, timed_line
 from raftsim.trace.sentences import loss_text
 
+NOT_RECORDED = "not recorded"
 MAX_OUTPUT_LINES = 40  # maximum output lines per step; longer output is truncated in the middle
 
 
@@ -55,6 +56,8 @@ def faults(trace: Trace) -> Html:
 
 
 def _fault_end(fault: Span) -> str:
+    if not fault.is_end_recorded:
+        return NOT_RECORDED
     if fault.to_s is None:
         return "end of run"
     return "instantaneous" if fault.to_s == fault.from_s else clock(fault.to_s)

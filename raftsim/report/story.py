@@ -10,7 +10,7 @@ from typing import Final
 
 from raftsim.base.phrases import counted, listed
 from raftsim.report.formatting import duration_text, span_text
-from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED
+from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED, SLOW
 from raftsim.report.read_roles import LEADER
 from raftsim.report.report_model import Facts, OutputLine, Span, Trace, WriteStall
 
@@ -130,7 +130,9 @@ def _fault(subject: str, fault: Span, servers: int) -> str:
         return f"The link from {subject} {detail}"
     if what in (DISK, CLOCK):
         return f"The {what} on {subject} {detail}"
-    return f"{subject} {verb} {span_text(fault)}"
+    if what in (CUT, DOWN, PAUSED, SLOW):
+        return f"{subject} {verb} {span_text(fault)}"
+    return f"{subject} {verb} affected by the '{what}' fault {detail}".rstrip()
 
 
 def _server_list(servers: Sequence[str], trace: Trace, time_s: float) -> str:

@@ -13,18 +13,17 @@ the disks are lost.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Final
 
-from raftsim.faults.catalog import FAULTS
-from raftsim.faults.kinds.processes import Outage
 from raftsim.trace import events
+from raftsim.trace.active_faults import ActiveFaults
 from raftsim.trace.events import Event
 
-_DATA_LOSS_FAULTS: Final = ("lying syncs", "rot")  # faults that lose data after the disk reported it as durable
-# Events that add to the active faults. A primitive records its event under its fault's name.
-_LASTING_FAULTS: Final = {"hold", *(name for name, kind in FAULTS.items() if kind.family is not Outage)}
+_CORRUPTION: Final = "disk rot"
+_DATA_LOSS_FAULTS: Final = ("disk lying syncs", _CORRUPTION)  # they lose data after the disk reported it as durable
 _ROUNDING: Final = 0.99
 
 
@@ -32,7 +31,8 @@ _ROUNDING: Final = 0.99
 class Condition:
     """The state of a run's faults and requests when the run ends.
 
-    - `active_faults`: the number of active faults of each kind.
+    - `active_faults`: the number of active faults of each kind. A fault that expires or has no duration counts until
+      it's repaired, because an assertion may depend on it.
     - `quiet_period`: the time since a fault was last injected or cleared, in election timeouts.
     - `requests`: the number of requests that servers received.
     - `waiting`: whether any of those requests are still pending.
@@ -74,7 +74,8 @@ class FaultMeter:
     """Tracks a run's faults and requests. Pass every event to `observe`."""
 
     def __init__(self) -> None:
-        self._active_faults: dict[str, set[Any]] = {}
+        self._faults = ActiveFaults()
+        self._outages: set[tuple[str, str]] = set()  # "down" or "paused", and the server
         self._lost_disks: set[str] = set()
         self._corrupted = False
         self._requests = 0
@@ -83,9 +84,11 @@ class FaultMeter:
 
     def observe(self, event: Event) -> None:
         kind, name = event.kind, event.node
+        if kind in (events.CRASH, events.PAUSE, events.RESUME, events.FAULT):
+            self._last_change = event.time
         if kind == events.CRASH:
-            self._activate(event, "down", name)
-            self._clear("paused", name)
+            self._outages.add(("down", name))
+            self._outages.discard(("paused", name))
             self._pending.pop(name, None)
         elif kind == events.REQUEST:
             self._requests += 1
@@ -93,19 +96,18 @@ class FaultMeter:
         elif kind == events.OUTCOME:
             self._pending.get(name, set()).discard(event.subject[0])
         elif kind == events.PAUSE:
-            self._activate(event, "paused", name)
+            self._outages.add(("paused", name))
         elif kind == events.RESUME:
-            self._last_change = event.time
-            self._clear("paused", name)
+            self._outages.discard(("paused", name))
         elif kind == events.WIPE:
             self._lost_disks.add(name)
         elif kind == events.FAULT:
-            self._fault(event, *event.subject)
+            self._fault(event)
 
     def condition(self, now: float, election_s: float, servers: int) -> Condition:
-        active_faults = {kind: len(targets) for kind, targets in sorted(self._active_faults.items()) if targets}
+        faults = {(fault.family, fault.target) for fault in self._faults.unrepaired}
         return Condition(
-            active_faults=active_faults,
+            active_faults=Counter(kind for kind, _ in (*self._outages, *faults)),
             quiet_period=(now - self._last_change) / election_s,
             requests=self._requests,
             waiting=any(self._pending.values()),
@@ -114,38 +116,10 @@ class FaultMeter:
             servers=servers,
         )
 
-    def _fault(self, event: Event, verb: str, *args: str) -> None:
-        self._last_change = event.time
-        if verb == "heal":
-            self._active_faults.pop("cut", None)
-        elif verb == "restart":  # even if the server fails to start
-            self._clear("down", args[0])
-        elif verb == "disk":
-            name, fault = args[:2]
-            if fault == "mend":
-                self._clear("disk", name)
-            else:
-                self._activate(event, "disk", name)
-            if fault in _DATA_LOSS_FAULTS:
-                self._lost_disks.add(name)
-            if fault == "rot":
-                self._corrupted = True
-        elif verb == "link" and args[-1] == "None":
-            self._clear("link", args[:2])
-        elif verb in ("cut", "link", "clog"):
-            self._activate(event, verb, args[:2])
-        elif verb == "slow apply":
-            name, apply_s = args
-            if float(apply_s):
-                self._activate(event, verb, name)
-            else:
-                self._clear(verb, name)
-        elif verb in _LASTING_FAULTS:
-            self._activate(event, verb, args)
-
-    def _activate(self, event: Event, kind: str, target: object) -> None:
-        self._last_change = event.time
-        self._active_faults.setdefault(kind, set()).add(target)
-
-    def _clear(self, kind: str, target: object) -> None:
-        self._active_faults.get(kind, set()).discard(target)
+    def _fault(self, event: Event) -> None:
+        if event.subject[0] == "restart":  # even if the server fails to start
+            self._outages.discard(("down", event.subject[1]))
+        fault = self._faults.note(event.time, event.subject).started
+        if fault is not None and fault.name in _DATA_LOSS_FAULTS:
+            self._lost_disks.update(fault.target)
+            self._corrupted |= fault.name == _CORRUPTION

@@ -19,9 +19,10 @@ const INSTANT_DISK_FAULTS = ["misdirected write", "power cut", "rot"]; // disk f
 /** @param {Faults} faults @param {readonly string[]} words @param {number} time @returns {Faults} */
 export function withFault(faults, words, time) {
   const [verb, subject, fault] = words;
-  const diskReplaced = verb === "wipe" || verb === "stale data";
+  const diskReplaced = verb === "wipe" || verb === "stale data" || verb === "attach disk";
   if (diskReplaced || (verb === "disk" && fault === "mend")) return without(faults, ["disk", subject]);
-  if ((verb === "link" && words[3] === "None") || (verb === "slow apply" && Number(fault) === 0)) {
+  const isNormalSpeed = verb === "disk" && fault === "slow" && Number(words[3]) === 1;
+  if (isNormalSpeed || (verb === "link" && words[3] === "None") || (verb === "slow apply" && Number(fault) === 0)) {
     return without(faults, words.slice(0, -1));
   }
   if (verb === "clock") {
@@ -29,8 +30,11 @@ export function withFault(faults, words, time) {
     return withAdded(faults, { target: words.slice(0, 2), since: time, values: [fault, String(ahead_s)] });
   }
   if (!Object.hasOwn(TARGET_LENGTHS, verb) || (verb === "disk" && INSTANT_DISK_FAULTS.includes(fault))) return faults;
+  if (verb === "disk" && fault === "fail" && words[3]?.includes("/")) return faults; // only one operation fails
   const count = TARGET_LENGTHS[verb] + Number(verb === "disk" && fault === "fail");
-  return withAdded(faults, { target: words.slice(0, count), since: time, values: words.slice(count) });
+  const added = { target: words.slice(0, count), since: time, values: words.slice(count) };
+  const earlierStall = verb === "disk" && fault === "stall" && faults.get(String(added.target));
+  return earlierStall && endTime(added) <= endTime(earlierStall) ? faults : withAdded(faults, added);
 }
 
 /** Return the faults that are still active at `time`. @param {Faults} faults @param {number} time */
