@@ -13,7 +13,7 @@ from typing import Final
 from raftsim.base.phrases import counted
 from raftsim.report.formatting import clock, duration_text, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
-from raftsim.report.report_model import Mark, OutputLine, Scene, Span, Trace
+from raftsim.report.report_model import Mark, Message, OutputLine, Scene, Span, Trace
 from raftsim.report.widgets import legend, scroll, timed_line
 from raftsim.trace.sentences import loss_text
 
@@ -24,7 +24,9 @@ LANE: Final = 58
 FOLD_S: Final = 0.02  # threshold above which a gap between events is collapsed
 FOLD: Final = 64  # width of a collapsed gap, in pixels
 CHAR_WIDTH: Final = 5.8  # estimated character width, in pixels
-LOST_AT: Final = 0.7  # fraction of its path that a lost message travels
+LOST_AT: Final = 0.7  # fraction of its path that a message travels if it's lost, or arrives after the scene
+UNDELIVERED_AT: Final = 0.4  # the same for a message with no recorded delivery or loss
+MIN_WIDTH: Final = 8  # minimum horizontal extent of a message's path, in pixels
 ROLES: Final = {"leader": "leader", "candidate": "candidate", "pre-candidate": "candidate"}
 
 KINDS: Final = (
@@ -46,7 +48,8 @@ def messages(trace: Trace, *, drawn: bool) -> tuple[Html, ...]:
         else ""
     )
     explanation = (
-        f"These diagrams show only periods of activity and omit heartbeats.{omitted} A cross marks a lost message."
+        f"These diagrams show only periods of activity and omit heartbeats.{omitted} A cross marks a lost message, "
+        "and a small ring marks a message with no recorded delivery."
     )
     scenes = (_scene(scene, trace, number) for number, scene in enumerate(trace.scenes, 1))
     return tag("p", explanation), legend(KINDS), *scenes
@@ -58,7 +61,8 @@ def _scene(scene: Scene, trace: Trace, number: int) -> Html:
         "figcaption", tag("b", f"{clock(scene.from_s)} to {clock(scene.to_s)}"), f" {_scene_summary(scene, trace)}"
     )
     message_lines = [
-        OutputLine(message.sent_s, f"{message.src} sends {message.dst} {message.text}") for message in scene.messages
+        OutputLine(message.sent_s, f"{message.src} sends {message.dst} {message.text}{_fate(message, scene)}")
+        for message in scene.messages
     ]
     mark_lines = [OutputLine(mark.time_s, f"{mark.server} {mark.text}") for mark in scene.marks]
     listing = tag(
@@ -183,22 +187,34 @@ def _messages(scene: Scene, axis: _Axis, tops: Mapping[str, float]) -> Iterator[
         x1 = axis(message.sent_s)
         y1 = tops[message.src]
         y2 = tops[message.dst]
-        fraction = LOST_AT if message.lost else 1.0
-        end_s = scene.to_s if message.arrived_s is None else min(message.arrived_s, scene.to_s)
-        x2 = x1 + (max(axis(end_s), x1 + 8) - x1) * fraction
+        if message.arrived_s is None:
+            fraction, x2 = UNDELIVERED_AT, x1 + MIN_WIDTH
+        else:
+            fraction = LOST_AT if message.lost or message.arrived_s > scene.to_s else 1.0
+            x2 = x1 + max(axis(message.arrived_s) - x1, MIN_WIDTH) * fraction
         y2 = y1 + (y2 - y1) * fraction
         kind = f"{message.kind} answer" if message.answer else message.kind
-        loss = f" (lost: {loss_text(message.lost)})" if message.lost else ""
-        title = tag("title", f"{message.src} to {message.dst}: {message.text}{loss}")
+        title = tag("title", f"{message.src} to {message.dst}: {message.text}{_fate(message, scene)}")
         yield tag("path", title, d=f"M{x1:.1f} {y1:.1f}L{x2:.1f} {y2:.1f}", class_=f"message {kind}")
         if message.lost:
             yield tag("path", d=f"M{x2 - 4:.1f} {y2 - 4:.1f}l8 8m0-8l-8 8", class_="lost")
-        elif message.arrived_s is not None and message.arrived_s <= scene.to_s:
+        elif message.arrived_s is None:
+            yield tag("circle", cx=x2, cy=y2, r=3, class_="lost")
+        elif message.arrived_s <= scene.to_s:
             yield tag("circle", cx=x2, cy=y2, r=3, class_=f"end {message.kind}")
         down = y2 > y1
         if x1 >= label_ends.get((message.src, down), 0.0):  # a broadcast gets a single label
             label_ends[message.src, down] = x1 + len(message.label) * CHAR_WIDTH
             yield tag("text", message.label, x=x1 + 9, y=y1 + (17 if down else -10), class_=f"label {message.kind}")
+
+
+def _fate(message: Message, scene: Scene) -> str:
+    """Return a note for a message that doesn't arrive during its scene."""
+    if message.lost:
+        return f" (lost: {loss_text(message.lost)})"
+    if message.arrived_s is None:
+        return " (no delivery was recorded)"
+    return f" (arrives at {clock(message.arrived_s)})" if message.arrived_s > scene.to_s else ""
 
 
 def _marks(marks: Sequence[Mark], axis: _Axis, tops: Mapping[str, float]) -> Iterator[Html]:

@@ -13,6 +13,7 @@ from raftsim import __version__
 from raftsim.base.tiers import PROTOCOL, Tier
 
 SCHEMA = "raftsim.report/1"
+UNDELIVERED = "undelivered"  # the key in `Traffic.lost` for messages that were either lost or still in flight
 _INTERNAL = {"internal": True}  # marks a field that report.json omits
 
 
@@ -187,13 +188,16 @@ class WriteStall:
 
 @dataclass(frozen=True, slots=True)
 class Traffic:
-    """Traffic totals. `sent` counts messages by type, `lost` counts them by reason, and `syncs` counts disk syncs."""
+    """Traffic totals. `sent` counts messages by type, `lost` counts them by reason, and `syncs` counts disk syncs.
+
+    A total is None if the trace may not record it.
+    """
 
     sent: Mapping[str, int]
     lost: Mapping[str, int]
-    entries: int
-    syncs: int
-    committed: int
+    entries: int | None
+    syncs: int | None
+    committed: int | None
 
 
 @dataclass(frozen=True, slots=True)
@@ -266,9 +270,9 @@ class Configuration:
 class Message:
     """A message in a scene.
 
-    If the message was lost, `lost` is the reason and `arrived_s` is the time of the loss. `arrived_s` is None for a
-    message that is still in flight. `label` is a word or two for the diagram, and `text` is a noun phrase for use in a
-    sentence.
+    If the message was lost, `lost` is the reason and `arrived_s` is the time of the loss. `arrived_s` is None if the
+    trace records neither a delivery nor a loss. `label` is a word or two for the diagram, and `text` is a noun phrase
+    for use in a sentence.
     """
 
     kind: str
@@ -318,6 +322,8 @@ class Trace:
     configurations: tuple[Configuration, ...] = ()
     scenes: tuple[Scene, ...] = ()
     scenes_left_out: int = 0
+    # True for a user's Raft implementation, whose trace only has the events that raftsim can observe.
+    is_partial: bool = field(default=False, metadata=_INTERNAL)
 
 
 @dataclass(frozen=True, slots=True)

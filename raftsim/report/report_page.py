@@ -119,7 +119,9 @@ def _parts(run: Run, *, drawn: bool) -> Iterator[tuple[str, Iterable[Html | None
         yield "Faults", (parts.faults(trace),)
         yield "Elections", (parts.elections(trace),)
         yield "Invariants", (parts.invariants(trace),)
-    if trace is not None or clients is not None:
+    if clients is None and trace is not None and trace.is_partial:
+        yield "What clients saw", (tag("p", "No client requests were recorded."),)
+    elif trace is not None or clients is not None:
         yield (
             "What clients saw",
             (linearizability_section.render(clients), None if clients is None else parts.client_timings(clients)),

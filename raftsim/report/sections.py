@@ -6,6 +6,7 @@ from raftsim.base.phrases import counted
 from raftsim.report.formatting import clock, duration_text, listed, span_text
 from raftsim.report.html import Html, join, tag
 from raftsim.report.report_model import (
+    UNDELIVERED,
     Client,
     Clients,
     Configuration,
@@ -67,8 +68,11 @@ def elections(trace: Trace) -> Html:
     if not trace.elections:
         return tag("p", "No leader was elected.")
 
+    has_votes = not trace.is_partial or "Vote" in trace.traffic.sent
+
     def votes(election: Election) -> str:
-        return listed(election.votes) + (f"; other candidates: {listed(election.rivals)}" if election.rivals else "")
+        voters = listed(election.votes) if has_votes else NOT_RECORDED
+        return voters + (f"; other candidates: {listed(election.rivals)}" if election.rivals else "")
 
     rows = (
         (
@@ -90,19 +94,29 @@ def statistics(trace: Trace, clients: Clients | None) -> Html:
     lost = sum(traffic.lost.values())
     longest = max((client.longest_s for client in clients.clients), default=None) if clients else None
     kinds = ", ".join(f"{number:,} {kind}" for kind, number in traffic.sent.items())
-    reasons = ", ".join(f"{number:,} ({loss_text(reason)})" for reason, number in traffic.lost.items())
+    reasons = ", ".join(f"{number:,} ({_loss_reason(reason)})" for reason, number in traffic.lost.items())
+    no_wait = NOT_RECORDED if trace.is_partial else "no clients"
+    committed = "" if traffic.committed is None else f"committed up to index {traffic.committed:,}"
     tiles = (
-        ("Longest client wait", "no clients" if longest is None else duration_text(longest), ""),
+        ("Longest client wait", no_wait if longest is None else duration_text(longest), ""),
         ("Elections", str(len(trace.elections)), ""),
         ("Messages between servers", f"{sent:,}", kinds),
-        ("Messages lost", f"{lost:,}", reasons),
-        ("Entries sent", f"{traffic.entries:,}", f"committed up to index {traffic.committed:,}"),
-        ("Disk syncs", f"{traffic.syncs:,}", ""),
+        ("Messages lost", f"up to {lost:,}" if UNDELIVERED in traffic.lost else f"{lost:,}", reasons),
+        ("Entries sent", _total(traffic.entries), committed),
+        ("Disk syncs", _total(traffic.syncs), ""),
     )
     items = (
         tag("div", tag("dt", name), tag("dd", tag("b", value), tag("small", detail))) for name, value, detail in tiles
     )
     return tag("dl", *items, class_="tiles")
+
+
+def _loss_reason(reason: str) -> str:
+    return "no delivery was recorded" if reason == UNDELIVERED else loss_text(reason)
+
+
+def _total(number: int | None) -> str:
+    return NOT_RECORDED if number is None else f"{number:,}"
 
 
 def client_timings(clients: Clients) -> Html:
@@ -199,12 +213,13 @@ def configurations(trace: Trace) -> Html:
             parts.append(f"non-voters: {listed(config.learners)}")
         return "; ".join(parts)
 
+    uncommitted = NOT_RECORDED if trace.traffic.committed is None else "never"
     rows = (
         (
             f"entry {config.index}",
             members(config),
             clock(config.time_s),
-            "never" if config.committed_s is None else clock(config.committed_s),
+            uncommitted if config.committed_s is None else clock(config.committed_s),
         )
         for config in trace.configurations
     )

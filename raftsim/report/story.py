@@ -32,18 +32,18 @@ class _Gap:
     next_leader: str
 
 
-def summary(trace: Trace | None, standstill: WriteStall | None) -> str:
+def summary(trace: Trace | None, standstill: WriteStall | None, *, is_live: bool = False) -> str:
     """Summarize how long the cluster had no leader and how long writes were stalled."""
-    text = "; ".join([*_leadership(trace), *_writes(standstill)])
+    text = "; ".join([*_leadership(trace, is_live=is_live), *_writes(standstill)])
     return f"{text[0].upper()}{text[1:]}." if text else ""
 
 
-def _leadership(trace: Trace | None) -> Iterator[str]:
+def _leadership(trace: Trace | None, *, is_live: bool) -> Iterator[str]:
     if trace is None:
         return
     gaps = [gap.to_s - gap.from_s for gap in _gaps(trace)]
-    if not trace.elections:
-        yield "no leader was ever elected"
+    if not trace.elections:  # live servers are only polled, and may not respond
+        yield "no leader was observed" if is_live else "no leader was ever elected"
     elif gaps:
         yield f"no leader for {duration_text(sum(gaps))}{' in total' if len(gaps) > 1 else ''}"
     else:

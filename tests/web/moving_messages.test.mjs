@@ -62,3 +62,7 @@ test("many messages have one dot for each link", () => {
     ],
   );
 });
+
+test("a message whose loss isn't recorded doesn't stay on its link", () => {
+  assert.deepEqual(seen({ run: { ...run, omitsLosses: true }, state: flying(1, 2, 4), seq: 4, time: 3 }), [2]);
+});

@@ -48,7 +48,7 @@ def run_plan_file(saved: PlanFile, options: RunOptions) -> Report:
         report = _report(saved, recording, faults)
         report.wall_s = perf_counter() - start
         if options.report is not None:
-            trace, clients = read_trace(path, recording.violation, decode_command)
+            trace, clients = read_trace(path, recording.violation, decode_command, tier=saved.plan.tier)
             report.page = Run(_facts(saved, report, options), clients, trace, recorded_trace(path))
     return report
 

@@ -91,5 +91,7 @@ class RunSummarizer:
             elections=elections,
             traffic=Traffic({}, {}, 0, 0, 0),
         )
-        text = summary(trace, longest_write_stall(calls_by_client(report.histories), self._now))
+        text = summary(
+            trace, longest_write_stall(calls_by_client(report.histories), self._now), is_live=report.virtual_s is None
+        )
         return text.replace("\N{NO-BREAK SPACE}", " ")

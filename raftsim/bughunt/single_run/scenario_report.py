@@ -24,7 +24,9 @@ def build_report(scenario: Scenario, report: Report, options: RunOptions, lines:
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:
         return Run(facts, clients(report.histories, report.history_result, lines[-1].time_s), None)
-    trace, traced_clients = read_trace(options.trace, report.violation, decode_command, report.virtual_s or 0.0)
+    trace, traced_clients = read_trace(
+        options.trace, report.violation, decode_command, report.virtual_s or 0.0, tier=scenario.tier
+    )
     recorded_clients = clients(report.histories, report.history_result, trace.end_s)
     recorded = recording(options.trace)
     if recorded is not None and is_lecture(scenario):

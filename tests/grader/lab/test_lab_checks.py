@@ -15,6 +15,7 @@ from raftsim.grader.results.check_recording import record_check
 from raftsim.grader.results.source_files import SourceFiles
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report.read_trace import read_trace
+from raftsim.report.sections import statistics
 from tests.grader.lab.test_lab import needs_go, run_grader
 from tests.grader.lab_solutions import solution
 
@@ -133,4 +134,6 @@ def test_failed_check_is_recorded_as_a_trace(tmp_path) -> None:
     assert recorded.clues[0].excerpt.code == "second"
     model, _ = read_trace(trace, recorded.ending.violation, decode_command)
     assert model.traffic.sent == {"CustomMessage": 1}
+    assert model.traffic.entries is model.traffic.syncs is model.traffic.committed is None
+    assert str(statistics(model, None)).count("not recorded") == 3
     assert {span.server for span in model.faults} >= {"n2"}

@@ -171,7 +171,7 @@ function* visible({ run, state, seq, time, seen_s, since, real }) {
     if (sent <= run.first) continue; // the send event has been discarded
     if (seen_s > FAST_S && run.letter(sent) === HEARTBEAT) continue;
     // The message was lost, or the UI hasn't received its delivery event.
-    if (real && !run.arrival(sent) && time - run.time(sent) >= seen_s) continue;
+    if ((real || run.omitsLosses) && !run.arrival(sent) && time - run.time(sent) >= seen_s) continue;
     yield { seq: sent, src: run.names.of(src), dst: run.names.of(dst), count: 1 };
   }
   const from = Math.max(since, time - seen_s);

@@ -23,10 +23,8 @@ export class Checks {
     const requests = `Requests so far: ${ok} ok, ${refused} refused, ${unknown} unknown, ${open} pending.`;
     const since = run.history.leaderless(seq);
     const leaderless = since ? ` No leader for ${duration(time - run.time(Math.max(since, run.first)))}.` : "";
-    setText(
-      this.elements.verdict,
-      verdict + requests + leaderless + lossSummary(run.markers.lost, seq, !real && state.cuts.size > 0),
-    );
+    const losses = lossSummary(run.markers.lost, seq, !run.omitsLosses && state.cuts.size > 0);
+    setText(this.elements.verdict, verdict + requests + leaderless + losses);
     const { violation } = run.markers;
     const violated = violation && seq >= violation.seq ? violation : null;
     const applicableSince = run.ending?.judged ?? {};
@@ -79,7 +77,7 @@ function invariantStatus(time, since = Infinity) {
 
 /**
  * Summarize the lost messages by reason. A fault that has no effect proves nothing, so the summary points that out.
- * @param {Map<string, number[]>} lost @param {number} seq @param {boolean} isCut whether any links are cut
+ * @param {Map<string, number[]>} lost @param {number} seq @param {boolean} isCut whether a cut should cause drops
  */
 function lossSummary(lost, seq, isCut) {
   const totals = [...lost].map(([reason, events]) => ({

@@ -61,19 +61,21 @@ export class IntervalStatistics {
     const end = Math.min(run.end, to);
     if (this.#drawn === String(end)) return; // later events don't change the statistics
     this.#drawn = String(end);
-    const rows = statisticRows(statistics(run, from, end));
+    const rows = statisticRows(statistics(run, from, end), run.omitsLosses);
     byId("figures").replaceChildren(...rows.flatMap(([label, text]) => [h("dt", {}, label), h("dd", {}, text)]));
   }
 }
 
 /**
  * Return a label and a formatted value for each statistic.
- * @param {import("../run/run_statistics.js").Statistics} stats @returns {string[][]}
+ * @param {import("../run/run_statistics.js").Statistics} stats @param {boolean} omitsLosses @returns {string[][]}
  */
-function statisticRows({ elections, leaderless_s, waits, took, ended, open, sent, lost }) {
+export function statisticRows({ elections, leaderless_s, waits, took, ended, open, sent, lost }, omitsLosses) {
   const longest = waits.map((wait_s, index) => ({ wait_s, client: index + 1 }));
   longest.sort((a, b) => b.wait_s - a.wait_s);
   const outcomes = Object.entries({ ...ended, open }).filter(([, total]) => total);
+  const losses = Object.entries(lost).map(([reason, total]) => `${total}: ${lossText(reason)}`);
+  if (omitsLosses) losses.push(losses.length ? "others not recorded" : "not recorded");
   return [
     ["Elections", String(elections)],
     ["No leader", duration(leaderless_s)],
@@ -93,7 +95,7 @@ function statisticRows({ elections, leaderless_s, waits, took, ended, open, sent
         ([sign, name]) => `${name} ${sent[sign]}`,
       ),
     ],
-    ["Lost", list(Object.entries(lost), ([reason, total]) => `${total}: ${lossText(reason)}`)],
+    ["Lost", list(losses, String)],
   ];
 }
 

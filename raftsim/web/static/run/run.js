@@ -34,6 +34,7 @@ import { TimelineMarkers } from "./timeline_markers.js";
  */
 
 const CACHE_SIZE = 4096; // how many parsed events to cache
+const AGENT_TIER = /(^|[{,])\s*["']?tier["']?\s*:\s*["']?agent\b/m;
 
 export class Run {
   /** The trace's last line, or null until it has been read. @type {import("../trace/trace_format.js").Ending | null} */
@@ -65,6 +66,9 @@ export class Run {
     this.header = parseHeader(firstLine);
     this.names = new Names(this.header.servers);
     this.zones = zonesOf(this.header.scenario);
+    const isFromLiveServers = Boolean(this.header.version) && !this.header.file && !this.header.scenario;
+    /** Whether messages can be lost without a `drop` event, as they are when an agent's connection breaks. */
+    this.omitsLosses = isFromLiveServers || AGENT_TIER.test(this.header.scenario);
     this.markers = new TimelineMarkers();
     this.history = new ServerHistory();
     this.#newest = initialState(this.names.ids.keys(), this.header.lease_s);
