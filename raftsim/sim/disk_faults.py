@@ -95,5 +95,8 @@ class DiskFaults(FilePrimitives):
     def _device(self) -> SimFiles:
         store = self._disk.store
         if not isinstance(store, ByteStore):
-            raise ValueError("this fault requires a disk that stores bytes: use DiskModel(form=BYTES)")
+            raise ValueError(
+                'this fault requires a disk that stores bytes. Use disks={"form": "bytes"} for a Cluster, '
+                'ClusterSettings(disk_form="bytes") for a property test, or DiskModel(form=BYTES) for a World'
+            )
         return store.files

@@ -64,7 +64,7 @@ CUT_POWER = {"disk": {"node": "leader", "cut_power": 10}}
 @pytest.mark.parametrize(
     ("action", "message"),
     [
-        (lambda cluster: cluster.fault(CUT_POWER), r"cut_power leader never took effect .*stores bytes"),
+        (lambda cluster: cluster.fault(CUT_POWER), r"cut_power leader never took effect .*disk_form="),
         (lambda cluster: cluster.fault({"crash": "follower:3"}), r"crash follower:3 never took .*match any server"),
         (lambda cluster: cluster.clock({"node": "n1", "rate": 1}), r"clock n1 never took .*already runs at this rate"),
         (lambda cluster: (cluster.isolate("n1"), cluster.heal()), r"isolate n1 never took .*no messages were dropped"),
