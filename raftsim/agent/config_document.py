@@ -1,4 +1,4 @@
-"""Render the agent's configuration for /v1/agent/self."""
+"""Present the agent's configuration to the operator API."""
 
 from __future__ import annotations
 
@@ -9,9 +9,19 @@ from raftsim import __version__
 from raftsim.agent.config import AgentConfig
 from raftsim.agent.config_schema import SCHEDULER_ALGORITHM
 from raftsim.http.endpoints.operator_scheduler import render_config
+from raftsim.http.server_interface import ApiSettings
 from raftsim.network.addresses import endpoint, join_address
 
 COLLECTION_INTERVAL_S: Final = 1.0  # sampling interval for polled metrics
+
+
+def api_settings(config: AgentConfig) -> ApiSettings:
+    return ApiSettings(
+        dev_mode=config.dev,
+        bootstrap_expect=config.bootstrap_expect,
+        prometheus_metrics=config.prometheus_metrics,
+        ui_enabled=config.values["ui.enabled"],
+    )
 
 
 def document(config: AgentConfig) -> dict[str, object]:

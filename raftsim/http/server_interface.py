@@ -63,6 +63,16 @@ class OtherRegion:
     files: Share
 
 
+@dataclass(frozen=True, slots=True)
+class ApiSettings:
+    """The parts of an agent's configuration that change how handlers respond."""
+
+    dev_mode: bool
+    bootstrap_expect: int
+    prometheus_metrics: bool
+    ui_enabled: bool
+
+
 class ServerInfo(Protocol):
     """Everything that a handler can read about its server."""
 
@@ -98,8 +108,11 @@ class ServerInfo(Protocol):
         """The Raft protocol version, either 2 or 3."""
 
     @property
-    def config(self) -> Mapping[str, Any]:
-        """The current configuration for /v1/agent/self, as plain data with Go-style keys and no secrets."""
+    def api_settings(self) -> ApiSettings: ...
+
+    @property
+    def config(self) -> Mapping[str, object]:
+        """The configuration that /v1/agent/self shows, with Go-style keys and no secrets. It's only for display."""
 
     @property
     def faults(self) -> Faults | None:

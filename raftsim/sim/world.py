@@ -115,7 +115,7 @@ class World(Simulation[Host]):
         self._pings = False
         self._timers: dict[tuple[str, float], float] = {}  # start times, keyed by server and deadline
         self._contacts = Contacts(self.hosts, self.network, super().submit)
-        self._initial_names = self.names
+        self.initial_names = self.names
         self._genesis = initial(Server(info.id, info.address) for info in map(self._members.add, self.names))
         self.cluster_id = new_cluster_id(self._genesis.servers, str(Random(f"{seed}/cluster ID").getrandbits(64)))
         self._history = History(self.cluster_id)
@@ -364,19 +364,19 @@ class World(Simulation[Host]):
         identities = {self.name_of(server.id): Identity(server.id, server.address) for server in self._genesis.servers}
         identities.setdefault(member, Identity(info.id, info.address))
         earlier = World(
-            self._initial_names,
+            self.initial_names,
             seed=Random(f"{self.seed}/earlier cluster/{self.now}").getrandbits(64),
-            raft_protocol=self.hosts[self._initial_names[0]].info.raft_protocol,
+            raft_protocol=self.hosts[self.initial_names[0]].info.raft_protocol,
             node_settings=NodeSettings(snapshot_threshold_entries=NEVER_SNAPSHOT),  # only the log is copied
             machine=self._machine,
             checkers=False,
             identities=identities,
         )
-        if member not in self._initial_names:
+        if member not in self.initial_names:
             earlier.add(member, info.raft_protocol)
-            earlier.request(self._initial_names[0], Join(info.id, info.address))
+            earlier.request(self.initial_names[0], Join(info.id, info.address))
         for request in requests:
-            earlier.request(self._initial_names[0], request)
+            earlier.request(self.initial_names[0], request)
         earlier.run(EARLIER_CLUSTER_S)
         earlier.stop(member)
         return earlier
@@ -385,13 +385,13 @@ class World(Simulation[Host]):
         """Return whether a wiped server must start with an empty log rather than the initial configuration."""
         members = [host for host in self.hosts.values() if host.name != name and not host.is_foreign]
         if not self._history.recoveries:
-            initial_members = (host for host in members if host.name in self._initial_names)
-            if name not in self._initial_names or any(host.has_term() for host in initial_members):
+            initial_members = (host for host in members if host.name in self.initial_names)
+            if name not in self.initial_names or any(host.has_term() for host in initial_members):
                 return False
         return any(host.has_term() for host in members)
 
     def _new_store(self, name: str) -> Restored:
-        store = bootstrapped(self._genesis) if name in self._initial_names else Restored()
+        store = bootstrapped(self._genesis) if name in self.initial_names else Restored()
         store.incarnation = self._members.new_incarnation()
         return store
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from http import HTTPStatus
 from typing import Any
 
-from raftsim.http.server_interface import AclInfo, OtherRegion
+from raftsim.http.server_interface import AclInfo, ApiSettings, OtherRegion
 from raftsim.raft.output import Committed
 from raftsim.server.change_events import Events
 from raftsim.server.node_view import NodeView
@@ -20,6 +20,7 @@ from tests.network.helpers import FakeTap
 TOO_LARGE = f"HTTP/1.1 413 {HTTPStatus(413).phrase}"  # which differs since Python 3.13
 PATIENCE_S = 60  # longer than any step of these tests takes on a busy machine
 NOW_NS = 1_767_323_045_000_000_000
+SETTINGS = ApiSettings(dev_mode=False, bootstrap_expect=1, prometheus_metrics=False, ui_enabled=True)
 NEW_ID = "5b1cd1ab-6a4f-4b6a-8d0c-2f3c0d9e7a11"
 ADDRESSES = ("127.0.0.1:4647", "127.0.0.1:4657")
 
@@ -157,6 +158,7 @@ class FakeAgent:
     region: str = "global"
     regions: dict[str, OtherRegion] = field(default_factory=dict)
     datacenter: str = "dc1"
+    api_settings: ApiSettings = SETTINGS
     config: dict[str, Any] = field(default_factory=lambda: {"Region": "global", "Server": {"BootstrapExpect": 1}})
 
     @property

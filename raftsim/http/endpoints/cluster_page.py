@@ -23,7 +23,7 @@ _READ_ONLY_VIEW: Final = re.compile(r"http://127\.0\.0\.1:[0-9]+/ui/\?live")
 
 def page(_request: HttpRequest, info: ServerInfo) -> HttpResponse:
     """Serve the same page for every path under /ui/, because the Nomad CLI prints links to many different paths."""
-    if not info.config.get("UI", {}).get("Enabled", True):
+    if not info.api_settings.ui_enabled:
         return HttpResponse(200, {"Content-Type": "text/html; charset=utf-8"}, _DISABLED)
     template, policy = _page()
     link = _READ_ONLY_VIEW.match(info.live_view)

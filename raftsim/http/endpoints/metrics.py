@@ -19,7 +19,7 @@ def metrics(request: HttpRequest, info: ServerInfo) -> HttpResponse:
     host = socket.gethostname()
     if request.query.first("format") != "prometheus":
         return json_response(request, _document(info.metrics(), host))
-    if not info.config["Telemetry"]["PrometheusMetrics"]:
+    if not info.api_settings.prometheus_metrics:
         raise HttpError(415, "Prometheus is not enabled")
     return HttpResponse(200, {"Content-Type": _EXPOSITION}, exposition(info.metrics(), host).encode())
 

@@ -13,7 +13,8 @@ from raftsim.http.http_server import HttpServer
 from raftsim.network.addresses import LOOPBACK
 from raftsim.network.listening import cannot_listen
 from raftsim.scenario.interactive.input_log import InputLog
-from raftsim.scenario.interactive.virtual_agent import AgentTelemetry, VirtualAgent
+from raftsim.scenario.simulated.agent_telemetry import AgentTelemetry
+from raftsim.scenario.simulated.sim_agent import Serving, SimAcl, SimAgent
 from raftsim.server.change_events import Events
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.world import World
@@ -75,7 +76,8 @@ class HttpPorts:
             if name not in self.numbers:
                 (self.numbers[name],) = free_ports(LOOPBACK, 1)
             if name not in self._open and world.hosts[name].node is not None:
-                agent = VirtualAgent(world, name, self.telemetry, input_log, self.numbers[name], acl=self._acl)
+                serving = Serving((LOOPBACK, self.numbers[name]), self.telemetry, input_log)
+                agent = SimAgent(world, name, SimAcl() if self._acl else None, serving)
                 agent.live_view = self._live_view
                 self._runner.run(
                     self._listen(Port(agent, self.numbers[name], partial(input_log.call_when_ready, name)))
@@ -101,7 +103,7 @@ class HttpPorts:
 class Port(HttpServer):
     """The HTTP port for one incarnation of a server."""
 
-    def __init__(self, agent: VirtualAgent, port: int, call_when_ready: Callable[[Callable[[], None]], None]) -> None:
+    def __init__(self, agent: SimAgent, port: int, call_when_ready: Callable[[Callable[[], None]], None]) -> None:
         super().__init__(agent, LOOPBACK, port, names=(), bursts=False)
         self.agent = agent
         self._call_when_ready = call_when_ready

@@ -3,32 +3,29 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Final
 
 from raftsim.http.http_server import HttpServer
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.inbound_connection import Listener
 from raftsim.network.limits import RpcLimits
-from raftsim.network.remote_log import LogRequest, LogTap
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire.cluster_key import NO_KEY
-from raftsim.network.wire.discovery_messages import Answer, DiscoveryRequest
 from raftsim.network.wire.handshake import Hello
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.scenario.interactive.virtual_agent import AgentTelemetry, VirtualAgent
+from raftsim.scenario.simulated.agent_telemetry import AgentTelemetry
+from raftsim.scenario.simulated.sim_agent import NO_PEERS, Serving, SimAgent
 from raftsim.server.change_events import Events
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.sim.server_clock import EPOCH_NS
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
 from raftsim.trace.events import CRASH, FAULT, START, Event
-from raftsim.trace.server_event_buffer import ServerEventBuffer
 from raftsim.virtual.event_loop import VirtualLoop
 
 HTTP_PORT: Final = 24646
 RPC_PORT: Final = 24647
-_NO_PEERS: Final = "simulated servers can't have peers outside the simulation"
 _LOGGER: Final = logging.getLogger("raftsim.network")
 
 
@@ -39,26 +36,6 @@ class _StoppedClock:
         return 0.0
 
     perf_counter = thread_time
-
-
-class _Agent(VirtualAgent):
-    """A virtual agent that also serves the RPC port."""
-
-    observe_all: Callable[[], None]
-
-    @property
-    def tape(self) -> ServerEventBuffer:
-        self.observe_all()
-        return super().tape
-
-    def leader_address(self) -> str:
-        return self.node.leader_address
-
-    def on_discovery_request(self, request: DiscoveryRequest, answer: Callable[[Answer], None]) -> None:  # noqa: ARG002
-        raise ProtocolViolation(_NO_PEERS)
-
-    def open_log(self, wanted: LogRequest) -> LogTap:
-        return self.follow_log(wanted.level, as_json=wanted.as_json, location=wanted.location)
 
 
 class ServerPorts:
@@ -117,8 +94,8 @@ class ServerPorts:
         if host.node is None:
             return
         ip = self._ips[name]
-        agent = _Agent(self._world, name, self._telemetry, self._world, HTTP_PORT, acl=False)
-        agent.observe_all = self.observe_all
+        serving = Serving((ip, HTTP_PORT), self._telemetry, self._world, self.observe_all)
+        agent = SimAgent(self._world, name, serving=serving)
         http = HttpServer(agent, ip, HTTP_PORT, bursts=False, cpu_clock=_StoppedClock())
         port = RpcPort(
             Hello(agent.cluster_id, host.node.info),
@@ -127,7 +104,7 @@ class ServerPorts:
             f"http://{ip}:{HTTP_PORT}",
             tls=None,
             key=NO_KEY,
-            check_identity=lambda _, __, done: done(_NO_PEERS),
+            check_identity=lambda _, __, done: done(NO_PEERS),
             greeted=lambda _: None,
             deliver=_reject,
             deliver_urgent=lambda hello, payload: _reject(hello.info, payload),
@@ -149,4 +126,4 @@ class ServerPorts:
 
 
 def _reject(_: PeerInfo, __: bytes) -> None:
-    raise ProtocolViolation(_NO_PEERS)
+    raise ProtocolViolation(NO_PEERS)

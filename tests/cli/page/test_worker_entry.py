@@ -96,7 +96,8 @@ Searches().request("search", {json.dumps(body)!r}, print)
 
 
 LIST_DATA_FILES = """
-import importlib, sys
+import importlib, sys, time
+del time.thread_time  # A browser has no such clock.
 import raftsim
 from raftsim.web.static_site.python_archive import _imported_modules
 

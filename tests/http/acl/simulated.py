@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from raftsim.agent.config import load
-from raftsim.agent.config_document import document
+from raftsim.agent.config_document import api_settings
 from raftsim.http.errors import HttpError
 from raftsim.http.node_requests import render_outcome
 from raftsim.http.request_response import (
@@ -22,7 +22,7 @@ from raftsim.http.request_response import (
 from raftsim.http.routes import handle
 from raftsim.machine.base import run_to_completion
 from raftsim.scenario.language.read_scenario import scenario_from_head
-from raftsim.scenario.simulated.sim_api import SimAcl, SimAgent
+from raftsim.scenario.simulated.sim_agent import SimAcl, SimAgent
 from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.server.peer_messages import PEER_PROTOCOL
 from raftsim.server.requests import OK, ContactServers, Outcome, Request
@@ -48,14 +48,13 @@ class _Acl(SimAcl):
 
 
 class _Agent(SimAgent):
-    """With the parts of a real agent that the simulator lacks: configuration, faults, and joining other servers."""
+    """With the parts of a real agent that the simulator lacks: dev mode, faults, and joining other servers."""
 
     faults = FakeFaults()  # type: ignore[assignment]
-    config = document(load((), {"acl.enabled": True}, dev=True))
+    api_settings = api_settings(load((), {}, dev=True))
 
     def __init__(self, world: World, name: str, ahead_s: float) -> None:
-        super().__init__(world, name)
-        self.acl = _Acl(0)
+        super().__init__(world, name, _Acl(0))
         self._ahead_ns = round(ahead_s * 1e9)
 
     def wall_ns(self) -> int:

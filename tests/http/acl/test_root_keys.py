@@ -14,7 +14,6 @@ from raftsim.machine.acl_roles import objects, put_object_command
 from raftsim.machine.root_keys import ACTIVE, Keyring, RootKey, is_in_use
 from raftsim.machine.variables import Variables
 from raftsim.server.peer_messages import PEER_PROTOCOL
-from raftsim.sim.server_clock import EPOCH_NS
 from tests.http.acl.simulated import SimulatedAclCluster
 
 KEYRING = "/v1/operator/keyring"
@@ -87,7 +86,6 @@ def test_full_rotation_moves_variables_to_the_new_key(servers: SimulatedAclClust
 @pytest.mark.parametrize("peer_protocol", [PEER_PROTOCOL, 7])
 def test_prepublished_keys_become_active_in_order(peer_protocol: int) -> None:
     servers = SimulatedAclCluster(peer_protocol)
-    servers.ahead_s[servers.leader] = EPOCH_NS / 1e9  # match the clock that the leader activates keys by
     [old] = states(servers)
     now_ns = write(servers, "a")["ModifyTime"]
     later, sooner = (rotate(servers, f"publish_time={now_ns + seconds * 10**9}") for seconds in (10, 4))
@@ -121,7 +119,6 @@ def test_failover_during_a_rotation_leaves_one_active_key(servers: SimulatedAclC
 
 
 def test_new_leader_activates_a_prepublished_key(servers: SimulatedAclCluster) -> None:
-    servers.ahead_s[servers.leader] = EPOCH_NS / 1e9  # match the clock that the leader activates keys by
     [old] = states(servers)
     new = rotate(servers, f"publish_time={write(servers, 'a')['ModifyTime'] + 4 * 10**9}")
     servers.target.fault_table.world.crash(servers.leader)

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 import socket
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import pytest
@@ -13,7 +13,7 @@ import pytest
 from raftsim.http.endpoints.metrics import exposition
 from raftsim.http.request_response import HttpResponse, make_request
 from raftsim.http.routes import handle
-from tests.http.fakes import FakeAgent
+from tests.http.fakes import SETTINGS, FakeAgent
 
 VALUES = {"Count": 2, "Max": 3.0, "Mean": 2.0, "Min": 1.0, "Rate": 0.4, "Stddev": 1.5, "Sum": 4.0}
 NUMBERS: dict[str, Any] = {
@@ -27,7 +27,7 @@ NUMBERS: dict[str, Any] = {
 
 
 def agent(*, prometheus: bool = False) -> FakeAgent:
-    return FakeAgent(numbers=NUMBERS, config={"Telemetry": {"PrometheusMetrics": prometheus}})
+    return FakeAgent(numbers=NUMBERS, api_settings=replace(SETTINGS, prometheus_metrics=prometheus))
 
 
 def ask(agent: FakeAgent, target: str, method: str = "GET") -> HttpResponse:

@@ -25,7 +25,7 @@ from raftsim.machine.standard import standard_machine
 from raftsim.network.limits import HttpLimits
 from raftsim.raft.config import of
 from raftsim.raft.log import SnapshotMeta
-from raftsim.scenario.simulated.sim_api import SimAcl
+from raftsim.scenario.simulated.sim_agent import SimAcl
 from raftsim.server.requests import (
     INVALID,
     LEADERSHIP_LOST,

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from raftsim.http.http_server import HttpServer
 from raftsim.machine import root_keys
 from raftsim.server.requests import INVALID, NO_LEADER, Query, ReadMembership, ReadStatus, SetCompaction
 from tests.http.contract import HTML, JSON, REFUSED, STALE_TEXT, TEXT, Case, check, names
-from tests.http.fakes import FakeAgent, membership, ok, refused
+from tests.http.fakes import SETTINGS, FakeAgent, membership, ok, refused
 
 PEER = "/v1/operator/raft/peer"
 LOCAL, LEADER = ReadMembership(stale=True), ReadMembership(stale=False)
@@ -122,7 +124,7 @@ DEV_AGENT = [
 
 @pytest.mark.parametrize("case", DEV_AGENT, ids=names)
 async def test_agent_servers_in_dev_mode(server: HttpServer, agent: FakeAgent, case: Case) -> None:
-    agent.config["DevMode"] = True
+    agent.api_settings = replace(SETTINGS, dev_mode=True)
     await check(server, agent, case)
 
 

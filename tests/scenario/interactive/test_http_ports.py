@@ -10,8 +10,8 @@ import nomad
 import pytest
 
 from raftsim.scenario.interactive.http_ports import HttpPorts
-from raftsim.scenario.interactive.virtual_agent import VirtualAgent
 from raftsim.scenario.interactive.virtual_cluster import VirtualCluster
+from raftsim.scenario.simulated.sim_agent import Serving, SimAgent
 from tests.cli.terminal import run
 from tests.scenario.interactive.serving import PATIENCE_S, served, with_leader
 
@@ -133,8 +133,7 @@ def test_web_ui_gets_no_secrets_when_acls_are_enabled() -> None:
 
 def test_secrets_are_not_derived_from_the_seed() -> None:
     with with_leader() as (cluster, ports):
-        agents = [
-            VirtualAgent(cluster.target.world, "n1", ports.telemetry, cluster.input_log, 1, acl=True) for _ in "ab"
-        ]
+        serving = Serving(("127.0.0.1", 1), ports.telemetry, cluster.input_log)
+        agents = [SimAgent(cluster.target.world, "n1", serving=serving) for _ in "ab"]
         ids = [agent.new_id() for agent in agents]
     assert ids[0] != ids[1]
