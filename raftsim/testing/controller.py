@@ -7,6 +7,7 @@ from typing import Final
 
 from raftsim import check
 from raftsim.agent.config_values import MAX_SERVERS
+from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.processes import Wipe
 from raftsim.local_cluster.cluster import SELECTORS
 from raftsim.local_cluster.errors import ClusterError
@@ -69,10 +70,11 @@ class Controller:
         """Return whether a server was seen as a member, and no longer is one."""
         return name in self._observe().server_groups.removed
 
-    def note_wipe(self, name: str) -> None:
-        """Record that a server lost its data. If half of the voters do, the cluster may lose writes."""
-        self._observe()
-        self._context.prepare_for(Wipe(name))
+    def note_fault(self, fault: AnyFault) -> None:
+        """Record a fault that can excuse a lost write, such as wiping half of the voters."""
+        if isinstance(fault, Wipe):
+            self._observe()
+        self._context.prepare_for(fault)
 
     async def _attempt(self, attempt: AttemptChange) -> PeerChange:
         self._observe()

@@ -8,7 +8,12 @@ from typing import Final
 from raftsim.faults.parameters import REPAIR_KEYS
 
 DISRUPTIVE_REPAIRS: Final = ("restart",)  # The other repairs do nothing to a healthy cluster.
-_REPAIRED_FAULTS: Final = {"heal": ("partition", "isolate"), "resume": ("pause",), "restart": ("kill", "wipe", "disk")}
+_REPAIRED_FAULTS: Final = {
+    "heal": ("partition", "isolate", "inject"),
+    "resume": ("pause", "inject"),
+    "restart": ("kill", "stop", "wipe", "disk", "inject"),
+    "clear_faults": ("partition", "isolate", "link", "pause", "kill", "stop", "wipe", "disk", "clock", "inject"),
+}
 
 
 def repaired_faults(method: str, options: Mapping[str, object]) -> Collection[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from raftsim.faults.kinds.links import Cut
 from raftsim.scenario import Cluster, Ended
 from raftsim.testing import ClusterError
 from tests.conformance.scripted import PythonCluster
@@ -88,6 +89,28 @@ def test_table_of_differences(run, interface):
         observed = {} if interface == "dashboard" else dict(observe_durations(cluster))
         observed.update(observe_faults(cluster, table))
         assert observed == table
+
+    run(body)
+
+
+@pytest.mark.parametrize(
+    "interface", ["virtual_cluster", pytest.param("raftsim_cluster", marks=[pytest.mark.live, pytest.mark.integration])]
+)
+def test_fixtures_accept_the_same_calls_and_return_the_server(run):
+    def body(adapter):
+        cluster = adapter.cluster
+        name = cluster.isolate("follower")
+        for method in ("resume", "pause", "pause", "resume", "clock", "stop", "restart", "kill"):
+            assert getattr(cluster, method)(name) == name
+        for method in ("pause", "resume", "stop"):
+            with pytest.raises(ClusterError, match=f"{name} is not running"):
+                getattr(cluster, method)(name)
+        assert cluster.disk(name, rot=2) == name
+        with pytest.raises(ClusterError, match=f"{name} failed to start"):
+            cluster.restart(name)
+        assert cluster.wipe(name) == name
+        cluster.partition(["n1", "n2"], ["n2", "n3"])
+        assert [row.fault.targets for row in cluster._table.of(Cut)] == [{("n1", "n3"), ("n3", "n1")}]
 
     run(body)
 

@@ -43,9 +43,20 @@ def test_cluster_is_reused_until_its_membership_changes(pool):
 def test_reuse_heals_a_paused_server(pool):
     cluster = pool.acquire(SPEC)
     name = cluster.pause(cluster.isolate("follower"))
-    local = pool.acquire(SPEC, reuse=True)._local
+    reused = pool.acquire(SPEC, reuse=True)
+    local = reused._local
     assert local is cluster._local
     assert local.nodes[name].blocked(local.credentials) == []
+    reused.kill(next(other for other in reused.names if other != name))
+    reused.wait_for_leader()
+
+
+def test_heal_unblocks_peers_that_the_test_blocked_itself(pool):
+    cluster = pool.acquire(SPEC, in_process=True)
+    local = cluster._local
+    local.isolate("n1")
+    cluster.heal()
+    assert local.nodes["n1"].blocked(local.credentials) == []
 
 
 def test_clock_fault_keeps_the_settings_and_prevents_reuse(pool):

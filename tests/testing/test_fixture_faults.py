@@ -38,3 +38,28 @@ def test_removed_server_is_not_selected_in_virtual_time():
         assert cluster.rpc_address("follower") != address
 
     simulate(main, seed=1)
+
+
+async def test_inject_explains_invalid_arguments(virtual_cluster):
+    for arguments, parameters, message in [
+        (["flood", "n1"], {}, "unknown fault 'flood'"),
+        (["slow"], {"apply": "1ms"}, "requires a server"),
+        (["loss", "n1"], {"rate": 0.1}, "whole network"),
+        (["loss"], {"rate": 2}, "can't inject 'loss'"),
+        (["slow", "n1"], {}, "apply"),
+        (["pause", "n1"], {"length": 1}, "length"),
+        (["clock", "n1"], {}, "'rate' or 'jump'"),
+        (["rot", "n1"], {"rot": 10**9}, "can't inject 'rot'"),
+    ]:
+        with pytest.raises(ClusterError, match=message):
+            virtual_cluster.inject(*arguments, **parameters)
+    assert virtual_cluster._table.rows == []
+
+
+async def test_clear_faults_starts_the_servers_that_can_start(virtual_cluster):
+    virtual_cluster.inject("partition", split="halves")
+    virtual_cluster.kill(virtual_cluster.disk("n1", rot=2))
+    virtual_cluster.inject("kill", "n2")
+    with pytest.raises(ClusterError, match="n1 failed to start"):
+        virtual_cluster.clear_faults()
+    await virtual_cluster.wait_for_leader()

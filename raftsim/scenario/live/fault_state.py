@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
@@ -58,6 +58,7 @@ class LiveFaultState:
     def __init__(self, cluster: LocalCluster, settings: Mapping[str, Any]) -> None:
         self._settings = settings  # applied to every server at startup
         self.desired: dict[str, DesiredFaults] = {}
+        self.counts_effects = True  # whether to query the servers for their counts
         self._cluster = cluster
         self._pending: dict[str, set[str]] = {}  # fault sections that haven't been sent to paused servers yet
         self._reports: dict[str, dict[str, Any]] = {}  # the latest report from each running server
@@ -65,10 +66,11 @@ class LiveFaultState:
         self._stopped_by_step: set[str] = set()  # servers that a step killed or stopped
         self._exit_counts: Counter[str] = Counter()  # each server's unexpected exits, as of its last restart
 
-    def push(self, names: Iterable[str], *sections: str) -> None:
+    def push(self, names: Collection[str], *sections: str) -> None:
         """Send the given sections of the desired faults to the given servers."""
-        for name in names:
+        for name in names:  # A product's relays read every server's file, even if that server is paused or down.
             self.write(name)
+        for name in names:
             state = self._cluster.nodes[name].state()
             if state == RUNNING:
                 desired = self.desired[name].plain()
@@ -138,7 +140,7 @@ class LiveFaultState:
         return {name: report for name, report in reports.items() if report is not None}
 
     def _refresh_server(self, name: str) -> None:
-        if self._cluster.nodes[name].state() == RUNNING:
+        if self.counts_effects and self._cluster.nodes[name].state() == RUNNING:
             self.send(name, {})
 
 

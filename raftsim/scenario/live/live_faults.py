@@ -51,6 +51,7 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
         self.fault_state = LiveFaultState(cluster, settings)
         self._desired = self.fault_state.desired
         self.holds: list[LiveHold] = []
+        self.start_failures: dict[str, str] = {}  # why a server's latest restart failed
         self.zone_of = dict(servers.zone_of)
         self._network = scenario.network
         self._cuts: set[tuple[str, str]] = set()
@@ -154,12 +155,14 @@ class LiveFaults(LocalFaults, Links, Disks, Clocks, StateMachines):
 
     def restart(self, name: str) -> None:
         self.fault_state.before_restart(name)
+        self.start_failures.pop(name, None)
         try:
             super().restart(name)
-        except ClusterError:
+        except ClusterError as error:
             if self.is_up(name):
                 raise
             # The server found a problem on its disk and refused to start, which the scenario may expect.
+            self.start_failures[name] = str(error)
 
     def resume(self, name: str) -> None:
         super().resume(name)

@@ -10,6 +10,7 @@ from raftsim.faults.fault import AnyFault, ServerFault
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.links import LinkFault
 from raftsim.faults.kinds.processes import Outage, Pause
+from raftsim.faults.table import FaultTable
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
@@ -148,11 +149,15 @@ class ClearFaults:
         table = context.fault_table
         context.timed_actions.clear()
         context.effects.finish(context.background)
-        table.clear(table.of(LinkFault))
-        # Repair a server before it resumes or restarts.
-        table.clear(sorted(table.of(DiskFault), key=lambda row: row.fault.location))
-        on_servers = [row for row in table.rows if not isinstance(row.fault, (Outage, *self.kept))]
-        table.clear(sorted(on_servers, key=lambda row: (row.fault.interrupts_service, row.fault.location)))
+        clear_all_but_outages(table, self.kept)
         restarted = [name for name in context.target.names if table.repair(Outage, name)]
         started = f": started {', '.join(restarted)}" if restarted else ""
         context.say(f"{self.verb}{started}", verb=self.verb)
+
+
+def clear_all_but_outages(table: FaultTable[Any], kept: tuple[type[AnyFault], ...] = ()) -> None:
+    table.clear(table.of(LinkFault))
+    # Repair a server before it resumes or restarts.
+    table.clear(sorted(table.of(DiskFault), key=lambda row: row.fault.location))
+    on_servers = [row for row in table.rows if not isinstance(row.fault, (Outage, *kept))]
+    table.clear(sorted(on_servers, key=lambda row: (row.fault.interrupts_service, row.fault.location)))

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from collections.abc import Callable, Collection, Sequence
-from functools import partial, wraps
+from collections.abc import Callable, Mapping
+from functools import partial
 from itertools import permutations
-from typing import Any, Final, TypeVar, Unpack, cast
+from random import Random
+from typing import Any, Final
 
 from raftsim.agent.process import DEAD, PAUSED, RUNNING
-from raftsim.faults.kinds.clocks import SkewClock
-from raftsim.faults.kinds.links import ChangeLinks, Cut, CutLinks, Isolate
-from raftsim.faults.kinds.processes import Crash, Outage, Pause, Stop, Wipe
-from raftsim.faults.partition_shapes import Link, links_around
+from raftsim.faults.fault import AnyFault
+from raftsim.faults.kinds.links import ChangeLinks
+from raftsim.faults.table import FaultTable
 from raftsim.local_cluster.cluster_status import NodeStatus
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.membership import selectable, with_membership
@@ -26,8 +26,7 @@ from raftsim.server.faults.delays import Uniform
 from raftsim.server.requests import Outcome
 from raftsim.sim.world import World
 from raftsim.testing.controller import Controller
-from raftsim.testing.durations import to_seconds
-from raftsim.testing.fixture_faults import DiskOptions, change_disk
+from raftsim.testing.fault_methods import FaultMethods, noted
 from raftsim.testing.virtual.server_ports import HTTP_PORT
 from raftsim.testing.virtual.virtual_target import SCENARIO, VirtualTarget
 from raftsim.virtual.isolation import note_leak
@@ -35,31 +34,11 @@ from raftsim.virtual.repairs import repaired_faults
 from raftsim.virtual.schedule import Schedule
 from raftsim.virtual.sockets import CLIENT
 
-_Method = TypeVar("_Method", bound=Callable[..., object])
-
 LEADER_S: Final = 20.0
 _POLL_S: Final = 0.01
 
 
-def _recorded(method: _Method) -> _Method:
-    """Record a method's calls, so that a test whose actions never inject their faults can be reported."""
-
-    @wraps(method)
-    def inject(cluster: VirtualCluster, /, *args: object, **options: object) -> object:
-        cluster._schedule.actions.note_call(method.__name__, repaired_faults(method.__name__, options))
-        return method(cluster, *args, **options)
-
-    return cast("_Method", inject)
-
-
-class _IsolateHost(Isolate):
-    """Isolate a server or the program's host, which isn't one of the world's names."""
-
-    def links(self, names: Sequence[str], /) -> Collection[Link]:
-        return frozenset(links_around([self.server], {self.server, *names}))
-
-
-class VirtualCluster:
+class VirtualCluster(FaultMethods):
     """A cluster of simulated servers, with the same interface as `RaftsimCluster`.
 
     All times are virtual, and the methods that wait are coroutines. There's no `environment` method, because other
@@ -72,11 +51,13 @@ class VirtualCluster:
     A duration is a number of seconds, a `timedelta`, or a string such as `"1m30s"`. `within` overrides `timeout_s`.
     """
 
+    _other_hosts = (CLIENT,)
+    _may_kill_twice = True
+
     def __init__(self, world: World, schedule: Schedule) -> None:
+        super().__init__(SCENARIO.cluster.settings.election_timeout_min_s, Random(f"{world.seed}/fixture faults"))
         self._world = world
-        self._faults = world.faults
         self._schedule = schedule
-        self._initial_names = world.names
         self._target = VirtualTarget(world)
         self._controller = Controller(self._target, SCENARIO)
 
@@ -117,98 +98,7 @@ class VirtualCluster:
         statuses = [self._status(name) for name in self.names]
         return with_membership(statuses, self._world.ids, self._was_member)
 
-    @_recorded
-    def kill(self, name: str) -> str:
-        """Kill a server. Every write that it has synced to disk survives."""
-        name = self._select(name)
-        self._faults.try_inject(Crash(name))
-        return name
-
-    @_recorded
-    def restart(self, name: str) -> str:
-        """Restart a server with its existing data, stopping it first if it's running. Partitions stay in place."""
-        name = self._select(name)
-        self._faults.try_inject(Stop(name))
-        self._faults.repair(Outage, name)
-        if halted := self._world.hosts[name].halted:
-            raise ClusterError(f"{name} failed to start: {halted}")
-        return name
-
-    @_recorded
-    def pause(self, name: str) -> str:
-        """Pause a server. Its connections stay open."""
-        name = self._running(name)
-        self._faults.try_inject(Pause(name))
-        return name
-
-    @_recorded
-    def resume(self, name: str) -> str:
-        """Resume a paused server."""
-        name = self._running(name)
-        self._faults.repair(Pause, name)
-        return name
-
-    @_recorded
-    def wipe(self, name: str) -> str:
-        """Kill a server and delete its log and snapshots. It stays down until you restart it."""
-        name = self._select(name)
-        self._faults.inject(Wipe(name))
-        self._controller.note_wipe(name)
-        return name
-
-    @_recorded
-    def disk(self, name: str, **fault: Unpack[DiskOptions]) -> str:
-        """Inject a disk fault (`stall`, `slow`, `fail`, `read_only`, `fill`, or `rot`), or `repair` the disk.
-
-        Pass exactly one keyword argument:
-
-        - `stall=5.0` stalls the disk for that many seconds, or indefinitely with `math.inf`.
-        - `slow=20` makes it that many times slower.
-        - `fail="sync"` or `fail="write"` makes that operation fail.
-        - `read_only=True` makes it read-only.
-        - `fill=1000` leaves that many bytes of free space.
-        - `rot=100` flips a bit at that offset in the oldest log file.
-        - `repair=True`, or its alias `mend=True`, clears the disk's faults, but doesn't restore a flipped bit.
-        """
-        name = self._select(name)
-        change_disk(self._faults, name, fault, self._seconds)
-        return name
-
-    @_recorded
-    def clock(self, name: str, *, rate: float = 1.0, jump_s: Duration = 0.0) -> str:
-        """Move a server's clock forward by `jump_s`, then run it at `rate` times normal speed."""
-        name = self._select(name)
-        self._faults.inject_untracked(SkewClock(name, rate, self._seconds(jump_s)))
-        return name
-
-    @_recorded
-    def partition(self, *groups: Collection[str]) -> None:
-        """Partition the network so that hosts can only reach others in the same group.
-
-        Any servers that you don't list form one additional group. This replaces any existing partition. The program can
-        still reach every server, unless you put `client` in a group.
-        """
-        listed = [[self._select(name, CLIENT) for name in group] for group in groups]
-        group_of = {name: number for number, group in enumerate(listed) for name in group}
-        links = {(src, dst) for src, dst in permutations(self.names, 2) if group_of.get(src) != group_of.get(dst)}
-        for client_group in (group for group in listed if CLIENT in group):
-            links |= links_around([CLIENT], {CLIENT, *set(self.names).difference(client_group)})
-        self._faults.repair(Cut)
-        self._faults.inject(CutLinks(frozenset(links)))
-
-    @_recorded
-    def isolate(self, name: str) -> str:
-        """Isolate a host from all the others, and return its name. Earlier partitions stay in place."""
-        name = self._select(name, CLIENT)
-        self._faults.inject(_IsolateHost(name))
-        return name
-
-    @_recorded
-    def heal(self) -> None:
-        """Heal the partition."""
-        self._faults.repair(Cut)
-
-    @_recorded
+    @noted
     def link(
         self, a: str, b: str, *, delay_s: Duration | tuple[Duration, Duration] = (0.0005, 0.002), loss: float = 0.0
     ) -> None:
@@ -221,10 +111,10 @@ class VirtualCluster:
         ends = [self._select(name, CLIENT) for name in (a, b)]
         links = frozenset(permutations(ends, 2))
         replaced = [
-            row for row in self._faults.rows if isinstance(row.fault, ChangeLinks) and row.fault.targets == links
+            row for row in self._table.rows if isinstance(row.fault, ChangeLinks) and row.fault.targets == links
         ]
-        self._faults.inject(ChangeLinks(links, {"delay": Uniform(shortest, longest), "loss": loss}))
-        self._faults.forget(replaced)
+        self._table.inject(ChangeLinks(links, {"delay": Uniform(shortest, longest), "loss": loss}))
+        self._table.forget(replaced)
 
     def after(self, seconds: Duration, action: Callable[..., object], *args: Any) -> None:
         """Call `action(*args)` after `seconds` of virtual time, even if the program is in a blocking call.
@@ -312,11 +202,25 @@ class VirtualCluster:
         self._target.has_program = False
         run_until_complete(self._controller.finish())
 
-    def _seconds(self, duration: Duration) -> float:
-        return to_seconds(duration, SCENARIO.cluster.settings.election_timeout_min_s)
+    @property
+    def _table(self) -> FaultTable[Any]:
+        return self._world.faults
+
+    def _inject(self, fault: AnyFault) -> None:
+        super()._inject(fault)
+        self._controller.note_fault(fault)
+
+    def _start(self, name: str) -> None:
+        super()._start(name)
+        if halted := self._world.hosts[name].halted:
+            raise ClusterError(f"{name} failed to start: {halted}")
+
+    def _note_call(self, method: str, options: Mapping[str, object]) -> None:
+        """Record the call, so that a test whose actions never inject their faults can be reported."""
+        self._schedule.actions.note_call(method, repaired_faults(method, options))
 
     def _was_member(self, name: str, _index: int) -> bool:
-        return name in self._initial_names or self._controller.was_removed(name)
+        return name in self._world.initial_names or self._controller.was_removed(name)
 
     def _has_quorum(self, leader: str) -> bool:
         """Return whether a majority can currently follow this leader.
@@ -338,7 +242,6 @@ class VirtualCluster:
         return vote_result(raft.config.voters, raft.config.outgoing, can_follow) == "won"
 
     def _select(self, name: str, *others: str) -> str:
-        """Resolve `leader` or `follower` to a server's name. Server names and `others` are returned unchanged."""
         if name in (*self._world.names, *others):
             return name
         if name == "leader":
@@ -354,12 +257,6 @@ class VirtualCluster:
         if chosen is None:
             raise ClusterError(f"the cluster currently has no {name}")
         return chosen
-
-    def _running(self, name: str) -> str:
-        name = self._select(name)
-        if name not in self._world.alive:
-            raise ClusterError(f"{name} is not running")
-        return name
 
     def _status(self, name: str) -> NodeStatus:
         host = self._world.hosts[name]
