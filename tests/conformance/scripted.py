@@ -188,13 +188,13 @@ class VirtualFixture(LiveFixture):
     """Create this on the simulation's event loop, and use it from another thread."""
 
     def __init__(self, cluster):
-        super().__init__(_Blocking(cluster, asyncio.get_running_loop()))
+        super().__init__(Blocking(cluster, asyncio.get_running_loop()))
 
     def until(self, condition):
         super().until(lambda: asyncio.to_thread(condition))
 
 
-class _Blocking:
+class Blocking:
     """Turns an object's coroutine methods into blocking ones."""
 
     def __init__(self, wrapped, loop):

@@ -1,0 +1,174 @@
+"""Adapters that send any request, fault, or repair to both tiers of simulation and both fixtures."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from contextlib import closing, contextmanager
+from http.client import HTTPConnection
+
+from raftsim.faults.fault import ServerFault
+from raftsim.faults.kinds.disks import DiskFault
+from raftsim.faults.kinds.links import Cut
+from raftsim.faults.kinds.processes import Outage, Pause
+from raftsim.faults.table import Repair
+from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.scenario import Cluster
+from raftsim.scenario.language.write_faults import fault_steps, repair_step
+from raftsim.scenario.model.operator_calls import OUTCOME, Reply, outcome_of
+from raftsim.scenario.model.target import TargetError
+from raftsim.testing import ClusterError, simulate
+from raftsim.testing.cluster_reuse import Pool
+from raftsim.testing.fault_arguments import NAMED_FAULTS
+from tests.conformance.scripted import Blocking
+
+AGENT, PROTOCOL, VIRTUAL, LIVE = "agent", "protocol", "virtual_cluster", "raftsim_cluster"
+UNSUPPORTED = "unsupported"
+PATIENCE_S = 60
+SETTLE_S = 0.3  # virtual time for a change to reach every server
+# With these timeouts, a busy machine doesn't cause elections.
+LIVE_SPEC = ClusterSpec(
+    http_port=0, rpc_port=0, raft_protocol=2, faults=True, election_timeout_min_s=4, election_timeout_max_s=6
+)
+
+
+def run_on(implementation, body, directory=None, **cluster_options):
+    """Call `body` with the adapter for a new cluster of three servers."""
+    if implementation == VIRTUAL:
+
+        async def main(cluster):
+            await asyncio.to_thread(body, Fixture(Blocking(cluster, asyncio.get_running_loop())))
+
+        simulate(main)
+    elif implementation == LIVE:
+        with closing(Pool(directory)) as pool:
+            body(LiveFixture(pool.acquire(LIVE_SPEC)))
+    else:
+        options = {"pings": True, "raft_protocol": 2, **cluster_options}
+        with closing(Cluster.simulated(tier=implementation, cluster=options, disks={"form": "bytes"})) as cluster:
+            body(Tier(cluster))
+
+
+class Adapter:
+    """`cluster` has the public methods, and `target` is the scenario target behind them."""
+
+    is_live = False
+
+    def __init__(self, cluster, target):
+        self.cluster = cluster
+        self.target = target
+
+    def leader(self):
+        return self.cluster.wait_for_leader(within=PATIENCE_S)
+
+    def wait(self, condition, limit_s=PATIENCE_S):
+        """Return whether the condition became true in time."""
+        deadline = self.cluster.now + limit_s
+        while not condition():
+            if self.cluster.now > deadline:
+                return False
+            self.sleep(0.05)
+        return True
+
+    def settle(self):
+        if not self.is_live:  # No delay is long enough for live servers, so they're polled instead.
+            self.sleep(SETTLE_S)
+
+    def status(self, name):
+        self.target.discard_statuses()
+        return self.target.statuses()[name]
+
+
+class Tier(Adapter):
+    def __init__(self, cluster):
+        super().__init__(cluster, cluster._context.target)
+
+    def sleep(self, seconds):
+        self.cluster.run(seconds)
+
+    def send(self, name, call):
+        ticket = self.target.call(name, call)
+        assert self.target.wait(lambda: ticket.reply is not None, PATIENCE_S), call
+        return ticket.reply
+
+    def streams(self, name, call):
+        try:
+            ticket = self.target.call(name, call)
+            return not self.target.wait(lambda: ticket.reply is not None, SETTLE_S)
+        except TargetError:
+            return UNSUPPORTED
+
+    def inject(self, fault):
+        steps = fault_steps(fault, self.cluster.names)
+        for step in steps:
+            self._run(step)
+        if not steps:
+            self.target.fault_table.inject(fault)
+
+    def repair(self, family, server):
+        self._run(repair_step(Repair(family, server)))
+
+    def clear_faults(self):
+        self.cluster.clear_faults()
+
+    def _run(self, step):
+        ((verb, value),) = step.items()
+        getattr(self.cluster, verb)(value)
+
+
+class Fixture(Adapter):
+    def __init__(self, cluster):
+        super().__init__(cluster, cluster._controller._target)
+
+    def sleep(self, seconds):
+        time.sleep(seconds)
+
+    def send(self, name, call):
+        with self._response(name, call) as response:
+            return Reply(response.status, response.read(), outcome_of(response.status, response.headers[OUTCOME]))
+
+    def streams(self, name, call):
+        with self._response(name, call) as response:
+            return response.status == 200 and response.chunked
+
+    @contextmanager
+    def _response(self, name, call):
+        address = self.cluster.http_address(name).removeprefix("http://")
+        with closing(HTTPConnection(address, timeout=PATIENCE_S)) as connection:
+            connection.request(call.method, call.target, call.body)
+            with connection.getresponse() as response:
+                yield response
+
+    def inject(self, fault):
+        """Use `inject` if its arguments can describe exactly this fault. Raises ClusterError if it's unsupported."""
+        if fault.name in NAMED_FAULTS and (isinstance(fault, ServerFault) or fault.parameters()):
+            server = getattr(fault, "server", "")
+            arguments = {parameter.key: getattr(fault, name) for name, parameter in fault.parameters().items()}
+            assert self.cluster.inject(fault.name, server, **arguments) == server
+        else:
+            self.cluster._inject(fault)
+
+    def repair(self, family, server):
+        cluster = self.cluster
+        methods = {
+            Outage: lambda: cluster.restart(server),
+            Pause: lambda: cluster.resume(server),
+            DiskFault: lambda: cluster.disk(server, repair=True),
+            Cut: cluster.heal,
+        }
+        methods.get(family, cluster.clear_faults)()
+
+    def clear_faults(self):
+        try:
+            self.cluster.clear_faults()
+        except ClusterError as error:
+            if "failed to start" not in str(error):  # The suite observes that the server is down.
+                raise
+
+
+class LiveFixture(Fixture):
+    is_live = True
+
+    def __init__(self, cluster):
+        super().__init__(cluster)
+        cluster._faults.fault_state.counts_effects = True
