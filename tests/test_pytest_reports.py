@@ -35,7 +35,8 @@ def test_scenario_files_run_only_if_selected(pytester):
     files = {"good": "put: 1", "bad": "check: {voters: 9}", "vacuous": "heal: all"}
     pytester.makefile(".yaml", **{f"cases/{name}": SCENARIO % step for name, step in files.items()}, other="a: b")
     assert run_with_plugins(pytester, PLUGIN).ret == pytest.ExitCode.NO_TESTS_COLLECTED
-    pytester.makeini("[pytest]\nraftsim_scenarios = cases/*.yaml\nraftsim_scenario_seeds = 2")
+    pytester.mkdir("unit")
+    pytester.makeini("[pytest]\ntestpaths = unit\nraftsim_scenarios = cases/*.yaml\nraftsim_scenario_seeds = 2")
     result = run_with_plugins(pytester, PLUGIN)
     result.assert_outcomes(passed=2, failed=4)
     result.stdout.fnmatch_lines(["FAIL  *bad.yaml:4: *", "To replay: raftsim run *bad.yaml* -seed=1", "VACUOUS  *"])

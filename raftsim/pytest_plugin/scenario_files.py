@@ -26,6 +26,9 @@ def pytest_sessionstart(session: pytest.Session) -> None:
         if not matches:
             raise pytest.UsageError(f"raftsim_scenarios: {pattern!r} matches no scenario file in {config.rootpath}")
         files |= matches
+    if files and not config.option.file_or_dir and config.invocation_params.dir == config.rootpath:
+        searched = [Path(argument).resolve() for argument in config.args]  # `testpaths` may leave the files out.
+        config.args += [str(file) for file in sorted(files) if not any(map(file.is_relative_to, searched))]
 
 
 def pytest_collect_file(file_path: Path, parent: pytest.Collector) -> pytest.Collector | None:

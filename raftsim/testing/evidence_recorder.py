@@ -50,6 +50,14 @@ class EvidenceRecorder:
         self._required_checks: dict[Action, str] = {}
         context.on_attempt = self._add_request
 
+    @contextmanager
+    def attributing_to(self, source: str) -> Iterator[None]:
+        outer, self.source = self.source, source
+        try:
+            yield
+        finally:
+            self.source = outer
+
     def _add_request(self, name: str, result: str, reason: str) -> None:
         self.evidence.actions[Action(self.source, REQUEST, name)].add(result, reason)
 

@@ -20,22 +20,30 @@ def is_called_by_hypothesis(value: object) -> bool:
 
 
 def rule_functions(machine: RuleBasedStateMachine) -> list[Function]:
-    """Return the functions of the rules, except for `@initialize` rules."""
-    return [rule.function for rule in machine.rules]
+    """Return the functions of the rules and invariants, except for `@initialize` rules."""
+    return [rule.function for rule in _rules_and_invariants(machine)]
+
+
+def _rules_and_invariants(machine: Any) -> list[Any]:
+    groups = machine.rules, machine.invariants  # These are methods in older versions of Hypothesis.
+    return [rule for group in groups for rule in (group() if callable(group) else group)]
 
 
 def observe_rules(machine: RuleBasedStateMachine, around: Around) -> None:
-    """Run each rule inside `around(machine, function)`. Classes and instances share their rules."""
-    for rule in (*machine.rules, *machine._initialize_rules_to_run):
+    """Run each rule and invariant inside `around(machine, function)`. Classes and instances share their rules."""
+    for rule in (*_rules_and_invariants(machine), *machine._initialize_rules_to_run):
         if not hasattr(rule.function, _IS_OBSERVED):
-            rule.function = _observed(rule.function, around)
+            has_target = bool(getattr(rule, "targets", ()))
+            object.__setattr__(rule, "function", _observed(rule.function, around, has_target=has_target))
 
 
-def _observed(function: Function, around: Around) -> Function:
+def _observed(function: Function, around: Around, *, has_target: bool) -> Function:
     @wraps(function)
     def run(machine: RuleBasedStateMachine, /, **arguments: Any) -> Any:
         with around(machine, function):
-            return function(machine, **arguments)
+            result = function(machine, **arguments)
+        # Hypothesis rejects an unused result, but a rule may end with `return self.cluster.pause("leader")`.
+        return None if isinstance(result, str | tuple) and not has_target else result
 
     setattr(run, _IS_OBSERVED, True)
     return run

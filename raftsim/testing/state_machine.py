@@ -115,7 +115,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
         cluster = start_example(choices, _head_of(cls), cls.machine, cls.mutant, cls.__name__)
         cluster._expression = f"state.cluster_for({', '.join(f'{key}={value}' for key, value in choices.items())})"
         recorder = cluster._recorder
-        recorder.source = BUILT_IN
+        recorder.source = "teardown"  # Everything else runs inside a rule.
         recorder.require_check(*_FINAL_CHECKS, "call super().teardown()")
         recorder.evidence.rule_runs.update({rule.__name__: 0 for rule in rule_functions(self) if _is_users(rule)})
         recorder.evidence.ignored_settings.update(_ignored_settings(cls))
@@ -128,7 +128,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
         cluster.wait_for_leader(within="60s")
         if not type(self).machine:
             cluster.check({"fresh_write": True})
-        with _running(self, self.set_up):
+        with cluster._recorder.attributing_to("set_up"):
             self.set_up()
 
     @rule(step=fault_steps())
@@ -175,8 +175,9 @@ class ClusterStateMachine(RuleBasedStateMachine):
             return
         try:
             if sys.exception() is self._outer_error:
+                self.cluster._recorder.source = BUILT_IN
                 self.cluster.repair()
-                with _running(self, self.check_final_state):
+                with self.cluster._recorder.attributing_to("check_final_state"):
                     self.check_final_state()
                 # The step is impossible if no command was acknowledged.
                 self._coverage.add_example(is_idle=not self.cluster.try_step({"verify": True}))
@@ -233,17 +234,14 @@ def _is_users(function: Function) -> bool:
 
 @contextmanager
 def _running(test: object, function: Function) -> Iterator[None]:
-    """Attribute the block's requests and faults to a rule or a hook. A mixin's rule may also run in other tests."""
+    """Attribute the block's requests and faults to a rule. A mixin's rule may also run in other tests."""
     if isinstance(test, ClusterStateMachine):
         test._later_initializers.release()
-    if not isinstance(test, ClusterStateMachine) or not hasattr(test, "cluster") or not _is_users(function):
+    if not isinstance(test, ClusterStateMachine) or not hasattr(test, "cluster"):
         yield
         return
     recorder, name = test.cluster._recorder, function.__name__
     if name in recorder.evidence.rule_runs:
         recorder.evidence.rule_runs[name] += 1
-    recorder.source = name
-    try:
+    with recorder.attributing_to(name if _is_users(function) else BUILT_IN):
         yield
-    finally:
-        recorder.source = BUILT_IN

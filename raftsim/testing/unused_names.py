@@ -65,6 +65,8 @@ def _names_read(classes: Iterable[type]) -> set[str]:
                     pass
                 case ast.Attribute(attr="settings", value=owner) if ast.unparse(owner) not in ("self", "cls"):
                     pass
+                case ast.Attribute(value=ast.Attribute(attr="cluster") | ast.Name(id="cluster")):
+                    pass
                 case ast.Attribute(attr=name, ctx=ast.Load()) | ast.Name(id=name, ctx=ast.Load()):
                     names.add(name)
     return names

@@ -21,7 +21,8 @@ def test_fault_returns_its_server(cluster, fault):
 
 def test_faults_with_parameters_and_repairs_return_their_servers(cluster):
     assert cluster.disk({"node": "n1", "slow": 2}) == cluster.clock({"node": "n1", "rate": 2}) == "n1"
-    assert cluster.pause("n2") == cluster.resume("all") == "n2"
+    assert cluster.pause("n2") == cluster.resume("n2") == "n2"
+    assert isinstance(cluster.isolate("minority"), tuple)
     assert cluster.kill("all") == cluster.restart("all") == ("n1", "n2", "n3")
     assert cluster.heal() is None
 

@@ -7,7 +7,7 @@ from hypothesis import Phase, assume, given, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import Bundle, invariant, precondition, rule
 
-from raftsim.scenario import Ended
+from raftsim.scenario import Ended, RequestFailed
 from raftsim.testing import ClusterSettings, ClusterStateMachine, VacuousTestWarning, clusters
 from raftsim.testing.evidence_totals import collecting
 
@@ -128,6 +128,9 @@ def test_rules_that_never_run_get_warnings():
         ({"settings": ClusterSettings(loss="1%")}, "Assign it to cluster_settings"),
         ({"cluster_settings": {"loss": "1%"}}, "isn't a ClusterSettings"),
         ({"place_order": lambda self: self.cluster.write("a", "b")}, "add @rule()"),
+        ({"write": lambda self: self.cluster.write("a", "b")}, "add @rule()"),
+        ({"holds": precondition(lambda _: False)(invariant()(lambda _: None))}, "never ran"),
+        ({"holds": invariant()(lambda self: self.cluster.attempt({"remove": "follower:3"}))}, "never succeeded"),
         ({"check_final_state": lambda _: (yield)}, "never runs"),
         ({"teardown": lambda _: None}, "call super().teardown()"),
         ({"head": {"cluster": {"nodes": 5}}}, "nodes has no effect"),
@@ -152,7 +155,7 @@ def test_names_that_the_test_uses_get_no_warning():
             self.cluster.run(self.heartbeat)
             return self.cluster.leader
 
-    assert run(Helpful)[0].startswith("4 examples; wait: ")
+    assert run(Helpful)[0] == "4 examples; has_a_leader: 12 runs; wait: 8 runs"
 
 
 @pytest.mark.parametrize(
@@ -219,3 +222,19 @@ def test_strategy_warns_if_nothing_checks_its_expect():
 
     with pytest.warns(VacuousTestWarning, match="call check_expectations"), collecting():
         check()
+
+
+def test_rule_may_return_the_result_of_a_fault():
+    class Restarts(Quiet):
+        @rule()
+        def bounce(self):
+            return self.cluster.restart(self.cluster.kill("n1"))
+
+    assert run(Restarts)[1].startswith("faults: 8 crash")
+
+
+def test_cluster_with_a_mutant_raises_the_public_exception():
+    test = with_rule(lambda _: None, mutant="half-is-enough")
+    cluster = test().cluster_for(seed=0, nodes=3, snapshot_threshold=2)
+    with pytest.raises(RequestFailed):
+        cluster.write("a:", "b").unwrap()

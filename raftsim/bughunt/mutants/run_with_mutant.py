@@ -2,7 +2,7 @@
 
 The copy's modules have distinct names (such as "raftsim_1.raft.raft"), define their own classes, and import only each
 other. A bug in the copy therefore can't affect the real package, and the real code doesn't need any switches for bugs.
-Only `virtual` is shared, because it patches the whole process.
+Only `virtual` is shared, because it patches the whole process, and `base.errors`, because programs catch those.
 """
 
 from __future__ import annotations
@@ -87,7 +87,7 @@ def _renamed(code: CodeType, root: str) -> CodeType:
 
 def _is_copied(name: str) -> bool:
     root, *submodules = name.split(".")
-    return root == PACKAGE and submodules[:1] != ["virtual"]
+    return root == PACKAGE and submodules[:1] != ["virtual"] and submodules != ["base", "errors"]
 
 
 class MutatedPackage:

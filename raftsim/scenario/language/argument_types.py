@@ -14,7 +14,7 @@ Servers: TypeAlias = str | Sequence["Servers"] | AbstractSet[str] | Mapping[str,
 """A selector, such as `"n1"`, `"leader"`, `["n1", "n2"]`, or `{"zone": "eu"}`."""
 
 Selected: TypeAlias = Any
-"""The name of the server that a step acted on, or a tuple of names if there were several."""
+"""The name of the server that a step acted on, or a tuple of names if it selected a group."""
 
 
 class SelectorStep(Protocol):
