@@ -54,11 +54,12 @@ class LaterInitializers:
 
     def __init__(self, machine: RuleBasedStateMachine, first: str) -> None:
         self._due = machine._initialize_rules_to_run
+        self._first = first
         self._held = []
         if due := [rule for rule in self._due if rule.function.__name__ == first]:
             self._held = [rule for rule in self._due if rule not in due]
             self._due[:] = due
 
-    def release(self) -> None:
-        self._due += self._held
-        self._held = []
+    def note_start(self, function: Function) -> None:
+        if function.__name__ == self._first:
+            self._due += self._held

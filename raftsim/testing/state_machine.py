@@ -236,7 +236,7 @@ def _is_users(function: Function) -> bool:
 def _running(test: object, function: Function) -> Iterator[None]:
     """Attribute the block's requests and faults to a rule. A mixin's rule may also run in other tests."""
     if isinstance(test, ClusterStateMachine):
-        test._later_initializers.release()
+        test._later_initializers.note_start(function)
     if not isinstance(test, ClusterStateMachine) or not hasattr(test, "cluster"):
         yield
         return

@@ -153,6 +153,10 @@ class Accounts(ClusterStateMachine):
         self.cluster.write(name, "line 1\nline 2").unwrap()
         return name
 
+    @invariant(check_during_init=True)
+    def starts_with_set_up(self):
+        assert hasattr(self, "cluster") == hasattr(self, "deposits")
+
     @rule(account=accounts)
     def deposit(self, account):
         self.deposits.append((self.cluster.write(account, "1").kind, self.cluster.now))
