@@ -259,7 +259,8 @@ async def bootstrap(operator: Operator) -> None:
     await start_empty_cluster(operator)
     setup = operator.deployment.setup
     joins = len(operator.deployment.members) - 1 if setup.bootstrap == BY_HAND else 0  # Each waits for a lookup.
-    async with operator.promptly("bootstrapping", extra_s=joins * setup.lookup_s):
+    restarts = 0 if setup.join_limit == "none" else len(operator.deployment.members)  # So does a server that gave up.
+    async with operator.promptly("bootstrapping", extra_s=(joins + restarts) * setup.lookup_s):
         await operator.wait_for_leader()
 
 

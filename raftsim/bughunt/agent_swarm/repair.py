@@ -116,7 +116,9 @@ async def find_health_problem(operator: Operator) -> str:
         if problem := await _find_server_problem(operator, name):
             return problem
     reply = await operator.request("GET", HEALTH)
-    return "" if reply.status == 200 else f"autopilot's health check {describe(reply)}"
+    if reply.status != 200:
+        return f"autopilot's health check {describe(reply)}"
+    return _find_missing_vote(operator)  # Autopilot may have removed a voter during these requests.
 
 
 def _find_missing_vote(operator: Operator) -> str:

@@ -90,6 +90,11 @@ def _check_stays_out(
     back = next((other for other in later if server.id in other.config.members()), None)
     if back is None or any(request.may_add(server, back) for request in requests):
         return
+    if (
+        back.committed_at <= removal.settled_at
+        and server.id not in version.ledger.at(removal.settled_at).config.members()
+    ):
+        return  # The request was for a later removal, such as a retry after a rollback.
     leader, proposed_at = _proposal(truth, version)
     start = min(removal.call.sent_at, proposed_at) - _RECONNECT_S
     end = max(proposed_at, removal.call.sent_at + CONTACT_GAP_S)  # This requires contact after the request.
