@@ -95,7 +95,9 @@ def _committed_immutable(whole: Whole) -> Iterator[bool]:
                 continue  # entries that were not durable yet may be lost
             held = 0
             while held < min(new.committed, len(old.log)) and old.log[held] == whole.committed[held]:
-                if held >= new.known_committed and new.term < whole.committed_in[held]:
+                is_replaced = held < len(new.log) and new.log[held] != old.log[held]
+                term = max(new.earlier_term, new.log[held].term) if is_replaced else new.term
+                if held >= new.known_committed and term < whole.committed_in[held]:
                     break  # the server may still follow a leader that's older than the commit
                 held += 1
             yield new.log[:held] == old.log[:held]
@@ -167,6 +169,7 @@ class Moment:
     committed: int
     term: int
     known_committed: int  # the server's own commit index
+    earlier_term: int  # the term that it had written before this write
 
 
 @dataclass(slots=True)
@@ -245,9 +248,10 @@ class Whole:
         server.voted[server.life, hard[0]].append(hard[1])
         if hard[1] is not None:
             server.promised[hard[0]].add(hard[1])
-        self._remember(server)
+        self._remember(server, hard[0])
 
     def _write(self, _: str, server: ServerHistory, write: Any) -> None:
+        earlier_term = server.hard[0]
         if write.hard is not None:
             server.hard = (write.hard.term, write.hard.vote)
             server.terms[server.life].append(write.hard.term)
@@ -257,7 +261,7 @@ class Whole:
             if write.first_index > len(server.log) + 1:
                 self.at_once.add("ordering")
             server.log[write.first_index - 1 :] = write.entries
-            self._remember(server)
+            self._remember(server, earlier_term)
             self._goes_by_the_last(server)
         server.pending.append(write)
 
@@ -376,11 +380,13 @@ class Whole:
 
     # questions
 
-    def _remember(self, server: ServerHistory) -> None:
+    def _remember(self, server: ServerHistory, earlier_term: int) -> None:
         leads = max(server.terms[server.life]) if server.role == LEADER else 0
         term = max([server.hard[0], *server.terms[server.life]])
         commit = max(server.commits[server.life], default=index_of(server.snapshot))
-        server.moments.append(Moment(server.life, leads, [*server.log], len(self.committed), term, commit))
+        server.moments.append(
+            Moment(server.life, leads, [*server.log], len(self.committed), term, commit, earlier_term)
+        )
 
     def _may_stand(self, name: str, server: ServerHistory) -> bool:
         """Whether it has a vote in the last committed configuration of its log, or in a later one."""

@@ -31,6 +31,9 @@ class FakeData:
         self.compacted: list[int] = []
         self.error: Exception | None = None
 
+    def read_peer_protocols(self) -> dict[str, int]:
+        return {}
+
     def append(self, writes: Sequence[Write]) -> None:
         self.batches.append([write.seq for write in writes])
         assert self.may_finish.acquire(timeout=BOUND_S)
