@@ -194,6 +194,7 @@ def test_every_named_setting_reaches_the_cluster():
 
 
 @pytest.mark.parametrize("tier", ["protocol", "agent"])
+@pytest.mark.hypothesis
 def test_summary_counts_what_happened_in_complete_examples(tier):
     @settings(**SHORT | {"max_examples": 2}, deadline=None)
     @given(clusters(nodes=3, tier=tier, cluster={"snapshot": {"threshold": 2}}), st.booleans())
@@ -214,6 +215,7 @@ def test_summary_counts_what_happened_in_complete_examples(tier):
     assert re.match(r"faults: 2 crash; 4 elections, 2 removals, [1-9]\d* snapshots", faults)
 
 
+@pytest.mark.hypothesis
 def test_strategy_warns_if_nothing_checks_its_expect():
     @settings(**SHORT, deadline=None)
     @given(clusters(expect={"voters": 99}))
