@@ -16,11 +16,11 @@ from typing import Final
 from benchmarks.options import count, duration, parser, run, sizes
 from benchmarks.report import Cells, Row, progress, publish
 from benchmarks.systems import BenchmarkError
-from raftsim.bughunt.swarm.cluster_queries import settled
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import settled
 
 DELAYS_MS: Final = (0.1, 1.0, 10.0, 25.0, 40.0, 75.0, 100.0, 150.0)
 JITTER: Final = 0.05  # each message's delay varies by this fraction in either direction

@@ -10,8 +10,7 @@ from typing import get_type_hints
 import pytest
 
 from raftsim.bughunt.shrink import run_candidate
-from raftsim.bughunt.swarm import fault_menu, final_repair
-from raftsim.bughunt.swarm.fault_menu import draw_server_fault
+from raftsim.bughunt.swarm import final_repair
 from raftsim.faults.catalog import DISK_FAULTS, FAULTS, SERVER_FAULTS, STEP_FAULTS
 from raftsim.faults.fault import Needs
 from raftsim.faults.kinds.clocks import SkewClock
@@ -27,6 +26,8 @@ from raftsim.scenario.live.live_faults import LiveFaults
 from raftsim.scenario.runner import run_simulated
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
+from raftsim.storm import fault_menu
+from raftsim.storm.fault_menu import draw_server_fault
 
 NAMES = ("n1", "n2", "n3")
 IN_STEPS = [*STEP_FAULTS.values(), *DISK_FAULTS.values()]

@@ -12,7 +12,6 @@ import pytest
 
 from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.ops.why import status_reasons
 from raftsim.raft.config import Change, of, simple
@@ -26,6 +25,7 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import LAGGING, NOT_A_VOTER, OK, REFUSED, TIMED_OUT, UNKNOWN, TransferLeadership
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, leading, members
 from raftsim.trace.events import MEMORY
 from tests.ops.why.simulated import diagnosed
 from tests.raft.harness import Host, Time, command, log_of

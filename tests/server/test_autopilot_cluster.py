@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.ops.why import status_reasons
@@ -17,6 +16,7 @@ from raftsim.server.autopilot import CHECK_INTERVAL_S
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command, Query, ReadStatus, TransferLeadership
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, leading, members
 from raftsim.trace.events import REQUEST, Event
 from tests.sim.scenes import change, followers, voters
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.raft.config import Server, of
 from raftsim.server.failure_detector import PING_INTERVAL_S, SILENCE_S, FailureDetector
@@ -13,6 +12,7 @@ from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.requests import LAST_VOTER, OK, REFUSED, AnnounceLeave, ForceLeave, Join, Outcome, RemovePeer
 from raftsim.server.roster import LEAVING, PRUNED, Roster
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, leading, members
 from tests.server.harness import Station
 
 BOUND_S = SILENCE_S + 2 * PING_INTERVAL_S

@@ -3,7 +3,6 @@
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import converged, leading
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.raft.messages import Append, AppendReply, Vote, VoteReply
 from raftsim.raft.roles import LEADER, LEARNER, REMOVE, VOTER
@@ -13,6 +12,7 @@ from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import LAGGING, OK, REFUSED, ChangeMembership, Join, Outcome, RemovePeer
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, leading
 from raftsim.trace.events import ROLLBACK
 from tests.server.harness import acknowledge, confirm, depose, leader_of_three
 from tests.sim.scenes import change, changes, followers

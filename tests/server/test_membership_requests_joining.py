@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.raft.roles import LEARNER, REMOVE
 from raftsim.server.failure_detector import PING_INTERVAL_S, SILENCE_S
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import INVALID, NO_LEADER, OK, REFUSED, ChangeMembership, Join, RemovePeer
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, leading, members
 from tests.sim.scenes import follower
 
 SOON_S = SILENCE_S + 3 * PING_INTERVAL_S

@@ -5,11 +5,11 @@ import pytest
 from raftsim.bughunt.mutants.reproducer_functions.membership import stall_during_a_removal, transfer_during_a_removal
 from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import members
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.http.outcome_errors import failure_response
 from raftsim.server.requests import NOT_FOUND, OK, REFUSED, UNKNOWN, RemovePeer
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import members
 
 
 def cluster_of_three(seed=0):

@@ -8,7 +8,6 @@ from random import Random
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
-from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.machine.sessions import UNKNOWN_SESSION, register_command, session_command
 from raftsim.machine.variable_commands import put_command
@@ -18,6 +17,7 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Command, Query, ReadState
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, leading, members
 from tests.sim.scenes import change
 
 KEYS = 40

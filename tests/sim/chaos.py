@@ -8,13 +8,13 @@ from random import Random
 
 from raftsim.bughunt.swarm.blocks import find_block
 from raftsim.bughunt.swarm.client_requests import get, index_of, put
-from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
 from raftsim.bughunt.swarm.final_repair import recover, repair
 from raftsim.bughunt.swarm.plan_generator import GAPS_S, generate
-from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.bughunt.swarm.storm import BURST, Storm
 from raftsim.server.requests import Outcome, Request
 from raftsim.sim.server_config import Observer
+from raftsim.storm.cluster_queries import all_voters_have_their_disks
+from raftsim.storm.run_setup import Setup
 from raftsim.trace.events import Event
 from tests.check.slow_invariants import SlowInvariants
 

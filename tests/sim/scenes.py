@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.raft.roles import FOLLOWER, LEARNER, REMOVE, VOTER
 from raftsim.server.requests import OK, ChangeMembership, Outcome
 from raftsim.sim.disk import RECORDS, DiskModel, Form
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import leading
 
 
 def changes(world: World, **ops: str) -> ChangeMembership:

@@ -10,7 +10,6 @@ from typing import Final
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put
-from raftsim.bughunt.swarm.cluster_queries import converged, members
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.check.violation import InvariantViolated
 from raftsim.raft.output import Chunk
@@ -25,6 +24,7 @@ from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.simulated_files import SimFile
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, members
 from tests.sim.scenes import changes
 
 # A run of 200 operations, and the same run again with power loss at any byte of a server's file operations.

@@ -11,12 +11,12 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.server.faults.delays import Exponential, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import leading
 from raftsim.trace.events import ROLE, Event
 
 NETWORKS = [

@@ -8,7 +8,6 @@ from itertools import count
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
-from raftsim.bughunt.swarm.cluster_queries import converged, leading, settled
 from raftsim.raft.messages import Append, Install
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel, size_of
@@ -16,6 +15,7 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, TransferLeadership
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, leading, settled
 from raftsim.trace.events import SEND
 
 MBIT = 125_000

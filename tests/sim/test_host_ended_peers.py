@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.node import Node
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import leading
 
 SOON_S = 0.3  # less than the shortest election timeout
 

@@ -9,11 +9,11 @@ import pytest
 
 from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected
 from raftsim.raft.roles import LEADER, LEARNER, REMOVE, VOTER
 from raftsim.server.requests import OK, TransferLeadership
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import leading
 from tests.sim.leases import DRIFT, LEASES, cut_off, reads_until
 from tests.sim.scenes import change, changes
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put
-from raftsim.bughunt.swarm.cluster_queries import converged, members
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.check.violation import InvariantViolated
 from raftsim.raft.output import RoleChanged
@@ -15,6 +14,7 @@ from raftsim.server.faults.delays import Exponential
 from raftsim.server.faults.link_model import CUT, Link, NetworkModel
 from raftsim.server.requests import LINK_LOST, REFUSED, UNKNOWN, UNREACHABLE, Outcome, RemovePeer
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, members
 from raftsim.trace.events import ROLE, Event
 
 

@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put
-from raftsim.bughunt.swarm.cluster_queries import converged, members
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import LAGGING, OK, REFUSED, TransferLeadership
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, members
 from raftsim.trace.events import RESTORE, SNAPSHOT, Event
 from tests.sim.scenes import change, change_by_a_deposed_leader, joint_halves_apart, voters
 

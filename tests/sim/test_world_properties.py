@@ -19,7 +19,6 @@ from hypothesis.stateful import (
 )
 
 from raftsim.bughunt.swarm.client_requests import get, put
-from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, wipeable
 from raftsim.bughunt.swarm.final_repair import clear_faults, elected, heal_and_verify
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
@@ -30,6 +29,7 @@ from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLe
 from raftsim.sim.disk import BYTES, FORMS, DiskModel, Form
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import all_voters_have_their_disks, wipeable
 from raftsim.trace.events import COMMIT, CRASH, SNAPSHOT, WRITE, Event
 
 NAMES = ("n1", "n2", "n3", "n4")

@@ -5,13 +5,13 @@ from __future__ import annotations
 import pytest
 
 from raftsim.bughunt.swarm.client_requests import get, put
-from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
 from raftsim.bughunt.swarm.final_repair import converge
 from raftsim.server.cluster_id import legacy_cluster_id
 from raftsim.server.requests import OK, REFUSED, Join, Outcome
 from raftsim.sim import world as world_module
 from raftsim.sim.disk import FORMS, DiskModel, Form
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import all_voters_have_their_disks
 
 
 def value_of(outcome: Outcome) -> str:

@@ -9,11 +9,11 @@ from random import Random
 from typing import Any, Final
 
 from raftsim.bughunt.agent_swarm.actions import Choices, draw
-from raftsim.bughunt.swarm.setup_generator import SLOTS_S
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.keyed_random import SLOT_S
+from raftsim.storm.setup_generator import SLOTS_S
 
 # How the servers find each other (see "Initial servers" in docs/reference/configuration.md)
 RETRY_JOIN: Final = "retry_join"  # bootstrap_expect, and every server in retry_join

@@ -7,7 +7,7 @@
 - `run_candidate.py`: runs one candidate and compares its failure with the original, using `fault_meter.py`
 - `shrunk_file.py`: writes the result
 - `plan_shrinker.py`: the search for the plans of any tier, or of the grader. `shrink_swarm.py` runs the swarm's.
-- `plan_to_scenario.py`: converts a shrunk plan to a scenario, using `swarm_recording.py` and `scenario_head.py`
+- `plan_to_scenario.py`: converts a shrunk plan to a scenario, using `swarm_recording.py`
 - `inevitable.py`: finds the last point at which the failure could be avoided, using `branched_run.py`
 
 If the failure is one of the scenario's own assertions, a candidate must have the same faults as the original run and be

@@ -6,12 +6,12 @@ from typing import Any, Final
 
 from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.bughunt.plans.run_plan import RunPlan
-from raftsim.bughunt.shrink.scenario_head import scenario_head
 from raftsim.bughunt.swarm.swarm_run import Execution
 from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.links import LinkChange
 from raftsim.faults.table import Repair
 from raftsim.scenario.language.write_faults import fault_steps, repair_step
+from raftsim.scenario.language.write_setup import scenario_head
 from raftsim.scenario.language.yaml_output import Document, Step, duration
 from raftsim.scenario.model.operator_calls import CHANGES
 from raftsim.server.requests import ChangeMembership, Command, Query, Relay, TransferLeadership

@@ -1,22 +1,19 @@
 """The swarm: randomized runs in which a seed determines everything from the cluster size to the last fault.
 
 - `swarm_run.py`: executes a plan, and returns its verdict
-- `run_setup.py` and `plan_actions.py`: what a plan can contain, which `plan_validation.py` checks
-- `plan_generator.py`: generates a seed's plan, using `setup_generator.py`, `fault_mix.py`, and `fault_menu.py`
+- `plan_actions.py`: what a plan can contain, which `plan_validation.py` checks
+- `plan_generator.py`: generates a seed's plan, using `raftsim.storm`
 - `storm.py`: runs the steps of the storm
 - `closing_phases.py`: runs the steps that follow it, and repairs the cluster
 - `lock_clients.py`, `backups.py`, and `autopilot_checks.py`: locks, restores, and autopilot, with their checks
-- `rules.py`: checks for the causes of failures, in `election_rules.py`, `leader_rules.py`, and `storage_rules.py`
 - `losses.py`: permanent crashes and lost disks, and how many of them the cluster must tolerate
 - `change_faults.py`: faults in the middle of a membership change
-- `change_history.py`: when each membership change started, and whether its leader abandoned it
-- `confirmations.py`: which voters replied to the leader after a membership change was requested
 - `blocks.py`: whether a membership change has blocked the cluster, and whether the leader could have avoided that
 - `final_repair.py`: the state that the cluster must reach after the faults
 - `slow_network.py`: a failover on a slow network
 - `slow_catch_up.py`: a follower that fetches a large state over a slow link
 - `stale_data.py`: a restart with data from an earlier cluster
 - `divergent_logs.py`: a deposed leader that returns with conflicting entries
-- `cluster_queries.py` and `client_requests.py`: the queries and requests that the other modules share
+- `client_requests.py`: the requests that the other modules share
 - `coverage.py`: counts the rare events in a run
 """

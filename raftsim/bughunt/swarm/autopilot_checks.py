@@ -7,10 +7,8 @@ from collections.abc import Collection
 from math import inf
 from typing import Final
 
-from raftsim.bughunt.swarm.cluster_queries import leading, members, raft_of, settled
 from raftsim.bughunt.swarm.coverage import AUTOPILOT_PROMOTED, AUTOPILOT_REMOVED
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, SERVICE, STUCK_S, converge, elected, require
-from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.check.violation import Violation
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig, set_command
 from raftsim.raft.config import Config
@@ -20,6 +18,8 @@ from raftsim.server.failure_detector import ALIVE, PING_INTERVAL_S, SILENCE_S
 from raftsim.server.membership_planner import DEAD
 from raftsim.server.requests import OK, ChangeMembership, Command
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import leading, members, raft_of, settled
+from raftsim.storm.run_setup import Setup
 from raftsim.trace.events import AUTOPILOT_CHANGE, CONFIG, DELIVER, REQUEST, SEND, Event
 
 QUORUM_MARGIN: Final = "quorum margin"  # autopilot only removes dead servers, and keeps at least min_quorum voters

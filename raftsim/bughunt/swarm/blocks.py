@@ -15,12 +15,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from math import inf
 
-from raftsim.bughunt.swarm.change_history import expected_state
-from raftsim.bughunt.swarm.cluster_queries import raft_of
-from raftsim.bughunt.swarm.losses import Losses, has_quorum
+from raftsim.bughunt.swarm.losses import Losses
 from raftsim.check.reference_log import ReferenceLog
 from raftsim.raft.raft import Raft
 from raftsim.sim.world import World
+from raftsim.storm.change_history import expected_state
+from raftsim.storm.cluster_queries import has_quorum, raft_of
 
 
 @dataclass(frozen=True, slots=True)

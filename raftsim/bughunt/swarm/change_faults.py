@@ -6,9 +6,7 @@ from collections.abc import Callable, Sequence
 from random import Random
 from typing import Final
 
-from raftsim.bughunt.swarm.change_history import expected_state
 from raftsim.bughunt.swarm.client_requests import read, write
-from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, converged, leading, raft_of, settled
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, ELECT_S, SERVICE, STUCK_S, clear_faults, require
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.check.violation import Violation
@@ -22,6 +20,8 @@ from raftsim.server.faults.message_match import Match
 from raftsim.server.requests import NOT_FOUND, ChangeMembership, Outcome, RemovePeer, Request, TransferLeadership
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
+from raftsim.storm.change_history import expected_state
+from raftsim.storm.cluster_queries import all_voters_have_their_disks, converged, leading, raft_of, settled
 
 TRIES: Final = 9  # maximum attempts to choose a set of disks that excludes the leader's
 ROUNDS: Final = 10  # number of heartbeat intervals during which a follower rejects every Append

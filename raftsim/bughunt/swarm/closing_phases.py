@@ -11,12 +11,11 @@ from raftsim.bughunt.swarm import client_requests, final_repair
 from raftsim.bughunt.swarm.autopilot_checks import AutopilotChecks, require_member_statuses
 from raftsim.bughunt.swarm.blocks import Block, find_block, holds_committed_log
 from raftsim.bughunt.swarm.change_faults import ChangeFaults
-from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks
 from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_CATCH_UP, SLOW_FAILOVER
 from raftsim.bughunt.swarm.divergent_logs import diverge_logs
 from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.plan_actions import CHANGE_FAULTS, CLOSING_ACTIONS, STAY_BROKEN
-from raftsim.bughunt.swarm.slow_catch_up import allows_large_values, catch_up_on_slow_link
+from raftsim.bughunt.swarm.slow_catch_up import catch_up_on_slow_link
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.bughunt.swarm.stale_data import restart_with_stale_data
 from raftsim.bughunt.swarm.storm import Storm
@@ -26,6 +25,7 @@ from raftsim.faults.kinds.links import CutLinks, Isolate
 from raftsim.faults.kinds.processes import Crash, Pause
 from raftsim.faults.partition_shapes import links_around
 from raftsim.server.requests import TransferLeadership
+from raftsim.storm.cluster_queries import all_voters_have_their_disks
 
 REGAIN_VOTE_S: Final = 10.0  # time limit for a server that lost its disk to regain its vote
 
@@ -72,7 +72,7 @@ class ClosingPhases:
             seen[SLOW_FAILOVER] += 1
             final_repair.converge(world, unavailable)
             fail_over_on_slow_network(world, setup.settings, rng, unavailable)
-        rng = self._random_for("slow_catch_up") if world.samples is None and allows_large_values(setup) else None
+        rng = self._random_for("slow_catch_up") if world.samples is None and setup.allows_large_values else None
         if rng and catch_up_on_slow_link(world, setup, rng, unavailable):
             seen[SLOW_CATCH_UP] += 1
         # The stale data of a cluster's only initial server would itself be a working cluster.

@@ -8,14 +8,13 @@ from typing import Final
 
 from raftsim.bughunt.swarm.change_faults import start_change
 from raftsim.bughunt.swarm.client_requests import write
-from raftsim.bughunt.swarm.cluster_queries import leading, settled
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, STUCK_S, converge, require
-from raftsim.bughunt.swarm.losses import has_quorum
 from raftsim.faults.kinds.links import Cut, Isolate
 from raftsim.faults.kinds.processes import Crash, Outage
 from raftsim.raft.roles import LEARNER
 from raftsim.server.requests import ChangeMembership
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import has_quorum, leading, settled
 
 LOST_WRITES: Final = (3, 50, 50)
 COMMITTED_WRITES: Final = (0, 20, 35, 35)

@@ -9,14 +9,14 @@ from collections.abc import Collection
 from typing import Final
 
 from raftsim.bughunt.swarm.client_requests import get, index_of, put, read, write
-from raftsim.bughunt.swarm.cluster_queries import converged, leading, members, settled
-from raftsim.bughunt.swarm.fault_menu import repair_drawn_faults
 from raftsim.check.violation import InvariantViolated, Violation
 from raftsim.faults.kinds.links import Cut
 from raftsim.faults.kinds.processes import Outage, Pause, Stop, Wipe
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import BUSY, OK, REFUSED, Command, Outcome, Query
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, leading, members, settled
+from raftsim.storm.fault_menu import repair_drawn_faults
 
 # Scripts import `get`, `put`, `leading`, and `members` from here, along with `elected`.
 __all__ = ["elected", "get", "leading", "members", "put"]

@@ -12,18 +12,12 @@ from collections.abc import Collection, Sequence
 from math import inf
 from random import Random
 
-from raftsim.bughunt.swarm.change_history import ChangeHistory, expected_state
-from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, raft_of
 from raftsim.faults.kinds.disks import CorruptLog
 from raftsim.faults.kinds.processes import Crash, Outage, Wipe
 from raftsim.raft.config import Config
-from raftsim.raft.quorum import vote_result
 from raftsim.sim.world import World
-
-
-def has_quorum(config: Config, ids: Collection[str]) -> bool:
-    """Return whether the servers with these IDs form a quorum of `config`."""
-    return vote_result(config.voters, config.outgoing, dict.fromkeys(ids, True)) == "won"
+from raftsim.storm.change_history import ChangeHistory, expected_state
+from raftsim.storm.cluster_queries import all_voters_have_their_disks, has_quorum, raft_of
 
 
 class Losses:

@@ -2,26 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from functools import partial
 from random import Random
 from typing import Any, Final
 
 from raftsim.base.tiers import PROTOCOL
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
-from raftsim.bughunt.swarm.fault_menu import draw_server_fault, fault_arguments
-from raftsim.bughunt.swarm.fault_mix import FaultMix
 from raftsim.bughunt.swarm.plan_actions import CHANGE_FAULTS
-from raftsim.bughunt.swarm.run_setup import MAX_SERVERS
-from raftsim.bughunt.swarm.setup_generator import COMMAND_LIMIT_BYTES, generate_setup
-from raftsim.bughunt.swarm.slow_catch_up import allows_large_values
-from raftsim.raft.roles import LEADER, LEARNER, REMOVE, VOTER
-from raftsim.sim.disk import RECORDS
+from raftsim.raft.roles import LEADER
+from raftsim.storm.fault_mix import FaultMix
+from raftsim.storm.rounds import GAPS_S, Rounds
+from raftsim.storm.setup_generator import generate_setup
 
-GAPS_S: Final = (0.001, 0.01, 0.1, 0.4)  # between rounds
 DEATHS: Final = (0, 1, 1, 2)  # how many servers crash permanently in a run with membership changes
-OPS: Final = (VOTER, VOTER, LEARNER, REMOVE)
-REPAIR_PROBABILITY: Final = 0.15
 SLOW_FAILOVER_SHARE: Final = 0.5
 STALE_DATA_SHARE: Final = 0.2
 DIVERGENCE_SHARE: Final = 0.5
@@ -41,9 +33,9 @@ class _Generator:
         self._mix = FaultMix.draw(seed)
         self.setup = generate_setup(seed, self._mix)
         self.steps: list[Step] = []
-        self._settings = self.setup.settings
         self._rng = Random(f"{seed}/steps")
-        self._names = [f"n{number + 1}" for number in range(self.setup.servers)]
+        names = [f"n{number + 1}" for number in range(self.setup.servers)]
+        self._rounds = Rounds(self._rng, self._mix, self.setup, names)
         self._now = 0.0
 
     def add_storm(self, storm_s: float) -> None:
@@ -55,9 +47,8 @@ class _Generator:
             if death_times and now >= death_times[0]:
                 del death_times[0]
                 self._add("kill_permanently")
-            self._break_or_repair()
-            self._add_other_faults()
-            self._add_requests()
+            for action, arguments in self._rounds.draw():
+                self._add(action, **arguments)
 
     def add_closing_steps(self, storm_s: float) -> None:
         self._now = storm_s
@@ -70,13 +61,13 @@ class _Generator:
         elif self._mix.wipe:
             self._add("lose_disks_in_change")
         if max_broken:
-            broken = self._rng.sample(self._names, self._rng.randint(1, max_broken))
+            broken = self._rng.sample(self._rounds.names, self._rng.randint(1, max_broken))
             if self._chance(0.5):  # Losing the leader matters most.
                 broken[0] = LEADER
             self._add("stay_broken", servers=broken)
         if self._chance(SLOW_FAILOVER_SHARE):
             self._add("slow_failover")
-        if allows_large_values(self.setup):
+        if self.setup.allows_large_values:
             self._add("slow_catch_up")
         if not max_broken:
             if self._chance(STALE_DATA_SHARE):
@@ -87,118 +78,8 @@ class _Generator:
             if not self.setup.check_quorum:
                 self._add("lose_majority")
 
-    def _break_or_repair(self) -> None:
-        """Either repair the cluster or inject at most one fault."""
-        mix, server = self._mix, self._server()
-        choices: list[tuple[float, Callable[[], None]]] = [
-            (REPAIR_PROBABILITY, partial(self._add, "repair")),
-            (mix.crash, partial(self._crash, "crash", server=server)),
-            (mix.cut, partial(self._cut_links, server)),
-            (mix.pause, partial(self._add, "pause", server=server)),
-            (mix.change, partial(self._change, server)),
-            (mix.transfer, partial(self._transfer, server)),
-            (mix.wipe, self._lose_disks),
-        ]
-        roll = self._rng.random()
-        for probability, add in choices:
-            if roll < probability:
-                add()
-                return
-            roll -= probability
-
-    def _add_other_faults(self) -> None:
-        rng = self._rng
-        if self._chance(self._mix.disk_fault):
-            fault = draw_server_fault(rng, self._server(), has_files=self.setup.disk_form != RECORDS)
-            self._add("inject", **fault_arguments(fault))
-        if self.setup.clock_drift and self._chance(0.1):
-            self._add("clock", server=self._server(), drift_share=rng.choice([0, 1, rng.random()]))
-        if self._chance(self._mix.leader_fault):
-            rng.choice([self._clog_leader, self._isolate_leader])()
-
-    def _add_requests(self) -> None:
-        rng = self._rng
-        if self._chance(self._mix.burst):
-            self._add("burst", server=self._server())
-        if self._chance(0.02):
-            self._add("write", server=self._server(), size=COMMAND_LIMIT_BYTES)
-        if self._chance(self._mix.lock):
-            for_s = rng.choice([0.01, 0.1, 0.5, 0.5, 3, 25])
-            self._add("lock", server=self._server(), for_s=for_s, release=self._chance(0.9))
-        if self._chance(self._mix.restore):
-            self._add(rng.choice(["save", "restore"]), server=self._server())
-
-    def _crash(self, action: str, **arguments: Any) -> None:
-        if self._chance(self._mix.windows):
-            arguments["down_s"] = self._settings.election_timeout_min_s * self._rng.uniform(0.5, 2)
-        self._add(action, **arguments)
-
-    def _cut_links(self, server: str) -> None:
-        match self._rng.randrange(4):
-            case 0:
-                self._add("isolate", server=server)
-            case 1:
-                self._add("refuse", server=server)
-            case 2:
-                self._add("isolate", server=server, peer=self._server())
-            case _:
-                self._add("cut", server=server, peer=self._server())
-
-    def _change(self, server: str) -> None:
-        """Request one to three membership changes together. Changing more than one vote requires joint consensus."""
-        rng, names = self._rng, self._names
-        self._maybe_interrupt_change()
-        if len(names) < MAX_SERVERS and self._chance(0.3):
-            names.append(f"n{len(names) + 1}")
-            self._add("add", name=names[-1])
-            self._add("change", server=server, changes={names[-1]: LEARNER})
-            return
-        count = min(rng.choice([1, 1, 2, 3]), len(names))
-        changes = {name: rng.choice(OPS) for name in rng.sample(names, count)}
-        if list(changes.values()) != [REMOVE]:
-            self._add("change", server=server, changes=changes)
-            return
-        (peer,) = changes
-        if self._chance(0.5):  # a script that retries too early
-            self._add("remove", server=server, peer=peer, retry_s=rng.uniform(0, self._settings.election_timeout_min_s))
-        else:
-            self._add("remove", server=server, peer=peer)
-
-    def _lose_disks(self) -> None:
-        self._maybe_interrupt_change()
-        self._add("lose_disks")
-
-    def _maybe_interrupt_change(self) -> None:
-        if self._chance(self._mix.leader_fault):
-            self._crash("crash_on_change", after_s=self._rng.uniform(0, self._settings.election_timeout_max_s / 10))
-
-    def _transfer(self, server: str) -> None:
-        if peer := self._rng.choice(["", *self._names]):
-            self._add("transfer", server=server, peer=peer)
-        else:
-            self._add("transfer", server=server)
-
-    def _clog_leader(self) -> None:
-        """Delay the messages on one of the leader's links, possibly until a later term."""
-        server, peer = self._rng.sample([LEADER, self._server()], 2)
-        for_s = self._settings.election_timeout_max_s * self._rng.uniform(0.2, 3)
-        self._add("clog", server=server, peer=peer, for_s=for_s)
-
-    def _isolate_leader(self) -> None:
-        """Isolate the leader, possibly during a transfer or a membership change."""
-        roll = self._rng.random()
-        if roll < 0.4:
-            self._add("transfer", server=LEADER)
-        elif roll < 0.7 and self._mix.change:
-            self._change(LEADER)
-        self._add("isolate_and_read", server=LEADER, after_s=self._rng.uniform(0, 0.02))
-
-    def _server(self) -> str:
-        return self._rng.choice(self._names)
-
     def _chance(self, probability: float) -> bool:
         return self._rng.random() < probability
 
     def _add(self, action: str, **arguments: Any) -> None:
-        rounded = {key: round(value, 4) if isinstance(value, float) else value for key, value in arguments.items()}
-        self.steps.append(Step(len(self.steps) + 1, self._now, action, rounded))
+        self.steps.append(Step(len(self.steps) + 1, self._now, action, arguments))

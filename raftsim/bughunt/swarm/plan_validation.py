@@ -6,7 +6,6 @@ from collections.abc import Collection, Mapping
 from typing import Any, Final
 
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
-from raftsim.bughunt.swarm.fault_menu import DRAWN_FAULTS, FOREVER
 from raftsim.bughunt.swarm.plan_actions import (
     ACTIONS,
     AFTER_FULL_RECOVERY,
@@ -15,10 +14,11 @@ from raftsim.bughunt.swarm.plan_actions import (
     OPTIONAL_ARGUMENTS,
     STAY_BROKEN,
 )
-from raftsim.bughunt.swarm.run_setup import DELAYS, MAX_SERVERS, Setup
 from raftsim.faults.parameters import Choice, Duration, Integer, Number, Parameter
 from raftsim.raft.roles import LEADER, LEARNER, REMOVE, VOTER
 from raftsim.sim.disk import FORMS, RECORDS
+from raftsim.storm.fault_menu import DRAWN_FAULTS, FOREVER
+from raftsim.storm.run_setup import DELAYS, MAX_SERVERS, Setup
 
 _LONGEST_S: Final = 3600
 _LARGEST: Final = 1 << 30

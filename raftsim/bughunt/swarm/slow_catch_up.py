@@ -7,10 +7,7 @@ from random import Random
 from typing import Final
 
 from raftsim.bughunt.swarm import client_requests
-from raftsim.bughunt.swarm.cluster_queries import converged, leading, members
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, SERVICE, converge, require
-from raftsim.bughunt.swarm.losses import has_quorum
-from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.faults.kinds.links import ChangeLinks, LinkChange
 from raftsim.faults.kinds.processes import Crash, Outage, Stop
 from raftsim.raft.log import size_of
@@ -18,23 +15,16 @@ from raftsim.server.faults import link_model
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.requests import OK
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged, has_quorum, leading, members
+from raftsim.storm.run_setup import LARGE_VALUE_BYTES, Setup
 from raftsim.trace.events import SEND, Event
 
 # (values, bytes per value). The largest values take longer than an election timeout to cross the slower links.
-STATES: Final = ((40, 2_000), (12, 20_000), (3, 60_000), (10, 60_000))
+STATES: Final = ((40, 2_000), (12, 20_000), (3, LARGE_VALUE_BYTES), (10, LARGE_VALUE_BYTES))
 # The slowest link spends a tenth of its bandwidth on ordinary and urgent heartbeats.
 BYTES_PER_HEARTBEAT: Final = (1_300, 5_000, 20_000)
 DELAYS: Final = (0.002, 0.1)  # one-way delays, as fractions of the minimum election timeout
-MIN_CHUNK_BYTES: Final = 10_000  # Smaller chunks would take too long to simulate.
 TRAFFIC_FACTOR: Final = 1.2
-
-
-def allows_large_values(setup: Setup) -> bool:
-    """Return whether the run's limits leave room for the values in STATES."""
-    node_settings = setup.node_settings
-    max_write_bytes = min(node_settings.max_command_bytes, setup.settings.max_uncommitted_bytes)
-    fits = max_write_bytes >= 2 * max(size for _, size in STATES)
-    return fits and node_settings.snapshot_chunk_bytes >= MIN_CHUNK_BYTES
 
 
 def catch_up_on_slow_link(world: World, setup: Setup, rng: Random, broken: Collection[str]) -> bool:

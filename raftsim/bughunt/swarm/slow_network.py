@@ -6,14 +6,13 @@ from collections.abc import Collection
 from random import Random
 from typing import Final
 
-from raftsim.bughunt.swarm.cluster_queries import leading, members
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, require
-from raftsim.bughunt.swarm.losses import has_quorum
 from raftsim.faults.kinds.processes import Crash, Outage
 from raftsim.raft.settings import Settings
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import has_quorum, leading, members
 
 DELAYS: Final = (0.05, 0.15, 0.25)  # one-way delays, as fractions of the minimum election timeout
 JITTERS: Final = (0.05, 0.5)  # as fractions of the delay

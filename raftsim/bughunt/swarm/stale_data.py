@@ -6,7 +6,7 @@ from collections.abc import Collection
 from random import Random
 from typing import Final
 
-from raftsim.bughunt.swarm import cluster_queries, final_repair
+from raftsim.bughunt.swarm import final_repair
 from raftsim.bughunt.swarm.client_requests import read, write
 from raftsim.bughunt.swarm.final_repair import require
 from raftsim.bughunt.swarm.losses import Losses
@@ -14,6 +14,7 @@ from raftsim.faults.kinds.processes import Outage, Wipe
 from raftsim.server.requests import OK, Request, TransferLeadership
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
+from raftsim.storm import cluster_queries
 
 ROUNDS: Final = 10  # rounds of requests while the stale server is up
 KEY: Final = "stale"

@@ -12,11 +12,9 @@ from raftsim.bughunt.swarm.backups import Backups
 from raftsim.bughunt.swarm.change_faults import remove_peer
 from raftsim.bughunt.swarm.client_requests import read, write
 from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, TORN, Coverage
-from raftsim.bughunt.swarm.fault_menu import RefuseConnections, build_fault, repair_drawn_faults
 from raftsim.bughunt.swarm.lock_clients import LockClients
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.bughunt.swarm.plan_actions import STORM_ACTIONS
-from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.faults.kinds.clocks import SkewClock
 from raftsim.faults.kinds.links import ClogLinks, Cut, CutLinks, Isolate
 from raftsim.faults.kinds.processes import Crash, Outage, Pause
@@ -28,6 +26,8 @@ from raftsim.server.requests import ChangeMembership, TransferLeadership
 from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
+from raftsim.storm.fault_menu import RefuseConnections, build_fault, repair_drawn_faults
+from raftsim.storm.run_setup import Setup
 from raftsim.trace.events import CONFIG, Event
 
 # Size of a burst of requests to one server, which makes an isolated leader append entries that never commit.

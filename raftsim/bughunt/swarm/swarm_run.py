@@ -19,14 +19,9 @@ from raftsim.bughunt.swarm import client_requests, final_repair
 from raftsim.bughunt.swarm.backups import without_restored_values
 from raftsim.bughunt.swarm.closing_phases import ClosingPhases
 from raftsim.bughunt.swarm.coverage import FACTS
-from raftsim.bughunt.swarm.election_rules import ElectionRules
-from raftsim.bughunt.swarm.fault_mix import FaultMix
 from raftsim.bughunt.swarm.final_repair import require
-from raftsim.bughunt.swarm.leader_rules import LeaderRules
 from raftsim.bughunt.swarm.plan_generator import generate
 from raftsim.bughunt.swarm.plan_validation import validate
-from raftsim.bughunt.swarm.run_setup import Setup
-from raftsim.bughunt.swarm.storage_rules import StorageRules
 from raftsim.bughunt.swarm.storm import Storm
 from raftsim.check import UNKNOWN, Map, linearizable
 from raftsim.check.client_history.client_guarantees import LINEARIZABILITY, exactly_once, freshness, lost_writes
@@ -36,6 +31,11 @@ from raftsim.server.requests import OK
 from raftsim.sim.clients import Clients
 from raftsim.sim.server_config import Observer
 from raftsim.sim.workload import ITEM
+from raftsim.storm.election_rules import ElectionRules
+from raftsim.storm.fault_mix import FaultMix
+from raftsim.storm.leader_rules import LeaderRules
+from raftsim.storm.run_setup import Setup
+from raftsim.storm.storage_rules import StorageRules
 from raftsim.trace.event_json import plain
 from raftsim.trace.events import Event
 from raftsim.trace.file import Header, TraceWriter

@@ -5,12 +5,12 @@ from collections import Counter
 import pytest
 
 from raftsim.bughunt.swarm.autopilot_checks import AutopilotChecks
-from raftsim.bughunt.swarm.cluster_queries import members
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.check.violation import InvariantViolated
 from raftsim.server.autopilot import Autopilot
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import members
+from raftsim.storm.run_setup import Setup
 from tests.sim.scenes import followers
 
 

@@ -7,9 +7,6 @@ import pytest
 from raftsim.bughunt.swarm import closing_phases, swarm_run
 from raftsim.bughunt.swarm.blocks import Block, find_block
 from raftsim.bughunt.swarm.change_faults import start_change
-from raftsim.bughunt.swarm.change_history import expected_state
-from raftsim.bughunt.swarm.cluster_queries import converged
-from raftsim.bughunt.swarm.fault_mix import FaultMix
 from raftsim.bughunt.swarm.final_repair import elected, repair
 from raftsim.bughunt.swarm.losses import Losses
 from raftsim.bughunt.sweep import sweep_output
@@ -21,6 +18,9 @@ from raftsim.raft.roles import REMOVE
 from raftsim.raft.settings import Settings
 from raftsim.server.requests import RemovePeer, TransferLeadership
 from raftsim.sim.world import World
+from raftsim.storm.change_history import expected_state
+from raftsim.storm.cluster_queries import converged
+from raftsim.storm.fault_mix import FaultMix
 from tests.sim.scenes import changes, followers
 
 

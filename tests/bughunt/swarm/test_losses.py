@@ -6,7 +6,6 @@ import pytest
 
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
 from raftsim.bughunt.swarm.change_faults import start_change
-from raftsim.bughunt.swarm.cluster_queries import all_voters_have_their_disks, converged
 from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, KILLED_PERMANENTLY, VOTE_RESTORED
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.bughunt.swarm.losses import Losses
@@ -14,6 +13,7 @@ from raftsim.bughunt.swarm.swarm_run import execute, run
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.server.requests import OK
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import all_voters_have_their_disks, converged
 from tests.sim.scenes import change, changes, followers
 
 TIMEOUT_S = 1.0

@@ -7,10 +7,10 @@ from random import Random
 import pytest
 
 from raftsim.bughunt.swarm.plan_actions import ACTIONS
-from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.bughunt.swarm.swarm_run import execute, generate, validate
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
+from raftsim.storm.run_setup import Setup
 
 SETUP_KEYS = {field.name for field in fields(Setup)}
 

@@ -8,11 +8,11 @@ from random import Random
 import pytest
 
 from raftsim.bughunt.swarm.final_repair import elected
-from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.bughunt.swarm.slow_catch_up import catch_up_on_slow_link
 from raftsim.check.violation import InvariantViolated
 from raftsim.server.requests import OK, RemovePeer
 from raftsim.sim.world import World
+from raftsim.storm.run_setup import Setup
 from tests.sim.scenes import followers
 
 SETUP = Setup(snapshot_threshold_entries=10, trailing_entries=0)

@@ -6,7 +6,6 @@ from typing import Final
 
 from raftsim.bughunt.swarm.autopilot_checks import QUORUM_MARGIN
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import elected, require
 from raftsim.machine.autopilot_config import AutopilotConfig, set_command
 from raftsim.raft.settings import Settings
@@ -15,6 +14,7 @@ from raftsim.server.autopilot import CHECK_INTERVAL_S
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import leading
 
 _AUTOPILOT_ON: Final = NodeSettings(autopilot=True, dead_after_s=5.0)
 _REMOVAL_DELAY_S: Final = (

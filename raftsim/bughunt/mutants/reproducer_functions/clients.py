@@ -7,7 +7,6 @@ from typing import Any
 
 from raftsim.bughunt.mutants.reproducer_functions.cluster_setup import write
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import converged
 from raftsim.bughunt.swarm.final_repair import elected, heal_and_verify
 from raftsim.check import Map
 from raftsim.check.client_history.client_guarantees import exactly_once
@@ -19,6 +18,7 @@ from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import OK, Command, Query
 from raftsim.sim.workload import Mix, Script
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged
 
 FREQUENT_SNAPSHOTS = NodeSettings(snapshot_threshold_entries=10, trailing_entries=0)
 

@@ -6,7 +6,6 @@ from typing import Final
 
 from raftsim.bughunt.swarm.change_faults import remove_peer, start_change
 from raftsim.bughunt.swarm.client_requests import put
-from raftsim.bughunt.swarm.cluster_queries import leading
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, converge, elected, require
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.raft.settings import Settings
@@ -17,6 +16,7 @@ from raftsim.server.requests import OK, ChangeMembership, RemovePeer, TransferLe
 from raftsim.sim.network import Hold
 from raftsim.sim.simulation import PendingOutcome
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import leading
 
 RECOVERY_DEADLINE_S: Final = 20.0
 

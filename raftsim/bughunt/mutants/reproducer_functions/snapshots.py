@@ -11,11 +11,11 @@ from raftsim.bughunt.mutants.reproducer_functions.cluster_setup import (
     store_of,
     write,
 )
-from raftsim.bughunt.swarm.cluster_queries import converged
 from raftsim.bughunt.swarm.final_repair import CONVERGENCE, heal_and_verify, require
 from raftsim.server.faults.message_match import Match
 from raftsim.server.node_settings import NodeSettings
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import converged
 
 
 def newer_snapshot_corrupted(seed: int) -> None:

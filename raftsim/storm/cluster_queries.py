@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from raftsim.raft.config import Config
+from raftsim.raft.quorum import vote_result
 from raftsim.raft.raft import Raft
 from raftsim.sim.world import World
 
@@ -11,6 +13,11 @@ from raftsim.sim.world import World
 def raft_of(world: World, name: str) -> Raft | None:
     node = world.hosts[name].node
     return node.raft if node is not None else None
+
+
+def has_quorum(config: Config, ids: Collection[str]) -> bool:
+    """Return whether the servers with these IDs form a quorum of `config`."""
+    return vote_result(config.voters, config.outgoing, dict.fromkeys(ids, True)) == "won"
 
 
 def wipeable(world: World) -> bool:

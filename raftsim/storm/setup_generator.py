@@ -6,10 +6,9 @@ from dataclasses import replace
 from random import Random
 from typing import Final
 
-from raftsim.bughunt.swarm.fault_mix import FaultMix
-from raftsim.bughunt.swarm.run_setup import DELAYS, Setup
-from raftsim.bughunt.swarm.slow_catch_up import allows_large_values
 from raftsim.sim.disk import FORMS
+from raftsim.storm.fault_mix import FaultMix
+from raftsim.storm.run_setup import DELAYS, Setup
 
 SIZES: Final = (1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 5, 6, 7)
 # Short slots lose and reorder single messages. Long slots lose them in bursts, and their runs are easier to shrink.
@@ -97,7 +96,7 @@ def _with_node_settings(setup: Setup, rng: Random) -> Setup:
         snapshot_chunk_bytes=rng.choice([50, 150, 10_000]),
         apply_batch_entries=rng.choice([1, 1000]),
     )
-    return setup if allows_large_values(setup) else replace(setup, max_command_bytes=COMMAND_LIMIT_BYTES)
+    return setup if setup.allows_large_values else replace(setup, max_command_bytes=COMMAND_LIMIT_BYTES)
 
 
 def _with_autopilot(setup: Setup, rng: Random) -> Setup:

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from math import inf
 
-from raftsim.bughunt.swarm.confirmations import Confirmations
 from raftsim.check.expected_state import LEADER, ExpectedState
 from raftsim.check.reference_log import ReferenceLog
 from raftsim.raft.config import Config
 from raftsim.raft.messages import TimeoutNow
 from raftsim.sim.world import World
+from raftsim.storm.confirmations import Confirmations
 from raftsim.trace.events import CONFIG, ROLE, SEND, START, Event
 
 

@@ -24,6 +24,8 @@ DELAYS: Final[Mapping[str, Delay]] = {
     "jittery": Exponential(0.005),
     "congested": Exponential(0.05),
 }
+LARGE_VALUE_BYTES: Final = 60_000
+_LARGE_CHUNK_BYTES: Final = 10_000  # With smaller chunks, large values would take too long to simulate.
 _QUEUED_HEARTBEATS: Final = 20  # the longest queue on a limited link, in heartbeat intervals
 _OPEN_LOOP_RATE: Final = 6  # Open-loop clients keep sending during an outage, which is slow to simulate.
 
@@ -99,6 +101,12 @@ class Setup:
         Without pre-vote, it can still cause an election through a member that has just restarted.
         """
         return self.settings.stickiness and (self.pre_vote or self.check_quorum)
+
+    @property
+    def allows_large_values(self) -> bool:
+        """Whether the limits leave room for values of `LARGE_VALUE_BYTES`."""
+        fits = min(self.max_command_bytes, self.max_uncommitted_bytes) >= 2 * LARGE_VALUE_BYTES
+        return fits and self.snapshot_chunk_bytes >= _LARGE_CHUNK_BYTES
 
     @property
     def settings(self) -> Settings:

@@ -6,10 +6,10 @@ from collections import defaultdict, deque
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.bughunt.swarm.rules import ROUNDING_S, Rules
 from raftsim.raft.messages import Append, Install, Vote, VoteReply
 from raftsim.raft.roles import CANDIDATE, FOLLOWER, LEADER, PRE_CANDIDATE
 from raftsim.sim.world import World
+from raftsim.storm.rules import ROUNDING_S, Rules
 from raftsim.trace.events import DELIVER, ROLE, SEND, START, Event
 
 ELECTION_RULES: Final = "election rules"

@@ -5,13 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from raftsim.bughunt.swarm.rules import Rules
 from raftsim.raft.log import Log, SnapshotMeta
 from raftsim.raft.messages import Install, InstallReply
 from raftsim.raft.progress import Progress
 from raftsim.server.storage.errors import StorageError
 from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.world import World
+from raftsim.storm.rules import Rules
 from raftsim.trace.events import DELIVER, RESTORE, SEND, START, Event
 
 STORAGE_RULES: Final = "storage rules"

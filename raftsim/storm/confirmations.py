@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import dataclass
 
-from raftsim.bughunt.swarm.cluster_queries import raft_of
 from raftsim.raft.config import Config
 from raftsim.raft.messages import AppendReply, InstallReply
 from raftsim.server.requests import ChangeMembership, Join, RemovePeer
 from raftsim.sim.world import World
+from raftsim.storm.cluster_queries import raft_of
 from raftsim.trace.events import DELIVER, OUTCOME, REQUEST, START, Event
 
 

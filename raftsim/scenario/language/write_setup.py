@@ -5,12 +5,12 @@ from __future__ import annotations
 from math import inf
 from typing import Any
 
-from raftsim.bughunt.swarm.run_setup import Setup
 from raftsim.scenario.language.read_settings import SETTINGS
 from raftsim.scenario.language.yaml_output import Document, duration
 from raftsim.server.faults.delays import Delay, Exponential, Normal, Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.disk import DiskModel
+from raftsim.storm.run_setup import Setup
 
 
 def scenario_head(setup: Setup) -> Document:

@@ -7,13 +7,13 @@ from dataclasses import dataclass
 from math import inf
 from typing import Final
 
-from raftsim.bughunt.swarm.change_history import ChangeHistory
-from raftsim.bughunt.swarm.losses import has_quorum
-from raftsim.bughunt.swarm.rules import ROUNDING_S, Rules
 from raftsim.raft.messages import Append, AppendReply, Install, InstallReply, TimeoutNow
 from raftsim.raft.raft import Raft
 from raftsim.raft.roles import LEADER
 from raftsim.sim.world import World
+from raftsim.storm.change_history import ChangeHistory
+from raftsim.storm.cluster_queries import has_quorum
+from raftsim.storm.rules import ROUNDING_S, Rules
 from raftsim.trace.events import CONFIG, DELIVER, OUTCOME, READ, REQUEST, ROLE, SEND, Event
 
 LEADER_RULES: Final = "leader rules"
