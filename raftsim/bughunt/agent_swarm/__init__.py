@@ -3,8 +3,7 @@
 - `agent_run.py`: executes a plan, from the first start to the verdict
 - `planning.py`: generates and validates plans
 - `cluster_setup.py`: the settings and lasting conditions of a run
-- `actions.py`: declares an action along with the values of its parameters
-- `storm_faults.py`: the faults
+- `storm_faults.py`: the faults, including those of the catalog
 - `procedures.py`: the operator's procedures, and ordinary mistakes in them
 - `drills.py`: what a healthy cluster must get through without losing its quorum
 - `degraded.py`: the drill that operates a cluster during a lasting fault

@@ -8,7 +8,7 @@ from math import inf
 from random import Random
 from typing import Any, Final
 
-from raftsim.bughunt.agent_swarm.actions import Choices, draw
+from raftsim.bughunt.plans.arguments import Choices, draw
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.sim.disk import DiskModel

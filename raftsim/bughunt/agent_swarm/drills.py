@@ -10,7 +10,6 @@ from collections.abc import Awaitable, Mapping
 from functools import partial
 from typing import Any, Final
 
-from raftsim.bughunt.agent_swarm.actions import Actions
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, PROMPT_S, Operator
 from raftsim.bughunt.agent_swarm.degraded import LASTING_FAULTS, degraded
 from raftsim.bughunt.agent_swarm.deployment import ONE
@@ -24,6 +23,7 @@ from raftsim.bughunt.agent_swarm.procedures import (
 )
 from raftsim.bughunt.agent_swarm.repair import find_health_problem
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS, cut
+from raftsim.bughunt.plans.actions import Actions
 
 DRILLS: Final[Actions[Awaitable[None]]] = Actions(PROCEDURES)
 CATCH_UP: Final = "catch-up"

@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-import errno
-import os
 from collections.abc import Iterable
 from typing import Final
 
 # Parts of error messages
-DISK_ERROR: Final = os.strerror(errno.EIO)
-DISK_FULL: Final = os.strerror(errno.ENOSPC)
 NEWER_THAN_LEADER: Final = "recovered with peers.json from a server with an older log"
 JOIN_FAILED: Final = ("gave up after", "failed to join the cluster after")
 OLD_DISK: Final = (

@@ -15,11 +15,11 @@ from typing import Any, Final
 from raftsim.agent.peers_json import PEERS_JSON
 from raftsim.agent_sim.disk import SERVER_DIR
 from raftsim.bughunt.agent_swarm import exits
-from raftsim.bughunt.agent_swarm.actions import Actions
 from raftsim.bughunt.agent_swarm.cluster_operator import DRILL, HEALTH, Operator, describe
 from raftsim.bughunt.agent_swarm.cluster_setup import BY_HAND, SOMETIMES
 from raftsim.bughunt.agent_swarm.deployment import ONE
 from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, logs_by_history
+from raftsim.bughunt.plans.actions import Actions
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.network.addresses import RPC_PORT
 

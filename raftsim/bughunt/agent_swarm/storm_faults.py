@@ -1,28 +1,34 @@
-"""The faults of a plan. Each is a generator that injects the fault, yields until its time is up, and then ends it."""
+"""The faults of a plan. Each is a generator that injects the fault, yields until its time is up, and then ends it.
+
+`inject` covers every fault in the catalog that has `draws`. The other actions need an agent, or use values that only
+suit this tier. For example, an agent has more kinds of file operations, and writes more bytes.
+"""
 
 from __future__ import annotations
 
+import os
 import signal
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import ExitStack
 from math import inf
 from random import Random
 from typing import Any, Final
 
 from raftsim.base import system
-from raftsim.bughunt.agent_swarm import exits
-from raftsim.bughunt.agent_swarm.actions import Actions, Choices
 from raftsim.bughunt.agent_swarm.deployment import GROUPS, ONE, Deployment
 from raftsim.bughunt.agent_swarm.file_trap import ERRORS, OTHER_FILES, POWER, FileTrap
+from raftsim.bughunt.plans.actions import Actions
+from raftsim.bughunt.plans.arguments import Choices, Nested, Variants
+from raftsim.bughunt.swarm.fault_parameters import FAULT_PARAMETERS
 from raftsim.faults.fault import Fault
 from raftsim.faults.kinds import clocks, disks, links, processes
 from raftsim.faults.kinds.slow_apply import SlowApply
 from raftsim.faults.partition_shapes import Link, links_around
 from raftsim.server.faults.file_faults import MUTATING
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
+from raftsim.storm.fault_menu import build_fault
 from raftsim.trace import events
 
-FAULTS: Final[Actions[Iterator[None]]] = Actions()
 NOW: Final = "now"
 _TRIGGERS: Final = (events.WRITE, events.WRITE, events.COMMIT, events.READ, events.ROLE, events.CONFIG, events.START)
 # The parameters that every fault has
@@ -31,6 +37,7 @@ TARGET: Final[Choices] = {
     "for_s": (0.01, 0.1, 0.4, 1.0, 1.0, 2.0, 2.0, 4.0, 8.0, 20.0),
     "trigger": (*[NOW] * 9, *_TRIGGERS),
 }
+FAULTS: Final[Actions[Iterator[None]]] = Actions(shared=TARGET)
 
 _PEERS: Final = ("servers", "servers", "clients", "all")
 _DIRECTIONS: Final = ("both", "both", "in", "out")
@@ -39,8 +46,20 @@ _DIRECTIONS: Final = ("both", "both", "in", "out")
 def _during(deployment: Deployment, faults: Iterable[Fault[Any]]) -> Iterator[None]:
     table = deployment.world.faults
     rows = [row for fault in faults if (row := table.try_inject(fault))]
+    for row in rows:
+        if isinstance(row.fault, disks.DiskFault):
+            deployment.disk_errors[row.fault.server].update(map(os.strerror, row.fault.errors))
     yield
+    # Clearing an outage would start its server even if the operator has retired it.
+    table.forget(row for row in rows if isinstance(row.fault, processes.Outage))
     table.clear(rows)
+
+
+# The parameters are nested, because a fault can have its own `for_s`.
+@FAULTS.add(fault=Variants({name: {"parameters": Nested(values)} for name, values in FAULT_PARAMETERS.items()}))
+def inject(deployment: Deployment, names: list[str], fault: str, parameters: Mapping[str, Any]) -> Iterator[None]:
+    yield from _during(deployment, (build_fault(fault, name, parameters) for name in names))
+    deployment.revive(names)
 
 
 # Processes
@@ -212,16 +231,12 @@ def stall_disk(deployment: Deployment, names: list[str]) -> Iterator[None]:
 
 @FAULTS.add(operation=MUTATING)
 def fail_disk(deployment: Deployment, names: list[str], operation: str) -> Iterator[None]:
-    for name in names:
-        deployment.disk_errors[name].add(exits.DISK_ERROR)
     yield from _during(deployment, (disks.FailDisk(name, operation) for name in names))
     deployment.revive(names)
 
 
 @FAULTS.add(free_bytes=(0, 100, 3_000, 30_000))
 def fill_disk(deployment: Deployment, names: list[str], free_bytes: int) -> Iterator[None]:
-    for name in names:
-        deployment.disk_errors[name].add(exits.DISK_FULL)
     yield from _during(deployment, (disks.FillDisk(name, free_bytes) for name in names))
     deployment.revive(names)
 

@@ -1,10 +1,10 @@
 """The swarm: randomized runs in which a seed determines everything from the cluster size to the last fault.
 
 - `swarm_run.py`: executes a plan, and returns its verdict
-- `plan_actions.py`: what a plan can contain, which `plan_validation.py` checks
+- `plan_validation.py`: checks a plan, using `fault_parameters.py` for the catalog's faults
 - `plan_generator.py`: generates a seed's plan, using `raftsim.storm`
-- `storm.py`: runs the steps of the storm
-- `closing_phases.py`: runs the steps that follow it, and repairs the cluster
+- `storm.py`: declares and runs the actions of the storm
+- `closing_phases.py`: declares and runs the actions that follow it, and repairs the cluster
 - `lock_clients.py`, `backups.py`, and `autopilot_checks.py`: locks, restores, and autopilot, with their checks
 - `losses.py`: permanent crashes and lost disks, and how many of them the cluster must tolerate
 - `change_faults.py`: faults in the middle of a membership change

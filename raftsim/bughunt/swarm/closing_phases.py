@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from math import inf
 from random import Random
 from typing import Final
 
+from raftsim.bughunt.plans.actions import Actions
+from raftsim.bughunt.plans.arguments import Accepted
 from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.bughunt.swarm import client_requests, final_repair
 from raftsim.bughunt.swarm.autopilot_checks import AutopilotChecks, require_member_statuses
@@ -14,11 +17,10 @@ from raftsim.bughunt.swarm.change_faults import ChangeFaults
 from raftsim.bughunt.swarm.coverage import KILLED_PERMANENTLY, SLOW_CATCH_UP, SLOW_FAILOVER
 from raftsim.bughunt.swarm.divergent_logs import diverge_logs
 from raftsim.bughunt.swarm.final_repair import require
-from raftsim.bughunt.swarm.plan_actions import CHANGE_FAULTS, CLOSING_ACTIONS, STAY_BROKEN
 from raftsim.bughunt.swarm.slow_catch_up import catch_up_on_slow_link
 from raftsim.bughunt.swarm.slow_network import fail_over_on_slow_network
 from raftsim.bughunt.swarm.stale_data import restart_with_stale_data
-from raftsim.bughunt.swarm.storm import Storm
+from raftsim.bughunt.swarm.storm import SERVER, Storm
 from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.disks import StallDisk
 from raftsim.faults.kinds.links import CutLinks, Isolate
@@ -28,6 +30,17 @@ from raftsim.server.requests import TransferLeadership
 from raftsim.storm.cluster_queries import all_voters_have_their_disks
 
 REGAIN_VOTE_S: Final = 10.0  # time limit for a server that lost its disk to regain its vote
+
+# The closing actions run in the order of their declarations, and take as long as they need.
+CHANGE_FAULTS: Final[Actions[None]] = Actions()
+PARTIAL_RECOVERY: Final[Actions[None]] = Actions()
+AFTER_ANY_RECOVERY: Final[Actions[None]] = Actions()
+AFTER_FULL_RECOVERY: Final[Actions[None]] = Actions()
+
+_SERVERS: Final = Accepted(
+    f"a list of servers ({', '.join(SERVER)})",
+    lambda servers: isinstance(servers, list) and all(server in SERVER for server in servers),
+)
 
 
 class ClosingPhases:
@@ -44,50 +57,93 @@ class ClosingPhases:
         self._autopilot = AutopilotChecks(storm.world, storm.setup, storm.seen) if storm.setup.autopilot else None
 
     def inject_change_faults(self) -> None:
-        for action in CHANGE_FAULTS:
-            if rng := self._random_for(action):
-                faults = self._change_faults(rng)
-                faults.inject(getattr(faults, action))
+        self._run(CHANGE_FAULTS)
         if self._losses.dead:
             self._storm.seen[KILLED_PERMANENTLY] = len(self._losses.dead)
 
     def recover(self) -> Block | None:
         """Repair all surviving servers or a majority, and check that they work. Return any unavoidable block."""
-        if step := self._steps.get(STAY_BROKEN):
-            self.broken = frozenset(filter(None, map(self._storm.resolve, step.arguments["servers"])))
-            if self.broken:
-                self._recover_with_a_majority(self._plan.random_for(step))
-                return None
-        return self._recover_with_all_survivors()
+        self._run(PARTIAL_RECOVERY)
+        return None if self.broken else self._recover_with_all_survivors()
 
     def test_recovered_cluster(self) -> None:
-        world, setup, seen = self._world, self._setup, self._storm.seen
-        unavailable = self.broken.union(self._losses.dead)
         if self._autopilot is not None:
-            self._autopilot.require_finished(unavailable)
+            self._autopilot.require_finished(self._unavailable)
             self._autopilot.disable_cleanup()
-        if setup.pings:
-            require_member_statuses(world, unavailable)
-        if rng := self._random_for("slow_failover"):
-            seen[SLOW_FAILOVER] += 1
-            final_repair.converge(world, unavailable)
-            fail_over_on_slow_network(world, setup.settings, rng, unavailable)
-        rng = self._random_for("slow_catch_up") if world.samples is None and setup.allows_large_values else None
-        if rng and catch_up_on_slow_link(world, setup, rng, unavailable):
-            seen[SLOW_CATCH_UP] += 1
-        # The stale data of a cluster's only initial server would itself be a working cluster.
-        if setup.servers > 1 and (rng := self._random_for("stale_data")):
-            restart_with_stale_data(world, self._losses, rng)
-        if rng := self._random_for("diverge_logs"):
-            diverge_logs(world, rng, self._losses.dead)
-        if rng := self._random_for("reject_appends"):
-            self._change_faults(rng).reject_all_appends()
-        if rng := self._random_for("lose_majority"):
-            self._change_faults(rng).lose_majority()
+        if self._setup.pings:
+            require_member_statuses(self._world, self._unavailable)
+        self._run(AFTER_ANY_RECOVERY)
+        self._run(AFTER_FULL_RECOVERY)
 
-    def _random_for(self, action: str) -> Random | None:
-        """Return the generator of the step with this action, or None if the plan doesn't have one."""
-        return self._plan.random_for(self._steps[action]) if action in self._steps else None
+    # Actions
+
+    @CHANGE_FAULTS.add()
+    def hand_over_twice(self, rng: Random) -> None:
+        faults = self._change_faults(rng)
+        faults.inject(faults.hand_over_twice)
+
+    @CHANGE_FAULTS.add()
+    def lose_disks_in_change(self, rng: Random) -> None:
+        faults = self._change_faults(rng)
+        faults.inject(faults.lose_disks_in_change)
+
+    @CHANGE_FAULTS.add()
+    def remove_healthy_voters(self, rng: Random) -> None:
+        faults = self._change_faults(rng)
+        faults.inject(faults.remove_healthy_voters)
+
+    @CHANGE_FAULTS.add()
+    def leave_one_voter(self, rng: Random) -> None:
+        faults = self._change_faults(rng)
+        faults.inject(faults.leave_one_voter)
+
+    @PARTIAL_RECOVERY.add(servers=_SERVERS)
+    def stay_broken(self, rng: Random, servers: Sequence[str]) -> None:
+        self.broken = frozenset(filter(None, map(self._storm.resolve, servers)))
+        if self.broken:
+            self._recover_with_a_majority(rng)
+
+    @AFTER_ANY_RECOVERY.add()
+    def slow_failover(self, rng: Random) -> None:
+        self._storm.seen[SLOW_FAILOVER] += 1
+        final_repair.converge(self._world, self._unavailable)
+        fail_over_on_slow_network(self._world, self._setup.settings, rng, self._unavailable)
+
+    @AFTER_ANY_RECOVERY.add()
+    def slow_catch_up(self, rng: Random) -> None:
+        is_possible = self._world.samples is None and self._setup.allows_large_values
+        if is_possible and catch_up_on_slow_link(self._world, self._setup, rng, self._unavailable):
+            self._storm.seen[SLOW_CATCH_UP] += 1
+
+    @AFTER_FULL_RECOVERY.add()
+    def stale_data(self, rng: Random) -> None:
+        # The stale data of a cluster's only initial server would itself be a working cluster.
+        if self._setup.servers > 1:
+            restart_with_stale_data(self._world, self._losses, rng)
+
+    @AFTER_FULL_RECOVERY.add()
+    def diverge_logs(self, rng: Random) -> None:
+        diverge_logs(self._world, rng, self._losses.dead)
+
+    @AFTER_FULL_RECOVERY.add()
+    def reject_appends(self, rng: Random) -> None:
+        self._change_faults(rng).reject_all_appends()
+
+    @AFTER_FULL_RECOVERY.add()
+    def lose_majority(self, rng: Random) -> None:
+        self._change_faults(rng).lose_majority()
+
+    # Internals
+
+    def _run(self, actions: Actions[None]) -> None:
+        """Run whichever of these actions the plan has."""
+        for name, action in actions.items():
+            if step := self._steps.get(name):
+                action.run(self, self._plan.random_for(step), **step.arguments)
+
+    @property
+    def _unavailable(self) -> frozenset[str]:
+        return self.broken.union(self._losses.dead)
 
     def _change_faults(self, rng: Random) -> ChangeFaults:
         return ChangeFaults(self._world, self._setup.settings, self._losses, rng)
@@ -152,3 +208,6 @@ class ClosingPhases:
         world, leader = self._world, self._world.leader()
         if leader is not None and rng.random() < 0.5:
             world.submit(leader, TransferLeadership(id=world.ids[min(self.broken)]))
+
+
+CLOSING_ACTIONS: Final = Actions(CHANGE_FAULTS, PARTIAL_RECOVERY, AFTER_ANY_RECOVERY, AFTER_FULL_RECOVERY)

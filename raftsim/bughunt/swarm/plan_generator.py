@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from raftsim.base.tiers import PROTOCOL
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
-from raftsim.bughunt.swarm.plan_actions import CHANGE_FAULTS
+from raftsim.bughunt.swarm.closing_phases import CHANGE_FAULTS
 from raftsim.raft.roles import LEADER
 from raftsim.storm.fault_mix import FaultMix
 from raftsim.storm.rounds import GAPS_S, Rounds

@@ -7,27 +7,29 @@ from functools import partial
 from random import Random
 from typing import Any, Final
 
+from raftsim.bughunt.plans.actions import Actions
+from raftsim.bughunt.plans.arguments import FLAG, SECONDS, Accepted, Variants, integers, numbers
 from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.bughunt.swarm.backups import Backups
 from raftsim.bughunt.swarm.change_faults import remove_peer
 from raftsim.bughunt.swarm.client_requests import read, write
 from raftsim.bughunt.swarm.coverage import CORRUPT_LOG, TORN, Coverage
+from raftsim.bughunt.swarm.fault_parameters import FAULT_PARAMETERS
 from raftsim.bughunt.swarm.lock_clients import LockClients
 from raftsim.bughunt.swarm.losses import Losses
-from raftsim.bughunt.swarm.plan_actions import STORM_ACTIONS
 from raftsim.faults.kinds.clocks import SkewClock
 from raftsim.faults.kinds.links import ClogLinks, Cut, CutLinks, Isolate
 from raftsim.faults.kinds.processes import Crash, Outage, Pause
 from raftsim.faults.partition_shapes import links_around
 from raftsim.machine.base import Machine
 from raftsim.machine.standard import standard_machine
-from raftsim.raft.roles import LEADER
+from raftsim.raft.roles import LEADER, LEARNER, REMOVE, VOTER
 from raftsim.server.requests import ChangeMembership, TransferLeadership
 from raftsim.sim.byte_store import ByteStore
 from raftsim.sim.server_config import Observer
 from raftsim.sim.world import World
 from raftsim.storm.fault_menu import RefuseConnections, build_fault, repair_drawn_faults
-from raftsim.storm.run_setup import Setup
+from raftsim.storm.run_setup import MAX_SERVERS, Setup
 from raftsim.trace.events import CONFIG, Event
 
 # Size of a burst of requests to one server, which makes an isolated leader append entries that never commit.
@@ -35,6 +37,19 @@ BURST: Final = 25
 ISOLATED_READS: Final = 60
 ISOLATED_KEY: Final = "doubt"
 KILL_RETRY_S: Final = 0.1
+
+STORM_ACTIONS: Final[Actions[None]] = Actions()  # These run at their steps' times.
+
+_NAME: Final = tuple(f"n{index + 1}" for index in range(MAX_SERVERS))
+SERVER: Final = (LEADER, *_NAME)
+_FOR_S: Final = numbers(0, 30)
+_CHANGES: Final = Accepted(
+    f"a mapping from servers such as n2 to {VOTER}, {LEARNER}, or {REMOVE}",
+    lambda changes: (
+        isinstance(changes, dict)
+        and all(name in _NAME and change in (VOTER, LEARNER, REMOVE) for name, change in changes.items())
+    ),
+)
 
 
 class Storm:
@@ -85,7 +100,7 @@ class Storm:
             servers = {key: self.resolve(step.arguments[key]) for key in ("server", "peer") if key in step.arguments}
             if all(servers.values()):
                 self._step_random = partial(plan.random_for, step)
-                getattr(self, step.action)(**{**step.arguments, **servers})
+                STORM_ACTIONS[step.action].run(self, **{**step.arguments, **servers})
         self.world.advance(plan.storm_s, None)
         self._is_over = True
 
@@ -97,6 +112,7 @@ class Storm:
 
     # Servers and disks
 
+    @STORM_ACTIONS.add()
     def repair(self) -> None:
         """Clear the faults, but restart only one server."""
         world = self.world
@@ -112,6 +128,7 @@ class Storm:
         for name in world.alive:
             world.faults.repair(Pause, name)
 
+    @STORM_ACTIONS.add(server=SERVER, down_s=SECONDS)
     def crash(self, server: str, down_s: float | None = None) -> None:
         if not self._may_change_state(server) or self.world.faults.try_inject(Crash(server)) is None:
             return
@@ -121,10 +138,12 @@ class Storm:
             self._after(down_s, partial(self._restart, server))
         self._until[server] = self.world.now + down_s
 
+    @STORM_ACTIONS.add(after_s=SECONDS, down_s=SECONDS)
     def crash_on_change(self, after_s: float, down_s: float | None = None) -> None:
         """Kill the next leader that appends a configuration, so that it can't roll the change back."""
         self._crash_on_change = (after_s, down_s)
 
+    @STORM_ACTIONS.add()
     def kill_permanently(self) -> None:
         """Kill a member as soon as the cluster can tolerate losing it."""
         rng = self._step_random()
@@ -137,6 +156,7 @@ class Storm:
 
         attempt()
 
+    @STORM_ACTIONS.add()
     def lose_disks(self) -> None:
         """Wipe some disks, or corrupt their logs at a point where recovery must detect it and refuse to start."""
         rng = self._step_random()
@@ -150,22 +170,27 @@ class Storm:
                 if rng.random() < 0.5:
                     self._restart(name)
 
+    @STORM_ACTIONS.add(server=SERVER)
     def pause(self, server: str) -> None:
         self.world.faults.try_inject(Pause(server))
 
+    @STORM_ACTIONS.add(server=SERVER, fault=Variants(FAULT_PARAMETERS))
     def inject(self, server: str, fault: str, **parameters: Any) -> None:
         self.world.faults.try_inject(build_fault(fault, server, parameters))
 
+    @STORM_ACTIONS.add(server=SERVER, drift_share=numbers(0, 1))
     def clock(self, server: str, drift_share: float) -> None:
         """Change a clock's rate, keeping the drift between any two clocks within the limit that leases assume."""
         self.world.faults.inject_untracked(SkewClock(server, 1.0 + drift_share * self.setup.clock_drift))
 
     # Links
 
+    @STORM_ACTIONS.add(server=SERVER, peer=SERVER)
     def isolate(self, server: str, peer: str = "") -> None:
         world = self.world
         world.faults.inject(CutLinks(frozenset(links_around([server, peer], world.names))) if peer else Isolate(server))
 
+    @STORM_ACTIONS.add(server=SERVER, after_s=SECONDS)
     def isolate_and_read(self, server: str, after_s: float) -> None:
         """Isolate a server and send it many reads, while the others commit writes that it doesn't know about."""
         world, rng = self.world, self._step_random()
@@ -180,53 +205,65 @@ class Storm:
             if number % 4 == 0:
                 self._after(delay_s, partial(write_through, rng.choice(world.names)))
 
+    @STORM_ACTIONS.add(server=SERVER)
     def refuse(self, server: str) -> None:
         self.world.faults.inject(RefuseConnections(server))
         self.isolate(server)  # Only healing a cut reopens the connections.
 
+    @STORM_ACTIONS.add(server=SERVER, peer=SERVER)
     def cut(self, server: str, peer: str) -> None:
         self.world.faults.inject(CutLinks(frozenset([(server, peer)])))
 
+    @STORM_ACTIONS.add(server=SERVER, peer=SERVER, for_s=_FOR_S)
     def clog(self, server: str, peer: str, for_s: float) -> None:
         if server != peer:
             self.world.faults.inject_untracked(ClogLinks(frozenset([(server, peer)]), for_s, may_shorten=True))
 
     # Membership
 
+    @STORM_ACTIONS.add(name=_NAME)
     def add(self, name: str) -> None:
         if name not in self.world.names:
             self.world.add(name)
 
+    @STORM_ACTIONS.add(server=SERVER, changes=_CHANGES)
     def change(self, server: str, changes: Mapping[str, str]) -> None:
         infos = [(op, self.world.hosts[name].info) for name, op in changes.items() if name in self.world.names]
         if infos:
             self.world.submit(server, ChangeMembership(tuple((op, info.id, info.address) for op, info in infos)))
 
+    @STORM_ACTIONS.add(server=SERVER, peer=SERVER, retry_s=SECONDS)
     def remove(self, server: str, peer: str, retry_s: float | None = None) -> None:
         remove_peer(self.world, server, peer)
         if retry_s is not None:
             self._after(retry_s, partial(remove_peer, self.world, server, peer))
 
+    @STORM_ACTIONS.add(server=SERVER, peer=SERVER)
     def transfer(self, server: str, peer: str = "") -> None:
         self.world.submit(server, TransferLeadership(id=self.world.ids.get(peer)))
 
     # Requests. A custom state machine has no locks, and the contents of its snapshots are unknown.
 
+    @STORM_ACTIONS.add(server=SERVER)
     def burst(self, server: str) -> None:
         for number in range(BURST):
             self.world.submit(server, write(self.world, f"burst/{number}", f"{self.world.now}-{number}"))
 
+    @STORM_ACTIONS.add(server=SERVER, size=integers(0, 60_000))
     def write(self, server: str, size: int) -> None:
         self.world.submit(server, write(self.world, "large", "x" * size))
 
+    @STORM_ACTIONS.add(server=SERVER, for_s=_FOR_S, release=FLAG)
     def lock(self, server: str, for_s: float, release: bool) -> None:
         if self.world.samples is None:
             self.locks.hold(server, for_s, self._step_random(), releases=release)
 
+    @STORM_ACTIONS.add(server=SERVER)
     def save(self, server: str) -> None:
         if self.world.samples is None:
             self.backups.save(server)
 
+    @STORM_ACTIONS.add(server=SERVER)
     def restore(self, server: str) -> None:
         self.backups.restore(server, self._step_random())
 

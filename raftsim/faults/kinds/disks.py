@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import errno
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from math import inf
 from random import Random
-from typing import Any, Final, Protocol, Self, TypeVar
+from typing import Any, ClassVar, Final, Protocol, Self, TypeVar
 
 from raftsim.faults.fault import AnyFault, Effect, EffectCount, Needs, ServerFault
 from raftsim.faults.kinds.processes import Wipe
@@ -64,6 +65,7 @@ class DiskFault(ServerFault[_Disks_contra]):
     ended_by = (Wipe,)
     has_step = False
     in_background = False
+    errors: ClassVar[tuple[int, ...]] = ()  # the `errno` values that it causes, for which a server may exit
 
     @classmethod
     def key(cls) -> str:
@@ -147,6 +149,7 @@ class FailDisk(DiskFault[Disks]):
 
     name = "fail"
     needs_files = True
+    errors = (errno.EIO,)
     draws = (lambda _: ("write",), lambda _: ("sync",))
 
     operation: str = field(metadata=parameter(Choice("fail", MUTATING)))
@@ -164,6 +167,7 @@ class FillDisk(_RepeatableDiskFault[Disks]):
 
     name = "fill"
     needs_files = True
+    errors = (errno.ENOSPC,)
     draws = (lambda rng: (rng.randrange(2_000),),)
 
     free_bytes: int = field(metadata=parameter(Integer("fill", 0, MAX_BYTES)))
@@ -178,6 +182,7 @@ class ReadOnlyDisk(DiskFault[Disks]):
 
     name = "read_only"
     needs_files = True
+    errors = (errno.EROFS,)
     draws = (lambda _: (),)
 
     def inject(self, world: Disks, _earlier: Sequence[AnyFault], /) -> Effect:

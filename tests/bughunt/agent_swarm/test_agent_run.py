@@ -7,13 +7,14 @@ import pytest
 
 from raftsim.agent.agent import Agent
 from raftsim.agent.main import SHUTDOWN_TIMED_OUT
-from raftsim.bughunt.agent_swarm import repair
-from raftsim.bughunt.agent_swarm.actions import draw
+from raftsim.bughunt.agent_swarm import excuses, repair
 from raftsim.bughunt.agent_swarm.agent_run import FACTS, STAYS_UP, AgentRun, execute, generate
 from raftsim.bughunt.agent_swarm.cluster_setup import CHOICES
 from raftsim.bughunt.agent_swarm.drills import DRILLS
-from raftsim.bughunt.agent_swarm.storm_faults import FAULTS
+from raftsim.bughunt.agent_swarm.storm_faults import FAULTS, TARGET
+from raftsim.bughunt.plans.arguments import draw
 from raftsim.cli.arguments.sweep_arguments import load_subject
+from raftsim.faults.kinds.disks import ReadOnlyDisk
 from raftsim.server.storage.errors import StorageError
 from raftsim.trace.events import FAULT, PAUSE
 from tests.bughunt.agent_swarm.plans import fault, passes, plan_of
@@ -46,18 +47,27 @@ def test_cluster_grows_with_every_bootstrap_style(style):
 
 @pytest.mark.parametrize("name", DRILLS)
 def test_drill(name):
-    result = passes(plan_of(drill={"action": name, **draw(DRILLS[name].choices, Random(name))}))
+    result = passes(plan_of(drill={"action": name, **draw(DRILLS[name].parameters, Random(name))}))
     assert set(result.facts).isdisjoint(repair.FACTS)
 
 
-@pytest.mark.parametrize("name", FAULTS)
+@pytest.mark.parametrize("name", [name for name in FAULTS if name != "inject"])
 def test_fault_is_injected_on_time_and_needs_no_recovery(name):
-    arguments = {key: values[0] for key, values in FAULTS[name].choices.items() if key != "servers"}
+    arguments = {key: values[0] for key, values in FAULTS[name].parameters.items() if values is not TARGET.get(key)}
+    arguments.pop("servers", None)
     events = []
     result = execute(plan_of(fault(3, name, "leader", **arguments), storm_s=3.2), [events.append])
     assert any(event.kind in (FAULT, PAUSE) and event.time == 3 for event in events)
     assert result.verdict == "pass"
     assert set(result.facts).isdisjoint(repair.FACTS)
+
+
+def test_server_may_only_exit_with_an_error_that_its_fault_declares(monkeypatch):
+    read_only = fault(3, "inject", "leader", 1, fault="read_only", parameters={})
+    plan = plan_of(read_only, (3.1, "load_data", {"count": 2, "size": 500}))
+    assert passes(plan).facts[excuses.DISK_EXIT]
+    monkeypatch.setattr(ReadOnlyDisk, "errors", ())
+    assert execute(plan).failed_check == STAYS_UP
 
 
 def test_wiped_majority_is_recovered():

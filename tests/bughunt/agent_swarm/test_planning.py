@@ -9,6 +9,7 @@ from raftsim.bughunt.agent_swarm.cluster_setup import CHOICES, Setup
 from raftsim.bughunt.agent_swarm.drills import DRILLS
 from raftsim.bughunt.agent_swarm.planning import OPERATIONS, USER, generate, validate
 from raftsim.bughunt.agent_swarm.storm_faults import FAULTS
+from raftsim.faults.catalog import SERVER_FAULTS
 from tests.bughunt.agent_swarm.plans import fault, plan_of
 
 
@@ -31,6 +32,11 @@ def test_plans_use_every_action_and_setting(plans):
         assert {getattr(Setup(**plan.setup), key) for plan in plans} == set(values)
 
 
+def test_plans_inject_every_fault_that_has_draws(plans):
+    injected = {step.arguments["fault"] for plan in plans for step in plan.steps if step.action == "inject"}
+    assert injected == {name for name, kind in SERVER_FAULTS.items() if kind.draws}
+
+
 def test_a_third_of_the_plans_keep_the_default_timings_and_limits(plans):
     tuned = {"snapshot_threshold", "short_waits", "autopilot", "leave_on_terminate"}
     assert sum(tuned.isdisjoint(plan.setup) for plan in plans) > len(plans) / 3
@@ -42,10 +48,15 @@ def test_a_third_of_the_plans_keep_the_default_timings_and_limits(plans):
         (plan_of(servers=99), "setup: servers must be an integer from 1 to 5, got 99"),
         (plan_of(colour=1), "setup: unknown key 'colour'"),
         (plan_of(drill=[]), "setup: drill must have an action"),
-        (plan_of(drill={"action": "grow"}), "setup: missing key 'count'"),
+        (plan_of(drill={"action": "grow"}), "setup: grow requires 'count'"),
         (plan_of((1, "explode", {})), "step 1: unknown action 'explode'"),
         (plan_of(fault(1, "crash", ["n1"])), "step 1: servers must be one of"),
         (plan_of(fault(1, "crash", "any", float("nan"))), "step 1: for_s must be a number"),
+        (plan_of(fault(1, "inject", "any", fault="lie", parameters={})), "step 1: fault must be one of"),
+        (plan_of(fault(1, "inject", "any", fault=["stall"])), "step 1: fault must be one of"),
+        (plan_of(fault(1, "inject", "any", fault="stall", parameters=3)), "parameters must be a mapping"),
+        (plan_of(fault(1, "inject", "any", fault="stall", parameters={})), "parameters requires 'for_s'"),
+        (plan_of(fault(1, "inject", "any", fault="slow_disk", parameters={"factor": 0})), "factor must be"),
         (plan_of((0, USER, {})), "step 1: a user must be"),
     ],
 )
@@ -58,5 +69,5 @@ def test_manual_lists_every_action_and_setting():
     page = (Path(__file__).parents[3] / "docs/reference/swarm-plans.md").read_text()
     section = page.partition("## Agent tier settings")[2]
     actions = OPERATIONS | FAULTS | DRILLS
-    names = [*CHOICES, *actions, *(key for action in actions.values() for key in action.choices)]
+    names = [*CHOICES, *actions, *(key for action in actions.values() for key in action.parameters)]
     assert [name for name in names if f"`{name}`" not in section] == []

@@ -96,7 +96,7 @@ def test_commands(command, code, expected, capsys):
         ("server: leader", "server: n1, peer: n2", "unknown argument 'peer'"),
         ("crash: {", "inject: {fault: read_only, ", "requires 'disk_form: bytes'"),
         ("crash: {", "inject: {fault: stall, ", "inject requires 'for_s'"),
-        ("crash: {", "change: {changes: {n1: boss}, ", "a change must be one of"),
+        ("crash: {", "change: {changes: {n1: boss}, ", "changes must be a mapping from"),
         ("repair", "stale_data", "at the end of the storm"),
         ("2.5, repair: {}", "3, stay_broken: {servers: [n1, n2]}", "a minority"),
     ],

@@ -14,7 +14,7 @@ from raftsim.bughunt.shrink.shrink_subject import shrink_subject
 from raftsim.bughunt.shrink.shrink_swarm import SwarmFailure
 from raftsim.bughunt.shrink.shrinker import DoesNotFail
 from raftsim.bughunt.swarm import swarm_run
-from raftsim.bughunt.swarm.storm import Storm
+from raftsim.bughunt.swarm.storm import STORM_ACTIONS, Storm
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS
 from raftsim.bughunt.sweep.subjects import EXCEPTION, Swarm
 from raftsim.cli.main import main
@@ -85,7 +85,10 @@ def test_shrunk_plan_fails_only_with_the_mutant(mutant):
 
 
 def test_exception_shrinks_to_its_step(monkeypatch):
-    monkeypatch.setattr(Storm, "repair", lambda _: 1 / 0)
+    def repair(_storm):
+        raise ZeroDivisionError
+
+    monkeypatch.setitem(STORM_ACTIONS, "repair", replace(STORM_ACTIONS["repair"], run=repair))
     failure = first_failure(Swarm(2.0))
     plan = shrunk_plan(Swarm(2.0), failure.seed)
     assert (failure.failed_check, plan.setup, [step.action for step in plan.steps]) == (EXCEPTION, {}, ["repair"])

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from raftsim.bughunt.swarm.plan_actions import ACTIONS
+from raftsim.bughunt.swarm.plan_validation import ACTIONS
 from raftsim.bughunt.swarm.swarm_run import execute, generate, validate
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings

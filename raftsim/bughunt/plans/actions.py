@@ -1,0 +1,50 @@
+"""Tables of the actions that a plan's steps can have. An action is a function, declared along with its arguments."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from inspect import signature
+from typing import Any, Generic, TypeVar
+
+from raftsim.bughunt.plans.arguments import Parameters, Values, check_arguments, require_known
+
+_Result = TypeVar("_Result")
+_Function = TypeVar("_Function", bound=Callable[..., Any])
+
+
+@dataclass(frozen=True)
+class Action(Generic[_Result]):
+    """A step may omit the `optional` arguments, because `run` has defaults for them."""
+
+    run: Callable[..., _Result]
+    parameters: Parameters
+    optional: frozenset[str]
+
+    def check(self, arguments: Mapping[str, Any]) -> None:
+        """Raise ValueError, with a message for users, unless the arguments are valid."""
+        check_arguments(self.run.__name__, self.parameters, arguments, self.optional)
+
+
+class Actions(dict[str, Action[_Result]]):
+    """A group of actions by name, in the order of their declarations. Each also has the `shared` parameters."""
+
+    def __init__(self, *groups: Mapping[str, Action[_Result]], shared: Parameters | None = None) -> None:
+        super().__init__(item for group in groups for item in group.items())
+        self._shared = shared or {}
+
+    def add(self, **parameters: Values) -> Callable[[_Function], _Function]:
+        """Return a decorator that adds a function under its own name."""
+
+        def decorate(function: _Function) -> _Function:
+            declared = signature(function).parameters.values()
+            optional = frozenset(parameter.name for parameter in declared if parameter.default is not parameter.empty)
+            self[function.__name__] = Action(function, {**self._shared, **parameters}, optional)
+            return function
+
+        return decorate
+
+    def check(self, name: str, arguments: Mapping[str, Any]) -> None:
+        """Raise ValueError, with a message for users, unless the action exists and its arguments are valid."""
+        require_known("action", name, self)
+        self[name].check(arguments)
