@@ -34,6 +34,7 @@ from raftsim.server.storage.wal import WalSettings
 
 PEERS_JSON: Final = "peers.json"
 PEERS_INFO: Final = "peers.info"
+BACKUP_PREFIX: Final = "before-recovery-"
 MAX_FILE_BYTES: Final = 1 << 20
 
 _INFO: Final = """\
@@ -77,6 +78,10 @@ def format_peers_json(members: Iterable[tuple[Server, bool]], raft_protocol: int
     )
 
 
+def backup_name() -> str:
+    return time.strftime(f"{BACKUP_PREFIX}%Y%m%dT%H%M%SZ", time.gmtime())
+
+
 def complete_interrupted_recovery(server_dir: Path, files: FileSystem) -> list[str]:
     """Finish a recovery that a crash interrupted, and return messages for the operator. Raises StorageError."""
     backup_dir = complete_replacement(server_dir, PEERS_JSON, files)
@@ -110,7 +115,7 @@ def recover(
         files,
         whose=owner,
         order=PEERS_JSON,
-        aside=time.strftime("before-recovery-%Y%m%dT%H%M%SZ", time.gmtime()),
+        aside=backup_name(),
         settings=settings,
     )
     names = [f"{id}{'' if members.is_voter(id) else ' (non-voter)'}" for id in members.members()]

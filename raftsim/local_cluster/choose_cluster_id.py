@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.raft.config import Config, Server
+from raftsim.raft.config import Server
 from raftsim.server.cluster_id import new_cluster_id
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.files import OsDirectory
@@ -55,11 +55,8 @@ def _can_elect_leader(data_dir: Path, stored: Mapping[Path, Identity]) -> bool:
     if (data_dir / "server" / "raft" / "peers.json").exists():
         return True
     try:
-        log = inspect(data_dir / "server").restored
+        voters = inspect(data_dir / "server").latest_config.voters
     except (StorageError, OSError):
         return False
-    configs = [log.snapshot.config] if log.snapshot else []
-    configs += [entry.data for entry in log.entries if isinstance(entry.data, Config)]
-    voters = configs[-1].voters if configs else ()
     present = {identity.server_id for identity in stored.values() if identity.cluster_id == stored[data_dir].cluster_id}
     return len(present.intersection(voters)) > len(voters) // 2

@@ -4,6 +4,7 @@
     DIRECTORY/owner             the process that the nodes are tied to, if any
     DIRECTORY/lock              held while a process starts or stops nodes
     DIRECTORY/doings.jsonl      the action log (see action_log.py)
+    DIRECTORY/recovery.*        a recovery's lock and journal (see recovery.py)
     DIRECTORY/tls/              certificates, if TLS is enabled
     DIRECTORY/token             the owner token, if ACLs are enabled (see credentials.py)
     DIRECTORY/gossip-key        the key that servers use to authenticate each other

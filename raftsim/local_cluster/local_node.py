@@ -114,6 +114,9 @@ class ClusterNode:
         """Look for files, because a wipe leaves mount points and links in place."""
         return (self.raft_dir / IDENTITY_FILE).exists() or any((self.raft_dir / WAL).glob("*.wal"))
 
+    def has_snapshots(self) -> bool:
+        return any((self.raft_dir / SNAPSHOTS).glob("*.snap"))
+
     def move_to(self, plan: NodePlan) -> None:
         """Make the next process use the RPC address in `plan`. The configured list of initial servers is unchanged."""
         config = self._config()

@@ -157,14 +157,9 @@ def state_at(inspection: Inspection, last_index: int) -> dict[str, Any]:
 
 def stored_members(inspection: Inspection) -> list[Member]:
     """Return the members of the latest configuration in the log or the snapshot. Raises Failure."""
-    restored = inspection.restored
-    snapshot = restored.snapshot
-    later_entries = restored.entries[snapshot.index - restored.base_index :] if snapshot else restored.entries
-    configs = [snapshot.config] if snapshot else []
-    configs += [entry.data for entry in later_entries if isinstance(entry.data, Config)]
-    if not configs:
+    config = inspection.latest_config
+    if not config.servers:
         raise Failure(f"{inspection.path}: no Raft configuration found, so the members are unknown")
-    config = configs[-1]
     return [
         Member(server.id, server.address, voter=server.id in config.voters)
         for server in config.servers

@@ -17,9 +17,10 @@ from raftsim.base.phrases import counted
 from raftsim.cli.arguments import cluster_arguments
 from raftsim.cli.arguments.cluster_arguments import custom_machine_settings
 from raftsim.cli.arguments.go_style_options import GoGroup, option
-from raftsim.cli.printing.cluster_output import export_line
+from raftsim.cli.printing.cluster_output import cluster_command, export_line, peer_options
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
-from raftsim.cli.printing.results import command_line, suggestion
+from raftsim.cli.printing.recovery_output import RecoveryDialog
+from raftsim.cli.printing.results import announce, command_line, suggestion
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import Style, role_style, show, styled
 from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
@@ -27,6 +28,8 @@ from raftsim.local_cluster.cluster import LocalCluster, leader_of
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
+from raftsim.local_cluster.recovery import Recovery
+from raftsim.local_cluster.recovery_journal import is_unfinished
 from raftsim.local_cluster.select_cluster import drill_at_address, running_drills, select_cluster
 from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, only_cluster
 from raftsim.products.programs import adapter_of
@@ -117,6 +120,7 @@ def start(*, name: str | None, **settings: Any) -> None:
         name = _drill_cluster() or only_cluster()
     name = name or DEFAULT_NAME
     local, is_new = _open_or_create(cluster_dir(name), settings)
+    _warn_of_unfinished_recovery(local)
     try:
         if local.owner():  # The process that owns the cluster is responsible for restarting its servers.
             started = [local.restart(name) for name, node in local.nodes.items() if node.state() == DEAD]
@@ -289,8 +293,7 @@ def add(*, name: str | None) -> None:
     """
     node = _open(name).add()
     print(f"Started {node.name}  http {node.http_address}  rpc {node.rpc_address}")
-    id_flag = f" -peer-id={node.id}" if node.id != node.rpc_address else ""
-    add_peer = f"raftsim operator raft add-peer -peer-address={node.rpc_address}{id_flag}"
+    add_peer = f"raftsim operator raft add-peer {peer_options(node)}"
     print(suggestion("To add it to the cluster, run", add_peer))
 
 
@@ -342,6 +345,46 @@ def isolate(*, name: str | None, node: str) -> None:
 def heal(*, name: str | None) -> None:
     """Restore all network links between running servers."""
     print(f"Healed all links on {', '.join(LocalFaults(_open(name)).heal_running())}")
+
+
+@cluster.command(
+    "recover",
+    ("Bring back a cluster that has no leader", "raftsim cluster recover"),
+    ("Show the steps, and what they may lose", "raftsim cluster recover -dry-run"),
+)
+@_name_option
+@option("dry-run", help="Print the steps without running them.")
+@option("yes", help="Don't ask for confirmation before a step that may lose data.")
+def recover(*, name: str | None, dry_run: bool, yes: bool) -> None:
+    """Recover a cluster from quorum loss.
+
+    This resumes paused servers, clears injected faults, and starts the members that are down, which loses nothing.
+
+    If too few voters still have their data, it compares the logs and asks for confirmation. It then stops every server,
+    keeps a backup, recovers the most up-to-date log with peers.json, and adds the other members back.
+
+    If the command is interrupted, run it again. It exits with 0 once the cluster has a quorum.
+    """
+    local = _open(name)
+    dialog = RecoveryDialog(local, asks=not (yes or dry_run))
+    recovery = Recovery(local, dialog)
+    if dry_run:
+        recovery.preview()
+        announce("Dry run: nothing was changed")
+        return
+    try:
+        dialog.show_result(recovery.run())
+    finally:
+        _warn_of_unfinished_recovery(local)
+
+
+def _warn_of_unfinished_recovery(local: LocalCluster) -> None:
+    if is_unfinished(local.directory):
+        _advise("Warning: a recovery is unfinished. To continue it, run", cluster_command(local.directory, "recover"))
+
+
+def _advise(introduction: str, command: str) -> None:
+    print(suggestion(introduction, command, stream=sys.stderr), file=sys.stderr)
 
 
 def _drill_cluster() -> str | None:

@@ -94,7 +94,8 @@ PHRASES: Final = {
 }
 # The subcommands that discard data or change the membership.
 _DESTRUCTIVE: Final = frozenset(
-    "delete destroy force-leave peers-json purge readdress redact remove remove-peer replace-peers restore wipe".split()  # noqa: SIM905
+    """delete destroy force-leave peers-json purge readdress recover redact remove remove-peer replace-peers restore
+    wipe""".split()  # noqa: SIM905
 )
 
 

@@ -13,6 +13,7 @@ from typing import Final, TextIO
 from raftsim.base import system
 from raftsim.cli.printing.results import announce
 from raftsim.cli.printing.terminal import is_terminal
+from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.state_dir import cluster_names
 
 LIST_PEERS: Final = "raftsim operator raft list-peers"
@@ -44,6 +45,16 @@ def shell_setup(environment: Mapping[str, str], stream: TextIO) -> list[str]:
 def name_options(directory: Path) -> list[str]:
     """Return the options that `raftsim cluster` needs to select the cluster in `directory`."""
     return [] if len(cluster_names()) == 1 else [f"-name={directory.name}"]
+
+
+def cluster_command(directory: Path, subcommand: str, *arguments: str) -> str:
+    """Return a `raftsim cluster` command that acts on the cluster in `directory`."""
+    return " ".join(["raftsim cluster", subcommand, *name_options(directory), *arguments])
+
+
+def peer_options(node: NodePlan) -> str:
+    """Return the options that `add-peer` needs for this server."""
+    return f"-peer-address={node.rpc_address}" + (f" -peer-id={node.id}" if node.id != node.rpc_address else "")
 
 
 def show_next_steps(ui_url: str, environment: dict[str, str], *commands: str, acl: bool) -> None:

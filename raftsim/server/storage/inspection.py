@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
+from raftsim.raft.config import Config
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
 from raftsim.server.storage.errors import StorageError, as_storage_error
@@ -35,6 +36,16 @@ class Inspection:
     segments: int
     snapshots: list[tuple[SnapshotMeta, int]]  # oldest first, each with the size of its state
     notes: list[str]
+
+    @property
+    def latest_config(self) -> Config:
+        """The last configuration in the log or the snapshot, or an empty one if there's none."""
+        snapshot = self.restored.snapshot
+        covered = snapshot.index - self.restored.base_index if snapshot else 0
+        for entry in reversed(self.restored.entries[covered:]):
+            if isinstance(entry.data, Config):
+                return entry.data
+        return snapshot.config if snapshot else Config()
 
 
 def inspect(path: Path, files: FileSystem = OS_FILES, segment_bytes: int = SEGMENT_BYTES) -> Inspection:

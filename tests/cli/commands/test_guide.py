@@ -230,7 +230,7 @@ def test_every_moved_topic_points_to_an_existing_section(old_name: str, referenc
 
 def test_repair_guide_starts_with_the_repair(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["guide", "lost-quorum"]) == 0
-    assert "    raftsim cluster node restart NODE" in capsys.readouterr().out.splitlines()[:12]
+    assert "    raftsim cluster recover" in capsys.readouterr().out.splitlines()[:12]
 
 
 def test_commands_and_python_can_be_copied() -> None:

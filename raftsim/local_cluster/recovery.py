@@ -1,0 +1,273 @@
+"""Restore a local cluster's quorum, with peers.json if nothing else can work.
+
+Every decision comes from the current disks and statuses, so running a recovery again continues an interrupted one.
+No server is wiped until it has a backup and the survivor's new history has a leader.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Final, Protocol
+
+from raftsim.agent.process import DEAD, PAUSED, poll_until
+from raftsim.local_cluster.cluster import READY_TIMEOUT_S, LocalCluster, leader_of
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.recovery_journal import Journal, delete_journal, load_journal, save_journal
+from raftsim.local_cluster.recovery_plan import RecoveryPlan, electable, plan_recovery
+from raftsim.local_cluster.recovery_steps import (
+    MEMBERS,
+    POLL_S,
+    Action,
+    Step,
+    backup_step,
+    peers_path,
+    perform,
+    require_cluster,
+)
+from raftsim.local_cluster.stored_logs import Disks, read_disks
+from raftsim.server.membership_planner import REQUESTED
+from raftsim.server.storage.directory_lock import Lock
+from raftsim.server.storage.errors import StorageError, as_storage_error
+
+_LOCK_FILE: Final = "recovery.lock"
+
+
+class Operator(Protocol):
+    """The user of a recovery. A `confirm` method raises an exception to decline."""
+
+    def show_step(self, step: Step) -> None:
+        """Called before the step runs."""
+
+    def show_unfinished(self, journal: Journal) -> None: ...
+
+    def confirm_loss(self, plan: RecoveryPlan, disks: Disks) -> None: ...
+
+    def confirm_wipe(self, names: Sequence[str]) -> None:
+        """These servers regained the old history's quorum during an interruption, so they may have new writes."""
+
+
+@dataclass(frozen=True, slots=True)
+class Quorum:
+    """A leader that a quorum has just confirmed, and whether each of its members is a voter, by ID."""
+
+    leader: str
+    votes: Mapping[str, bool]
+
+
+@dataclass(frozen=True, slots=True)
+class Recovered:
+    quorum: Quorum
+    was_forced: bool
+    start_errors: Mapping[str, str]  # by name
+    outdated: tuple[str, ...]
+
+
+class Recovery:
+    """One attempt to recover a cluster. Methods raise ClusterError if they fail."""
+
+    def __init__(self, cluster: LocalCluster, operator: Operator) -> None:
+        if cluster.plan.spec.program:
+            raise ClusterError(f"can't recover {cluster.plan.spec.program} servers. For their steps, run 'raftsim why'")
+        self._cluster = cluster
+        self._nodes = cluster.nodes
+        self._ids = {name: node.plan.id for name, node in cluster.nodes.items()}
+        self._operator = operator
+        self._start_errors: dict[str, str] = {}
+        self._backed_up: set[str] = set()
+
+    def preview(self) -> None:
+        """Show what `run` would do, without changing anything."""
+        if journal := load_journal(self._cluster.directory, self._nodes):
+            self._operator.show_unfinished(journal)
+            return
+        self._reject_pending_peers()
+        plan, disks = self._inspect()
+        for step in self._restart_steps(plan):
+            self._operator.show_step(step)
+        if plan.is_forced:
+            self._operator.confirm_loss(plan, disks)
+            others = self._others_with_data(plan)
+            for step in (
+                *self._stop_steps(plan, {*plan.to_start, *self._up()}),
+                *(backup_step(self._nodes[name]) for name in others),
+                *_peers_steps(plan),
+                *(Step(Action.WIPE, name) for name in others),
+                *self._rejoin_steps(plan.members, {plan.survivor.id: True}, up={plan.survivor.name}),
+            ):
+                self._operator.show_step(step)
+
+    def run(self) -> Recovered:
+        try:
+            with as_storage_error(str(self._cluster.directory)):
+                lock = Lock(self._cluster.directory / _LOCK_FILE)
+                try:
+                    return self._run()
+                finally:
+                    lock.release()
+        except StorageError as error:
+            raise ClusterError(str(error)) from None
+
+    def _run(self) -> Recovered:
+        journal = self._unfinished_recovery()
+        self._reject_pending_peers()
+        plan, _ = self._inspect()
+        self._restart(plan)
+        if not plan.survivor.last_term:  # A bootstrap is in progress, and empty servers may still complete it.
+            poll_until(lambda: self._quorum(plan) is not None, READY_TIMEOUT_S, POLL_S)
+        plan, disks = self._inspect()
+        if plan.is_forced and not self._has_quorum_elsewhere(plan):
+            self._operator.confirm_loss(plan, disks)
+            journal = self._force(plan, journal)
+        quorum = self._await_quorum()
+        if journal:
+            self._wipe_old_data()
+            self._rejoin(journal, quorum)
+            quorum = self._await_quorum()
+            delete_journal(self._cluster.directory)
+        errors = {name: error for name, error in self._start_errors.items() if name not in self._up()}
+        return Recovered(quorum, journal is not None, errors, () if journal else plan.outdated)
+
+    def _unfinished_recovery(self) -> Journal | None:
+        """Return the journal of an interrupted recovery that took effect. Cancel one that didn't, to decide again."""
+        journal = load_journal(self._cluster.directory, self._nodes)
+        if journal is None:
+            return None
+        self._operator.show_unfinished(journal)
+        if peers_path(self._nodes[journal.survivor]).exists():
+            self._do([Step(Action.WITHDRAW_PEERS, journal.survivor)])
+        if any(log.history.recoveries > journal.recoveries for log in read_disks(self._nodes.values()).logs):
+            return journal
+        delete_journal(self._cluster.directory)
+        return None
+
+    def _reject_pending_peers(self) -> None:
+        for name, node in self._nodes.items():
+            if peers_path(node).exists():
+                raise ClusterError(
+                    f"{peers_path(node)} would force a recovery as soon as {name} starts. Delete the file, or restart "
+                    f"{name} to apply it. Then try again"
+                )
+
+    def _restart(self, plan: RecoveryPlan) -> None:
+        for step in self._restart_steps(plan):
+            try:
+                self._do([step])
+            except ClusterError as error:
+                if step.action is not Action.START:
+                    raise
+                self._start_errors[step.server] = str(error)  # The others may have a quorum without it.
+
+    def _restart_steps(self, plan: RecoveryPlan) -> Iterator[Step]:
+        # Healing could give an abandoned history its quorum back.
+        yield from (Step(Action.STOP, name) for name in plan.outdated if name in self._up())
+        paused = [name for name, node in self._nodes.items() if node.state() == PAUSED]
+        yield from (Step(Action.RESUME, name) for name in paused if name not in plan.outdated)
+        if self._cluster.plan.spec.faults:
+            yield Step(Action.HEAL)
+        yield from (Step(Action.START, name) for name in plan.to_start if name not in self._up())
+
+    def _has_quorum_elsewhere(self, plan: RecoveryPlan) -> bool:
+        """Return whether there's a quorum after all. It can include members whose disks aren't known."""
+        timeout_s = READY_TIMEOUT_S if any(server.id in plan.lost for server in plan.external) else 0
+        return poll_until(lambda: self._quorum(plan) is not None, timeout_s, POLL_S)
+
+    def _force(self, plan: RecoveryPlan, earlier: Journal | None) -> Journal:
+        self._do(self._stop_steps(plan, self._up()))
+        if self._inspect()[0] != plan:
+            raise ClusterError("the logs changed after they were compared, so nothing was forced. Try again")
+        self._back_up(self._others_with_data(plan))
+        journal = Journal(plan.survivor.name, plan.survivor.history.recoveries, plan.members)
+        if earlier:
+            journal = Journal(journal.survivor, earlier.recoveries, {**plan.members, **self._wanted(earlier, plan)})
+        save_journal(self._cluster.directory, journal)
+        self._do(_peers_steps(plan))
+        return journal
+
+    def _stop_steps(self, plan: RecoveryPlan, up: set[str]) -> list[Step]:
+        local = [self._nodes[name].plan.rpc_address for name in plan.to_start]
+        addresses = (*local, *(server.address for server in plan.external))
+        stops = [Step(Action.STOP, name) for name in self._nodes if name in up]
+        return [*stops, Step(Action.CHECK_STOPPED, addresses=addresses)]
+
+    def _back_up(self, names: Sequence[str]) -> None:
+        self._do(backup_step(self._nodes[name]) for name in names if name not in self._backed_up)
+        self._backed_up.update(names)
+
+    def _wipe_old_data(self) -> None:
+        plan, disks = self._inspect()
+        if not self._backed_up and electable([log for log in disks.logs if log.name in plan.outdated]):
+            self._operator.confirm_wipe(plan.outdated)
+        current = {log.name for log in disks.logs if log.name not in plan.outdated}
+        for name, node in self._nodes.items():
+            # An interrupted wipe may have left only snapshots.
+            if name not in current and node.state() == DEAD and (node.has_data() or node.has_snapshots()):
+                self._back_up([name])
+                self._do([Step(Action.WIPE, name)])
+
+    def _rejoin(self, journal: Journal, quorum: Quorum) -> None:
+        self._do(self._rejoin_steps(self._wanted(journal, self._inspect()[0]), quorum.votes, self._up()))
+
+    def _wanted(self, journal: Journal, plan: RecoveryPlan) -> dict[str, bool]:
+        """Return the journal's members, except those that an operator has removed since the interruption."""
+        removed = {removal.id for removal in plan.survivor.config.removed if removal.cause == REQUESTED}
+        return {name: is_voter for name, is_voter in journal.members.items() if self._ids[name] not in removed}
+
+    def _rejoin_steps(self, members: Mapping[str, bool], votes: Mapping[str, bool], up: set[str]) -> Iterator[Step]:
+        for name, is_voter in members.items():
+            if name not in up:
+                yield Step(Action.START, name)
+            if self._ids[name] not in votes:
+                yield Step(Action.ADD, name)
+            if is_voter and not votes.get(self._ids[name]):
+                yield Step(Action.PROMOTE, name)
+
+    def _await_quorum(self) -> Quorum:
+        plan, disks = self._inspect()
+        is_possible = plan.external or electable([log for log in disks.logs if log.name in self._up()])
+        deadline = time.monotonic() + (READY_TIMEOUT_S if is_possible or not self._start_errors else 0)
+        while (quorum := self._quorum(plan)) is None:
+            if time.monotonic() > deadline:
+                causes = "; ".join(self._start_errors.values())
+                advice = f"Fix this and try again: {causes}" if causes else "For the cause, run 'raftsim why'"
+                raise ClusterError(f"there's no leader, although enough servers have their data. {advice}")
+            time.sleep(POLL_S)
+        return quorum
+
+    def _quorum(self, plan: RecoveryPlan) -> Quorum | None:
+        """Read the members linearizably, because a leader keeps its role for a while after it loses its quorum."""
+        require_cluster(self._cluster)
+        statuses = [status for status in self._cluster.status() if status.name not in plan.outdated]
+        followers = (status for status in statuses if plan.external and status.raft and status.raft["leader"])
+        entry = leader_of(statuses) or next(followers, None)
+        if entry is not None:
+            with suppress(ClusterError):
+                servers = self._nodes[entry.name].exchange(MEMBERS, None, self._cluster.credentials)["servers"]
+                names = {id: name for name, id in self._ids.items()}
+                leader = next((server["id"] for server in servers if server["leader"]), self._ids[entry.name])
+                return Quorum(names.get(leader, leader), {server["id"]: server["voter"] for server in servers})
+        return None
+
+    def _inspect(self) -> tuple[RecoveryPlan, Disks]:
+        require_cluster(self._cluster)
+        disks = read_disks(self._nodes.values())
+        if disks.errors and not disks.logs:
+            raise ClusterError(f"no server has a readable log: {'; '.join(disks.errors.values())}")
+        return plan_recovery(disks.logs, self._ids), disks
+
+    def _others_with_data(self, plan: RecoveryPlan) -> list[str]:
+        return [name for name, node in self._nodes.items() if name != plan.survivor.name and node.has_data()]
+
+    def _up(self) -> set[str]:
+        return {name for name, node in self._nodes.items() if node.state() != DEAD}
+
+    def _do(self, steps: Iterable[Step]) -> None:
+        for step in steps:
+            self._operator.show_step(step)
+            perform(self._cluster, step)
+
+
+def _peers_steps(plan: RecoveryPlan) -> list[Step]:
+    return [Step(Action.WRITE_PEERS, plan.survivor.name), Step(Action.APPLY_PEERS, plan.survivor.name)]

@@ -1,0 +1,74 @@
+"""Summarize the logs on the servers' disks. Unlike a status, this also works for a server that's down."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+
+from raftsim.agent.stored_state import stored_identity
+from raftsim.local_cluster.local_node import ClusterNode
+from raftsim.raft.config import Config
+from raftsim.server.history import History
+from raftsim.server.storage.data_dir import WAL, check_links
+from raftsim.server.storage.errors import StorageError, as_storage_error
+from raftsim.server.storage.file_system import OS_FILES, FileSystem
+from raftsim.server.storage.identity import FILE
+from raftsim.server.storage.inspection import inspect
+from raftsim.server.storage.log_records import Position
+from raftsim.server.storage.log_recovery import segment_numbers
+from raftsim.server.storage.segment import SEGMENT_BYTES
+
+
+@dataclass(frozen=True, slots=True)
+class StoredLog:
+    name: str
+    id: str
+    incarnation: int  # the one that the server votes with (raft/disk_incarnation.py)
+    history: History
+    last_term: int
+    last_index: int
+    config: Config  # the latest one, which may be uncommitted
+
+    @property
+    def end(self) -> tuple[int, int]:
+        """The key by which Raft compares logs. The greater log is more up to date."""
+        return self.last_term, self.last_index
+
+
+@dataclass(frozen=True, slots=True)
+class Disks:
+    """The servers' logs, and the error for each server whose log can't be read. The other servers are empty."""
+
+    logs: list[StoredLog]
+    errors: dict[str, str]
+
+
+def read_disks(nodes: Iterable[ClusterNode]) -> Disks:
+    disks = Disks([], {})
+    for node in nodes:
+        try:
+            if log := read_stored_log(node.plan.name, node.raft_dir.parent):
+                disks.logs.append(log)
+        except StorageError as error:
+            disks.errors[node.plan.name] = str(error)
+    return disks
+
+
+def read_stored_log(
+    name: str, server_dir: Path, files: FileSystem = OS_FILES, segment_bytes: int = SEGMENT_BYTES
+) -> StoredLog | None:
+    """Return None if the server has no data. Raises StorageError if its data is corrupt or can't be read."""
+    wal = server_dir / "raft" / WAL
+    with as_storage_error(str(server_dir)):
+        check_links(server_dir, files)
+        has_log = files.is_dir(wal) and segment_numbers(files.directory(wal, make=False))
+        if not has_log and stored_identity(server_dir, files) is None:
+            return None
+    data = inspect(server_dir, files, segment_bytes)
+    if data.identity is None or not has_log:
+        raise StorageError(f"{wal.parent}: {FILE if has_log else 'the log'} is missing")
+    last = Position.after(data.restored)
+    incarnation = 0 if data.restored.hard.founder else data.identity.incarnation
+    history = data.identity.known_history
+    return StoredLog(name, data.identity.server_id, incarnation, history, last.term, last.index, data.latest_config)
