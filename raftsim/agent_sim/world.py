@@ -372,12 +372,14 @@ class AgentWorld:
     @contextmanager
     def rejecting_connections(self, name: str) -> Iterator[None]:
         """Reset a host's connections, and fail new ones with EHOSTUNREACH until the block ends."""
-        self._record_fault("reject connections", name)
+        self._record_fault("reject connections", name, "1")
         self._environment.subnet.unroutable[name] += 1
         if process := self.hosts[name].process:
             process.sockets.reset_connections()
         yield
         self._environment.subnet.unroutable[name] -= 1
+        if not self._environment.subnet.unroutable[name]:
+            self._record_fault("reject connections", name, "0")
 
     def cut_links(self, links: Collection[Link]) -> None:
         for link in sorted(set(links) - self.links.cuts):

@@ -160,11 +160,11 @@ def _parse(time: float, words: _Words) -> TracedFault | None:
             return split(variant=1, for_s=0)
         case "disk" | "dns", *_:
             return split(variant=1)
-        case "cut" | "link", *_:
+        case ("cut" | "link", *_) | ("drop messages", _, _, _):
             return split(target=2)
         case ("clog", _, _, duration) | ("stall", _, _, duration, _):
             return split(target=2, for_s=float(duration))
-        case "drop messages" | "hold" | "reject connections", *_:
+        case ("hold", *_) | ("drop messages", _, _) | ("reject connections", _):  # Older traces have the last two.
             return replace(split(target=3, for_s=0), is_end_recorded=False)
     return split(for_s=inf if words[2:] else 0)
 

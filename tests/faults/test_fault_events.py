@@ -6,10 +6,13 @@ from dataclasses import dataclass
 
 import pytest
 
+from raftsim.agent_sim.world import AgentWorld
+from raftsim.bughunt.agent_swarm.agent_run import execute
 from raftsim.bughunt.shrink.fault_meter import FaultMeter
 from raftsim.bughunt.single_run.fault_counter import FaultCounter
 from raftsim.faults.fault import InstantFault, ServerFault
 from raftsim.faults.kinds.disks import DiskFault
+from raftsim.faults.kinds.processes import Wipe
 from raftsim.report import sections
 from raftsim.report.read_faults import Faults
 from raftsim.report.report_model import Trace, Traffic
@@ -17,8 +20,9 @@ from raftsim.report.story import story
 from raftsim.sim.disk import BYTES, DiskModel
 from raftsim.sim.world import World
 from raftsim.trace.active_faults import ActiveFaults
-from raftsim.trace.events import FAULT, Event
+from raftsim.trace.events import FAULT, PAUSE, RESUME, Event
 from raftsim.trace.record import Record
+from tests.bughunt.agent_swarm import plans
 from tests.faults.test_catalog import IN_STEPS, example
 
 
@@ -166,10 +170,41 @@ def test_report_and_checkpoint_agree(lines, periods, checkpoint):
     assert [",".join(words) for words in active.as_events(3.0)] == checkpoint
 
 
+@pytest.mark.parametrize("kind", IN_STEPS)
+def test_both_tiers_record_the_same_start_and_end(kind):
+    events = []
+    with AgentWorld(seed=1, observers=[events.append]) as world:
+        world.run(1)
+        row = world.faults.inject(example(kind))
+        world.run(1)
+        world.faults.clear([row])
+
+    def periods(events):
+        spans = reported([event for event in events if event.kind in (FAULT, PAUSE, RESUME)]).faults
+        return [(span.server, span.what, span.from_s, span.to_s) for span in spans]
+
+    _, protocol_events = inject_and_clear(example(kind))
+    assert periods(events) == periods(protocol_events)
+    counts = observe(FaultCounter, events).counts
+    if kind is Wipe:  # The protocol tier also records the kill, and its digests depend on that.
+        counts["crash"] += 1
+    assert counts == observe(FaultCounter, protocol_events).counts
+
+
+@pytest.mark.parametrize(
+    ("action", "arguments"), [("reject_connections", {}), ("drop_messages", {"peer": "all", "direction": "out"})]
+)
+def test_overlapping_agent_faults_end_with_the_last_one(action, arguments):
+    steps = [plans.fault(3, action, "follower", 1, **arguments), plans.fault(3.5, action, "same", 1, **arguments)]
+    events = []
+    execute(plans.plan_of(*steps), [events.append])
+    assert [(span.from_s, span.to_s) for span in reported(events).faults if span.from_s < 5] == [(3, 4.5)]
+
+
 def test_unrecorded_duration_is_not_shown_as_zero():
     events = written("drop messages,n1,n2", "reject connections,n3")
     assert sentences(events) == [
         "The link from n1 to n2 drops messages for an unknown time.",
-        "n3 is affected by the 'reject connections' fault for an unknown time.",
+        "n3 is affected by the 'reject connections' fault (n3 rejects connections) for an unknown time.",
     ]
     assert str(sections.faults(reported(events))).count("not recorded") == 2

@@ -55,6 +55,7 @@ class Deployment:
         self.reused_addresses: set[str] = set()  # These don't identify one member.
         self.overrides: dict[str, dict[str, Any]] = {}  # the unusual settings of servers that aren't members
         self.dropped_links: Counter[tuple[str, str]] = Counter()  # the number of active faults, by server IDs
+        self.dropped_host_links: Counter[tuple[str, str]] = Counter()  # the same by host names, which traces use
         self._gave_up: set[str] = set()
         self.losses = 0
         self.has_had_leader = False

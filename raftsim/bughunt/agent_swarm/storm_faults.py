@@ -157,15 +157,23 @@ def drop_messages(deployment: Deployment, names: list[str], peer: str, direction
                 id = deployment.id_of(name)
                 faults.cuts = frozenset(link for link in +deployment.dropped_links if id in link or link in faults.cuts)
 
-    dropped = []
+    record_fault = deployment.world.recorder.record_fault
+    dropped: dict[Link, Link] = {}  # host names -> server IDs
     for sender, receiver in _links_to(deployment, names, peer, direction):
-        deployment.world.recorder.record_fault("drop messages", sender, receiver)
-        dropped.append((deployment.id_of(sender), deployment.id_of(receiver)))
-    deployment.dropped_links.update(dropped)
+        ids = deployment.id_of(sender), deployment.id_of(receiver)
+        if all(ids):  # The fault misses a server that's down, even after it restarts.
+            record_fault("drop messages", sender, receiver, "1")
+            dropped[sender, receiver] = ids
+    deployment.dropped_host_links.update(dropped.keys())
+    deployment.dropped_links.update(dropped.values())
     apply()
     yield
-    deployment.dropped_links.subtract(dropped)
+    deployment.dropped_host_links.subtract(dropped.keys())
+    deployment.dropped_links.subtract(dropped.values())
     apply()
+    for link in dropped:
+        if not deployment.dropped_host_links[link]:
+            record_fault("drop messages", *link, "0")
 
 
 @FAULTS.add()
