@@ -112,7 +112,7 @@ class World(Simulation[Host]):
         )
         self.faults: FaultTable[World] = FaultTable(self)
         self._machine = machine
-        self._pings = False
+        self._pings_since: float | None = None
         self._timers: dict[tuple[str, float], float] = {}  # start times, keyed by server and deadline
         self._contacts = Contacts(self.hosts, self.network, super().submit)
         self.initial_names = self.names
@@ -179,14 +179,15 @@ class World(Simulation[Host]):
         """
         return self.submit_all(name, graceful_leave.leave_steps(self.ids[name]))
 
-    def start_pings(self) -> None:
+    def start_pings(self) -> float:
         """Make the servers start pinging each other, as live servers do (see server/failure_detector.py).
 
-        Pings change every trace, so they're off by default.
+        Pings change every trace, so they're off by default. Returns the time of the first ping.
         """
-        if not self._pings:
-            self._pings = True
+        if self._pings_since is None:
+            self._pings_since = self.now
             self._ping()
+        return self._pings_since
 
     def _ping(self) -> None:
         for host in self.hosts.values():

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from itertools import product
 
 from raftsim.faults.kinds.processes import Crash
@@ -9,6 +10,7 @@ from raftsim.scenario.model.operator_calls import CHANGES, Call, change_members,
 from tests.conformance.implementations import PATIENCE_S
 
 SERVER = "n4"
+DETECTION_S = 12  # virtual time for every server to notice a crash
 
 
 def membership(adapter, observe):
@@ -25,6 +27,28 @@ def membership(adapter, observe):
         adapter.settle()
         reply = adapter.send(adapter.leader(), call)
         return {f"{reply.status} {reply.outcome}"}
+
+    def join(server, address):
+        """A failed join also has status 200."""
+        adapter.settle()
+        reply = adapter.send(server, Call("PUT", f"/v1/agent/join?address={address}"))
+        facts = {f"{reply.status} {reply.outcome}"}
+        if reply.status == 200:
+            facts |= {f"{key}: {bool(value)}" for key, value in json.loads(reply.content).items()}
+        return facts
+
+    def follower():
+        return min(set(cluster.names) - {adapter.leader()})
+
+    def members(server):
+        listed = json.loads(adapter.send(server, Call("GET", "/v1/agent/members")).content)["Members"]
+        return {f"{member['Name']} is {member['Status']}" for member in listed}
+
+    def compare_members(situation):
+        if not adapter.is_live:
+            adapter.sleep(DETECTION_S)
+        for role, select in ("leader", adapter.leader), ("follower", follower):
+            observe(f"members on the {role} {situation}", lambda select=select: members(select()))
 
     def compare(case, request):
         observe(case, request)
@@ -51,8 +75,15 @@ def membership(adapter, observe):
         reach(before)
         compare(f"{operation} after {before}", lambda call=call: send(call))
 
-    compare("join", lambda: send(Call("PUT", f"/v1/agent/join?address={address}")))
-    assert state() != "remove"
+    joins = {
+        "join on the leader": lambda: join(adapter.leader(), address),
+        "join on a follower": lambda: join(follower(), address),
+        "join on the removed server": lambda: join(SERVER, adapter.target.address(follower())),
+    }
+    for case, request in joins.items():
+        reach("remove")
+        compare(case, request)
+        assert state() != "remove", case
 
     for before in ("remove", "non-voter", "voter"):
         reach(before)
@@ -60,7 +91,10 @@ def membership(adapter, observe):
         adapter.settle()
         observe(f"leader after transfer after {before}", lambda: {f"moved: {adapter.leader() == SERVER}"})
 
+    compare_members("while all are up")
     adapter.inject(Crash(SERVER))
+    compare_members("after a crash")
+    observe("join a dead server", lambda: join(adapter.leader(), address))
     force_leave = Call("PUT", f"/v1/agent/force-leave?node={SERVER}.global")
     observe("force-leave", lambda: send(force_leave))
     assert adapter.wait(lambda: state() == "remove")
