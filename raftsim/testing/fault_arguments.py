@@ -2,26 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from math import inf
 from random import Random
 from typing import Final, TypedDict, cast
 
 from raftsim.faults import parameters
-from raftsim.faults.catalog import ALIASES, BACKGROUND_FAULTS, DISK_FAULTS, STEP_FAULTS
+from raftsim.faults.catalog import ALIASES, DISK_FAULTS, FAULTS
 from raftsim.faults.fault import AnyFault, ServerFault
+from raftsim.faults.kinds.clocks import DriftClock
+from raftsim.faults.kinds.links import ChangeLinks, ClogLinks, CutLinks
 from raftsim.faults.parameters import REPAIR_KEYS
+from raftsim.faults.partition_shapes import Link
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.scenario.language.argument_types import Duration
 from raftsim.scenario.language.fault_parameters import FOREVER, read_parameters
 from raftsim.scenario.language.python_values import field_of
-from raftsim.scenario.language.yaml_fields import Notes
+from raftsim.scenario.language.read_clocks import read_drift
+from raftsim.scenario.language.read_network import LINK, changes
+from raftsim.scenario.language.yaml_fields import Block, Field, Notes
 from raftsim.testing.durations import to_seconds
 
-# The other faults have fields that aren't parameters, such as a set of links.
-NAMED_FAULTS: Final[dict[str, type[AnyFault]]] = {
-    kind.name: kind for kind in (*STEP_FAULTS.values(), *DISK_FAULTS.values(), *BACKGROUND_FAULTS.values())
-}
+# The faults of a scenario's `link` step, which affect the links from some hosts to others
+LINK_FAULTS: Final = (CutLinks.name, ClogLinks.name, ChangeLinks.name)
 
 
 class DiskOptions(TypedDict, total=False):
@@ -61,18 +65,38 @@ def named_fault(
     name: str, server: str, arguments: Mapping[str, object], names: Sequence[str], election_s: float, rng: Random
 ) -> AnyFault:
     """Return a fault for `server`, or for the network between `names` if `server` is empty. Raises ClusterError."""
-    kind = NAMED_FAULTS.get(ALIASES.get(name, name))
+    kind = FAULTS.get(ALIASES.get(name, name))
     if kind is None:
-        raise ClusterError(f"unknown fault {name!r} (choose from {', '.join(sorted(NAMED_FAULTS))})")
+        raise ClusterError(f"unknown fault {name!r} (choose from {', '.join(sorted(FAULTS))})")
     if not issubclass(kind, ServerFault):
         if server:
             raise ClusterError(f"{name!r} affects the whole network, so don't specify a server")
         return kind.for_background(rng, names, _parse(kind, kind.background_parameters(), arguments, election_s))
     if not server:
         raise ClusterError(f"{name!r} requires a server")
+    if kind is DriftClock:
+        with _block(name, ["drift"], arguments, election_s) as block:
+            return DriftClock(server, 1 + block.require("drift", read_drift, 0.0))
     if kind.requires_a_parameter and not arguments:
         raise ClusterError(f"{name!r} requires {' or '.join(repr(each.key) for each in kind.parameters().values())}")
     return kind(server, **_parse(kind, kind.parameters(), arguments, election_s))
+
+
+def link_fault(name: str, links: frozenset[Link], arguments: Mapping[str, object], election_s: float) -> AnyFault:
+    """Return one of the LINK_FAULTS. Raises ClusterError."""
+    if not links:
+        raise ClusterError(f"{name!r} requires two different servers")
+    if name == CutLinks.name:
+        with _block(name, ["to"], arguments, election_s):
+            return CutLinks(links)
+    if name == ClogLinks.name:
+        with _block(name, ["to", "clog"], arguments, election_s) as block:
+            return ClogLinks(links, block.require("clog", Field.duration_s, 0.0))
+    with _block(name, ["to", *LINK], arguments, election_s) as block:
+        changed = changes(block)
+    if not changed:
+        raise ClusterError(f"{name!r} requires a property (choose from {', '.join(LINK)})")
+    return ChangeLinks(links, changed)
 
 
 def _parse(
@@ -81,11 +105,16 @@ def _parse(
     arguments: Mapping[str, object],
     election_s: float,
 ) -> dict[str, object]:
+    with _block(kind.name, [parameter.key for parameter in accepted.values()], arguments, election_s) as block:
+        return read_parameters(block, accepted, kind.defaults())
+
+
+@contextmanager
+def _block(name: str, keys: Collection[str], arguments: Mapping[str, object], election_s: float) -> Iterator[Block]:
+    """Offer a fault's arguments to the scenario parser, and then raise ClusterError if it found a problem."""
     problems = Notes()
     problems.election_s = election_s
     field = field_of({key: FOREVER if value == inf else value for key, value in arguments.items()}, problems)
-    block = field.block(repr(kind.name), [parameter.key for parameter in accepted.values()])
-    values = read_parameters(block, accepted, kind.defaults())
+    yield field.block(repr(name), keys)
     if problems:
-        raise ClusterError(f"can't inject {kind.name!r}: {problems[0].text}")
-    return values
+        raise ClusterError(f"can't inject {name!r}: {problems[0].text}")

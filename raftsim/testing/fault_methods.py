@@ -19,7 +19,7 @@ from raftsim.local_cluster.errors import ClusterError, FaultRejected
 from raftsim.scenario.language.argument_types import Duration
 from raftsim.scenario.steps.inject_and_repair import clear_all_but_outages
 from raftsim.testing.durations import to_seconds
-from raftsim.testing.fault_arguments import DiskOptions, disk_fault, named_fault
+from raftsim.testing.fault_arguments import LINK_FAULTS, DiskOptions, disk_fault, link_fault, named_fault
 
 _Method = TypeVar("_Method", bound=Callable[..., object])
 
@@ -185,10 +185,19 @@ class FaultMethods(ABC):
 
         Returns the server's name. A fault of the whole network, such as `inject("loss", rate=0.1)`, has no server, and
         returns an empty string. Use `clear_faults` to end the fault.
+
+        `cut`, `clog`, and `link` affect one direction, from the server to the one in `to`, as in
+        `inject("link", "leader", to="n2", delay="20ms")`. If you omit either end, it stands for every server.
+        A clog only ends when its time is up.
         """
-        name = name and self._select(name)
         try:
-            self._inject(named_fault(fault, name, parameters, self.names, self._election_s, self._rng))
+            if fault in LINK_FAULTS:
+                name = name and self._select(name, *self._other_hosts)
+                links = self._links(name, str(parameters.get("to", "")))
+                self._inject(link_fault(fault, links, parameters, self._election_s))
+            else:
+                name = name and self._select(name)
+                self._inject(named_fault(fault, name, parameters, self.names, self._election_s, self._rng))
         except ValueError as error:
             raise ClusterError(f"can't inject {fault!r}: {error}") from None
         self._record(_describe(fault, name, parameters))
@@ -237,6 +246,11 @@ class FaultMethods(ABC):
 
     def _seconds(self, duration: Duration) -> float:
         return to_seconds(duration, self._election_s)
+
+    def _links(self, source: str, target: str) -> frozenset[Link]:
+        """Return the links from one host to another. An empty string stands for every server."""
+        sources, targets = ([self._select(end, *self._other_hosts)] if end else self.names for end in (source, target))
+        return frozenset((src, dst) for src in sources for dst in targets if src != dst)
 
     def _running(self, name: str) -> str:
         name = self._select(name)

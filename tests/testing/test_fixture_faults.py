@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
+from types import SimpleNamespace
+
 import aiohttp
 import pytest
 
+from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.testing import ClusterError, simulate
+from raftsim.testing.cluster import RaftsimCluster
 
 
 def test_second_isolation_loses_quorum_in_virtual_time():
@@ -49,11 +54,42 @@ async def test_inject_explains_invalid_arguments(virtual_cluster):
         (["slow", "n1"], {}, "apply"),
         (["pause", "n1"], {"length": 1}, "length"),
         (["clock", "n1"], {}, "'rate' or 'jump'"),
+        (["cut", "n1"], {"to": "n1"}, "two different servers"),
+        (["cut", "n1"], {"to": "n9"}, "unknown server 'n9'"),
+        (["cut", "n1"], {"delay": "1ms"}, "delay"),
+        (["clog", "n1"], {}, "can't inject 'clog'"),
+        (["link", "n1"], {"to": "n2"}, "requires a property"),
+        (["link"], {"loss": 2}, "can't inject 'link'"),
+        (["drift", "n1"], {"drift": "fast"}, "can't inject 'drift'"),
         (["rot", "n1"], {"rot": 10**9}, "can't inject 'rot'"),
     ]:
         with pytest.raises(ClusterError, match=message):
             virtual_cluster.inject(*arguments, **parameters)
     assert virtual_cluster._table.rows == []
+
+
+async def test_injected_cut_has_one_direction(virtual_cluster):
+    follower = virtual_cluster.inject("cut", "follower", to="leader")
+    assert (await virtual_cluster.write("a", "b")).ok
+    index = virtual_cluster.commit_index()
+    status_of = virtual_cluster._world.status
+    await virtual_cluster.wait_until(lambda: status_of(follower)["last_log_index"] >= index)
+    await asyncio.sleep(0.1)
+    acknowledged = {peer["id"]: peer["match_index"] for peer in status_of(virtual_cluster.leader)["followers"]}
+    assert acknowledged[virtual_cluster.raft_id(follower)] < index
+
+
+async def test_injected_clog_delays_the_client(virtual_cluster):
+    end_s = virtual_cluster.now + 2
+    virtual_cluster.inject("clog", "client", clog=2)
+    async with aiohttp.request("GET", f"{virtual_cluster.address}/v1/status/leader"):
+        assert virtual_cluster.now >= end_s
+
+
+def test_product_rejects_a_link_property_that_tcp_would_hide():
+    local = SimpleNamespace(plan=SimpleNamespace(spec=ClusterSpec(program="nomad")), nodes=["n1", "n2"])
+    with pytest.raises(ClusterError, match="'loss' requires raftsim servers"):
+        RaftsimCluster(local).inject("link", loss=0.1)
 
 
 async def test_clear_faults_starts_the_servers_that_can_start(virtual_cluster):

@@ -22,12 +22,12 @@ def clocks(field: Field, names: Names) -> tuple[ClockDrift, ...]:
     for server, value in field.pairs("'clock'", "{n3: {drift: 100ppm}}"):
         names.require_known(server, server.word)
         block = value.block("a clock", CLOCK_KEYS)
-        drift = block.require("drift", _drift, 0.0)
+        drift = block.require("drift", read_drift, 0.0)
         drifts.append(ClockDrift(server.word, drift, block.get("max_error", Field.duration_s, None)))
     return tuple(drifts)
 
 
-def _drift(field: Field) -> float:
+def read_drift(field: Field) -> float:
     """Parse a clock's rate error, written as `100ppm`, `-1%`, or a fraction."""
     match = DRIFT.fullmatch(field.word)
     drift = float(match[1]) * DRIFT_UNITS[match[2]] if match else 1.0

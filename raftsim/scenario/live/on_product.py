@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
@@ -149,10 +149,15 @@ def _step_features(steps: Iterable[Step], paths: tuple[str, ...]) -> Iterator[st
         yield from _action_features(step.action, paths)
 
 
+def unsupported_link_changes(changes: Mapping[str, object]) -> list[str]:
+    """Return the changed properties that the links between a product's servers can't have."""
+    return [key for key in (*_NOT_ON_TCP, "queue_bytes") if changes.get(key)]
+
+
 def _action_features(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
     match action:
         case LinkStep():
-            yield from (f"link: {key}" for key in (*_NOT_ON_TCP, "queue_bytes") if action.changes.get(key))
+            yield from (f"link: {key}" for key in unsupported_link_changes(action.changes))
         case Restart() if action.peer_protocol is not None or not action.starts:
             yield "restart: with a protocol, or without a start"
         case Join(member=False):
