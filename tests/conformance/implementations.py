@@ -6,10 +6,11 @@ import asyncio
 import time
 from contextlib import closing, contextmanager
 from http.client import HTTPConnection
+from random import Random
 
-from raftsim.faults.fault import ServerFault
+from raftsim.faults.kinds.clocks import DriftClock
 from raftsim.faults.kinds.disks import DiskFault
-from raftsim.faults.kinds.links import Cut
+from raftsim.faults.kinds.links import ChangeLinks, ClogLinks, Cut, CutLinks, Isolate, LinkChange, Partition
 from raftsim.faults.kinds.processes import Outage, Pause
 from raftsim.faults.table import Repair
 from raftsim.local_cluster.cluster_spec import ClusterSpec
@@ -19,7 +20,6 @@ from raftsim.scenario.model.operator_calls import OUTCOME, Reply, outcome_of
 from raftsim.scenario.model.target import TargetError
 from raftsim.testing import ClusterError, simulate
 from raftsim.testing.cluster_reuse import Pool
-from raftsim.testing.fault_arguments import NAMED_FAULTS
 from tests.conformance.scripted import Blocking
 
 AGENT, PROTOCOL, VIRTUAL, LIVE = "agent", "protocol", "virtual_cluster", "raftsim_cluster"
@@ -44,9 +44,17 @@ def run_on(implementation, body, directory=None, **cluster_options):
         with closing(Pool(directory)) as pool:
             body(LiveFixture(pool.acquire(LIVE_SPEC)))
     else:
-        options = {"pings": True, "raft_protocol": 2, **cluster_options}
+        options = {"raft_protocol": 2, **cluster_options}
         with closing(Cluster.simulated(tier=implementation, cluster=options, disks={"form": "bytes"})) as cluster:
             body(Tier(cluster))
+
+
+def _link_keys(fault):
+    """Return a fault's keys in a `link` step, without the ends of the link."""
+    if isinstance(fault, ClogLinks):
+        return {"clog": fault.for_s}
+    properties = fault.properties() if isinstance(fault, LinkChange) else {}
+    return {key: value.draw(Random(0)) if key == "delay" else value for key, value in properties.items()}
 
 
 class Adapter:
@@ -99,11 +107,16 @@ class Tier(Adapter):
             return UNSUPPORTED
 
     def inject(self, fault):
-        steps = fault_steps(fault, self.cluster.names)
-        for step in steps:
-            self._run(step)
-        if not steps:
+        if isinstance(fault, DriftClock):  # Only a scenario's head can specify it.
             self.target.fault_table.inject(fault)
+        elif isinstance(fault, LinkChange):
+            for src, dst in sorted(fault.targets):
+                self.cluster.link({"from": src, "to": dst, **_link_keys(fault)})
+        elif isinstance(fault, Isolate):  # `fault_steps` would use a partition.
+            self.cluster.isolate(fault.server)
+        else:
+            for step in fault_steps(fault, self.cluster.names):
+                self._run(step)
 
     def repair(self, family, server):
         self._run(repair_step(Repair(family, server)))
@@ -140,13 +153,18 @@ class Fixture(Adapter):
                 yield response
 
     def inject(self, fault):
-        """Use `inject` if its arguments can describe exactly this fault. Raises ClusterError if it's unsupported."""
-        if fault.name in NAMED_FAULTS and (isinstance(fault, ServerFault) or fault.parameters()):
+        """Use only public methods. Raises ClusterError if the fault is unsupported."""
+        if isinstance(fault, CutLinks | ClogLinks | ChangeLinks):
+            for src, dst in sorted(fault.targets):
+                assert self.cluster.inject(fault.name, src, to=dst, **_link_keys(fault)) == src
+        elif isinstance(fault, DriftClock):
+            self.cluster.inject(fault.name, fault.server, drift=fault.rate - 1)
+        elif isinstance(fault, Partition):  # `inject` would choose a random server.
+            self.cluster.partition(fault.servers[:1])
+        else:
             server = getattr(fault, "server", "")
             arguments = {parameter.key: getattr(fault, name) for name, parameter in fault.parameters().items()}
             assert self.cluster.inject(fault.name, server, **arguments) == server
-        else:
-            self.cluster._inject(fault)
 
     def repair(self, family, server):
         cluster = self.cluster

@@ -11,7 +11,8 @@ from functools import cache
 import pytest
 
 from tests.conformance.allowed_differences import ALLOWED
-from tests.conformance.fault_cases import faults
+from tests.conformance.fault_cases import CURRENT, faults
+from tests.conformance.fault_evidence import STILL_STRIKES, STRUCK
 from tests.conformance.implementations import AGENT, LIVE, PROTOCOL, VIRTUAL, run_on
 from tests.conformance.membership_cases import membership
 from tests.conformance.route_cases import routes, routes_with_acls
@@ -72,6 +73,7 @@ def compare(implementation, suite, directory=None, **options):
     "implementation", [PROTOCOL, VIRTUAL, pytest.param(LIVE, marks=[pytest.mark.live, pytest.mark.integration])]
 )
 @pytest.mark.parametrize("suite", SUITES)
+@pytest.mark.timeout(600)
 def test_matches_the_agent_tier(suite, implementation, tmp_path):
     compare(implementation, suite, tmp_path)
 
@@ -79,6 +81,16 @@ def test_matches_the_agent_tier(suite, implementation, tmp_path):
 @pytest.mark.parametrize("suite", [routes_with_acls, membership])
 def test_tiers_match_with_settings_that_virtual_cluster_lacks(suite):
     compare(PROTOCOL, suite, acl=suite is routes_with_acls, raft_protocol=3)
+
+
+def test_every_fault_strikes_and_ends_in_the_agent_tier():
+    """Otherwise, the implementations would also agree if none of them injected or repaired anything."""
+    for case, facts in reference(faults).items():
+        if case.endswith("injected"):
+            assert facts & {STRUCK, "down"}, case
+        else:
+            assert STILL_STRIKES not in facts, case
+            assert CURRENT in facts or case.startswith("rot "), case  # A repair doesn't restore a flipped bit.
 
 
 def test_every_allowed_difference_has_a_case_and_must_occur():
