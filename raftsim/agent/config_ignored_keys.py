@@ -64,3 +64,11 @@ _UNUSED_BY_REASON: Final = {
     "there's no keyring to wait for": "server.start_timeout",
 }
 UNUSED: Final = {key: reason for reason, keys in _UNUSED_BY_REASON.items() for key in keys.split()}
+
+# Nomad 1.11 silently ignores these misplaced keys, and any unknown key in `limits`, so working files contain them.
+TOLERATED: Final = frozenset(
+    """
+    chroot_env datadog_tags default_identity enabled_schedulers limits meta options retry_join server.preemption_config
+    server_join servers service_identity start_join task_identity template
+    """.split()  # noqa: SIM905
+)

@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from raftsim.agent import ConfigError
 from raftsim.agent.address_templates import AddressNotFound
-from raftsim.agent.config_ignored_keys import UNUSED
+from raftsim.agent.config_ignored_keys import TOLERATED, UNUSED
 from raftsim.agent.config_schema import (
     ALIASES,
     APPENDED_KEYS,
@@ -278,7 +278,8 @@ class _Reader:
 
     def _report_unknown(self, where: str, key: str) -> None:
         reasons = [UNUSED[block] for block in _enclosing(key.lower()) if block in UNUSED]
-        messages = self.warnings if reasons or self._lenient else self.problems
+        is_tolerated = self._lenient or not TOLERATED.isdisjoint(_enclosing(key.lower()))
+        messages = self.warnings if reasons or is_tolerated else self.problems
         suggestion = "" if is_full(messages) else _suggest_key(key)
         hint = f'; did you mean "{suggestion}"?' if suggestion else ""
         if not reasons:

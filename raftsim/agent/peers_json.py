@@ -3,32 +3,37 @@
     <data_dir>/server/raft/peers.json    the new membership, read once at startup and then moved aside
     <data_dir>/server/raft/peers.info    instructions for operators
 
-In Raft protocol 2, the file is a list of addresses. In protocol 3, it's a list of objects with the keys id, address,
-and non_voter. `raftsim.server.storage.quorum_recovery` explains how the log is changed, why that's safe, and which
-entries can be lost.
+The file is a list of addresses, or a list of objects with the keys id, address, and non_voter. Both work with either
+Raft protocol (peer_ids.py). `raftsim.server.storage.quorum_recovery` explains how the log is changed, why that's safe,
+and which entries can be lost.
 """
 
 from __future__ import annotations
 
 import json
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
 from raftsim.agent import ConfigError
 from raftsim.agent.config_values import MAX_SERVERS
-from raftsim.agent.server_files import as_uuid, read_file
+from raftsim.agent.peer_ids import Peer, assign_ids, protocol_of
+from raftsim.agent.server_files import NODE_ID, as_uuid, read_file
 from raftsim.base import log_markers
 from raftsim.base.input.nesting import load_json
 from raftsim.base.input.registry import reader
 from raftsim.base.input.size import within_size
 from raftsim.base.text_files import decode_text
 from raftsim.network.addresses import endpoint
-from raftsim.raft.config import Config, Server, check
+from raftsim.raft.config import Server
+from raftsim.server.storage.data_dir import WAL
+from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import FileSystem
 from raftsim.server.storage.files import publish
 from raftsim.server.storage.identity import Identity
+from raftsim.server.storage.inspection import inspect
 from raftsim.server.storage.quorum_recovery import complete_replacement, replace_members
 from raftsim.server.storage.wal import WalSettings
 
@@ -52,11 +57,11 @@ cluster has a leader, use 'raftsim operator raft remove-peer' instead.
    later. The safest choice is a single voter: the server with the most up-to-date log.
 4. Start the servers.
 
-With raft_protocol 2, the file lists the members' RPC addresses:
+The file lists the members' current RPC addresses, which may be new:
 
 ["127.0.0.1:4647", "127.0.0.1:4657"]
 
-With raft_protocol 3, it lists each member's ID, its RPC address, and whether it's a non-voter:
+Alternatively, it lists each member's ID (from server/node-id), its RPC address, and whether it's a non-voter:
 
 [
   {"id": "adf4238a-882b-9ddc-4a9d-5b6758e4159e", "address": "127.0.0.1:4647", "non_voter": false},
@@ -92,28 +97,41 @@ def complete_interrupted_recovery(server_dir: Path, files: FileSystem) -> list[s
 
 def recover(
     server_dir: Path,
-    raft_protocol: int,
     owner: Identity,
     address: str,
     files: FileSystem,
     settings: WalSettings | None = None,
+    configured: Sequence[Server] = (),
 ) -> list[str]:
-    """Apply peers.json to the data of `owner`, the server at `address`, and return messages for the operator.
+    """Apply peers.json for `owner`, the server at `address`, and return messages for the operator.
+
+    The data may have been written under another ID. The server may also get a new ID, so identify it again afterward.
+    `configured` has the IDs that `raftsim.servers` specifies.
 
     Raises ConfigError if the file is invalid, or StorageError if the state can't be recovered.
     """
     path = server_dir / "raft" / PEERS_JSON
-    members = read_peers(path, raft_protocol, files)
-    if members is None:
+    peers = read_peers(path, files)
+    if peers is None:
         return []
-    if owner.server_id not in members.members():
-        description = address if raft_protocol == 2 else f"{address}, ID {owner.server_id}"
-        raise ConfigError(f"{path}: this server ({description}) isn't listed")
+    old_id, old_members = _stored_members(server_dir, files, settings or WalSettings())
+    known = old_members if protocol_of(old_id) == protocol_of(owner.server_id) else ()
+    try:
+        members, new_id = assign_ids(peers, Server(owner.server_id, address), (*known, *configured))
+    except ValueError as error:
+        raise ConfigError(f"{path}: {error}") from None
+    if new_id != owner.server_id and any(server.id == owner.server_id for server in configured):
+        raise ConfigError(
+            f"{path}: the other servers can't tell that {address} has the ID {owner.server_id}, which raftsim.servers "
+            'specifies. On every server, list objects with "id" and "address" instead'
+        )
     result = replace_members(
         server_dir,
         members,
         files,
-        whose=owner,
+        whose=replace(owner, server_id=old_id),
+        new_id=new_id,
+        server_files={} if new_id == owner.server_id else {NODE_ID: new_id.encode()},
         order=PEERS_JSON,
         aside=backup_name(),
         settings=settings,
@@ -125,7 +143,16 @@ def recover(
         "without this file must rejoin with empty data directories. Any later entries are lost, so their indexes and "
         f"fencing tokens will be reused (see 'raftsim guide lost-quorum'). The old state is saved in {result.aside}"
     )
-    return [summary, *result.notes]
+    id_change = [] if new_id == old_id else [f"the recovery changed this server's ID from {old_id} to {new_id}"]
+    return [summary, *id_change, *result.notes]
+
+
+def _stored_members(server_dir: Path, files: FileSystem, settings: WalSettings) -> tuple[str, tuple[Server, ...]]:
+    """Return the ID that the data was written under, and the members in it. Raises StorageError."""
+    data = inspect(server_dir, files, settings.segment_bytes) if files.is_dir(server_dir / "raft" / WAL) else None
+    if data is None or data.identity is None:
+        raise StorageError(f"{server_dir / 'raft'}: no Raft state to recover")
+    return data.identity.server_id, data.latest_config.servers
 
 
 def reject_misplaced(data_dir: Path | None, server_dir: Path, files: FileSystem) -> None:
@@ -149,22 +176,21 @@ def write_peers_info(server_dir: Path, files: FileSystem) -> None:
         publish(files.directory(raft), PEERS_INFO, _INFO.encode())
 
 
-@reader(ConfigError, example='["10.0.0.1:4647", "[::1]:4647"]', filename=PEERS_JSON, raft_protocol=2)
+@reader(ConfigError, example='["10.0.0.1:4647", "[::1]:4647"]', filename=PEERS_JSON)
 @reader(
     ConfigError,
     example='[{"id": "adf4238a-882b-9ddc-4a9d-5b6758e4159e", "address": "n1:4647", "non_voter": false}]',
     filename=PEERS_JSON,
-    raft_protocol=3,
 )
-def read_peers(path: Path, raft_protocol: int, files: FileSystem) -> Config | None:
-    """Return the membership in a peers.json file, or None if there's no file.
+def read_peers(path: Path, files: FileSystem) -> list[Peer] | None:
+    """Return the entries in a peers.json file, or None if there's no file.
 
     Raises ConfigError with the cause and location of any error.
     """
     if (content := read_file(path, MAX_FILE_BYTES + 1, files)) is None:
         return None
     try:
-        return _members(_parse(within_size(content, MAX_FILE_BYTES)), raft_protocol)
+        return _peers(_parse(within_size(content, MAX_FILE_BYTES)))
     except ValueError as error:
         raise ConfigError(f"{path}: {error}") from None
 
@@ -179,41 +205,28 @@ def _parse(content: bytes) -> Any:
         raise ValueError(f"line {line}: invalid UTF-8") from None
 
 
-def _members(document: Any, raft_protocol: int) -> Config:
+def _peers(document: Any) -> list[Peer]:
     if not isinstance(document, list):
         raise ValueError("expected a list of servers")
     if len(document) > MAX_SERVERS:
         raise ValueError(f"too many servers: got {len(document)}, but the maximum is {MAX_SERVERS}")
-    parse = _parse_address if raft_protocol == 2 else _parse_object
-    servers: list[Server] = []
-    learners: list[str] = []
+    peers = []
     for number, entry in enumerate(document, 1):
         try:
-            server, non_voter = parse(entry)
-            for key in ("id", "address"):
-                if any(getattr(server, key) == getattr(other, key) for other in servers):
-                    raise ValueError(f"duplicate {key} {getattr(server, key)}")
+            peers.append(_peer(entry))
         except ValueError as error:
             raise ValueError(f"server {number}: {error}") from None
-        servers.append(server)
-        if non_voter:
-            learners.append(server.id)
-    voters = {server.id for server in servers} - set(learners)
-    if not voters:
-        raise ValueError("at least one server must be a voter" if servers else "the list of servers is empty")
-    return check(Config(tuple(sorted(voters)), learners=tuple(sorted(learners)), servers=tuple(servers)))
+    if all(peer.non_voter for peer in peers):
+        raise ValueError("at least one server must be a voter" if peers else "the list of servers is empty")
+    return peers
 
 
-def _parse_address(entry: Any) -> tuple[Server, bool]:
-    if not isinstance(entry, str):
-        raise ValueError('with raft_protocol 2, each server must be an address, such as "127.0.0.1:4647"')
-    endpoint(entry)
-    return Server(entry, entry), False
-
-
-def _parse_object(entry: Any) -> tuple[Server, bool]:
+def _peer(entry: Any) -> Peer:
+    if isinstance(entry, str):
+        endpoint(entry)
+        return Peer(entry)
     if not isinstance(entry, dict):
-        raise ValueError('with raft_protocol 3, each server must be an object with "id", "address", and "non_voter"')
+        raise ValueError('expected an address, such as "127.0.0.1:4647", or an object with "id" and "address"')
     # Keys are case-insensitive, as they are in the Go JSON decoder that Nomad uses.
     fields = {key.lower(): value for key, value in entry.items()}
     id = fields.get("id")
@@ -222,6 +235,10 @@ def _parse_object(entry: Any) -> tuple[Server, bool]:
     if not isinstance(id, str) or not isinstance(address, str) or not isinstance(non_voter, bool):
         raise ValueError("id and address must be strings, and non_voter must be true or false")
     endpoint(address)
-    if (uuid := as_uuid(id)) is None:
-        raise ValueError(f"id {id!r} isn't a UUID")
-    return Server(uuid, address), non_voter
+    if uuid := as_uuid(id):
+        return Peer(address, uuid, non_voter)
+    try:
+        endpoint(id)  # an ID in Raft protocol 2, which may be the server's old address
+    except ValueError:
+        raise ValueError(f"id {id!r} isn't a UUID or an address") from None
+    return Peer(address, non_voter=non_voter)

@@ -34,6 +34,11 @@ def read_node_id(path: Path, files: FileSystem) -> str | None:
     return node_id
 
 
+def node_id_for(address: str) -> str:
+    """Return the UUID of a server that's only known by its address. Every server and release must derive the same."""
+    return str(uuid.uuid5(uuid.NAMESPACE_URL, f"raftsim://{address}"))
+
+
 def as_uuid(text: str) -> str | None:
     """Normalize `text` to a lowercase, hyphenated UUID. Return None if it isn't a UUID."""
     try:

@@ -177,3 +177,19 @@ def test_misspelled_key_in_a_partly_supported_block_warns_with_a_suggestion() ->
 
 def test_other_blocks_do_not_set_the_scheduler_configuration() -> None:
     assert check_layer("test", {"acl": {}, "server": {}, "tls": {}}).values == {}
+
+
+@pytest.mark.parametrize(
+    ("document", "suggestion"),
+    [
+        ({"server_join": {"retry_join": ["a"]}}, "server.server_join"),
+        ({"retry_join": ["a"]}, "retry_join"),
+        ({"server": {"preemption_config": {}}}, "server.default_scheduler_config.preemption_config"),
+        ({"limits": {"bootstrap_expect": 3}}, "server.bootstrap_expect"),
+    ],
+)
+def test_misplaced_key_that_nomad_tolerates_is_ignored_with_a_warning(document, suggestion) -> None:
+    layer = check_layer("test", document)
+    assert (layer.problems, layer.values) == ([], {})
+    (warning,) = layer.warnings
+    assert warning.endswith(f'{suggestion}"?')

@@ -68,7 +68,6 @@ def test_invalid_key_is_not_echoed_in_the_error(tmp_path: Path, encrypt: str) ->
             'server.bootstrap_expct: unknown key; did you mean "server.bootstrap_expect"',
         ),
         ({"bootstrap_expect": 3}, 'bootstrap_expect: unknown key; did you mean "server.bootstrap_expect"?'),
-        ({"server_join": {"retry_max": 3}}, 'server_join: unknown key; did you mean "server.server_join"?'),
         ({"serverr": {"enabled": True}}, 'serverr: unknown key; did you mean "server"?'),
         ({"xyzzy": 1}, "xyzzy: unknown key"),
         ({"limits": {"http_max_conns_per_client": -1}}, "limits.http_max_conns_per_client: must be >= 0"),

@@ -77,7 +77,13 @@ def store_data(directory: Path, server_id: str) -> None:
 def test_single_server_is_identified_by_its_address(tmp_path: Path) -> None:
     for found in (identity_of(tmp_path, {}, dev=True), identity_of(tmp_path, {"server": {"bootstrap_expect": 1}})):
         assert (found.id, found.address, voters(found)) == (A, A, (A,))
-    assert not (tmp_path / "node-id").exists()
+    assert uuid.UUID((tmp_path / "node-id").read_text())
+
+
+def test_node_id_from_protocol_2_yields_to_a_configured_id(tmp_path: Path) -> None:
+    identity_of(tmp_path, {})
+    document = {"server": {"raft_protocol": 3}, "raftsim": {"servers": [{"address": A, "id": ID_A}]}}
+    assert identity_of(tmp_path, document).id == (tmp_path / "node-id").read_text() == ID_A
 
 
 def test_all_servers_agree_on_the_initial_servers_in_retry_join(tmp_path: Path) -> None:

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from raftsim.agent import ConfigError, peers_json
+from raftsim.agent.peer_ids import Peer
 from raftsim.agent.peers_json import (
     MAX_FILE_BYTES,
     PEERS_INFO,
@@ -44,8 +45,8 @@ HARD = HardState(4, B)
 RECOVERED = HardState(4, B, founder=True)  # the operator's file gives it a vote
 
 
-def recover_as(path: Path, id: str = A, raft_protocol: int = 2) -> list[str]:
-    return recover(path, raft_protocol, Identity("c1", id), id, OS_FILES)
+def recover_as(path: Path, id: str = A) -> list[str]:
+    return recover(path, Identity("c1", id), A if id == ID_A else id, OS_FILES)
 
 
 def history_of(path: Path) -> History:
@@ -177,10 +178,10 @@ def test_peers_json_is_applied_only_once(tmp_path: Path) -> None:
 def test_non_voters_and_an_unlisted_server(tmp_path: Path) -> None:
     fill(tmp_path, id=ID_A)
     file = write_peers(tmp_path, [{"id": ID_A, "address": A}, {"id": ID_B.upper(), "address": B, "non_voter": True}])
-    with pytest.raises(ConfigError, match=rf"peers\.json: this server \({C}, ID {C}\) isn't listed$"):
-        recover_as(tmp_path, C, raft_protocol=3)
+    with pytest.raises(ConfigError, match=rf"peers\.json: this server \({C}\) isn't listed$"):
+        recover_as(tmp_path, C)
     assert file.exists()
-    (followed,) = recover_as(tmp_path, ID_A, raft_protocol=3)
+    (followed,) = recover_as(tmp_path, ID_A)
     assert f"Members: {ID_A}, {ID_B} (non-voter)." in followed
     members = inspect(tmp_path).restored.entries[0].data
     assert members == Config((ID_A,), learners=(ID_B,), servers=(Server(ID_A, A), Server(ID_B, B)))
@@ -337,8 +338,8 @@ def test_nothing_to_recover(tmp_path: Path, *, begun: bool) -> None:
 def test_recovery_rejects_locked_or_foreign_data(tmp_path: Path) -> None:
     fill(tmp_path)
     file = write_peers(tmp_path, [A, B])
-    with pytest.raises(StorageError, match=f"'{A}'.*'{B}'"):
-        recover_as(tmp_path, B)
+    with pytest.raises(StorageError, match=r"'c1'.*'c2'"):
+        recover(tmp_path, Identity("c2", A), A, OS_FILES)
     data = DataDir.open(tmp_path, cluster_id="c1", server_id=A)
     with pytest.raises(StorageError, match="in use by process"):
         recover_as(tmp_path)
@@ -358,8 +359,7 @@ INVALID_IN_2 = {
     "[" * 100_000: "nested more than 200 levels deep",
     "{}": "expected a list of servers",
     "[]": "is empty",
-    "[4647]": "server 1: with raft_protocol 2",
-    json.dumps([A, {"id": B, "address": B}]): "server 2: with raft_protocol 2",
+    "[4647]": "server 1: expected an address",
     json.dumps([A, B, A]): f"server 3: duplicate id {A}",
     '["127.0.0.1"]': "server 1: invalid address '127.0.0.1': expected host:port",
     '["127.0.0.1:0"]': "server 1: invalid address '127.0.0.1:0'",
@@ -370,11 +370,11 @@ INVALID_IN_2 = {
     " " * MAX_FILE_BYTES + "[]": "larger than 1 MiB",
 }
 INVALID_IN_3 = {
-    json.dumps([A]): ("server 1: with raft_protocol 3"),
+    json.dumps([{"id": ID_B, "address": A}]): f"this server ({A}, ID {ID_A}) isn't listed",
     json.dumps([{"id": ID_A}]): "server 1: id and address must be strings",
     json.dumps([{"address": A}]): "server 1: id and address must be strings",
     json.dumps([{"id": ID_A, "address": A, "non_voter": 1}]): ("non_voter must be true"),
-    json.dumps([{"id": A, "address": A}]): f"server 1: id '{A}' isn't a UUID",
+    json.dumps([{"id": "n1", "address": A}]): "server 1: id 'n1' isn't a UUID",
     json.dumps([{"id": ID_A, "address": "host"}]): "server 1: invalid address 'host'",
     json.dumps([{"id": ID_A, "address": A, "non_voter": True}]): "at least one server must be a voter",
     json.dumps([{"id": i, "address": B} for i in (ID_B, ID_A)]): f"server 2: duplicate address {B}",
@@ -394,7 +394,7 @@ def test_invalid_file_is_rejected_and_changes_nothing(
     file = tmp_path / "raft" / PEERS_JSON
     file.write_bytes(text.encode(errors="surrogateescape"))
     with pytest.raises(ConfigError) as caught:
-        recover_as(tmp_path, raft_protocol=raft_protocol)
+        recover_as(tmp_path, A if raft_protocol == 2 else ID_A)
     assert str(caught.value).startswith(f"{file}: ")
     assert message in str(caught.value)
     assert "\n" not in str(caught.value)
@@ -420,9 +420,7 @@ def test_misplaced_file_is_not_ignored(tmp_path: Path, place: str) -> None:
 def test_parsing_matches_nomad(tmp_path: Path) -> None:
     file = tmp_path / PEERS_JSON
     file.write_text(json.dumps([{"ID": ID_A, "Address": A, "Suffrage": "?"}]), encoding="utf-8-sig")
-    members = read_peers(file, 3, OS_FILES)
-    assert members is not None
-    assert (members.voters, members.address(ID_A)) == ((ID_A,), A)
+    assert read_peers(file, OS_FILES) == [Peer(A, ID_A)]
 
 
 def test_peers_info_is_written_once_and_its_examples_are_valid(tmp_path: Path) -> None:
@@ -432,11 +430,9 @@ def test_peers_info_is_written_once_and_its_examples_are_valid(tmp_path: Path) -
     text = file.read_text()
     assert max(map(len, text.split("\n"))) <= 120
     examples = [f"[{part.partition(']')[0]}]" for part in text.split("[")[1:]]
-    for raft_protocol, example in zip((2, 3), examples, strict=True):
+    for has_non_voter, example in zip((False, True), examples, strict=True):
         (tmp_path / "example").write_text(example)
-        members = read_peers(tmp_path / "example", raft_protocol, OS_FILES)
-        assert members is not None
-        assert (len(members.voters), len(members.learners)) == ((2, 0) if raft_protocol == 2 else (1, 1))
+        assert [peer.non_voter for peer in read_peers(tmp_path / "example", OS_FILES)] == [False, has_non_voter]
     file.write_text("kept")
     write_peers_info(tmp_path, OS_FILES)
     assert file.read_text() == "kept"
@@ -445,7 +441,7 @@ def test_peers_info_is_written_once_and_its_examples_are_valid(tmp_path: Path) -
 def test_file_at_the_size_and_server_limits_is_accepted(tmp_path: Path) -> None:
     file = tmp_path / PEERS_JSON
     file.write_text(json.dumps([f"127.0.0.1:{port}" for port in range(1, 26)]).rjust(1 << 20))
-    assert len(read_peers(file, 2, OS_FILES).voters) == 25
+    assert len(read_peers(file, OS_FILES)) == 25
 
 
 def test_misplaced_file_is_found_with_a_separate_server_directory(tmp_path: Path) -> None:

@@ -23,6 +23,7 @@ from raftsim.agent.cluster_file import read_cluster_file
 from raftsim.agent.config import AgentConfig, load
 from raftsim.agent.joining import Joining
 from raftsim.agent.runtime import Runtime
+from raftsim.agent.server_files import node_id_for
 from raftsim.agent.waiting_server import WaitingServer
 from raftsim.network.live_server import LiveServer
 from raftsim.raft.config import Server, initial, of
@@ -70,8 +71,7 @@ class NewMember:
         assert stored.restored == (bootstrapped(decision.first) if decision.first else Restored())
         assert (stored.identity.cluster_id, stored.identity.known_history) == (decision.cluster_id, decision.history)
         assert stored.identity.server_id == agent.id
-        if agent.raft_protocol == 3:
-            assert files.read(SERVER_DIR / "node-id").decode() == agent.id
+        assert files.read(SERVER_DIR / "node-id").decode() == (agent.id if agent.raft_protocol == 3 else node_id_for(A))
         cluster_file = read_cluster_file(SERVER_DIR, files)
         assert (cluster_file and cluster_file.cluster_id) == (decision.cluster_id if self.has_cluster_file else None)
 
@@ -97,7 +97,9 @@ class Recovery:
         files.write(RAFT / "peers.json", json.dumps(self.survivors).encode())
 
     def check(self, files: SimFileSystem, agent: Agent) -> None:
-        members = of(*self.survivors)
+        id_at = node_id_for if agent.raft_protocol == 3 else str
+        members = initial(Server(id_at(address), address) for address in self.survivors)
+        assert (agent.id, files.read(SERVER_DIR / "node-id").decode()) == (id_at(A), node_id_for(A))
         stored = inspect(SERVER_DIR, files, SMALL_SEGMENTS.segment_bytes)
         assert stored.restored.entries == [LOG[2], Entry(2, CONFIG, members)]
         assert stored.snapshots == [(replace(SNAPSHOT, config=members), len(b"state"))]
@@ -125,6 +127,7 @@ CASES = {
     "join": NewMember({"retry_join": [B], "raft_protocol": 3}, JOIN, has_cluster_file=True),
     "recover alone": Recovery(LISTED, [A], term=2),
     "recover on a mount point": Recovery(LISTED, [A, B], term=1_000_002, mounts=(RAFT,)),
+    "recover with a new ID": Recovery({"raft_protocol": 3}, [A, B], term=1_000_002),
     "recover by copying": Recovery(LISTED, [A], term=2, mounts=(RAFT / "wal", RAFT / "snapshots")),
 }
 FAILURES: dict[str, Callable[[SimFiles, Random], None]] = {

@@ -3,6 +3,7 @@
 import json
 import shutil
 import socket
+from dataclasses import replace
 from itertools import count
 
 import pytest
@@ -200,7 +201,7 @@ def test_survivor_that_crashed_while_it_replaced_its_log(start, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(quorum_recovery, "_move", move_and_crash)
         with pytest.raises(Killed):
-            apply_peers_json(server_dir, 2, owner, owner.server_id, OS_FILES)
+            apply_peers_json(server_dir, owner, owner.server_id, OS_FILES)
     assert "n1" in read_disks(cluster.nodes.values()).errors
     assert recover(cluster).questions == []
 
@@ -243,6 +244,18 @@ def test_removal_during_an_interruption_is_respected(start):
     removed = cluster.nodes["n3"].plan.id
     assert succeeds(cluster, "n1", MEMBERS, {"changes": [{"op": "remove", "id": removed}]})
     assert removed not in Recovery(cluster, Operator()).run().quorum.votes
+
+
+@pytest.mark.integration
+def test_quorum_of_members_that_are_not_local_servers(start):
+    cluster = start()
+    cluster.kill("n1")
+    only_first = LocalCluster(cluster.directory, replace(cluster.plan, nodes=cluster.plan.nodes[:1]), tied=False)
+    try:
+        result = Recovery(only_first, Operator()).run()
+    finally:
+        only_first.kill_all()
+    assert (result.was_forced, len(result.quorum.votes)) == (False, 3)
 
 
 def test_nothing_is_forced_while_that_is_needless_or_unsafe(start):

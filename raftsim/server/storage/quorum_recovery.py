@@ -33,7 +33,7 @@ from __future__ import annotations
 
 import errno
 import secrets
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -59,6 +59,7 @@ _ASIDE: Final = "aside"  # a file that holds the name of the backup directory fo
 _APPLIED: Final = "applied-peers"  # a copy of the file that the new state was made from
 # The IDs of the histories that recoveries have started. The file is next to raft/, so that it outlasts an undo.
 _ENTERED: Final = "recovered-histories"
+_SERVER_FILES: Final = "server-files"  # a directory of files that replace those next to raft/
 _PROBE: Final = "rename-probe" + TEMPORARY
 _SAVED: Final = ".old"  # the suffix of a complete copy of a directory that's overwritten in place
 _INSTALLED: Final = ".installed"  # the suffix of a new directory once its files have been copied into place
@@ -88,11 +89,14 @@ def replace_members(
     order: str,
     aside: str,
     settings: WalSettings | None = None,
+    new_id: str = "",
+    server_files: Mapping[str, bytes] | None = None,
 ) -> Replaced:
     """Install `members` in the data directory `path`, and move the old state to `<path>/<aside>/raft`.
 
     See `_choose_backup_dir` for the cases in which the old state goes elsewhere. `order` is the file in `<path>/raft`
-    that lists the members, and is moved along with the old state.
+    that lists the members, and is moved along with the old state. `new_id` changes the server's ID. `server_files` are
+    written to `path` if and only if the replacement takes effect.
 
     Raises StorageError if the data is in use, belongs to another server, is corrupt, or is missing, and on operating
     system errors. In that case, either nothing has changed or `complete_replacement` finishes the job.
@@ -114,12 +118,14 @@ def replace_members(
             last_log_term=last.term,
             nonce=secrets.randbits(64),
         )
-        identity = replace(stored, history=recovery.history, recovery=recovery)
+        identity = replace(stored, server_id=new_id or stored.server_id, history=recovery.history, recovery=recovery)
         draft = files.directory(raft / _DRAFT)
         write_identity(draft, identity)
         if files.exists(raft / order):
             publish(draft, _APPLIED, files.read(raft / order))
         publish(draft, _ENTERED, "".join(f"{id}\n" for id in entered).encode())
+        for name, text in (server_files or {}).items():
+            publish(files.directory(raft / _DRAFT / _SERVER_FILES), name, text)
         new = replace(old, hard=recovered_hard_state(old.hard, recovery))
         _write_new_state(raft, new, members, aside, files, settings)
         backup_dir = _swap_state(path, order, files)
@@ -253,6 +259,9 @@ def _swap_state(path: Path, peers_file: str, files: FileSystem) -> Path:
         publish(files.directory(old), FILE, files.read(raft / FILE))
     if files.exists(ready / _ENTERED):
         publish(files.directory(path), _ENTERED, files.read(ready / _ENTERED))
+    if files.is_dir(ready / _SERVER_FILES):
+        for name in sorted(files.directory(ready / _SERVER_FILES).names()):
+            publish(files.directory(path), name, files.read(ready / _SERVER_FILES / name))
     if files.exists(ready / FILE):
         _move(ready / FILE, raft / FILE, files)
     if files.exists(raft / peers_file):
