@@ -4,3 +4,4 @@ from typing import Final
 
 VARIABLE_NOT_FOUND: Final = "variable not found"
 INVALID_POLICY_RULES: Final = "failed to parse rules: "
+NOT_IN_CONFIGURATION: Final = "was not found in the Raft configuration"

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from raftsim.http.go_values import quote_excerpt
+from raftsim.http.nomad_errors import NOT_IN_CONFIGURATION
 from raftsim.http.request_response import HttpResponse, text_response
 from raftsim.server import requests
 from raftsim.server.requests import UNKNOWN, Outcome
@@ -58,7 +59,7 @@ def failure_response(outcome: Outcome) -> HttpResponse:
 
 def not_found(id: str | None = None, address: str | None = None) -> str:
     server = f"address {quote_excerpt(address)}" if address is not None else f"id {quote_excerpt(id or '')}"
-    return f"{server} was not found in the Raft configuration"
+    return f"{server} {NOT_IN_CONFIGURATION}"
 
 
 def _rolled_back(outcome: Outcome, rollback: Rollback) -> str:

@@ -6,7 +6,7 @@
 - `product_node.py` and `relay.py`: a node that runs another product's server, and the relay that injects link faults
 - `credentials.py` and `certificates.py`: tokens, keys, and TLS
 - `cluster_status.py`, `status_changes.py`, `cluster_faults.py`: current status, status changes, and active faults
-- `membership.py`: which servers are members, and which were removed
+- `membership.py` and `replaced_servers.py`: which servers are members, and which were removed or replaced
 - `recovery.py`: restores a quorum. `stored_logs.py` reads the disks, `recovery_plan.py` decides, `recovery_steps.py`
   acts, and `recovery_journal.py` remembers the members across an interruption
 - `local_faults.py`: injects and clears faults through the fault table

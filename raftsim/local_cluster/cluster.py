@@ -22,7 +22,7 @@ import secrets
 import shutil
 import signal
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import cached_property, lru_cache, partial
 from pathlib import Path
@@ -37,7 +37,7 @@ from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.certificates import Certificates
-from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, load_plan, make_plan
+from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, has_plan, load_plan, make_plan
 from raftsim.local_cluster.cluster_status import NodeStatus, query_all
 from raftsim.local_cluster.credentials import GOSSIP_KEY, TOKEN, Credentials, read_secret, write_secret
 from raftsim.local_cluster.errors import ClusterError, NoCluster
@@ -147,11 +147,16 @@ class LocalCluster:
         """Return the process that the nodes are tied to, if it's running and isn't the current process."""
         return None if self._tied else owner_of(self.directory)
 
-    def start(self) -> list[str]:
-        """Start all stopped nodes and return their names. If any of them fails to start, they're all stopped again."""
+    def keep(self) -> None:
+        """Take over the cluster of a killed owner, so that the next demo or drill doesn't delete it."""
+        self._require_unowned()
+        (self.directory / "owner").unlink(missing_ok=True)
+
+    def start(self, skip: Collection[str] = ()) -> list[str]:
+        """Start the stopped nodes that aren't in `skip`, and return their names. If one fails, they all stop again."""
         self._require_unowned()
         with self._locked():
-            dead = [node for node in self.nodes.values() if node.state() == DEAD]
+            dead = [node for name, node in self.nodes.items() if node.state() == DEAD and name not in skip]
             is_new = not any(node.has_data() for node in self.nodes.values())
             try:
                 self._start(dead)
@@ -160,7 +165,9 @@ class LocalCluster:
                 elif is_new:  # A fault that comes right after the start must not interrupt discovery.
                     poll_until(self._has_finished_discovery, READY_TIMEOUT_S, _POLL_S)
             except ClusterError as error:
-                raise ClusterError(explain_start_failure(self.directory, self.plan, str(error))) from None
+                has_never_run = is_new and not action_log.read(self.directory)
+                message = explain_start_failure(self.directory, self.plan, str(error), is_new=has_never_run)
+                raise ClusterError(message) from None
         names = [node.plan.name for node in dead]
         self._log_action(action_log.START, *names)
         return names
@@ -449,7 +456,7 @@ class LocalCluster:
     def _start(self, nodes: Sequence[ClusterNode]) -> None:
         launched: list[ClusterNode] = []
         try:
-            self._prepare_empty_initial_nodes(nodes)
+            self._prepare_empty_nodes(nodes)
             for node in nodes:
                 with DeferredSignals():  # A process can't be stopped until its PID is recorded.
                     node.launch()
@@ -471,10 +478,11 @@ class LocalCluster:
             return []
         return [holder.name for holder in holders]
 
-    def _prepare_empty_initial_nodes(self, nodes: Sequence[ClusterNode]) -> None:
+    def _prepare_empty_nodes(self, nodes: Sequence[ClusterNode]) -> None:
         """Keep wiped initial servers from bootstrapping a new cluster while a server that was added later has data.
 
-        Their configuration doesn't list the added servers, so they couldn't find the cluster on their own.
+        Their configuration doesn't list the added servers, so they couldn't find the cluster on their own. A server
+        that only joins also needs its ID back, in case its whole data directory is gone.
         """
         added = [node for node in self.nodes.values() if node.plan not in self.plan.initial_nodes]
         if not added or self.plan.spec.program:
@@ -483,6 +491,7 @@ class LocalCluster:
         for node in nodes:
             if node not in added and not node.has_data():
                 node.set_bootstrap_settings(self.plan.agent_config(node.plan, may_bootstrap=may_bootstrap))
+            if not node.has_data():
                 node.write_id()
 
     def _stop(self, nodes: Sequence[ClusterNode]) -> None:
@@ -497,10 +506,10 @@ class LocalCluster:
     def _require_unowned(self) -> None:
         owner = self.owner()
         if owner:
-            command = "drill" if self.directory.name.startswith("drill-") else "demo"
+            command = owner_command(self.directory)
             raise ClusterError(
                 f"this cluster is owned by a running raftsim {command} (pid {owner.pid}) and stops when that exits. "
-                "To restart one server, run 'raftsim cluster node restart NODE'"
+                f"To restart one server, run 'raftsim cluster node restart -name={self.directory.name} NODE'"
             )
 
     @contextmanager
@@ -508,6 +517,15 @@ class LocalCluster:
         with (self.directory / "lock").open("w") as file:
             system.fcntl.flock(file, system.fcntl.LOCK_EX)
             yield
+
+
+def is_temporary(directory: Path) -> bool:
+    """Return whether the cluster belongs to a demo or a drill, which may have been killed."""
+    return (directory / "owner").exists()
+
+
+def owner_command(directory: Path) -> str:
+    return "drill" if directory.name.startswith("drill-") else "demo"
 
 
 def owner_of(directory: Path) -> ProcessId | None:
@@ -529,12 +547,17 @@ def _adapter(spec: ClusterSpec, adapter_of: AdapterLookup | None) -> type[Produc
 
 
 def remove_abandoned(directory: Path) -> None:
-    """Remove the directory left behind by a killed owner. Raises ClusterError if the owner is still running."""
+    """Remove the directory left behind by a killed owner. Raises ClusterError if the cluster is still wanted."""
     owner = owner_of(directory)
     if owner:
         raise ClusterError(
             f"a demo or drill is already running on this HTTP port (pid {owner.pid}); press Ctrl-C in its terminal, "
             f"or {FREE_PORTS}"
+        )
+    if has_plan(directory) and not is_temporary(directory):
+        raise ClusterError(
+            f"cluster {directory.name} already exists, and keeps its data. To leave it alone, {FREE_PORTS}. "
+            f"To delete it, run 'raftsim cluster destroy -name={directory.name}'"
         )
     shutil.rmtree(directory, ignore_errors=True)
 

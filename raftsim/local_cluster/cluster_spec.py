@@ -203,6 +203,10 @@ def _gossip_port(spec: ClusterSpec) -> int:
     return free_ports(LOOPBACK, 1)[0] if spec.program else 0
 
 
+def has_plan(directory: Path) -> bool:
+    return (directory / _FILE).exists()
+
+
 def load_plan(directory: Path) -> Plan:
     """Load the plan from `directory`. Raises ClusterError if it's missing or corrupt."""
     path = directory / _FILE

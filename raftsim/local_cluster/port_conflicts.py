@@ -47,8 +47,12 @@ def _can_listen(port: int) -> bool:
     return True
 
 
-def explain_start_failure(directory: Path, plan: Plan, failure: str) -> str:
-    """Return the startup error `failure`, replaced by a clearer one if another cluster is using a port in `plan`."""
+def explain_start_failure(directory: Path, plan: Plan, failure: str, *, is_new: bool) -> str:
+    """Return the startup error `failure`, replaced by a clearer one if another cluster is using a port in `plan`.
+
+    Only a new cluster can choose other ports, because a server's address is in its data.
+    """
+    alternative = f"or {FREE_PORTS}" if is_new else "and try again"
     ports = {port for node in plan.nodes for port in (node.http_port, node.rpc_port)}
     for name in cluster_names():
         other = cluster_dir(name)
@@ -60,5 +64,6 @@ def explain_start_failure(directory: Path, plan: Plan, failure: str) -> str:
                 if taken and ClusterNode(node, other / node.name, tied=False).state() != DEAD:
                     is_tied = (other / "owner").exists()
                     advice = "press Ctrl-C in its terminal" if is_tied else f"run 'raftsim cluster stop -name={name}'"
-                    return f"port {min(taken)} is in use by cluster {name}; {advice}, or {FREE_PORTS}"
-    return f"{failure}; {FREE_PORTS}" if os.strerror(errno.EADDRINUSE) in failure else failure
+                    return f"port {min(taken)} is in use by cluster {name}; {advice}, {alternative}"
+    advice = FREE_PORTS if is_new else "this cluster's ports are fixed, so stop the program that uses that one"
+    return f"{failure}; {advice}" if os.strerror(errno.EADDRINUSE) in failure else failure

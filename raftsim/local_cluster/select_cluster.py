@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from enum import Enum, auto
 from pathlib import Path
 from typing import Final
 
@@ -13,29 +14,34 @@ from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_n
 _NOMAD_ONLY: Final = ("NOMAD_ADDR",)
 
 
-def select_cluster(name: str | None, address_variables: Sequence[str] = _NOMAD_ONLY) -> Path:
-    """Return the directory of the cluster `name`, or raise ClusterError.
+class Purpose(Enum):
+    USE = auto()
+    START = auto()  # Scripts rely on this to create `default` next to other clusters, and to restart a drill.
+    CREATE_OR_DELETE = auto()  # This never infers a cluster, so that a cleanup script can't delete the wrong one.
 
-    Without a name, use the drill at the shell's address, `default`, the only cluster, or the only cluster at that
-    address. The address comes from the first of `address_variables` that's set.
+
+def select_name(name: str | None, address_variables: Sequence[str], purpose: Purpose = Purpose.USE) -> str:
+    """Return the name of the cluster to act on, which may not exist.
+
+    The shell's address comes from the first of `address_variables` that's set.
     """
-    if name is None:
-        name = drill_at_address(address_variables)
-    if name is None and DEFAULT_NAME not in cluster_names():
-        name = _only_one_at_address(cluster_names(), address_variables)
-    return existing_cluster(name)
+    if name is not None:
+        return name
+    if purpose is Purpose.CREATE_OR_DELETE:
+        return DEFAULT_NAME
+    names = set(cluster_names())
+    at_address = set(clusters_at_address(address_variables))
+    drills = {other for other in names if other.startswith("drill-") and owner_of(cluster_dir(other))}
+    preferences = (
+        drills & at_address,
+        drills if purpose is Purpose.START else set(),
+        names & {DEFAULT_NAME},
+        names,
+        at_address if purpose is Purpose.USE else set(),
+    )
+    return next((min(matches) for matches in preferences if len(matches) == 1), DEFAULT_NAME)
 
 
-def running_drills() -> list[str]:
-    """Return the names of the clusters that belong to a running drill."""
-    return [name for name in cluster_names() if name.startswith("drill-") and owner_of(cluster_dir(name))]
-
-
-def drill_at_address(address_variables: Sequence[str] = _NOMAD_ONLY) -> str | None:
-    """Return the name of the running drill's cluster at the shell's address, if there is one."""
-    return _only_one_at_address(running_drills(), address_variables)
-
-
-def _only_one_at_address(names: list[str], address_variables: Sequence[str]) -> str | None:
-    matches = [name for name in clusters_at_address(address_variables) if name in names]
-    return matches[0] if len(matches) == 1 else None
+def select_cluster(name: str | None, address_variables: Sequence[str] = _NOMAD_ONLY) -> Path:
+    """Return the directory of the existing cluster that `select_name` chooses, or raise ClusterError."""
+    return existing_cluster(select_name(name, address_variables))

@@ -8,12 +8,18 @@ from collections.abc import Sequence
 from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
+from raftsim.network.addresses import LOOPBACK
+
+
+def address_variable(address_variables: Sequence[str]) -> str:
+    """Return the first of these variables that's set, or "" if none is."""
+    return next(filter(os.environ.get, address_variables), "")
 
 
 def clusters_at_address(address_variables: Sequence[str]) -> list[str]:
     """Return the names of the clusters with a server at the address in the first of these variables that's set."""
-    url = next(filter(None, map(os.environ.get, address_variables)), "")
-    address = url.rpartition("://")[2].removesuffix("/")
+    url = os.environ.get(address_variable(address_variables), "")
+    address = url.rpartition("://")[2].removesuffix("/").replace("localhost:", f"{LOOPBACK}:")
     return [name for name in cluster_names() if address in _http_addresses(name)]
 
 

@@ -25,25 +25,14 @@ def cluster_dir(name: str) -> Path:
     return next((directory for directory in candidates if os.path.isdir(directory)), candidates[0])
 
 
-def existing_cluster(name: str | None) -> Path:
-    """Return the directory of an existing cluster, or raise ClusterError.
-
-    If `name` is None, use the only cluster if there's just one, and `default` otherwise.
-    """
+def existing_cluster(name: str) -> Path:
+    """Return the directory of an existing cluster, or raise ClusterError."""
     names = cluster_names()
-    if name is None:
-        name = only_cluster() or DEFAULT_NAME
     directory = cluster_dir(name)
     if name in names:
         return directory
     others = f" (existing clusters: {', '.join(names)})" if names else ""
     raise NoCluster(f"cluster {name!r} not found{others}. To start it, run 'raftsim cluster start -name={name}'")
-
-
-def only_cluster() -> str | None:
-    """Return the cluster's name if there's exactly one cluster, or None otherwise."""
-    names = cluster_names()
-    return names[0] if len(names) == 1 else None
 
 
 def cluster_names() -> list[str]:

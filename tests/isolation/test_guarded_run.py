@@ -16,10 +16,10 @@ from pathlib import Path
 from urllib.request import urlopen
 from raftsim.cli.main import main
 from raftsim.local_cluster.cluster import LocalCluster
-from raftsim.local_cluster.state_dir import existing_cluster
+from raftsim.local_cluster.select_cluster import select_cluster
 
 main(["var", "get", "app/db"])
-demo = LocalCluster.open(existing_cluster(None))
+demo = LocalCluster.open(select_cluster(None))
 main(["var", "put", "-address", demo.entry_point().http_address, "-region=global", "-namespace=default", "a", "b=c"])
 main(["cluster", "node", "kill", "n2"])
 socket.create_connection(("127.0.0.1", {port})).close()

@@ -14,6 +14,7 @@ from raftsim.agent.startup import StoredState
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec, load_plan, make_plan
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names, existing_cluster
 from raftsim.server.storage.file_system import OS_FILES
 
@@ -96,15 +97,15 @@ def test_corrupt_plan_is_reported(tmp_path: Path, content: str) -> None:
 
 def test_clusters_are_found_by_name_or_default_to_the_only_one() -> None:
     with pytest.raises(ClusterError, match="cluster 'default' not found"):
-        existing_cluster(None)
+        select_cluster(None)
     one = cluster_dir("one")
     LocalCluster.create(one, ClusterSpec())
-    assert existing_cluster(None) == existing_cluster("one") == one
+    assert select_cluster(None) == existing_cluster("one") == one
     LocalCluster.create(cluster_dir("two"), ClusterSpec())
     with pytest.raises(ClusterError, match="cluster 'default' not found \\(existing clusters: one, two\\)"):
-        existing_cluster(None)
+        select_cluster(None)
     LocalCluster.create(cluster_dir("default"), ClusterSpec())
-    assert existing_cluster(None) == cluster_dir("default")
+    assert select_cluster(None) == cluster_dir("default")
     assert cluster_names() == ["default", "one", "two"]
 
 

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names, existing_cluster, state_dir
 
 
@@ -24,7 +25,7 @@ def old_cluster(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Pat
 
 
 def test_new_clusters_go_to_xdg_state_home_and_old_ones_are_found(tmp_path: Path, old_cluster: Path) -> None:
-    assert existing_cluster(None) == old_cluster
+    assert select_cluster(None) == old_cluster
     assert cluster_dir("new") == tmp_path / "xdg/raftsim/clusters/new"
     cluster_dir("new").mkdir(parents=True)
     assert cluster_names() == ["new", "old"]

@@ -17,6 +17,7 @@ from raftsim.base.phrases import counted
 from raftsim.cli.arguments import cluster_arguments
 from raftsim.cli.arguments.cluster_arguments import custom_machine_settings
 from raftsim.cli.arguments.go_style_options import GoGroup, option
+from raftsim.cli.printing.cluster_notices import advise, show_selection
 from raftsim.cli.printing.cluster_output import cluster_command, export_line, peer_options
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.recovery_output import RecoveryDialog
@@ -30,8 +31,10 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
 from raftsim.local_cluster.recovery import Recovery
 from raftsim.local_cluster.recovery_journal import is_unfinished
-from raftsim.local_cluster.select_cluster import drill_at_address, running_drills, select_cluster
-from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, only_cluster
+from raftsim.local_cluster.replaced_servers import replaced_servers
+from raftsim.local_cluster.select_cluster import Purpose, select_name
+from raftsim.local_cluster.shell_address import clusters_at_address
+from raftsim.local_cluster.state_dir import DEFAULT_NAME, cluster_dir, cluster_names, existing_cluster
 from raftsim.products.programs import adapter_of
 from raftsim.products.registry import ADDRESS_VARIABLES
 
@@ -110,27 +113,30 @@ def start(*, name: str | None, **settings: Any) -> None:
 
     The cluster is created the first time you start it, and you can't change its options afterward. The servers listen
     on 127.0.0.1. The first server uses the ports you specify, and each additional server adds 10 to them.
+
+    A server that you removed and replaced stays down.
     """
     if settings["data_dir"]:
         settings["data_dir"] = str(Path(settings["data_dir"]).absolute())
     settings = {key: value for key, value in settings.items() if value is not None}
     if "machine" in settings:
         settings["config"] = custom_machine_settings(settings.pop("machine"))
-    if not name and not settings:
-        name = _drill_cluster() or only_cluster()
-    name = name or DEFAULT_NAME
-    local, is_new = _open_or_create(cluster_dir(name), settings)
-    _warn_of_unfinished_recovery(local)
+    selected = select_name(name or None, ADDRESS_VARIABLES, Purpose.CREATE_OR_DELETE if settings else Purpose.START)
+    local, is_new = _open_or_create(cluster_dir(selected), settings)
     try:
-        if local.owner():  # The process that owns the cluster is responsible for restarting its servers.
-            started = [local.restart(name) for name, node in local.nodes.items() if node.state() == DEAD]
-        else:
-            started = local.start()
+        if not local.owner():
+            local.keep()
+        is_first = is_new and len(cluster_names()) == 1  # There's no local cluster to mistake it for.
+        show_selection(local.directory, checks_address=not (name or is_first), expects_lasting_data=True)
+        if local.owner() and DEFAULT_NAME not in cluster_names():
+            advise("For a cluster that keeps its data, run", "raftsim cluster start -http-port=0 -rpc-port=0")
+        _warn_of_unfinished_recovery(local)
+        started = _start_servers(local)
     except BaseException:
         if is_new:
             local.destroy()
         raise
-    show(f"==> Cluster {name}: {_start_summary(local, len(started))}, state in {local.directory}")
+    show(f"==> Cluster {selected}: {_start_summary(local, len(started))}, state in {local.directory}")
     for node in local.plan.nodes:
         print(f"    {node.name:<3} http {node.http_address}  rpc {node.rpc_address}")
     leader = local.await_leader(_LEADER_WAIT_S)
@@ -138,12 +144,23 @@ def start(*, name: str | None, **settings: Any) -> None:
         _explain_blocked_bootstrap(local)
         raise Failure(
             f"No leader was elected within {_LEADER_WAIT_S:g} s",
-            "check a server's log:\n    raftsim cluster logs NODE",
+            f"restore the quorum:\n    {cluster_command(local.directory, 'recover')}",
         )
     print(f"==> Leader elected: {styled(leader.name, Style.LEADER)}, term {leader.term}")
     print(command_line(export_line(local.environment(leader.http_address)), indent=""))
     if is_new and local.plan.spec.acl:
         print(suggestion("==> ACLs are enabled. To create the initial token, run", "raftsim acl bootstrap"))
+
+
+def _start_servers(local: LocalCluster) -> list[str]:
+    replaced = replaced_servers(local)
+    for name in replaced:
+        command = cluster_command(local.directory, "node start", name)
+        advise(f"{name} stays down, because it was replaced. To start it anyway, run", command)
+    if not local.owner():
+        return local.start(skip=replaced)
+    # The process that owns the cluster is responsible for restarting its servers.
+    return [local.restart(name) for name, node in local.nodes.items() if node.state() == DEAD and name not in replaced]
 
 
 def _start_summary(local: LocalCluster, started: int) -> str:
@@ -187,13 +204,13 @@ def stop(*, name: str | None) -> None:
 
 
 @cluster.command("destroy")
-@option("name", value="NAME", default="default", shell_complete=cluster_arguments.clusters, help="The cluster name.")
-def destroy(*, name: str) -> None:
+@option("name", value="NAME", shell_complete=cluster_arguments.clusters, help="The cluster name. Default: default.")
+def destroy(*, name: str | None) -> None:
     """Stop a cluster and delete it, along with its data.
 
     If the cluster was started with -data-dir, the data in that directory is kept.
     """
-    local = _open(name)
+    local = _open(name, Purpose.CREATE_OR_DELETE)
     local.destroy()
     data_note = f" (kept the data in {local.plan.spec.data_dir})" if local.plan.spec.data_dir else ""
     show(f"Destroyed cluster {local.directory.name}{data_note}")
@@ -207,7 +224,7 @@ def env(*, name: str | None) -> None:
     They contain the address of a running server and the paths of any TLS files. If possible, the server is a member
     that isn't isolated and has a current leader.
     """
-    local = _open(name)
+    local = _open(name, checks_address=False)
     line = export_line(local.environment(local.entry_point().http_address))
     # The shell passes the paths on unchanged, so they need the file system's encoding.
     sys.stdout.buffer.write(os.fsencode(f"{line}\n"))
@@ -277,10 +294,10 @@ def restart(*, name: str | None, node: str) -> None:
 def _explain_blocked_bootstrap(local: LocalCluster) -> None:
     holders = ", ".join(local.last_holders_of_data())
     if holders and leader_of(local.status()) is None:
-        show(
+        advise(
             f"The initial servers are wiped, but won't bootstrap a new cluster while there's data on {holders}. "
-            f"Recover from that data with peers.json, or wipe {holders} and restart every server.",
-            stream=sys.stderr,
+            f"To start over, wipe {holders} and restart every server. To recover from that data, run",
+            cluster_command(local.directory, "recover"),
         )
 
 
@@ -291,7 +308,10 @@ def add(*, name: str | None) -> None:
 
     The new server waits until you add it to the Raft configuration.
     """
-    node = _open(name).add()
+    local = _open(name)
+    node = local.add()
+    if local.directory.name not in clusters_at_address(["NOMAD_ADDR"]):
+        advise("First, point your shell at this cluster", f'eval "$({cluster_command(local.directory, "env")})"')
     print(f"Started {node.name}  http {node.http_address}  rpc {node.rpc_address}")
     add_peer = f"raftsim operator raft add-peer {peer_options(node)}"
     print(suggestion("To add it to the cluster, run", add_peer))
@@ -380,21 +400,13 @@ def recover(*, name: str | None, dry_run: bool, yes: bool) -> None:
 
 def _warn_of_unfinished_recovery(local: LocalCluster) -> None:
     if is_unfinished(local.directory):
-        _advise("Warning: a recovery is unfinished. To continue it, run", cluster_command(local.directory, "recover"))
+        advise("Warning: a recovery is unfinished. To continue it, run", cluster_command(local.directory, "recover"))
 
 
-def _advise(introduction: str, command: str) -> None:
-    print(suggestion(introduction, command, stream=sys.stderr), file=sys.stderr)
-
-
-def _drill_cluster() -> str | None:
-    """Return the cluster name of the only running drill, or else of the drill at the shell's address."""
-    drills = running_drills()
-    return drills[0] if len(drills) == 1 else drill_at_address(ADDRESS_VARIABLES)
-
-
-def _open(name: str | None) -> LocalCluster:
-    return LocalCluster.open(select_cluster(name, ADDRESS_VARIABLES), adapter_of=adapter_of)
+def _open(name: str | None, purpose: Purpose = Purpose.USE, *, checks_address: bool = True) -> LocalCluster:
+    local = LocalCluster.open(existing_cluster(select_name(name, ADDRESS_VARIABLES, purpose)), adapter_of=adapter_of)
+    show_selection(local.directory, checks_address=checks_address and name is None)
+    return local
 
 
 def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalCluster, bool]:
@@ -409,6 +421,7 @@ def _open_or_create(directory: Path, settings: dict[str, Any]) -> tuple[LocalClu
         flags = ["-machine" if key == "config" else f"-{key.replace('_', '-')}" for key in changed]
         raise Failure(
             f"Cluster {directory.name} already exists with different options ({', '.join(flags)})",
-            f"start it without these options, or delete it:\n    raftsim cluster destroy -name={directory.name}",
+            "start it without these options, or delete it along with its data:\n"
+            f"    raftsim cluster destroy -name={directory.name}",
         )
     return local, False

@@ -14,6 +14,7 @@ from raftsim.cli.arguments.output_options import document_options
 from raftsim.cli.printing.output_format import OutputFormat, show_response
 from raftsim.cli.printing.tables import columnize
 from raftsim.http.go_values import quote
+from raftsim.http.nomad_errors import NOT_IN_CONFIGURATION
 from raftsim.http.raft_configuration import RaftServer
 from raftsim.server.result_types import Member
 
@@ -21,6 +22,10 @@ _PEER = "/v1/operator/raft/peer"
 _CONFIGURATION = "/v1/operator/raft/configuration"
 _MEMBERS = "/v1/raftsim/members"
 _COMPACTION = "/v1/raftsim/compaction"
+_PEER_HINT = (
+    "specify the server's ID or RPC address, not its name or HTTP address. To list them, run:\n"
+    "    raftsim operator raft list-peers"
+)
 _KEYS = {  # option name -> API key
     "threshold_entries": "snapshot_threshold_entries",
     "threshold_bytes": "snapshot_threshold_bytes",
@@ -104,15 +109,20 @@ def list_peers(client: Client, *, stale: bool, form: OutputFormat | None) -> Non
 def remove_peer(client: Client, *, peer_id: str, peer_address: str, form: OutputFormat | None) -> None:
     """Remove a server from the Raft configuration.
 
-    A server that is permanently lost without leaving the cluster is still a member. Removing it shrinks the quorum, so
-    the cluster can tolerate another failure. This requires a leader, which means that a majority of the voters must be
-    up.
+    A server that is permanently lost without leaving the cluster is still a member. Removing a voter shrinks the quorum
+    only if the number of voters was even, so add a replacement to restore fault tolerance. A removal requires a leader,
+    which means that a majority of the voters must be up.
     """
     key, value = _peer_selector(peer_id, peer_address, "Error removing peer", "the peer to remove")
-    if peer_id:
-        client.write("DELETE", _PEER, id=peer_id)
-    else:
-        _remove_by_address(client, peer_address)
+    try:
+        if peer_id:
+            client.write("DELETE", _PEER, id=peer_id)
+        else:
+            _remove_by_address(client, peer_address)
+    except ApiError as error:
+        if NOT_IN_CONFIGURATION in error.body:
+            error.hint = _PEER_HINT
+        raise
     show_response({"Removed": {"ID" if peer_id else "Address": value}}, form, f"Removed peer with {key} {quote(value)}")
 
 
@@ -129,7 +139,7 @@ def _remove_by_address(client: Client, address: str) -> None:
         servers = parse_servers(client.read(_CONFIGURATION))
         ids = [server["ID"] for server in servers if server["Address"] == address]
         if not ids:
-            raise Failure(f"Error removing peer: no server has the address {quote(address)}") from error
+            raise Failure(f"Error removing peer: no server has the address {quote(address)}", _PEER_HINT) from error
         client.write("DELETE", _PEER, id=ids[0])
 
 

@@ -10,6 +10,7 @@ from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.cli.arguments import cluster_arguments
 from raftsim.cli.arguments.file_arguments import write_new
 from raftsim.cli.arguments.go_style_options import command, option
+from raftsim.cli.printing.cluster_notices import show_selection
 from raftsim.cli.printing.results import suggestion
 from raftsim.cli.printing.terminal import data_output
 from raftsim.local_cluster.cluster_spec import Plan, load_plan
@@ -59,6 +60,7 @@ def record(*, name: str | None, file: str) -> None:
     with failing(ClusterError, code=UNREACHABLE):
         directory = select_cluster(name, ADDRESS_VARIABLES)
         plan = load_plan(directory)
+        show_selection(directory, checks_address=name is None)
     if plan.spec.program:
         raise Failure(f"can only record raftsim servers, but this cluster runs {plan.spec.program}", code=BAD_INPUT)
     recording = ScenarioFromLog(plan, read_history(directory, plan))

@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -12,6 +13,7 @@ import pytest
 
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.credentials import NO_CREDENTIALS
+from raftsim.local_cluster.select_cluster import select_cluster
 from raftsim.local_cluster.state_dir import existing_cluster
 from tests.agent.processes import alive, free_base_ports, get, raftsim, wait_until
 from tests.local_cluster import conftest
@@ -29,7 +31,7 @@ def ok(*args: str) -> str:
 def error_of(*args: str) -> str:
     result = raftsim("cluster", *args)
     assert result.returncode == 1
-    message = result.stderr.partition("Hint: ")[0]
+    message = re.sub(r"\AUsing cluster .*\n", "", result.stderr).partition("Hint: ")[0]
     assert message.count("\n") == 1
     return message
 
@@ -281,7 +283,7 @@ def test_why_explains_the_outage_after_losing_two_of_three_disks() -> None:
 def test_why_reports_a_full_disk_and_suggests_working_commands() -> None:
     address = start(2)
     full = next(node for node in nodes() if node["http_address"] != address)
-    LocalCluster.open(existing_cluster(None)).nodes[full["name"]].change_faults({"disk": {"room": 0}}, NO_CREDENTIALS)
+    LocalCluster.open(select_cluster(None)).nodes[full["name"]].change_faults({"disk": {"room": 0}}, NO_CREDENTIALS)
     raftsim("var", "put", "a", "b=c", env={"NOMAD_ADDR": f"http://{address}"})  # fails if the leader's disk is full
     wait_until(lambda: next(node for node in nodes() if node["name"] == full["name"])["process"] == "dead")
     diagnosis = why(address)

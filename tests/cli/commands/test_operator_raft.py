@@ -378,3 +378,10 @@ def test_compaction_server_error(stub: Stub) -> None:
         "Error changing the policy: Unexpected response code: 400 (trailing_entries must be between 0 and 9)\n"
     )
     assert run(*COMMAND, "-trailing-entries=99", NOMAD_ADDR=stub.address) == (1, "", expected_output)
+
+
+def test_removal_by_name_points_to_the_list_of_ids(stub: Stub) -> None:
+    stub.on("DELETE", PEER, 'id "n1" was not found in the Raft configuration', 500)
+    code, output = run_on_terminal("operator", "raft", "remove-peer", "-peer-id=n1", NOMAD_ADDR=stub.address)
+    assert code == 1
+    assert "raftsim operator raft list-peers" in output
