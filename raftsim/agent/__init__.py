@@ -7,7 +7,8 @@ knows which cluster it belongs to, `waiting_server.py` stands in for the server,
 identifies its disk. `peers_json.py` and `peer_ids.py` recover from quorum loss.
 `process_output.py` writes all output, including the lines from `logs.py`, with `output_queue.py` and `output_files.py`.
 `in_process.py` starts an agent inside another program. `raftsim.local_cluster` runs clusters of agents, and
-`raftsim.agent_sim` simulates them by replacing the parts in `runtime.py`.
+`raftsim.agent_sim` simulates them by replacing the parts in `runtime.py`. `import_state_machine.py` loads a custom
+state machine, which the `replay_*.py` modules also run in other processes for the simulator.
 """
 
 from __future__ import annotations

@@ -3,7 +3,7 @@
 Agents, scenarios, commands, and tests all use this syntax and get the same error messages.
 
 A class loaded from a file is wrapped in `Sessions`, so a retried command is applied only once. A factory's result is
-used as is.
+used as is, unless it's a `Replicated` object.
 """
 
 from __future__ import annotations
@@ -11,19 +11,22 @@ from __future__ import annotations
 import importlib
 import inspect
 import os
+import re
 import sys
-from collections.abc import Callable
 from dataclasses import dataclass
 from importlib.util import module_from_spec, spec_from_file_location
 from pathlib import Path
 from types import ModuleType
-from typing import Final
+from typing import Any, Final
 
 from raftsim.agent import ConfigError
 from raftsim.machine.base import Machine, sample_requests
+from raftsim.machine.plain_class import MachineFactory, PlainClass, adapted, adapter_in
 from raftsim.machine.sessions import Sessions
+from raftsim.machine.user_errors import CannotReplay
 
 SUFFIX: Final = ".py"
+_MAIN_GUARD: Final = re.compile(rb"^if __name__ == .__main__.:", re.MULTILINE)
 _REQUIRED_METHODS: Final = ("check_command", "apply", "query", "snapshot", "restore", "replace")
 
 
@@ -39,6 +42,10 @@ class NamedMachine:
     def __call__(self) -> Machine:
         return import_state_machine(self.name)
 
+    def replay_elsewhere(self, history: list[Any]) -> list[Any]:
+        """See `sim.hash_seed_check.Importable`."""
+        return _replay(absolute(self.name), "", history)
+
     def check_for_clients(self) -> None:
         """Check that the machine provides sample commands for simulated clients. Raises ConfigError."""
         machine = self()
@@ -47,6 +54,35 @@ class NamedMachine:
             raise ConfigError(
                 f"raftsim.machine: {self.name} has no sample_requests, so clients have no commands to send"
             )
+
+
+@dataclass(frozen=True, slots=True)
+class GivenMachine:
+    """A factory for the state machine that a program passed as a class or a function."""
+
+    factory: MachineFactory
+
+    def __call__(self) -> Machine:
+        return with_sessions(self.factory, self.factory())
+
+    def replay_elsewhere(self, history: list[Any]) -> list[Any]:
+        """See `sim.hash_seed_check.Importable`."""
+        module = inspect.getmodule(self.factory)
+        file = getattr(module, "__file__", None) or ""
+        name = getattr(self.factory, "__qualname__", "")
+        if module is None or not os.path.isfile(file) or getattr(module, name, None) is not self.factory:
+            raise CannotReplay("the state machine isn't defined at the top level of a file")
+        is_script = module.__name__ == "__main__"
+        if is_script and not _MAIN_GUARD.search(Path(file).read_bytes()):
+            raise CannotReplay('importing the script would run it again, because it has no `if __name__ == "__main__"`')
+        in_package = module.__name__ if module.__package__ and not is_script else ""
+        return _replay(absolute(f"{file}:{name}"), in_package, history)
+
+
+def _replay(name: str, module: str, history: list[Any]) -> list[Any]:
+    from raftsim.agent.replay_processes import WORKERS  # noqa: PLC0415 - a browser has no processes
+
+    return WORKERS.replay(name, module, history)
 
 
 def is_machine_name(name: str) -> bool:
@@ -68,7 +104,7 @@ def relative_to(directory: Path, name: str) -> str:
     return f"{os.path.relpath(path, directory)}:{factory}" if path.endswith(SUFFIX) else name
 
 
-def name_of(machine: str | Callable[[], Machine]) -> str:
+def name_of(machine: str | MachineFactory) -> str:
     """Return the name of a module-level class or factory. A string is assumed to be a name already."""
     if isinstance(machine, str):
         return machine
@@ -91,11 +127,11 @@ def import_state_machine(name: str) -> Machine:
     """Create the named state machine and check that it has all required methods. Raises ConfigError."""
     module_name, _, factory_name = name.rpartition(":")
     module = _import_module(module_name)
-    factory: Callable[[], Machine] | None = getattr(module, factory_name, None)
+    factory: MachineFactory | None = getattr(module, factory_name, None)
     if not callable(factory):
         raise ConfigError(f"raftsim.machine: {module_name} has no class or factory named {factory_name}")
     try:
-        machine = factory()
+        machine = adapted(factory())
     except Exception as error:  # user code can raise anything
         raise ConfigError(f"raftsim.machine: {name} failed: {_describe_error(error)}") from error
     if missing := missing_methods(machine):
@@ -107,12 +143,15 @@ def import_state_machine(name: str) -> Machine:
 
 
 def missing_methods(machine: object) -> list[str]:
-    """Return the methods of `Machine` that `machine` doesn't have."""
+    """Return the methods of `Machine` that `machine` doesn't have. A plain class gets them from its adapter."""
+    if isinstance(machine, PlainClass):
+        return []
     return [method for method in _REQUIRED_METHODS if not callable(getattr(machine, method, None))]
 
 
-def with_sessions(factory: Callable[[], Machine], machine: Machine) -> Machine:
+def with_sessions(factory: MachineFactory, machine: Machine | PlainClass) -> Machine:
     """Return `machine`, wrapped in `Sessions` if `factory` is a class and the machine isn't wrapped already."""
+    machine = adapted(machine)
     return Sessions(machine) if isinstance(factory, type) and not isinstance(machine, Sessions) else machine
 
 
@@ -152,7 +191,7 @@ def _check_samples(name: str, machine: Machine) -> None:
         commands, queries = sample_requests(machine)
         for command in commands:
             machine.check_command(command)
-        for query in queries:
+        for query in queries if adapter_in(machine) is None else ():  # A derived query may be refused.
             machine.query(query)
     except Exception as error:  # user code can raise anything
         raise ConfigError(

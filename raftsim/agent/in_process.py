@@ -10,6 +10,7 @@ from raftsim.agent import ConfigError
 from raftsim.agent.agent import Agent
 from raftsim.agent.config import AgentConfig, with_open_file_limit
 from raftsim.agent.logs import Logs
+from raftsim.agent.runtime import Runtime
 from raftsim.base import system
 from raftsim.machine.base import Machine
 
@@ -21,6 +22,7 @@ async def start_agent(
     *,
     machine: Machine | None = None,
     serves_api: bool = True,
+    runtime: Runtime | None = None,
 ) -> Agent:
     """Start an agent, and return it as soon as its ports are open. See `Agent` for the arguments and exceptions.
 
@@ -29,7 +31,14 @@ async def start_agent(
     if system.IS_WINDOWS:
         raise ConfigError(system.NO_SERVERS)
     max_files = system.resource.getrlimit(system.resource.RLIMIT_NOFILE)[0]
-    agent = Agent(with_open_file_limit(config, max_files), logs, on_failure, machine=machine, serves_api=serves_api)
+    agent = Agent(
+        with_open_file_limit(config, max_files),
+        logs,
+        on_failure,
+        machine=machine,
+        serves_api=serves_api,
+        runtime=runtime,
+    )
     try:
         await defer_cancellation(agent.start())
     except asyncio.CancelledError:

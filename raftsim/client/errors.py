@@ -32,6 +32,17 @@ class Unknown(ClientError):
         self.reason = reason
 
 
+class ResultLost(ClientError, TypeError):
+    """The command was applied, so don't repeat it. The message says why its result can't be delivered."""
+
+    def __init__(self, problem: str) -> None:
+        super().__init__(f"the command was applied, but {problem}")
+
+
+class BadQueryResult(Refused, TypeError):
+    """A query's result can't be delivered. It's a TypeError because embedded servers have always raised one."""
+
+
 class Conflict(ClientError):
     """The variable is locked, or its modify index didn't match in a check-and-set.
 

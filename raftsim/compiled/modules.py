@@ -89,9 +89,13 @@ _RARELY_USED: Final = {
     "server/secret_filter.py",
     "server/transfer_meter.py",
     "server/transfer_text.py",
+    "sim/hash_seed_check.py",
     "sim/joining.py",
+    "sim/machine_history.py",
+    "sim/reference_machine.py",
     "sim/server_identities.py",
     "sim/simulated_file_system.py",
+    "sim/state_audit.py",
 }
 _NOT_COMPILED: Final = {
     "raft/roles.py": "commands import it before they choose between the compiled build and pure Python",

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+import inspect
+import os
+import reprlib
+from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Final
 
 from raftsim.agent import ConfigError
@@ -11,6 +15,7 @@ from raftsim.agent.config_reachability import is_wildcard
 from raftsim.agent.config_sources import Layer, check_layer, resolve
 from raftsim.agent.import_state_machine import missing_methods
 from raftsim.machine.base import Machine
+from raftsim.machine.plain_class import MachineFactory, adapted
 from raftsim.machine.sessions import Sessions
 from raftsim.network.addresses import LOOPBACK, endpoint
 
@@ -27,29 +32,44 @@ _RESERVED_KEYS: Final = {
 }
 
 
-def create_machine(factory: Callable[[], Machine]) -> Machine:
+def create_machine(factory: MachineFactory) -> Machine:
     """Call `factory`, and wrap its result in client sessions unless it has them already. Raises ConfigError."""
     if not callable(factory):
         raise ConfigError(f"machine: expected a class or a function, got an object of type {type(factory).__name__}")
-    machine = factory()
+    try:
+        with suppress(ValueError):  # Some built-in callables have no signature.
+            inspect.signature(factory, follow_wrapped=False).bind()
+    except TypeError as error:
+        raise ConfigError(f"machine: can't be called without arguments: {error}") from None
+    created = factory()
+    try:
+        machine = adapted(created)
+    except TypeError as error:
+        raise ConfigError(f"machine: {error}") from None
     if missing := missing_methods(machine):
         raise ConfigError(f"machine: {type(machine).__name__} is missing {', '.join(missing)}")
     return machine if isinstance(machine, Sessions) else Sessions(machine)
 
 
+def check_timeout(timeout_s: object) -> None:
+    if not (isinstance(timeout_s, int | float) and timeout_s >= 0):
+        raise _wrong_type("timeout_s", "a number of seconds", timeout_s)
+
+
 def agent_config(
-    *, data_dir: str, bind: str, advertise: str, peers: Sequence[str], http: str | None, config: Mapping[str, object]
+    *, data_dir: object, bind: str, advertise: str, peers: Iterable[str], http: str | None, config: object
 ) -> AgentConfig:
     """Return the configuration of an embedded server. Raises ConfigError."""
-    rpc_host, rpc_port = _endpoint("bind", bind)
-    http_host, http_port = (LOOPBACK, 0) if http is None else _endpoint("http", http)
-    _endpoint("advertise", advertise)
+    rpc_host, rpc_port = parse_address("bind", bind)
+    http_host, http_port = (LOOPBACK, 0) if http is None else parse_address("http", http)
+    parse_address("advertise", advertise)
+    peers = _peer_list(peers)
     _check_peers(peers, advertise)
     # Autopilot would remove a server that's down for a while, and nothing would add that server back.
     defaults = {"name": advertise, "raftsim.autopilot": False}
     arguments: dict[str, object] = {
         "server.enabled": True,
-        "data_dir": data_dir,
+        "data_dir": _directory(data_dir),
         "addresses": {"rpc": rpc_host, "http": http_host},
         "ports": {"rpc": rpc_port, "http": http_port},
         "advertise.rpc": advertise,
@@ -60,20 +80,38 @@ def agent_config(
     )
 
 
-def _endpoint(argument: str, address: str) -> tuple[str, int]:
+def _wrong_type(argument: str, expected: str, value: object) -> ConfigError:
+    return ConfigError(f"{argument}: expected {expected}, got {reprlib.repr(value)}")
+
+
+def _directory(data_dir: object) -> str:
+    path = os.fspath(data_dir) if isinstance(data_dir, os.PathLike) else data_dir
+    if not isinstance(path, str) or "\0" in path:
+        raise _wrong_type("data_dir", "a path", data_dir)
+    return path
+
+
+def _peer_list(peers: object) -> list[str]:
+    if isinstance(peers, str | bytes) or not isinstance(peers, Iterable):
+        raise _wrong_type("peers", "a list of addresses", peers)
+    return sorted(peers, key=str) if isinstance(peers, set | frozenset) else list(peers)
+
+
+def parse_address(argument: str, address: object) -> tuple[str, int]:
+    """Return the host and port in an argument. Raises ConfigError."""
+    if not isinstance(address, str):
+        raise _wrong_type(argument, 'a string such as "127.0.0.1:4647"', address)
     try:
         return endpoint(address)
     except ValueError as error:
-        raise ConfigError(f"{argument}: {error}") from None
+        raise ConfigError(f"{argument}: {error!s:.300}") from None
 
 
 def _check_peers(peers: Sequence[str], own_address: str) -> None:
     if is_wildcard(endpoint(own_address)[0]):
         raise ConfigError(f"other servers can't connect to {own_address!r}. Set advertise to an address they can reach")
-    if isinstance(peers, str):
-        raise ConfigError(f"peers: expected a list of addresses, got {peers!r}")
     for peer in peers:
-        _endpoint("peers", peer)
+        parse_address("peers", peer)
         if peers.count(peer) > 1:
             raise ConfigError(f"peers: {peer!r} is listed more than once")
     if peers and own_address not in peers:
@@ -83,7 +121,9 @@ def _check_peers(peers: Sequence[str], own_address: str) -> None:
         )
 
 
-def _config_layer(config: Mapping[str, object]) -> Layer:
+def _config_layer(config: object) -> Layer:
+    if not (isinstance(config, Mapping) and all(isinstance(key, str) for key in config)):
+        raise _wrong_type("config", "a dict of configuration keys", config)
     layer = check_layer("config", config)
     for key, setting in layer.values.items():
         for prefixes, advice in _RESERVED_KEYS.items():

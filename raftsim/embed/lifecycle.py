@@ -5,18 +5,21 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping
 from contextlib import asynccontextmanager
 from typing import Final
 
 from raftsim.agent.agent import Agent
 from raftsim.agent.in_process import defer_cancellation, start_agent
+from raftsim.agent.runtime import Runtime
 from raftsim.client.settings import ClientSettings
-from raftsim.embed.arguments import agent_config, create_machine
+from raftsim.embed.arguments import agent_config, check_timeout, create_machine
+from raftsim.embed.leadership import Leadership
 from raftsim.embed.local_channel import LocalChannel, LocalClient
 from raftsim.embed.server import EmbeddedServer
-from raftsim.machine.base import Machine
+from raftsim.machine.plain_class import MachineFactory
 from raftsim.server.storage.errors import StorageError
+from raftsim.trace.events import ROLE
 
 _logger: Final = logging.getLogger("raftsim.agent")
 
@@ -38,11 +41,11 @@ class ServerFailed(Exception):
 
 @asynccontextmanager
 async def serve(
-    machine: Callable[[], Machine],
+    machine: MachineFactory,
     *,
     data_dir: str | os.PathLike[str],
     bind: str,
-    peers: Sequence[str],
+    peers: Iterable[str],
     advertise: str | None = None,
     http: str | None = None,
     config: Mapping[str, object] | None = None,
@@ -53,8 +56,8 @@ async def serve(
     The block starts once the ports are open, which may be before there's a leader. However the block ends, the server
     releases its ports, threads, and data directory. It remains a member of the cluster.
 
-    - `machine` is a class or any other callable that returns an empty state machine. It's called once. Its result is
-      wrapped in `Sessions` unless it's wrapped already.
+    - `machine` is a `Replicated` class, or any callable that returns an empty state machine. It's called once. Its
+      result is wrapped in `Sessions` unless it's wrapped already.
     - `data_dir` holds the log and the snapshots. It's created if necessary.
     - `bind` is the `host:port` to listen on for other servers and for `raftsim.client.Client`.
     - `peers` lists the addresses of all initial servers, including this one. With an empty list, the server waits to
@@ -67,25 +70,33 @@ async def serve(
     Raises ConfigError if an argument is invalid, and ServerFailed if the server can't start. If the server fails later,
     the block is canceled and the `async with` statement raises ServerFailed.
     """
+    check_timeout(timeout_s)
     address = advertise or bind
     settings = agent_config(
-        data_dir=os.fspath(data_dir), bind=bind, advertise=address, peers=peers, http=http, config=config or {}
+        data_dir=data_dir, bind=bind, advertise=address, peers=peers, http=http, config=config or {}
     )
     for warning in settings.warnings:
         _logger.warning("%s", warning)
     state_machine = create_machine(machine)
     failure = _Failure(address)
+    leadership = Leadership()
+    runtime = Runtime(observer={ROLE: leadership.role_changed})
+    process = os.getpid()
     try:
-        agent = await start_agent(settings, None, failure.report, machine=state_machine, serves_api=http is not None)
+        agent = await start_agent(
+            settings, None, failure.report, machine=state_machine, serves_api=http is not None, runtime=runtime
+        )
     except (OSError, StorageError) as error:
         raise ServerFailed(address, str(error)) from error
     channel = LocalChannel(agent, ClientSettings(timeout_s=timeout_s), has_failed=lambda: failure.error is not None)
     client = LocalClient(address, channel)
     try:
         async with failure.interrupting():
-            yield EmbeddedServer(address, agent, channel, client)
+            yield EmbeddedServer(address, agent, channel, client, leadership)
     finally:
-        await defer_cancellation(_stop(client, agent))
+        if os.getpid() == process:  # A forked child that exits through this block must leave the server's data alone.
+            leadership.close()
+            await defer_cancellation(_stop(client, agent))
     failure.check()  # Closing the session writes to the disk.
 
 

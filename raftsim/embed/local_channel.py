@@ -12,10 +12,11 @@ from raftsim.client.channel import CLOSED
 from raftsim.client.client import Client
 from raftsim.client.session import ClientSession
 from raftsim.client.settings import ClientSettings
+from raftsim.machine.boundary import has_list
 from raftsim.machine.decoder import decode_trusted
 from raftsim.machine.sessions import close_command
 from raftsim.network.time_slices import TimeSlices
-from raftsim.network.wire.client_protocol import Answer, ClientRequest, encode_list, has_list
+from raftsim.network.wire.client_protocol import Answer, ClientRequest, encode_list
 from raftsim.network.wire.frames import HEADER_BYTES
 from raftsim.network.wire.message_codec import OUTCOMES, REQUESTS
 from raftsim.network.wire.packing import pack
@@ -61,14 +62,9 @@ class LocalChannel:
         future: asyncio.Future[Outcome] = self._loop.create_future()
 
         def done(outcome: Outcome) -> None:
-            if future.done():
-                return
-            try:
+            if not future.done():
                 # Copy the value before the next command can change it. A lazy list never changes.
                 value = outcome.value if has_list(outcome.value) else decode_trusted(pack(outcome.value))
-            except (TypeError, ValueError, OverflowError) as error:
-                future.set_exception(TypeError(f"the state machine's result isn't plain data: {error}"))
-            else:
                 future.set_result(replace(outcome, value=value))
 
         self._agent.client_request(request, done)

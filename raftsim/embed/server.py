@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -10,14 +11,26 @@ from raftsim.agent.agent import Agent
 from raftsim.client.channel import CLOSED
 from raftsim.client.client import Client
 from raftsim.client.errors import Refused, Unknown
+from raftsim.embed.arguments import parse_address
+from raftsim.embed.leadership import Leadership
 from raftsim.embed.local_channel import LocalChannel
-from raftsim.network.addresses import endpoint
 from raftsim.raft.roles import VOTER
+from raftsim.replicated.calls import Call, P, R, RemoteMethod
 from raftsim.server import requests
-from raftsim.server.requests import OK, UNKNOWN, ChangeMembership, Join, Outcome, ReadMembership, RemovePeer, Request
+from raftsim.server.requests import (
+    OK,
+    UNKNOWN,
+    ChangeMembership,
+    Join,
+    Outcome,
+    ReadMembership,
+    RemovePeer,
+    Request,
+    TransferLeadership,
+)
 
 # Retrying after one of these reasons would give the same outcome.
-_FINAL: Final = (requests.INVALID, requests.NOT_FOUND, requests.LAST_VOTER, CLOSED)
+_FINAL: Final = (requests.INVALID, requests.NOT_FOUND, requests.LAST_VOTER, requests.NOT_A_VOTER, CLOSED)
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,7 +54,10 @@ class EmbeddedServer:
     may have taken effect raises `raftsim.client.Unknown`. A canceled request may also still take effect.
     """
 
-    def __init__(self, address: str, agent: Agent, channel: LocalChannel, client: Client) -> None:
+    def __init__(
+        self, address: str, agent: Agent, channel: LocalChannel, client: Client, leadership: Leadership
+    ) -> None:
+        self._leadership = leadership
         self._address = address
         self._agent = agent
         self._channel = channel
@@ -58,9 +74,25 @@ class EmbeddedServer:
         return self._agent.node.leader_address or None
 
     @property
+    def is_leader(self) -> bool:
+        """Whether this server is the leader, as far as it knows."""
+        return self._leadership.term is not None
+
+    @property
     def commit_index(self) -> int:
         """The highest log index that this server knows to be committed."""
         return self._agent.node.commit_index
+
+    async def call(self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> R:
+        """Call a command or query of a `Replicated` class, as in `call(Bank.balance, "alice")`.
+
+        Returns the method's result, or raises its declared exception.
+        """
+        return await self._client.send(Call(method, *args, **kwargs))
+
+    async def send(self, call: Call[R], *, stale: bool = False) -> R:
+        """Like `call`, but a query can be `stale`."""
+        return await self._client.send(call, stale=stale)
 
     async def command(self, data: bytes) -> Any:
         """Replicate a command, and return the result of the state machine's `apply` method.
@@ -77,6 +109,32 @@ class EmbeddedServer:
         """
         return await self._client.query(query, stale=stale, after=after)
 
+    async def wait_for_leadership(self) -> int:
+        """Wait until this server is the leader, and return its term. Raises Refused if the server stops first."""
+        return await self._leadership.gained()
+
+    async def wait_for_leadership_loss(self) -> None:
+        """Wait until this server's term as the leader ends. Returns immediately if it isn't the leader."""
+        await self._leadership.lost()
+
+    def leadership(self) -> AbstractAsyncContextManager[int]:
+        """Run an `async with` block while this server is the leader.
+
+        The statement waits for leadership and provides the term. If the server steps down or stops, the block is
+        canceled and the statement raises LeadershipLost. A leader that's paused or isolated notices late, so two
+        servers' blocks can overlap.
+        """
+        return self._leadership.held()
+
+    async def transfer_leadership(self, address: str | None = None) -> None:
+        """Make the leader hand over to the voter at `address`, or to the most up-to-date voter.
+
+        Returns once the old leader has stepped down. Raises ConfigError if `address` isn't a `host:port`.
+        """
+        if address is not None:
+            parse_address("address", address)
+        await self._request(TransferLeadership(address=address))
+
     async def configuration(self, *, stale: bool = False) -> Configuration:
         """Return the leader's latest Raft configuration, or this server's if `stale` is set."""
         membership = ReadMembership.value_of(await self._request(ReadMembership(stale=stale)))
@@ -91,25 +149,25 @@ class EmbeddedServer:
     async def add_peer(self, address: str) -> None:
         """Add a server as a non-voter, unless it's already a member.
 
-        Returns once the change is committed. Raises ValueError if `address` isn't a `host:port`.
+        Returns once the change is committed. Raises ConfigError if `address` isn't a `host:port`.
         """
-        endpoint(address)
+        parse_address("address", address)
         await self._request(Join(address, address))
 
     async def promote_peer(self, address: str) -> None:
         """Wait for a non-voter to catch up, and make it a voter.
 
-        Returns once the change is committed. Raises ValueError if `address` isn't a `host:port`.
+        Returns once the change is committed. Raises ConfigError if `address` isn't a `host:port`.
         """
-        endpoint(address)
+        parse_address("address", address)
         await self._request(ChangeMembership(((VOTER, "", address),)))
 
     async def remove_peer(self, address: str) -> None:
         """Remove a server from the Raft configuration, without stopping it.
 
-        Returns once the change is committed. Raises ValueError if `address` isn't a `host:port`.
+        Returns once the change is committed. Raises ConfigError if `address` isn't a `host:port`.
         """
-        endpoint(address)
+        parse_address("address", address)
         await self._request(RemovePeer(address=address))
 
     async def _request(self, request: Request) -> Outcome:

@@ -27,6 +27,7 @@ _MESSAGES: Final[Mapping[str, Callable[[Outcome], str]]] = {
     requests.LINK_LOST: lambda _: "EOF",
     requests.STOPPED: lambda _: "raft is already shutdown",
     requests.INVALID: lambda outcome: f"RPC Error:: 400,{outcome.detail}",
+    requests.BAD_RESULT: lambda outcome: str(outcome.detail),
     requests.BUSY: lambda outcome: f"server is busy, nothing was changed: the {outcome.detail} limit was reached",
     requests.UNREACHABLE: lambda outcome: f"failed to get conn: dial tcp {outcome.detail}: connect: connection refused",
     requests.NOT_FOUND: lambda outcome: not_found(**outcome.detail),

@@ -1,4 +1,4 @@
-"""The replicated state machine. To use a custom one, implement the `Machine` protocol.
+"""The replicated state machine. For a custom one, use `raftsim.replicated` or implement the `Machine` protocol.
 
 An agent imports its state machine from the `raftsim.machine` configuration key, which has the form
 `package.module:factory`.
@@ -9,6 +9,9 @@ An agent imports its state machine from the `raftsim.machine` configuration key,
 leases across a restore. `locks.py` is a small example of a custom state machine. `packing.py` encodes MessagePack for
 commands, snapshots, and the log. `decoder.py` decodes network input within a memory limit, using `value_count.py`.
 `record_reader.py` does the same for snapshots.
+
+`boundary.py` contains a custom state machine's failures, and `results.py` checks its results. `user_errors.py` and
+`differences.py` describe what went wrong. `plain_class.py` connects the classes of `raftsim.replicated`.
 """
 
 from raftsim.machine.base import Change, InvalidRequest, Listener, Machine, UnreadableState, run_to_completion

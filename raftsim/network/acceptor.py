@@ -15,6 +15,7 @@ from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Final
 
+from raftsim.base.forking import close_in_children, transport_descriptor
 from raftsim.network.addresses import join_address
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.network.file_budget import FileBudget, Share
@@ -187,6 +188,7 @@ class _CountedProtocol(asyncio.BaseProtocol):
         self.eof_received = protocol.eof_received
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        close_in_children(transport, transport_descriptor)
         self._protocol.connection_made(transport)
 
     def connection_lost(self, error: Exception | None) -> None:
@@ -204,6 +206,7 @@ def _bind(ip: str, port: int, backlog: int) -> socket.socket:
     # This only parses the address, including any IPv6 zone, so it doesn't block.
     family, *_, address = socket.getaddrinfo(ip, port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)[0]
     sock = socket.create_server(address, family=family, backlog=backlog)
+    close_in_children(sock, lambda listener: listener.fileno())
     sock.settimeout(0)
     return sock
 

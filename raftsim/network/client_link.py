@@ -11,6 +11,7 @@ import asyncio
 from collections.abc import Callable
 from functools import partial
 
+from raftsim.machine.boundary import has_list
 from raftsim.network.rpc_port import RpcPort
 from raftsim.network.wire import client_protocol
 from raftsim.network.wire.client_protocol import Answer, ClientHello, ClientRejection, Welcome, encode_answer
@@ -85,7 +86,7 @@ class ClientLink:
         if self._closed or number not in self._waiting or number in self._encoding:
             return
         response = Answer(number, outcome, self._service.leader_address() if outcome.forwarded else "")
-        if client_protocol.has_list(outcome.value):
+        if has_list(outcome.value):
             self._encoding[number] = asyncio.get_running_loop().create_task(self._encode(response))
         else:
             self._send(response, encode_answer(response), is_write=is_write)

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
+from raftsim.base.forking import close_in_children, transport_descriptor
 from raftsim.network.addresses import endpoint
 from raftsim.network.resolver import Resolver
 
@@ -48,6 +49,7 @@ class Dialer:
             try:
                 async with asyncio.timeout_at(deadline):
                     transport, _ = await loop.create_connection(lambda: protocol, ip, port)
+                close_in_children(transport, transport_descriptor)
                 return transport, deadline
             except OSError as error:
                 errors.append(error)

@@ -16,6 +16,7 @@ import logging
 from collections.abc import Callable, Iterator
 from typing import Final, Protocol
 
+from raftsim.machine.user_errors import MachineError
 from raftsim.network.worker_thread import NewWorker, Worker
 from raftsim.raft.log import SnapshotMeta
 from raftsim.raft.output import ChunkRequest, StoredChunk, Write
@@ -103,6 +104,8 @@ class DiskThreads:
             self._data.save_snapshot(meta, self._until_stopped(state))
         except _Stopped:
             return
+        except MachineError:  # This is already logged, and the state is unchanged.
+            saved = None
         except NoSpace as error:  # The server can keep running, because the log's files are preallocated.
             saved = None
             logger.error("no space for a snapshot, so the log will keep growing: %s", error)

@@ -17,6 +17,7 @@ from typing import Any, Final
 
 import pytest
 
+from raftsim.agent.import_state_machine import resolve_from
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.pytest_plugin.virtual_state import (
     CLUSTER,
@@ -34,7 +35,7 @@ from raftsim.virtual.failure import SimulationStalled
 from raftsim.virtual.isolation import warn
 from raftsim.virtual.process_patches import patched
 
-_OPTIONS: Final = {"seeds", "servers", "limit_s"}
+_OPTIONS: Final = {"seeds", "servers", "limit_s", "machine"}
 # `pytest.fail` doesn't raise an Exception, and neither does a task group that contains such a failure.
 _FAILURES: Final = (Exception, pytest.fail.Exception, BaseExceptionGroup)
 # Recording a trace slows a run down, so a replay gets this multiple of the first run's real time, plus the margin.
@@ -54,6 +55,8 @@ def warn_about_unused_decorators(wrapper: Any, test: Callable[..., Any]) -> None
 
 def run_seeds(item: pytest.Function, test: Callable[..., Any]) -> None:
     seeds, options = _options(list(item.iter_markers("virtual")))
+    if isinstance(options.get("machine"), str):
+        options["machine"] = resolve_from(item.path.parent, options["machine"])
     if (only_seed := item.config.getoption("--virtual-seed")) is not None:
         seeds = [only_seed]
     item.config.stash[WAS_DEBUGGED] = False

@@ -21,6 +21,7 @@ from typing import TYPE_CHECKING, Final
 
 __all__ = [
     "BadScenario",
+    "CallOutcome",
     "Cluster",
     "Condition",
     "Configuration",
@@ -36,6 +37,7 @@ __all__ = [
 
 _MODULES: Final = {
     "BadScenario": ".language.problems",
+    "CallOutcome": ".model.call_outcome",
     "Cluster": ".python_api",
     "Condition": ".language.condition_types",
     "Configuration": ".model.membership",
@@ -54,6 +56,7 @@ if TYPE_CHECKING:
     from raftsim.scenario.language.condition_types import Condition, FinalCondition
     from raftsim.scenario.language.head_types import Head
     from raftsim.scenario.language.problems import BadScenario
+    from raftsim.scenario.model.call_outcome import CallOutcome
     from raftsim.scenario.model.membership import Configuration, PeerChange
     from raftsim.scenario.model.target import InvariantBroken, TargetError
     from raftsim.scenario.python_api import Cluster

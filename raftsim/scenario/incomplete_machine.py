@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from raftsim.agent.import_state_machine import missing_methods
-from raftsim.machine.base import Machine
+from raftsim.machine.plain_class import MachineFactory
 
 
-def require_methods(machine: Machine) -> None:
+def require_methods(machine: object) -> None:
     """Raise TypeError unless the state machine has all the required methods."""
     if missing := missing_methods(machine):
         raise TypeError(
@@ -17,7 +15,7 @@ def require_methods(machine: Machine) -> None:
         ) from None
 
 
-def check_for_missing_method(new_machine: Callable[[], Machine], error: Exception) -> None:
+def check_for_missing_method(new_machine: MachineFactory, error: Exception) -> None:
     """Raise TypeError if a call to a missing method caused `error`.
 
     A simulated cluster can't check this at startup, because a short run works without methods such as `replace`.

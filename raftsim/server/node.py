@@ -15,7 +15,8 @@ from typing import Final
 
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import WithAutopilot
-from raftsim.machine.base import Listener, Machine, lease_keeping, leasing
+from raftsim.machine.base import Listener, Machine, apply_preparation, lease_keeping, leasing
+from raftsim.machine.boundary import Boundary, OnError
 from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.sessions import Sessions
 from raftsim.machine.standard import is_standard
@@ -76,6 +77,7 @@ class Node:
     `restored` is the state loaded from disk. `rng` generates the election timeouts and the first request number.
     `listener` is notified of changes to ACL tokens and policies. `view` gives other code read-only access to the node.
     `history_id` identifies the cluster's history, and goes into the IDs of the sessions that this server registers.
+    `on_machine_error` and `copies_results` configure the `Boundary` around a custom state machine.
     """
 
     def __init__(
@@ -94,6 +96,8 @@ class Node:
         history_id: str,
         observer: Observer | None = None,
         listener: Listener | None = None,
+        on_machine_error: OnError | None = None,
+        copies_results: bool = False,
     ) -> None:
         self.info = info
         self.raft = Raft(info.id, restored, settings, rng, clock.now())
@@ -118,6 +122,10 @@ class Node:
         locks = leasing(machine)
         lease_keeper = lease_keeping(machine)
         self.replay = machine.replay if isinstance(machine, Sessions) else None
+        self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
+        boundary: Boundary | None = None
+        if not self.has_standard_machine:
+            machine = boundary = Boundary(machine, on_machine_error, copies_results=copies_results)
         autopilot_machine = WithAutopilot(machine)
         acl_machine = WithAcl(autopilot_machine)
         machine = acl_machine
@@ -153,6 +161,7 @@ class Node:
         self.router = RequestRouter(
             raft=self.raft,
             machine=self.continuity,
+            boundary=boundary,
             restore_buffer=self.restore_buffer,
             network=network,
             jobs=jobs,
@@ -402,6 +411,9 @@ class Node:
             self._apply()
 
     def _apply(self) -> None:
+        if not (self.has_standard_machine or self.prepare_to_apply()):
+            self.clock.schedule_turn()
+            return
         hi = min(self.apply_to, self.applied_index + self.apply_batch)
         far_behind = self.apply_to - hi > self.far_behind
         if far_behind:

@@ -20,7 +20,9 @@ from collections.abc import Generator, Iterable, Iterator
 from typing import Final
 
 from raftsim.machine.base import CONTINUITY_SINCE, Machine, Slices
+from raftsim.machine.boundary import stop_at
 from raftsim.machine.continuity import MAX_INDEX, prepare_restore_command
+from raftsim.machine.user_errors import MachineError
 from raftsim.raft.log import Entry
 from raftsim.server.requests import INVALID, OK, REFUSED, UNKNOWN, Command, Outcome, RestoreStep
 from raftsim.server.result_types import (
@@ -141,6 +143,8 @@ class RestoreBuffer:
             refusal = ""
         except ValueError as error:
             refusal = f"{INVALID_STATE}{error}"
+        except MachineError as failure:
+            raise stop_at(f"the state machine failed to apply the restore at index {index}", failure) from failure
         else:
             return None
         self._replacing = None

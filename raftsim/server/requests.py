@@ -48,6 +48,9 @@ INVALID: Final = "invalid"  # detail: what's wrong with the request
 TOO_OLD: Final = "too old"
 # A stale request reached a server whose state is incomplete (catch_up.py). detail: {"empty": whether it has no data}.
 NOT_CAUGHT_UP: Final = "not caught up"
+# A custom state machine's result can't be sent, and the detail says why. A command with this reason is `ok`, because it
+# was applied, but it has no value.
+BAD_RESULT: Final = "bad result"
 # Reasons for `unknown`
 LEADERSHIP_LOST: Final = "leadership lost"  # the leader was deposed after proposing the request
 LINK_LOST: Final = "link lost"  # the connection broke after the request was sent to the leader
@@ -310,8 +313,8 @@ class Outcome:
         return isinstance(value, dict) and "variable" in value and value.get("result") in ("conflict", "locked")
 
     def unwrap(self) -> Any:
-        """Return `value`, or raise RequestFailed unless the request succeeded."""
-        if not self.ok:
+        """Return `value`, or raise RequestFailed unless the request succeeded and has a result."""
+        if not self.ok or self.reason == BAD_RESULT:
             raise failure_of(self)
         return self.value
 

@@ -53,7 +53,10 @@ class UpgradeGate:
         older = [id for id in members if id not in known or known[id].info.peer_protocol < PEER_PROTOCOL]
         if not older:
             return None  # the common case, which costs only one loop
-        needed = self._required_protocol(request)
+        try:
+            needed = self._required_protocol(request)
+        except InvalidRequest as error:  # A custom state machine may reject a command that it accepted on arrival.
+            return Outcome(REFUSED, reason=requests.INVALID, detail=str(error))
         if needed <= LOCKS_SINCE and raft.role == LEADER and self._leasing is not None and self._leasing.leases():
             # A held lock means that the state is already in the new format, and the holder must be able to release the
             # lock.

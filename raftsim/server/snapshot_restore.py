@@ -8,7 +8,9 @@ Invariant: until the last slice, the state machine keeps its old state and no en
 
 from __future__ import annotations
 
-from raftsim.machine.base import Machine, Slices, UnreadableState
+from raftsim.machine.base import Machine, Slices
+from raftsim.machine.boundary import stop_at
+from raftsim.machine.user_errors import MachineError, describe_error
 from raftsim.raft.log import SnapshotMeta
 from raftsim.server.ports import Disk
 
@@ -38,8 +40,11 @@ class SnapshotRestore:
             self.meta = self._slices = None
             return True
         except ValueError as error:
-            message = f"the snapshot at index {self.meta.index} isn't valid for this state machine: {error}"
-            raise UnreadableState(message) from None
+            problem = f"the snapshot at index {self.meta.index} isn't valid for this state machine"
+            raise stop_at(problem, describe_error(error)) from error
+        except MachineError as failure:
+            problem = f"the state machine failed to restore the snapshot at index {self.meta.index}"
+            raise stop_at(problem, failure) from failure
         return False
 
     def stop(self) -> None:

@@ -11,6 +11,7 @@ from contextlib import suppress
 from random import Random
 from typing import Final, Literal
 
+from raftsim.machine.user_errors import MachineError
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.storage.data_dir import SNAPSHOTS, WAL, open_wal
@@ -143,9 +144,9 @@ class ByteStore(Store):
             return  # Power was already lost in the middle of an operation.
         if in_flight.saving is not None:
             meta, state = in_flight.saving
-            data = b"".join(state)
-            self.files.power = self._rng.randrange(2 * len(data) + 200)
-            with suppress(PowerCut, StorageError, OSError):
+            with suppress(PowerCut, StorageError, OSError, MachineError):
+                data = b"".join(state)
+                self.files.power = self._rng.randrange(2 * len(data) + 200)
                 self._wal.snapshots.save(meta, [data])
         if in_flight.syncing:
             size = sum(100 + sum(entry.size for entry in write.entries) for write in in_flight.syncing)

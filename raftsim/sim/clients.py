@@ -22,7 +22,7 @@ from raftsim.check import Operation
 from raftsim.machine import sessions
 from raftsim.machine.session_table import Limits
 from raftsim.machine.sessions import register_command, session_command
-from raftsim.server.requests import OK, REFUSED, UNKNOWN, Command, Outcome, Query
+from raftsim.server.requests import BAD_RESULT, INVALID, OK, REFUSED, UNKNOWN, Command, Outcome, Query
 from raftsim.sim.sample_requests import Samples
 from raftsim.sim.workload import Mix, with_values
 
@@ -194,7 +194,9 @@ class _Client:
     def _applied(self, operation: Operation, session: int, sequence: int, outcome: Outcome) -> None:
         if session == self.session:
             self._in_use.discard(sequence)
-        if outcome.kind == OK and outcome.value["outcome"] == sessions.OK:
+        if outcome.reason == BAD_RESULT:
+            outcome = Outcome(OK)
+        elif outcome.kind == OK and outcome.value["outcome"] == sessions.OK:
             outcome = Outcome(OK, outcome.value["value"])
         elif outcome.kind == OK:
             if session == self.session:
@@ -259,7 +261,7 @@ class _Call:
             return
         self._attempt += 1  # Ignore any later outcome for this attempt.
         client = self._client
-        if outcome.kind == OK:
+        if outcome.kind == OK or (outcome.reason == INVALID and isinstance(self._request, Query)):
             self._done(outcome)
             return
         client.server = client.rng.choice(client.world.names)

@@ -19,6 +19,7 @@ from math import inf
 from random import Random
 from typing import Final, Literal, Protocol
 
+from raftsim.machine.user_errors import MachineError
 from raftsim.raft.config import Config
 from raftsim.raft.log import EntryId, HardState, Restored, SnapshotMeta
 from raftsim.raft.output import ChunkRequest, StoredChunk, Write
@@ -238,7 +239,7 @@ class SimDisk(Disk):
             try:
                 # Read the state as late as possible. It must not include entries applied since the snapshot was taken.
                 self.store.save(meta, b"".join(state))
-            except NoSpace:
+            except (NoSpace, MachineError):
                 saved = None
 
         if self._attempt(save):

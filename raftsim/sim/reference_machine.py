@@ -1,4 +1,4 @@
-"""Check a custom state machine by comparing every server's results against a reference machine.
+"""Check a custom state machine by comparing every server's results and states against a reference machine.
 
 The reference applies every command and never restarts, so it never needs a snapshot. If a server returns a different
 result, then either a snapshot lost part of its state, or `apply` depends on something other than the commands.
@@ -7,7 +7,7 @@ result, then either a snapshot lost part of its state, or `apply` depends on som
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from contextlib import suppress
 from typing import Any, Final
 
 from raftsim.machine.base import (
@@ -15,52 +15,56 @@ from raftsim.machine.base import (
     Listener,
     Machine,
     Slices,
-    lease_keeping,
+    apply_preparation,
     leasing,
     report_changes,
+    require_slices,
     run_to_completion,
 )
-from raftsim.server.requests import OK, Command
+from raftsim.machine.differences import result_text, state_difference
+from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
+from raftsim.server.requests import BAD_RESULT, OK, Command
+from raftsim.sim.hash_seed_check import hash_seed_dependence
+from raftsim.sim.machine_history import Replacement, describe_request, perform, unwrap_result
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
+from raftsim.sim.state_audit import StateAudit, state_or_none
 from raftsim.trace.command_text import unwrap_command
 from raftsim.trace.events import REQUEST, Event
 
 EQUAL_ANSWERS: Final = "equal answers"  # the name that violations report for this check
 
 
-@dataclass(frozen=True, slots=True)
-class Replacement:
-    """A state that an operator restored, and the restore's arguments for `LeaseKeeping`."""
-
-    chunks: list[bytes]
-    keeps_leases: bool
-    same_history: bool
-
-    def apply_to(self, machine: Machine, index: int) -> Slices[None]:
-        keeper = lease_keeping(machine)
-        if keeper is not None:
-            keeper.keep_leases(keep=self.keeps_leases, same_history=self.same_history)
-        return machine.replace(index, iter(self.chunks))
-
-
 class Reference:
-    """The reference state machine. On the first wrong result, it calls `report` with the server name and a message."""
+    """The reference state machine. On the first wrong result, it calls `report` with the server name and a message.
+
+    `error` is the user's exception behind that report, if there is one. Each of the `invariants` is called with a
+    server's instance of the user's class after every command.
+    """
 
     def __init__(self, new_machine: Callable[[], Machine], report: Callable[[str, str], None]) -> None:
         self.index = 0  # the index of the last applied entry
         self._new_machine = new_machine
         self._machine = new_machine()
         self.samples = Samples(self._machine)
+        self.error: BaseException | None = None
+        self.invariants: dict[str, Callable[[Any], object]] = {}
+        self._audit = StateAudit(self._machine, new_machine)
+        self._replayed_index = 0
         self._report = report
         self._work: dict[int, bytes | Replacement] = {}  # keyed by index, in order
         self._results: dict[int, Any] = {}
         self._known_results: set[tuple[bytes, str]] = set()  # (command, result) pairs
         self._client_commands: dict[tuple[str, int], bytes] = {}  # client commands, keyed by server and request number
         self._ended = False
+        self._has_failed = False
 
     def compared(self, name: str) -> Machine:
         """Create a state machine for server `name` whose results are checked against the reference."""
         return ComparedMachine(self._new_machine(), self, name)
+
+    def users_object(self) -> Any:
+        """Return the reference's instance of the user's class, which must not be changed."""
+        return self._audit.users_object(self._machine)
 
     def end(self) -> None:
         """Stop comparing results. After recovery from quorum loss, an index may hold a different command."""
@@ -71,14 +75,69 @@ class Reference:
         if self._ended:
             return
         if index > self.index:
-            expected = self._results[index] = plain_answer(self._machine.apply(index, data))
+            expected = self._results[index] = self._audit.apply(index, data)
             self._known_results.add((data, repr(expected)))
             self._work[index] = data
             self.index = index
         if index in self._results:
-            actual = _unwrap_result(data, plain_answer(result))
-            expected = _unwrap_result(data, self._results[index])
-            self._compare(name, f"'{request_text(data)}' at index {index}", actual, expected, restored=restored)
+            actual = unwrap_result(data, plain_answer(result))
+            expected = unwrap_result(data, self._results[index])
+            self._compare(name, data, f"at index {index}", actual, expected, restored=restored)
+
+    def check_state(self, name: str, machine: Machine, index: int, data: bytes, *, restored: bool) -> None:
+        """Check a server's state, after `applied` has checked its result."""
+        expected = self._audit.states.get(index)
+        if expected is not None and not self._ended and self._work[index] == data:
+            actual = state_or_none(machine)
+            if actual is not None and actual != expected:
+                moment = f"after {describe_request(machine, data)} at index {index}"
+                difference = state_difference(machine, actual, expected)
+                cause = self._cause(restored=restored)
+                self._fail(name, f"{name} differs from another replica {moment}: {difference}: {cause}")
+        self._report_audit(name)
+        for invariant, check in self.invariants.items():
+            try:
+                check(self._audit.users_object(machine))
+            except USER_ERRORS as error:
+                moment = f"after {describe_request(machine, data)} at index {index}"
+                self._fail(name, f"{invariant} failed on {name} {moment}: {describe_error(error)}", error)
+
+    def run_query(self, name: str, machine: Machine, query: tuple[Any, ...]) -> Any:
+        """Run a query on a server's state machine, and check that the state stays the same, even if it raises."""
+        before = self._audit.sample_state(machine)
+        try:
+            return machine.query(query)
+        finally:
+            if before is not None and (after := state_or_none(machine)) is not None and after != before:
+                difference = state_difference(machine, after, before)
+                self._fail(name, f"the query {describe_request(machine, query)} changed the state: {difference}")
+
+    def take_snapshot(self, name: str, machine: Machine) -> Iterator[bytes]:
+        """Start a server's snapshot, and check that later commands don't leak into it."""
+        expected = self._audit.sample_state(machine)
+        return machine.snapshot() if expected is None else self._ending_with(expected, machine.snapshot(), name)
+
+    def _ending_with(self, expected: bytes, parts: Iterator[bytes], name: str) -> Iterator[bytes]:
+        read = list(parts)
+        yield from read
+        if not b"".join(read).endswith(expected):
+            problem = f"a snapshot on {name} doesn't match the state at the time of the call"
+            self._fail(name, f"{problem}. The snapshot method must copy the state before it returns or yields")
+
+    def check_hash_seeds(self, name: str) -> str:
+        """Replay the commands in other processes, and report a difference for the server `name`.
+
+        Returns a note if the replay is impossible, and "" otherwise.
+        """
+        if self._has_failed or self._replayed_index == self.index:
+            return ""
+        self._replayed_index = self.index
+        try:
+            if difference := hash_seed_dependence(self._new_machine, self._work):
+                self._fail(name, difference)
+        except CannotReplay as error:
+            return f"dependence on the hash seed wasn't checked: {error}"
+        return ""
 
     def replaced(self, index: int, replacement: Replacement) -> None:
         """Apply an operator's restore, which replaces the state at `index`."""
@@ -91,8 +150,9 @@ class Reference:
         """Check a query result from a server that has applied every command."""
         if not self._ended:
             actual = plain_answer(result)
-            expected = plain_answer(self._machine.query(query))
-            self._compare(name, f"{request_text(query)} after index {self.index}", actual, expected, restored=restored)
+            expected = self._audit.query(query)
+            self._compare(name, query, f"after index {self.index}", actual, expected, restored=restored)
+            self._report_audit(name)
 
     def observe(self, event: Event) -> None:
         """Check that each client receives the result of its own command."""
@@ -102,23 +162,32 @@ class Reference:
                 self._client_commands[event.node, number] = subject.data
             return
         data = self._client_commands.pop((event.node, number), None)
-        if data is None or subject.kind != OK or self._ended:
+        if data is None or subject.kind != OK or subject.reason == BAD_RESULT or self._ended:
             return
         result = plain_answer(subject.value)
         if unwrap_command(data) is not None and (data, repr(result)) not in self._known_results:
-            response = f"{_unwrap_result(data, result)!r} to a client for '{request_text(data)}'"
-            self._report_mismatch(
-                event.node, f"{event.node} returned {response}, but that command never produced this result"
-            )
+            response = f"{unwrap_result(data, result)!r} to a client for '{request_text(data)}'"
+            self._fail(event.node, f"{event.node} returned {response}, but that command never produced this result")
 
-    def _compare(self, name: str, request: str, result: Any, expected: Any, *, restored: bool) -> None:
+    def _compare(
+        self, name: str, request: bytes | tuple[Any, ...], moment: str, result: Any, expected: Any, *, restored: bool
+    ) -> None:
         if result != expected:
             cause = self._cause(restored=restored)
-            self._report_mismatch(name, f"{name} returned {result!r} instead of {expected!r} for {request}: {cause}")
+            results = f"{result_text(self._machine, result)} instead of {result_text(self._machine, expected)}"
+            self._fail(
+                name, f"{name} returned {results} for {describe_request(self._machine, request)} {moment}: {cause}"
+            )
 
-    def _report_mismatch(self, name: str, message: str) -> None:
-        self._ended = True  # Report only the first mismatch, because it would cause any later ones.
-        self._report(name, message)
+    def _report_audit(self, name: str) -> None:
+        if (failure := self._audit.failure) is not None:
+            self._fail(name, str(failure), failure.__cause__)
+
+    def _fail(self, name: str, message: str, error: BaseException | None = None) -> None:
+        if not self._has_failed:  # Report only the first problem, because it would cause any later ones.
+            self._has_failed = self._ended = True
+            self.error = error
+            self._report(name, message)
 
     def _cause(self, *, restored: bool) -> str:
         """Describe the likely cause of a mismatch.
@@ -128,10 +197,10 @@ class Reference:
         """
         replay = self._new_machine()
         for index, work in self._work.items():
-            if isinstance(work, Replacement):
-                run_to_completion(work.apply_to(replay, index))
-            elif plain_answer(replay.apply(index, work)) != self._results[index]:
+            if perform(replay, index, work) != self._results.get(index):
                 return "the same commands produce different results"
+            if index in self._audit.states and state_or_none(replay) != self._audit.states[index]:
+                return "the same commands produce different states"
         return (
             "its snapshot is missing part of the state"
             if restored
@@ -144,6 +213,7 @@ class ComparedMachine:
 
     def __init__(self, machine: Machine, reference: Reference, name: str) -> None:
         self._machine = machine
+        self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
         self._leasing = leasing(machine)
         self._reference = reference
         self._name = name
@@ -177,20 +247,22 @@ class ComparedMachine:
             self._needs_query = False
             for query in self._reference.samples.queries:
                 if query != ANY_MACHINE:
-                    self.query(query)
+                    with suppress(*USER_ERRORS):  # A failed query doesn't stop a server.
+                        self.query(query)
+        self._reference.check_state(self._name, self._machine, index, data, restored=self._restored)
         return result
 
     def query(self, query: tuple[Any, ...]) -> Any:
-        result = self._machine.query(query)
+        result = self._reference.run_query(self._name, self._machine, query)
         if self._index and self._index == self._reference.index:
             self._reference.queried(self._name, query, result, restored=self._restored)
         return result
 
     def snapshot(self) -> Iterator[bytes]:
-        return self._machine.snapshot()
+        return self._reference.take_snapshot(self._name, self._machine)
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
-        yield from self._machine.restore(state)
+        yield from require_slices("restore", self._machine.restore(state))
         self._index = 0
         self._restored = True
         self._needs_query = True
@@ -201,8 +273,3 @@ class ComparedMachine:
         self._reference.replaced(index, replacement)
         self._index = index
         self._restored = False
-
-
-def _unwrap_result(data: bytes, result: Any) -> Any:
-    """Unwrap a result from its session envelope, if it has one."""
-    return result.get("value") if unwrap_command(data) != data and isinstance(result, dict) else result

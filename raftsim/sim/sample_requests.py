@@ -10,7 +10,8 @@ import msgpack
 
 from raftsim.check import Operation
 from raftsim.machine.autopilot_config import AUTOPILOT
-from raftsim.machine.base import sample_requests
+from raftsim.machine.base import Machine, sample_requests
+from raftsim.machine.plain_class import adapter_in
 from raftsim.machine.sessions import Sessions
 from raftsim.server.requests import Command, Query
 from raftsim.trace import command_text
@@ -23,10 +24,12 @@ ANY_MACHINE: Final = (AUTOPILOT.name,)  # a query that works with any state mach
 class Samples:
     """A state machine's sample requests, which clients use instead of a `Mix` of variable reads and writes."""
 
-    def __init__(self, machine: object) -> None:
+    def __init__(self, machine: Machine) -> None:
         self.commands, queries = sample_requests(machine)
         self.queries = queries or [ANY_MACHINE]
         self.has_sessions = isinstance(machine, Sessions)
+        # A plain class's derived queries may be refused, for example for a key that doesn't exist.
+        self._reliable_queries: list[tuple[Any, ...]] = self.queries if adapter_in(machine) is None else [ANY_MACHINE]
         self._numbers = count()
 
     def command(self) -> Command:
@@ -36,8 +39,8 @@ class Samples:
         return Command(self.commands[next(self._numbers) % len(self.commands)])
 
     def query(self) -> Query:
-        """Return the next sample query, cycling through the list."""
-        return Query(self.queries[next(self._numbers) % len(self.queries)])
+        """Return the next query that must succeed, cycling through the list."""
+        return Query(self._reliable_queries[next(self._numbers) % len(self._reliable_queries)])
 
     def script(self, name: str, rng: Random) -> SampleScript:
         """Create the source of operations for one client."""
@@ -69,10 +72,13 @@ class SampleScript:
 def plain_answer(result: Any) -> Any:
     """Return a result as a client would see it, after a round trip through MessagePack.
 
-    Raises TypeError if the result can't be serialized.
+    A client gets None for a result that can't be sent, which its server reports.
     """
-    packed: bytes = msgpack.packb(result)
-    return msgpack.unpackb(packed, strict_map_key=False)
+    try:
+        packed: bytes = msgpack.packb(result)
+        return msgpack.unpackb(packed)
+    except (TypeError, ValueError, OverflowError):
+        return None
 
 
 def request_text(request: bytes | tuple[Any, ...]) -> str:

@@ -152,6 +152,12 @@ class World(Simulation[Host]):
         """The sample requests for a custom state machine, or None if results aren't being compared."""
         return None if self.reference is None else self.reference.samples
 
+    def error_behind(self, violation: Violation) -> BaseException | None:
+        """Return the exception that caused a violation, if one did."""
+        if self.reference is not None and violation.invariant == EQUAL_ANSWERS:
+            return self.reference.error
+        return self.hosts[violation.node].error if violation.node in self.hosts else None
+
     # Clients
 
     def submit(self, name: str, request: Request, done: Callable[[Outcome], None] | None = None) -> PendingOutcome:

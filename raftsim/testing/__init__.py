@@ -11,6 +11,7 @@ the history in `partial_history.py`. They inherit their faults from `fault_metho
 
 A property test's cluster is in `tested_cluster.py`, and `examples.py` ties it to a Hypothesis example. The `evidence`
 modules report what a pass proved, and `unused_names.py` finds settings that have no effect.
+`derived_rules.py` and `replica_invariants.py` test a custom state machine.
 
 pytest discovers the plugin automatically once raftsim is installed.
 """
@@ -26,6 +27,7 @@ from raftsim.testing.cluster import RaftsimCluster
 if TYPE_CHECKING:
     from raftsim.base.errors import VacuousTestWarning as VacuousTestWarning
     from raftsim.testing.cluster_settings import ClusterSettings as ClusterSettings
+    from raftsim.testing.replica_invariants import on_every_replica as on_every_replica
     from raftsim.testing.state_machine import ClusterStateMachine as ClusterStateMachine
     from raftsim.testing.strategies import clusters as clusters
     from raftsim.testing.strategies import fault_steps as fault_steps
@@ -54,6 +56,7 @@ _LAZY_IMPORTS: Final = {
     "fault_steps": "testing.strategies",
     "faults": "testing.strategies",
     "membership_changes": "testing.strategies",
+    "on_every_replica": "testing.replica_invariants",
     "simulate": "testing.virtual.simulate",
 }
 

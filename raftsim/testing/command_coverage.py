@@ -45,6 +45,6 @@ class CommandCoverage:
         if self._idle_examples and not self._is_satisfied:
             raise FailedHealthCheck(  # Hypothesis doesn't try to shrink or reproduce this error.
                 f"{self._name} didn't test its state machine: no command was acknowledged in any example "
-                f"({self._idle_examples} ran). Add a rule that calls self.cluster.command(). If you have one, check "
-                "the reason in the outcome that it returns, or raise max_examples."
+                f"({self._idle_examples} ran). Add a rule that calls self.cluster.command(), or set derive_calls for a "
+                "Replicated class. If you have such a rule, check the reason in its outcome, or raise max_examples."
             )

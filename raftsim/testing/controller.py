@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from math import inf
-from typing import Final
+from typing import Any, Final
 
 from raftsim import check
 from raftsim.agent.config_values import MAX_SERVERS
@@ -11,13 +11,15 @@ from raftsim.faults.fault import AnyFault
 from raftsim.faults.kinds.processes import Wipe
 from raftsim.local_cluster.cluster import SELECTORS
 from raftsim.local_cluster.errors import ClusterError
+from raftsim.replicated.calls import Call, R
+from raftsim.scenario.model.call_outcome import CallOutcome, request_for
 from raftsim.scenario.model.direct_writes import written_value
 from raftsim.scenario.model.membership import Configuration, PeerChange
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.selectors import LEADER, named, numbered_follower
 from raftsim.scenario.model.target import Target
-from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
+from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
 from raftsim.scenario.steps.attempts import AttemptChange, AttemptRequest, finish_attempt
 from raftsim.scenario.steps.final_checks import RETRY_DELAY_S
 from raftsim.scenario.steps.run_context import RunContext
@@ -75,6 +77,8 @@ class Controller:
         if isinstance(fault, Wipe):
             self._observe()
         self._context.prepare_for(fault)
+        if self._target.reference is not None and self._history.guaranteed_until < inf:
+            self._target.reference.end()
 
     async def _attempt(self, attempt: AttemptChange) -> PeerChange:
         self._observe()
@@ -87,6 +91,11 @@ class Controller:
         return self._context.view()
 
     # Requests
+
+    async def send(self, call: Call[R], within_s: float) -> CallOutcome[R]:
+        if self._target.samples is None:
+            raise ClusterError("this cluster runs the default state machine, so pass your class as machine=")
+        return CallOutcome.of(await self._send(request_for(call), within_s, call))
 
     async def write(self, path: str, value: str, within_s: float) -> Outcome:
         return await self._send(WriteVariable(path, value), within_s)
@@ -129,10 +138,10 @@ class Controller:
                 return outcome
             await self._context.spend(lambda _: False, RETRY_DELAY_S)
 
-    async def _send(self, request: WriteVariable | ReadVariable, within_s: float) -> Outcome:
+    async def _send(self, request: ClientRequest, within_s: float, call: Call[Any] | None = None) -> Outcome:
         """Send a request once, preferably to a member that's neither paused nor isolated."""
-        if self._target.samples is not None:
-            raise ClusterError("a custom state machine has no variables, so use raftsim.client to send it requests")
+        if self._target.samples is not None and call is None:
+            raise ClusterError("a custom state machine has no variables, so use call() or raftsim.client")
         view = self._observe()
         groups = view.server_groups
         running = [name for name in self._target.names if self._target.is_up(name)]
@@ -143,4 +152,4 @@ class Controller:
             is_member = not groups.configurations.excludes(self._target.ids[name])
             return is_member, view.statuses[name] is not None, name not in groups.isolated, name == view.leader()
 
-        return await AttemptRequest(request, named(max(running, key=suitability)), within_s).send(self._context)
+        return await AttemptRequest(request, named(max(running, key=suitability)), within_s, call).send(self._context)

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import random
 import sys
-from collections.abc import Callable
 from functools import partial
 from textwrap import indent
 from typing import Final, TypedDict
@@ -19,7 +18,7 @@ from hypothesis.errors import HypothesisException, StopTest
 
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.bughunt.mutants.run_with_mutant import package
-from raftsim.machine.base import Machine
+from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario.language.head_types import ClusterSection, Head, HeadWithMachine
 from raftsim.scenario.steps.run_context import Line
 from raftsim.testing import evidence_totals
@@ -62,7 +61,7 @@ def ignored_keys(head: Head, nodes: int | None) -> list[str]:
 
 
 def start_example(
-    choices: ClusterChoices, head: Head, machine: str | Callable[[], Machine], mutant: str, test_name: str = ""
+    choices: ClusterChoices, head: Head, machine: str | MachineFactory, mutant: str, test_name: str = ""
 ) -> TestedCluster:
     if mutant and mutant not in CATALOGUE:
         raise ValueError(f"unknown mutant {mutant!r}. To list them, run 'raftsim mutants -list'")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import shlex
 import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import lru_cache
 from inspect import iscoroutinefunction, isgeneratorfunction
@@ -17,7 +17,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition,
 
 from raftsim.base.tiers import PROTOCOL, Tier
 from raftsim.bughunt.mutants.mutant import flag
-from raftsim.machine.base import Machine
+from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario import Head
 from raftsim.scenario.incomplete_machine import require_methods
 from raftsim.testing.cluster_settings import ClusterSettings, combined_head
@@ -34,6 +34,7 @@ from raftsim.testing.examples import (
     start_example,
 )
 from raftsim.testing.hypothesis_rules import Function, LaterInitializers, observe_rules, rule_functions
+from raftsim.testing.replica_invariants import watch_replicas
 from raftsim.testing.strategies import fault_steps, membership_changes
 from raftsim.testing.tested_cluster import Step, TestedCluster
 from raftsim.testing.unused_names import unused_names
@@ -59,11 +60,14 @@ class ClusterStateMachine(RuleBasedStateMachine):
     After a pass, pytest's summary shows what the examples did. Anything that had no effect gets a `VacuousTestWarning`.
     """
 
-    machine: ClassVar[str | Callable[[], Machine]] = ""
+    machine: ClassVar[str | MachineFactory] = ""
     """A custom state machine's class or name. Setting it disables the rules that write and read variables.
 
     Add a rule that sends commands. The test fails if no example has an acknowledged command.
     """
+
+    derive_calls: ClassVar[bool | Sequence[Callable[..., object]]] = False
+    """Whether to derive a rule for each command and query of a `Replicated` machine, or the methods to do that for."""
 
     nodes: ClassVar[int | None] = None
     """The initial number of servers. By default, each example has three or five."""
@@ -90,6 +94,10 @@ class ClusterStateMachine(RuleBasedStateMachine):
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
+        if cls.derive_calls:
+            from raftsim.testing.derived_rules import add_derived_rules  # noqa: PLC0415 - imports msgspec
+
+            add_derived_rules(cls)
         inherited = cls.TestCase.settings
         # The explain phase traces every line of the simulator. Reporting one bug makes it the one that's saved.
         cls.TestCase.settings = settings(
@@ -119,6 +127,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
         recorder.require_check(*_FINAL_CHECKS, "call super().teardown()")
         recorder.evidence.rule_runs.update({rule.__name__: 0 for rule in rule_functions(self) if _is_users(rule)})
         recorder.evidence.ignored_settings.update(_ignored_settings(cls))
+        watch_replicas(self, cluster)
         return cluster
 
     @initialize(cluster=_clusters())

@@ -5,14 +5,13 @@ Hypothesis prints the run's full output for the smallest failing example.
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Final, Unpack
 
 from hypothesis import strategies as st
 
 from raftsim.faults.kinds.links import Isolate
 from raftsim.faults.kinds.processes import Crash, Pause
-from raftsim.machine.base import Machine
+from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario.language.head_types import Head
 from raftsim.testing.examples import cluster_choices, ignored_keys, start_example
 from raftsim.testing.tested_cluster import Step, TestedCluster
@@ -84,7 +83,7 @@ def faults(draw: st.DrawFn, /, most: int = MAX_STEPS, *, membership: bool = Fals
 def clusters(
     draw: st.DrawFn,
     /,
-    machine: str | Callable[[], Machine] = "",
+    machine: str | MachineFactory = "",
     nodes: int | None = None,
     *,
     mutant: str = "",

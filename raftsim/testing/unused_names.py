@@ -15,6 +15,7 @@ from raftsim.scenario.language.head_types import Head
 from raftsim.scenario.language.suggestions import intended
 from raftsim.testing.cluster_settings import ClusterSettings
 from raftsim.testing.hypothesis_rules import is_called_by_hypothesis
+from raftsim.testing.replica_invariants import is_replica_invariant
 
 
 def unused_names(test: type, base: type) -> Iterator[str]:
@@ -30,7 +31,8 @@ def unused_names(test: type, base: type) -> Iterator[str]:
             # Overriding a rule with a plain method turns it off.
             if name.startswith("_") or sum(name in vars(other) for other in test.__mro__) > 1:
                 continue
-            if name in used or is_called_by_hypothesis(value) or isinstance(value, SearchStrategy):
+            is_called = is_called_by_hypothesis(value) or is_replica_invariant(value)
+            if name in used or is_called or isinstance(value, SearchStrategy):
                 continue
             # A base class may have helpers that only other tests call.
             if advice := _advice(name, value, known, may_be_helper=cls is not test or "getattr" in used):

@@ -25,6 +25,7 @@ MODULES: dict[str, str | None] = {
     "raftsim.embed": None,
     "raftsim.client": None,
     "raftsim.check": None,
+    "raftsim.replicated": None,
     "raftsim.machine": None,
     "raftsim.machine.sessions": None,
     "raftsim.machine.standard": "standard_machine",
@@ -39,6 +40,7 @@ MODULES: dict[str, str | None] = {
 # Listing a member makes it public, so these classes list only some of theirs.
 PUBLIC_MEMBERS = {
     "BadScenario": "",
+    "CallOutcome": "ok rejection unwrap",
     "ClientTls": "",
     "Clients": "history idle outcomes stop",
     "Locks": "",
@@ -49,7 +51,7 @@ PUBLIC_MEMBERS = {
 }
 PRIVATE_MEMBERS = {"Cluster.read"}
 # Programs get these objects from a function or a fixture.
-PRIVATE_CONSTRUCTORS = {"Cluster", "EmbeddedServer", "RaftsimCluster", "TestedCluster", "VirtualCluster"}
+PRIVATE_CONSTRUCTORS = {"CallOutcome", "Cluster", "EmbeddedServer", "RaftsimCluster", "TestedCluster", "VirtualCluster"}
 # Constants have no docstrings.
 CONSTANTS = {
     "raftsim.check.OK": "The verdict for a linearizable history.",

@@ -4,6 +4,7 @@ import pytest
 
 from raftsim.embed import ConfigError
 from tests.embed.journal import Journal
+from tests.replicated.banks import SharedAttribute
 
 
 @pytest.mark.parametrize(
@@ -22,6 +23,17 @@ from tests.embed.journal import Journal
         ({"config": {"server": {"retry_join": ["127.0.0.1:1"]}}}, "peers argument"),
         ({"config": {"log_level": "DEBUG"}}, "logging module"),
         ({"data_dir": ""}, "data_dir"),
+        ({"data_dir": None}, "data_dir: .* None"),
+        ({"bind": ("127.0.0.1", 1)}, "bind: expected a string"),
+        ({"advertise": 1}, "advertise: expected a string"),
+        ({"http": 4646}, "http: .* 4646"),
+        ({"peers": None}, "peers: expected a list"),
+        ({"peers": [1]}, "peers: expected a string"),
+        ({"timeout_s": "30s"}, "timeout_s: .*'30s'"),
+        ({"timeout_s": float("nan")}, "timeout_s: .* nan"),
+        ({"config": "server.hcl"}, "config: .*'server.hcl'"),
+        ({"machine": lambda settings: settings}, "machine: .*'settings'"),
+        ({"machine": SharedAttribute}, "machine: SharedAttribute.notes"),
     ],
 )
 async def test_invalid_argument(embed, tmp_path, arguments, message):

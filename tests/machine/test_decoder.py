@@ -46,10 +46,13 @@ ENTRY_POINTS = {
     "traced command": lambda data: SecretFilter(b"key")({"data": data.hex()}),
     "traced session": lambda data: SecretFilter(b"key")({"data": "c1" + data.hex()}),
 }
-# The number of direct uses of msgpack's decoders in each server or client file. All of them read stored data.
+# The number of direct uses of msgpack's decoders in each server or client file. All of them read local data.
 STORED_DATA_DECODERS = {
+    "agent/replay_processes.py": 1,
+    "agent/replay_worker.py": 1,
+    "machine/differences.py": 1,
     "machine/record_reader.py": 4,
-    "machine/sessions.py": 1,
+    "machine/sessions.py": 2,
     "server/storage/log_records.py": 1,
     "server/storage/segment.py": 1,
     "server/storage/snapshot_file.py": 1,
@@ -78,7 +81,7 @@ def uses(pattern: str) -> dict[str, int]:
 
 def test_network_input_has_no_other_decoder() -> None:
     assert uses(r"msgpack\.(?:unpack|Unpacker|load|fallback)|from msgpack|import msgpack as") == STORED_DATA_DECODERS
-    assert uses("decode_trusted").keys() == {"embed/local_channel.py", "network/wire/packing.py"}
+    assert uses("decode_trusted").keys() == {"embed/local_channel.py", "machine/results.py", "network/wire/packing.py"}
     assert uses("decode_committed").keys() == {"machine/acl_commands.py", "machine/variable_commands.py"}
 
 

@@ -62,7 +62,7 @@ def test_different_initial_state_is_detected() -> None:
             instances.append(self)
             self.last = 1000 * (len(instances) == 2)
 
-    expected = r"returned 1001 instead of 1 for .*: its state depends on something other than the commands"
+    expected = r"state\[0\] is 1000 instead of 0: its state depends on something other than the commands"
     assert re.search(expected, after_a_crash(Odd))
 
 

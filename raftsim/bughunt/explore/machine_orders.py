@@ -9,10 +9,17 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from itertools import islice, product
-from typing import Any
+from typing import Any, Final
 
 from raftsim.machine.base import Machine, run_to_completion
+from raftsim.machine.differences import result_text
+from raftsim.machine.results import Unsendable, sendable
+from raftsim.machine.user_errors import USER_ERRORS, describe_error
+from raftsim.sim.machine_history import describe_request
+from raftsim.sim.reference_machine import Reference
 from raftsim.sim.sample_requests import ANY_MACHINE, Samples, plain_answer, request_text
+
+_AUDITED_ORDERS: Final = 1000  # The simulator's checks are slower, so only the shortest sequences get them.
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,9 +42,31 @@ def explore_orders(factory: Callable[[], Machine], entries: int, limit: int) -> 
     orders = (order for length in range(entries + 1) for order in product(samples.commands, repeat=length))
     for order in islice(orders, limit):
         count += 1
-        if violation := _difference(factory, samples, order):
+        try:
+            violation = _audit(factory, samples, order) if count <= _AUDITED_ORDERS else ""
+            violation = violation or _difference(factory, samples, order)
+        except USER_ERRORS as error:
+            violation = f"the state machine raised {describe_error(error)}"
+        if violation:
             return ExplorationResult(count, complete=False, violation=violation)
     return ExplorationResult(count, complete=next(orders, None) is None, violation="")
+
+
+def _audit(factory: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
+    """Run the commands and the queries on one replica, and return the first problem that the simulator would report."""
+    problems: list[str] = []
+    reference = Reference(factory, lambda _, problem: problems.append(problem))
+    replica = reference.compared("a replica")
+    requests: list[bytes | tuple[Any, ...]] = [*order, *samples.queries]
+    for index, request in enumerate(requests, 1):
+        if request != ANY_MACHINE and isinstance(result := sendable(_execute(replica, index, request)), Unsendable):
+            problems.append(f"'{request_text(request)}': {result.problem}")
+    reference.check_hash_seeds("a replica")
+    return f"after applying {_listed(order)}, {problems[0]}" if problems else ""
+
+
+def _listed(order: Sequence[bytes]) -> str:
+    return ", ".join(f"'{request_text(data)}'" for data in order) or "no commands"
 
 
 def _difference(factory: Callable[[], Machine], samples: Samples, order: Sequence[bytes]) -> str:
@@ -52,11 +81,16 @@ def _difference(factory: Callable[[], Machine], samples: Samples, order: Sequenc
         expected = plain_answer(_execute(machine, index, request))
         actual = plain_answer(_execute(restored, index, request))
         if actual != expected:
-            commands = ", ".join(f"'{request_text(data)}'" for data in order) or "no commands"
-            mismatch = f"'{request_text(request)}' returned {actual!r} instead of {expected!r}"
-            return f"after applying {commands} and restarting from a snapshot, {mismatch}"
+            results = f"{result_text(machine, actual)} instead of {result_text(machine, expected)}"
+            mismatch = f"{describe_request(machine, request)} returned {results}"
+            return f"after applying {_listed(order)} and restarting from a snapshot, {mismatch}"
     return ""
 
 
 def _execute(machine: Machine, index: int, request: bytes | tuple[Any, ...]) -> Any:
-    return machine.query(request) if isinstance(request, tuple) else machine.apply(index, request)
+    if isinstance(request, bytes):
+        return machine.apply(index, request)
+    try:
+        return machine.query(request)
+    except USER_ERRORS as error:
+        return f"refused: {type(error).__name__}"

@@ -263,6 +263,10 @@ class Execution:
             undecided = self._check_clients(self._final_values() if block is None else None)
             if undecided:
                 return "undecided", LINEARIZABILITY, undecided
+        else:
+            world.reference.check_hash_seeds(world.names[0])
+            if world.violations:
+                raise InvariantViolated(world.violations[0])
         if block is not None:
             return "blocked", UNAVOIDABLE_BLOCK, str(block)
         self._closing.test_recovered_cluster()

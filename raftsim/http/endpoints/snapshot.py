@@ -22,6 +22,7 @@ from raftsim.http.server_interface import ServerInfo
 from raftsim.machine.autopilot_config import AUTOPILOT
 from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER
+from raftsim.machine.user_errors import MachineError
 from raftsim.server.operator_restore import INVALID_STATE, MAX_BYTES, Step, restore_steps
 from raftsim.server.requests import INVALID, OK, Outcome, ReadMembership, ReadState
 from raftsim.server.storage import snapshot_archive
@@ -58,7 +59,7 @@ def _save(request: HttpRequest, info: ServerInfo) -> BackgroundResponse:
                     with work.with_client():
                         while chunk := await work.in_thread(file.read, snapshot_archive.PIECE_BYTES):
                             yield chunk
-        except OSError as error:
+        except (OSError, MachineError) as error:
             if headers_sent:
                 raise
             raise HttpError(500, f"Raft error when taking snapshot: {error}") from None

@@ -137,11 +137,6 @@ def encode_list(response: Answer) -> Slices[bytes]:
     return frame(b"".join(pieces))
 
 
-def has_list(value: object) -> bool:
-    """Return whether an outcome's value contains a lazily computed list, which may be long."""
-    return type(value) is dict and any(type(part) in (VariableList, Views) for part in value.values())
-
-
 def _pack_list(plain: Any, pieces: list[bytes]) -> Slices[None]:
     """Pack `plain` and append it to `pieces`. Each part of a `VariableList` caches its bytes for later responses."""
     if type(plain) is VariableList:

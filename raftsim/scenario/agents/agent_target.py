@@ -53,7 +53,8 @@ class AgentTarget:
         self._invariants = self._world.recorder.invariants
         self.fault_table = self._world.faults
         self.first_checked = self._invariants.first_checked
-        self.samples = None if self.faults.reference is None else self.faults.reference.samples
+        self.reference = self.faults.reference
+        self.samples = None if self.reference is None else self.reference.samples
         self._statuses: dict[str, ServerStatus | None] = {}
         self._status_keys: list[object] = []
         self._digest = Digest() if digested else None

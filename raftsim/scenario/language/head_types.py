@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, TypedDict
 
 from raftsim.base.tiers import Tier
-from raftsim.machine.base import Machine
+from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario.language.argument_types import Duration
 from raftsim.scenario.language.condition_types import Condition, FinalCondition
 
@@ -156,4 +156,4 @@ class Head(TypedDict, total=False):
 
 
 class HeadWithMachine(Head, total=False):
-    machine: str | Callable[[], Machine]
+    machine: str | MachineFactory

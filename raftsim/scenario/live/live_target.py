@@ -79,6 +79,7 @@ class LiveTarget:
         self.faults = faults
         self.fault_table = faults.table
         machine = cluster.plan.spec.machine
+        self.reference = None
         self.samples = Samples(import_state_machine(machine)) if machine else None
         self._cluster = cluster
         self._readers: dict[str, StatusReader] = {}

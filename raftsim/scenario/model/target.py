@@ -15,6 +15,7 @@ from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.server.faults.link_model import NetworkModel
 from raftsim.server.requests import Outcome
 from raftsim.server.status_types import ServerStatus
+from raftsim.sim.reference_machine import Reference
 from raftsim.sim.sample_requests import Samples
 
 Pairs = Collection[tuple[str, str]]  # one-way links, as (src, dst) server names
@@ -80,6 +81,10 @@ class Target(Protocol):
     @property
     def samples(self) -> Samples | None:
         """Sample requests for a custom state machine, or None for Nomad's variables."""
+
+    @property
+    def reference(self) -> Reference | None:
+        """The checker of a simulated custom state machine, or None."""
 
     def lost(self) -> list[str] | None:
         """Return the acknowledged commands that the leader hasn't applied, or None if that can't be determined."""

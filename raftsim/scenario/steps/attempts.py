@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.registry import PRODUCTS
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
+from raftsim.replicated.calls import Call
+from raftsim.scenario.model.call_outcome import decoded
 from raftsim.scenario.model.direct_writes import write_in_request, write_outcome
 from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
 from raftsim.scenario.model.membership import PeerChange
@@ -29,11 +31,12 @@ _MAX_LABEL: Final = 60  # characters of a request to show in the output
 
 @dataclass(frozen=True, slots=True)
 class AttemptRequest:
-    """Send a read, a write, a command, or a query."""
+    """Send a read, a write, a command, or a query. If the request is a `call`, its response is decoded."""
 
     request: ClientRequest
     via: Selector
     within_s: float
+    call: Call[Any] | None = None
 
     async def execute(self, context: RunContext) -> None:
         await self.send(context)
@@ -49,6 +52,8 @@ class AttemptRequest:
             context.record_write(write, kind)
         elif isinstance(self.request, Command):
             context.report.writes[outcome.kind] += 1
+        if self.call is not None:
+            outcome = decoded(self.call, outcome)
         _report(context, f"{self._label()[:_MAX_LABEL]} via {name}", outcome.kind, outcome.reason)
         return finish_attempt(context, self.request, outcome)
 

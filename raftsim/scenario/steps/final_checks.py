@@ -14,6 +14,7 @@ from raftsim.scenario.model.history_periods import as_open, history_since, perio
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.variable_requests import ReadVariable, WriteVariable
+from raftsim.scenario.steps.request_check import check_hash_seeds
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import DURABILITY, INVALID, LIVENESS, UNDECIDED
 from raftsim.server.requests import OK, Outcome
@@ -176,6 +177,7 @@ async def _verify_commands(context: RunContext) -> None:
             advice=context.advisor().on_quorum(),
         )
     _check_nothing_lost(context, "verify")
+    check_hash_seeds(context)
 
 
 def _count_completed(history: list[Operation]) -> tuple[int, int]:

@@ -8,9 +8,18 @@ from raftsim.scenario.model.history_check import check_periods, checkable_histor
 from raftsim.scenario.steps.run_context import RunContext
 
 
+def check_hash_seeds(context: RunContext) -> None:
+    """Raise InvariantBroken if a simulated custom state machine behaves differently in other processes."""
+    if (reference := context.target.reference) is not None:
+        if note := reference.check_hash_seeds(context.target.names[0]):
+            context.say(note)
+        context.view()
+
+
 def check_requests(context: RunContext) -> None:
     """Raise Ended if the steps' reads contradict the writes."""
     if context.target.samples is not None:
+        check_hash_seeds(context)
         return  # The simulator has already compared a custom state machine's responses with a reference machine's.
     run_history = context.server_groups.history
     clients = run_history.client_results.values()

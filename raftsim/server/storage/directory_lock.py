@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import os
+from contextlib import suppress
 from pathlib import Path
 
 from raftsim.base import system
+from raftsim.base.forking import close_in_children
 from raftsim.server.storage.errors import StorageError
 
 _PID_BYTES = 20
@@ -29,10 +31,14 @@ class Lock:
         except BaseException:
             os.close(self._fd)
             raise
+        close_in_children(self, lambda lock: lock._fd)
 
     def release(self) -> None:
         """Release the lock, but keep the file.
 
         If the file were removed, two processes could end up locking different files with the same name.
         """
-        os.close(self._fd)
+        fd, self._fd = self._fd, -1
+        with suppress(OSError):  # A child that was just forked may not have closed its copy yet.
+            system.fcntl.flock(fd, system.fcntl.LOCK_UN)
+        os.close(fd)

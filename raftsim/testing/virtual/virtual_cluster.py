@@ -19,7 +19,9 @@ from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.membership import selectable, with_membership
 from raftsim.raft.quorum import vote_result
 from raftsim.raft.roles import FOLLOWER
+from raftsim.replicated.calls import Call, P, R, RemoteMethod
 from raftsim.scenario.language.argument_types import Duration
+from raftsim.scenario.model.call_outcome import CallOutcome
 from raftsim.scenario.model.membership import Configuration, PeerChange
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.server.faults.delays import Uniform
@@ -148,6 +150,14 @@ class VirtualCluster(FaultMethods):
     def commit_index(self) -> int:
         """Return the highest commit index of the servers that respond."""
         return self._controller.commit_index()
+
+    async def call(self, method: RemoteMethod[P, R], /, *args: P.args, **kwargs: P.kwargs) -> CallOutcome[R]:
+        """Call a command or query of a `Replicated` class, as in `call(Bank.balance, "alice")`."""
+        return await self.send(Call(method, *args, **kwargs))
+
+    async def send(self, call: Call[R], within: Duration = LEADER_S) -> CallOutcome[R]:
+        """Like `call`, but with a timeout."""
+        return await self._controller.send(call, self._seconds(within))
 
     async def write(self, path: str, value: str, within: Duration = LEADER_S) -> Outcome:
         """Write a Nomad variable whose only item is `value`. The outcome's `kind` is "ok", "refused", or "unknown"."""

@@ -24,6 +24,9 @@ _ENTRIES: Final = (
 )
 _EXCLUDED: Final = (  # These modules start processes or produce output that the web UI never requests.
     "ctypes",
+    "raftsim.agent.replay_processes",
+    "raftsim.replicated.adapter",
+    "raftsim.replicated.methods",
     "raftsim.local_cluster.cluster",
     "raftsim.cli.guidance.no_server",
     "raftsim.cli.printing.go_template",

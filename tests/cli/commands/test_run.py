@@ -94,7 +94,7 @@ def test_summary_counts_attempted_commands(files: Path, capsys: pytest.CaptureFi
     requests = [{"command": "sheep"}, {"command": "x" * 101}, {"query": ["count", "sheep"]}]
     path = files / "commands.yaml"
     path.write_text(PASSES + "".join(f"  - attempt: {json.dumps(request)}\n" for request in requests))
-    page = blocks(DOCS / "how-to/write-a-state-machine.md")
+    page = blocks(DOCS / "reference/state-machines.md")
     (counter,) = (block for block in page if block.options.get("file") == "counter.py")
     Path("named_counters.py").write_text("\n".join(counter.body))
     assert main(["run", str(path), "-machine=named_counters.py:Counter", "-seed=1"]) == 0

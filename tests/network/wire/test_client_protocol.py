@@ -8,6 +8,7 @@ import pytest
 
 from raftsim.machine.acl_records import CLIENT, Token, Views
 from raftsim.machine.base import run_to_completion
+from raftsim.machine.boundary import has_list
 from raftsim.machine.variable_commands import put_command
 from raftsim.machine.variables import Variables
 from raftsim.network.wire.client_protocol import (
@@ -22,7 +23,6 @@ from raftsim.network.wire.client_protocol import (
     encode_hello,
     encode_list,
     encode_request,
-    has_list,
     is_client,
 )
 from raftsim.network.wire.frames import frame

@@ -1,0 +1,92 @@
+"""The processes that replay a custom state machine's commands with other hash seeds (sim/hash_seed_check.py).
+
+They're kept until another module's state machine is replayed, because a property test replays every example.
+"""
+
+from __future__ import annotations
+
+import atexit
+import os
+import subprocess
+import sys
+from contextlib import suppress
+from threading import Lock
+from typing import Any, Final
+
+import msgpack
+
+from raftsim.machine.user_errors import CannotReplay
+
+# Two random seeds would order half of all pairs alike. These disagree on common names, such as "a", "b", and "c".
+_HASH_SEEDS: Final = (8, 38)
+_IN_WORKER: Final = "_RAFTSIM_REPLAY_WORKER"
+
+
+class _Worker:
+    def __init__(self, hash_seed: int) -> None:
+        environment = {"PYTHONHASHSEED": str(hash_seed), "PYTHONPATH": os.pathsep.join(sys.path), _IN_WORKER: "1"}
+        self._process = subprocess.Popen(
+            [sys.executable, "-P", "-m", "raftsim.agent.replay_worker"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            env=os.environ | environment,
+        )
+
+    def send(self, request: bytes) -> None:
+        assert self._process.stdin is not None
+        self._process.stdin.write(request)
+        self._process.stdin.flush()
+
+    def receive(self) -> Any:
+        assert self._process.stdout is not None
+        with open(self._process.stdout.fileno(), "rb", buffering=0, closefd=False) as pipe:
+            return msgpack.Unpacker(pipe, max_buffer_size=0, unicode_errors="surrogatepass").unpack()
+
+    def close(self) -> None:
+        with suppress(OSError), self._process:
+            self._process.kill()
+
+
+class _Workers:
+    def __init__(self) -> None:
+        self._workers: list[_Worker] = []
+        self._owner = 0, ""  # the process that started the workers, and the module that they imported
+        self._lock = Lock()
+
+    def replay(self, name: str, module: str, history: list[Any]) -> list[Any]:
+        """Return each worker's steps. `module` is the import name of the file in `name`, if it has one."""
+        if _IN_WORKER in os.environ or getattr(sys, "frozen", False):
+            raise CannotReplay("this process can't start another interpreter")
+        with self._lock:
+            try:
+                responses = self._exchange(name.rpartition(":")[0], msgpack.packb((name, module, history)))
+            except BaseException as error:
+                self.close()  # Otherwise, the next replay could read this one's response.
+                if isinstance(error, OSError | msgpack.OutOfData):
+                    raise CannotReplay(f"the replay process failed or timed out: {error!r}") from None
+                raise
+        for response in responses:
+            if isinstance(response, str):
+                raise CannotReplay(response)
+        return responses
+
+    def _exchange(self, source: str, request: bytes) -> list[Any]:
+        if self._owner != (os.getpid(), source):
+            self.close()
+            self._owner = os.getpid(), source
+            self._workers.extend(map(_Worker, _HASH_SEEDS))
+        for worker in self._workers:
+            worker.send(request)
+        return [worker.receive() for worker in self._workers]
+
+    def close(self) -> None:
+        if self._owner[0] == os.getpid():  # After a fork, they belong to the parent.
+            for worker in self._workers:
+                worker.close()
+        self._workers = []
+        self._owner = 0, ""
+
+
+WORKERS: Final = _Workers()
+atexit.register(WORKERS.close)

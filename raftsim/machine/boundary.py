@@ -1,0 +1,139 @@
+"""The boundary around a custom state machine, which decides what each of its failures means for the server.
+
+| Failure in                 | Consequence                                                        |
+|----------------------------|--------------------------------------------------------------------|
+| `check_command`, `query`   | The request is refused.                                            |
+| `snapshot`                 | The snapshot is skipped, and the log is kept.                      |
+| a result's encoding        | The client gets the true outcome, without the result.              |
+| `replace`, with ValueError | The operator's restore is refused.                                 |
+| anything else              | The server stops, because its state may differ from other servers. |
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from copy import deepcopy
+from functools import partial
+from typing import Any
+
+from raftsim.machine.acl_records import Views
+from raftsim.machine.base import InvalidRequest, Machine, Slices, UnreadableState, require_slices
+from raftsim.machine.results import Unsendable, sendable
+from raftsim.machine.user_errors import USER_ERRORS, MachineError, describe_error
+from raftsim.machine.variable_table import VariableList
+
+OnError = Callable[[MachineError], None]
+
+
+class Boundary:
+    """A `Machine` that raises only MachineError and the exceptions that the protocol specifies.
+
+    `on_error` receives each failure that the server survives, possibly in the thread that saves a snapshot.
+    Set `copies_results` unless results are encoded before the next command is applied.
+    """
+
+    def __init__(self, machine: Machine, on_error: OnError | None, *, copies_results: bool) -> None:
+        self._machine = machine
+        self._on_error: OnError = on_error or (lambda _: None)
+        self._copies_results = copies_results
+
+    def check_command(self, data: bytes) -> int | None:
+        try:
+            protocol = self._machine.check_command(data)
+        except USER_ERRORS as error:
+            raise self._refusal("check_command", error) from None
+        return protocol if isinstance(protocol, int) else None
+
+    def query(self, query: tuple[Any, ...]) -> Any:
+        try:
+            return self._machine.query(query)
+        except USER_ERRORS as error:
+            raise self._refusal("the query", error) from None
+
+    def apply(self, index: int, data: bytes) -> Any:
+        try:
+            return self._machine.apply(index, data)
+        except InvalidRequest:
+            raise
+        except USER_ERRORS as error:
+            raise MachineError(describe_error(error)) from error
+
+    def export(self, result: Any) -> Any:
+        """Return the result to give to a client, or an Unsendable."""
+        if has_list(result):
+            return result
+        result = sendable(result)
+        if isinstance(result, Unsendable):
+            self._on_error(MachineError(f"can't respond to a request: {result.problem}"))
+            return result
+        return deepcopy(result) if self._copies_results else result
+
+    def snapshot(self) -> Iterator[bytes]:
+        """Start a snapshot. Only the iterator raises MachineError, so callers handle every failure in one place."""
+        try:
+            parts = self._machine.snapshot()
+        except USER_ERRORS as error:
+            parts = _raising(error)
+        return self._checked_parts(parts)
+
+    def restore(self, state: Iterable[bytes]) -> Slices[None]:
+        return _load("restore", self._machine.restore, state)
+
+    def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
+        return _load("replace", partial(self._machine.replace, index), state)
+
+    def _refusal(self, call: str, error: BaseException) -> InvalidRequest:
+        if isinstance(error, InvalidRequest):
+            return error
+        message = f"{call} raised {describe_error(error)}"
+        self._on_error(MachineError(f"refused a request: {message}", error, is_refusal=True))
+        return InvalidRequest(message)
+
+    def _checked_parts(self, parts: Iterable[object]) -> Iterator[bytes]:
+        try:
+            for part in parts:
+                if not isinstance(part, bytes | bytearray | memoryview):
+                    raise TypeError(f"snapshot must return an iterator of bytes, but a part is {type(part).__name__}")
+                yield bytes(part)
+        except USER_ERRORS as error:
+            failure = MachineError(f"can't take a snapshot, so the log will grow: {describe_error(error)}", error)
+            self._on_error(failure)
+            raise failure from error
+
+
+def has_list(value: object) -> bool:
+    """Return whether an outcome's value contains a lazily computed list, which may be long."""
+    return type(value) is dict and any(type(part) in (VariableList, Views) for part in value.values())
+
+
+def stop_at(problem: str, cause: Exception | str) -> UnreadableState:
+    """Return the error that stops a server whose state machine can't continue."""
+    return UnreadableState(
+        f"{problem}: {cause}. The data is intact, so fix or upgrade the state machine, and restart this server"
+    )
+
+
+def _raising(error: BaseException) -> Iterator[bytes]:
+    yield from ()
+    raise error
+
+
+def _load(method: str, load: Callable[[Iterable[bytes]], Slices[None]], state: Iterable[bytes]) -> Slices[None]:
+    read_errors: list[Exception] = []  # These pass through the user's code, but they come from the disk.
+
+    def read() -> Iterator[bytes]:
+        try:
+            yield from state
+        except Exception as error:
+            read_errors.append(error)
+            raise
+
+    try:
+        yield from require_slices(method, load(read()))
+    except USER_ERRORS as error:
+        if not read_errors:
+            if isinstance(error, ValueError):
+                raise
+            raise MachineError(describe_error(error)) from error
+    if read_errors:
+        raise read_errors[0]

@@ -1,0 +1,63 @@
+"""Describes how two copies of a custom state machine differ."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from typing import Any, Final
+
+import msgpack
+
+from raftsim.machine.base import Machine
+from raftsim.machine.plain_class import adapter_in, without_sessions
+
+_SHOWN_CHARS: Final = 120
+_CONTEXT_BYTES: Final = 30
+
+
+def state_of(machine: Machine) -> bytes:
+    """Return the snapshot of the user's part of a state machine."""
+    return b"".join(without_sessions(machine).snapshot())
+
+
+def state_difference(machine: Machine, actual: bytes, expected: bytes) -> str:
+    """Describe the first difference between two results of `state_of`, as "X is A instead of B"."""
+    adapter = adapter_in(machine)
+    decoders: list[Callable[[bytes], Any]] = [json.loads, partial(msgpack.unpackb, strict_map_key=False)]
+    for decode in decoders if adapter is None else [adapter.read_snapshot]:
+        with suppress(ValueError, TypeError, RecursionError):
+            if difference := _difference("state" if adapter is None else "", decode(actual), decode(expected)):
+                return difference
+    shared = min(len(actual), len(expected))
+    offset = next((offset for offset in range(shared) if actual[offset] != expected[offset]), shared)
+    excerpt = slice(max(0, offset - _CONTEXT_BYTES), offset + _CONTEXT_BYTES)
+    return f"the snapshot near byte {offset} is {actual[excerpt]!r} instead of {expected[excerpt]!r}"
+
+
+def result_text(machine: Machine, result: object) -> str:
+    adapter = adapter_in(machine)
+    return repr(result) if adapter is None else adapter.show_result(result)
+
+
+def _difference(path: str, actual: Any, expected: Any) -> str:
+    if repr(actual) == repr(expected):  # Unlike `==`, this notices the order of keys, and treats NaN as equal.
+        return ""
+    if isinstance(actual, list) and isinstance(expected, list):
+        actual, expected = dict(enumerate(actual)), dict(enumerate(expected))
+    if not (isinstance(actual, dict) and isinstance(expected, dict)):
+        return f"{path} is {_shortened(actual)} instead of {_shortened(expected)}"
+    for key in expected | actual:
+        inner = f"{path}[{_shortened(key)}]" if path else key
+        if key not in actual or key not in expected:
+            has, should_have = (_shortened(side[key]) if key in side else "missing" for side in (actual, expected))
+            return f"{inner} is {has} instead of {should_have}"
+        if difference := _difference(inner, actual[key], expected[key]):
+            return difference
+    return f"the order of {path} is {_shortened(list(actual))} instead of {_shortened(list(expected))}"
+
+
+def _shortened(value: object) -> str:
+    text = repr(value)
+    return text if len(text) <= _SHOWN_CHARS else f"{text[:_SHOWN_CHARS]}…"

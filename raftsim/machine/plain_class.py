@@ -1,0 +1,58 @@
+"""The interfaces through which servers and the simulator use a plain class, without importing `raftsim.replicated`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Protocol, runtime_checkable
+
+from raftsim.machine.base import Machine
+from raftsim.machine.sessions import Sessions
+
+
+@runtime_checkable
+class PlainClass(Protocol):
+    """An object that needs an adapter to be a `Machine`."""
+
+    def __machine__(self) -> Machine:
+        """Return an adapter that has this object as its initial state."""
+
+
+MachineFactory = Callable[[], Machine | PlainClass]
+
+
+@runtime_checkable
+class Adapter(Protocol):
+    """What a plain class's adapter offers to checkers, besides the methods of `Machine`."""
+
+    @property
+    def state(self) -> object:
+        """The current instance of the user's class."""
+
+    def locate(self, request: bytes | tuple[Any, ...]) -> str:
+        """Return the name and location of the method that a request calls, or "" if there's none."""
+
+    def is_rejection(self, result: object) -> bool:
+        """Return whether a result stands for a declared exception."""
+
+    def show_result(self, result: object) -> str:
+        """Format a result for a person."""
+
+    def read_snapshot(self, snapshot: bytes) -> dict[str, Any]:
+        """Return a snapshot's fields as plain data."""
+
+
+def adapted(machine: Machine | PlainClass) -> Machine:
+    """Wrap a plain class in its adapter and in client sessions. Return any other state machine unchanged."""
+    if isinstance(machine, Sessions):  # This is the usual case, and protocol checks are slow.
+        return machine
+    return Sessions(machine.__machine__()) if isinstance(machine, PlainClass) else machine
+
+
+def without_sessions(machine: Machine) -> Machine:
+    return machine.unwrapped() if isinstance(machine, Sessions) else machine
+
+
+def adapter_in(machine: Machine) -> Adapter | None:
+    """Return the adapter of a state machine that was made from a plain class, or None."""
+    inner = without_sessions(machine)
+    return inner if isinstance(inner, Adapter) else None

@@ -1,0 +1,16 @@
+"""Write a state machine as a dataclass with typed methods.
+
+`declaration.py` and `calls.py` are the public interface. Only the other modules import msgspec, and they're loaded
+when a class is first used.
+
+- `adapter.py` implements the `Machine` protocol, for a class that `schema.py` has checked.
+- `methods.py` encodes calls and results, and `rejections.py` encodes declared exceptions.
+- `values.py` converts between typed values and plain data.
+- `snapshot_format.py` splits a state into records, and `capture.py` copies them before the state changes.
+- `examples.py` derives arguments from type hints.
+"""
+
+from raftsim.replicated.calls import Call
+from raftsim.replicated.declaration import Replicated, command, query
+
+__all__ = ["Call", "Replicated", "command", "query"]

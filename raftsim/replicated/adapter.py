@@ -1,0 +1,117 @@
+"""Adapts an instance of a replicated class to the `Machine` protocol."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from raftsim.machine.base import InvalidRequest, Slices, run_to_completion
+from raftsim.machine.user_errors import USER_ERRORS, describe_error
+from raftsim.replicated import methods
+from raftsim.replicated.capture import Capture
+from raftsim.replicated.examples import sample_requests
+from raftsim.replicated.methods import QUERY, Method
+from raftsim.replicated.schema import methods_of
+from raftsim.replicated.snapshot_format import SnapshotReader
+from raftsim.replicated.values import codec_of, to_plain
+
+
+class ClassAdapter:
+    """Implements `Machine` and `machine.plain_class.Adapter`. Raises TypeError if the class can't be replicated."""
+
+    def __init__(self, state: Any) -> None:
+        self.state = state
+        self._class = state.__class__
+        self._methods = {name.encode(): method for name, method in methods_of(self._class).items()}
+        self._capture: Capture | None = None  # the snapshot of the current state, if one has been requested
+
+    @property
+    def sample_requests(self) -> list[bytes | tuple[Any, ...]]:
+        """The class's own `sample_requests`, which may be `Call` objects, or calls derived from its type hints."""
+        if hasattr(self.state, "sample_requests"):
+            return [getattr(sample, "request", sample) for sample in self.state.sample_requests]
+        return sample_requests(self.state)
+
+    def check_command(self, data: bytes) -> None:
+        method, arguments = self._parse(data)
+        method.decode_arguments(arguments)
+
+    def apply(self, _index: int, data: bytes) -> Any:
+        method, arguments = self._parse(data)
+        if self._capture is not None:
+            self._capture.finish()
+            self._capture = None
+        return method.run(self.state, arguments)
+
+    def prepare_to_apply(self) -> bool:
+        """See `machine.base.apply_preparation`."""
+        if self._capture is None:
+            return True
+        self._capture.advance()
+        return self._capture.is_complete
+
+    def query(self, query: tuple[Any, ...]) -> Any:
+        method, arguments = self._parse(query)
+        return method.run(self.state, arguments)
+
+    def snapshot(self) -> Iterator[bytes]:
+        if self._capture is None or self._capture.is_complete:
+            self._capture = Capture(self.state)
+            self._capture.advance()
+        return self._capture.read()
+
+    def restore(self, state: Iterable[bytes]) -> Slices[None]:
+        try:
+            self.state = yield from self._read(SnapshotReader(state))
+        except (ValueError, MemoryError):
+            raise
+        except USER_ERRORS as error:  # The current state is unchanged, so this needn't stop the server.
+            raise ValueError(describe_error(error)) from error
+        self._capture = None
+
+    def replace(self, _index: int, state: Iterable[bytes]) -> Slices[None]:
+        return self.restore(state)
+
+    def _read(self, reader: SnapshotReader) -> Slices[Any]:
+        cls = self._class
+        if reader.version == cls.state_version:
+            return (yield from reader.read(cls))
+        if reader.version > cls.state_version:
+            raise ValueError(
+                f"the snapshot has state_version {reader.version}, but {cls.__name__} only has {cls.state_version}"
+            )
+        fields = yield from reader.read(Any)
+        return codec_of(cls).from_plain_exactly(to_plain(cls.upgrade_state(reader.version, fields)))
+
+    def _parse(self, request: bytes | tuple[Any, ...]) -> tuple[Method, bytes]:
+        """Return a request's method and encoded arguments. Raises InvalidRequest."""
+        if isinstance(request, bytes):
+            data, is_command = request, True
+        elif len(request) == 2 and request[0] == QUERY and isinstance(request[1], str):
+            data, is_command = request[1].encode(errors="surrogatepass"), False
+        else:
+            raise InvalidRequest(f"this cluster runs {self._class.__name__}, and only accepts calls to its methods")
+        name, _, arguments = data.partition(b" ")
+        method = self._methods.get(name)
+        if method is None or method.is_command != is_command:
+            kind = "command" if is_command else "query"
+            raise InvalidRequest(f"{self._class.__name__} has no {kind} named {name[:40].decode(errors='replace')!r}")
+        return method, arguments
+
+    # For checkers
+
+    def locate(self, request: bytes | tuple[Any, ...]) -> str:
+        try:
+            return self._parse(request)[0].location
+        except InvalidRequest:
+            return ""
+
+    def is_rejection(self, result: object) -> bool:
+        return methods.is_rejection(result)
+
+    def show_result(self, result: object) -> str:
+        return methods.show_response(result)
+
+    def read_snapshot(self, snapshot: bytes) -> dict[str, Any]:
+        fields: dict[str, Any] = run_to_completion(SnapshotReader([snapshot]).read(Any))
+        return fields

@@ -1,0 +1,19 @@
+"""The mark that `@command` and `@query` leave on a function."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+ATTRIBUTE: Final = "__replicated__"
+
+
+@dataclass(frozen=True, slots=True)
+class Marker:
+    is_command: bool
+    raises: tuple[type[Exception], ...]
+
+
+def marker_of(function: object) -> Marker | None:
+    marker = getattr(function, ATTRIBUTE, None)
+    return marker if isinstance(marker, Marker) else None

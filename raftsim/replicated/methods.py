@@ -1,0 +1,154 @@
+"""Encodes the calls to one command or query, and their results.
+
+A call is the method's name and a JSON object of its arguments, such as `deposit {"amount":5}`, so that it's readable in
+traces and scenario files. A response is a status byte, followed by the packed result or exception.
+"""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from copy import deepcopy
+from functools import lru_cache, partial
+from math import isfinite
+from typing import Any, Final
+
+import msgspec
+
+from raftsim.machine.base import InvalidRequest
+from raftsim.machine.results import Unsendable
+from raftsim.machine.user_errors import USER_ERRORS, code_location
+from raftsim.replicated.markers import marker_of
+from raftsim.replicated.rejections import pack_rejection, show_rejection, unpack_rejection
+from raftsim.replicated.values import (
+    Codec,
+    codec_of,
+    decode_collection,
+    hints_of,
+    pack,
+    require_all_keys,
+    to_plain,
+    unpack,
+)
+
+QUERY: Final = "call"  # the first item of a query, which keeps method names apart from the reserved queries
+_RETURNED: Final = b"="
+_REJECTED: Final = b"!"
+
+
+class Method:
+    """A command or a query. Raises TypeError if `function` is neither, or if its signature isn't supported."""
+
+    def __init__(self, function: Callable[..., Any]) -> None:
+        marker = marker_of(function)
+        if marker is None or inspect.ismethod(function):
+            raise TypeError(f"expected a class's @command or @query method, such as Bank.transfer, got {function!r}")
+        code = inspect.unwrap(function).__code__
+        self.function = function
+        self.name = function.__name__
+        self.is_command = marker.is_command
+        self.location = code_location(code, code.co_firstlineno)
+        self._raises = marker.raises
+        _, *parameters = inspect.signature(function).parameters.values()
+        for parameter in parameters:
+            if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
+                raise TypeError(f"{self.location}: the parameter {parameter.name} must be a single, named argument")
+        self._signature = inspect.Signature(parameters)
+        self.parameters = {parameter.name: self._codec(parameter.name) for parameter in parameters}
+        self._result = self._codec("return")
+        self._has_records = any(codec.has_records for codec in self.parameters.values())
+        fields = [(each.name, self.parameters[each.name].hint, _field(each)) for each in parameters]
+        arguments = msgspec.defstruct(self.name, fields, kw_only=True, forbid_unknown_fields=True)
+        self._decoder = msgspec.json.Decoder(arguments, dec_hook=decode_collection)
+
+    def _codec(self, name: str) -> Codec:
+        hints = hints_of(self.function)
+        subject = "the result" if name == "return" else name
+        if name not in hints:
+            raise TypeError(f"{self.location}: {subject} needs a type hint")
+        try:
+            return codec_of(hints[name])
+        except TypeError as error:
+            raise TypeError(f"{self.location}: {subject}: {error}") from None
+
+    # The caller's side
+
+    def encode_call(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> bytes | tuple[Any, ...]:
+        """Encode a call with its defaults, so that a later change to a default doesn't change the log's meaning."""
+        try:
+            if kwargs or len(args) != len(self.parameters):
+                bound = self._signature.bind(*args, **kwargs)
+                bound.apply_defaults()
+                args = list(bound.arguments.values())
+            plain = dict(zip(self.parameters, map(to_plain, args), strict=True))
+            arguments = msgspec.json.encode(plain)
+            if b"null" in arguments:
+                _require_finite(plain)
+        except (TypeError, ValueError) as error:
+            raise TypeError(f"{self.function.__qualname__}(): {error}") from None
+        data = b"%s %s" % (self.name.encode(), arguments) if plain else self.name.encode()
+        return data if self.is_command else (QUERY, data.decode())
+
+    def decode_rejection(self, response: object) -> Exception | None:
+        if isinstance(response, bytes) and response.startswith(_REJECTED):
+            return unpack_rejection(response[1:], self._raises)
+        return None
+
+    def decode_result(self, response: object) -> Any:
+        if not (isinstance(response, bytes) and response.startswith(_RETURNED)):
+            raise ValueError("the cluster's state machine isn't a Replicated class")
+        return self._result.from_plain(unpack(response[1:]))
+
+    # The server's side
+
+    def decode_arguments(self, data: bytes) -> dict[str, Any]:
+        """Return new objects for the arguments. Raises InvalidRequest."""
+        data = data or b"{}"
+        try:
+            arguments = msgspec.structs.asdict(self._decoder.decode(data))
+            if self._has_records:
+                kept = msgspec.json.encode(to_plain(arguments))
+                require_all_keys(msgspec.json.decode(data), msgspec.json.decode(kept))
+        except (msgspec.DecodeError, ValueError) as error:
+            raise InvalidRequest(f"invalid arguments for {self.name}: {error!s:.200}") from None
+        return arguments
+
+    def run(self, state: object, data: bytes) -> bytes | Unsendable:
+        """Call the method with encoded arguments, and return the response."""
+        arguments = self.decode_arguments(data)
+        try:
+            result = self.function(state, **arguments)
+        except self._raises as error:
+            return _REJECTED + pack_rejection(error)
+        try:
+            return _RETURNED + pack(self._result.to_plain(result))
+        except USER_ERRORS as error:
+            return Unsendable(f"the result of {self.location} doesn't match its type hint: {error}")
+
+
+method_of: Final = lru_cache(maxsize=1024)(Method)
+
+
+def is_rejection(response: object) -> bool:
+    return isinstance(response, bytes) and response.startswith(_REJECTED)
+
+
+def show_response(response: object) -> str:
+    if not isinstance(response, bytes):
+        return repr(response)
+    return show_rejection(response[1:]) if is_rejection(response) else repr(unpack(response[1:]))
+
+
+def _field(parameter: inspect.Parameter) -> Any:
+    if parameter.default is parameter.empty:
+        return msgspec.field()
+    return msgspec.field(default_factory=partial(deepcopy, parameter.default))
+
+
+def _require_finite(plain: object) -> None:
+    """Reject the floats that JSON would silently turn into null."""
+    if isinstance(plain, float) and not isfinite(plain):
+        raise ValueError(f"an argument can't be {plain}")
+    if isinstance(plain, dict | list):
+        for item in plain.values() if isinstance(plain, dict) else plain:
+            _require_finite(item)

@@ -1,0 +1,51 @@
+"""Checks a replicated class, and finds its commands and queries."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import MutableMapping, MutableSequence, MutableSet
+from dataclasses import fields, is_dataclass
+from functools import lru_cache
+from typing import ClassVar, get_origin
+
+from raftsim.replicated.markers import marker_of
+from raftsim.replicated.methods import Method, method_of
+from raftsim.replicated.values import codec_of, hints_of
+
+
+@lru_cache(maxsize=64)
+def methods_of(cls: type) -> dict[str, Method]:
+    """Return the commands and queries by name. Raises TypeError if the class can't be replicated."""
+    _check_fields(cls)
+    methods = {}
+    for base in reversed(cls.__mro__):
+        for name, value in vars(base).items():
+            if marker_of(value) is not None:
+                methods[name] = method_of(value)
+            elif name in methods:
+                raise TypeError(f"{base.__name__}.{name} overrides a command or query, so it needs the same decorator")
+    if not any(method.is_command for method in methods.values()):
+        raise TypeError(f"{cls.__name__} has no @command method")
+    return methods
+
+
+def _check_fields(cls: type) -> None:
+    if not is_dataclass(cls):
+        raise TypeError(f"{cls.__name__} needs the @dataclass decorator")
+    hints = hints_of(cls)
+    names = {field.name for field in fields(cls)}
+    for name, hint in hints.items():
+        if name in names:
+            try:
+                codec_of(hint)
+            except TypeError as error:
+                raise TypeError(f"{cls.__name__}.{name}: {error}") from None
+        elif (get_origin(hint) or hint) is not ClassVar and name != "_":
+            raise TypeError(f"{cls.__name__}.{name} isn't a field, so snapshots would lose it. Is @dataclass missing?")
+    for name, value in inspect.getmembers_static(cls):
+        is_constant = name in hints or name.isupper() or name.startswith("__")
+        if isinstance(value, MutableMapping | MutableSequence | MutableSet) and not is_constant:
+            raise TypeError(
+                f"{cls.__name__}.{name} has no type hint, so it's shared by all instances and isn't replicated. "
+                "Make it a field, or mark a constant as ClassVar"
+            )

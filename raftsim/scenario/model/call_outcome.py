@@ -1,0 +1,42 @@
+"""The typed outcome of a call to a replicated class."""
+
+from __future__ import annotations
+
+from typing import Any, Final, Generic, TypeVar
+
+from raftsim.replicated.calls import Call
+from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
+from raftsim.server.requests import BAD_RESULT, OK, REFUSED, Command, Outcome, Query
+
+R = TypeVar("R")
+
+REJECTED: Final = "rejected"
+
+
+class CallOutcome(ExplicitOutcome, Generic[R]):
+    """The outcome of a call. Its `kind` is "ok", "refused", or "unknown". A declared exception makes it "refused"."""
+
+    @property
+    def rejection(self) -> Exception | None:
+        """The declared exception that the method raised, or None."""
+        return self.detail if isinstance(self.detail, Exception) else None
+
+    def unwrap(self) -> R:
+        """Return the method's result. Raises its declared exception, or RequestFailed if there's no result."""
+        if self.rejection is not None:
+            raise self.rejection
+        result: R = super().unwrap()
+        return result
+
+
+def request_for(call: Call[Any]) -> Command | Query:
+    return Command(call.request) if isinstance(call.request, bytes) else Query(call.request)
+
+
+def decoded(call: Call[Any], outcome: Outcome) -> Outcome:
+    """Replace the server's response with the method's result or rejection."""
+    if outcome.kind != OK or outcome.reason == BAD_RESULT:
+        return outcome
+    if (rejection := call.rejection(outcome.value)) is not None:
+        return Outcome(REFUSED, None, REJECTED, rejection, outcome.forwarded)
+    return Outcome(OK, call.result(outcome.value), forwarded=outcome.forwarded)

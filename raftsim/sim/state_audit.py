@@ -1,0 +1,130 @@
+"""Checks of a custom state machine's state, which find a bug at the request that causes it.
+
+Each check encodes the whole state. To keep a run's cost linear, a run has a budget of bytes that grows with every
+request. A small state is checked every time, and a large one at intervals.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from raftsim.machine.base import Machine, run_to_completion
+from raftsim.machine.differences import result_text, state_difference, state_of
+from raftsim.machine.plain_class import adapter_in, without_sessions
+from raftsim.machine.user_errors import USER_ERRORS, MachineError, describe_error
+from raftsim.sim.machine_history import describe_request, unwrap_result
+from raftsim.sim.sample_requests import plain_answer
+
+_INITIAL_BYTES: Final = 256 << 10
+_BYTES_PER_REQUEST: Final = 128
+_NOT_RESTORED: Final = "Keep all state in fields, store each object once, and don't rely on the order of a set"
+
+
+class Budget:
+    """Decides when a state may be encoded."""
+
+    def __init__(self) -> None:
+        self._bytes = _INITIAL_BYTES
+
+    def allows_check(self) -> bool:
+        """Call this once for each request."""
+        self._bytes += _BYTES_PER_REQUEST
+        return self._bytes > 0
+
+    def spend(self, state: bytes) -> bytes:
+        self._bytes -= len(state)
+        return state
+
+
+def state_or_none(machine: Machine) -> bytes | None:
+    """Return the state, unless it can't be encoded. A server reports that when it needs a snapshot."""
+    try:
+        return state_of(machine)
+    except USER_ERRORS:
+        return None
+
+
+class StateAudit:
+    """Runs the requests of the reference `machine`, and keeps the first problem that it finds in `failure`.
+
+    `states` has the state after each index that was checked. A plain class also runs each checked request on a copy
+    that was just restored from a snapshot.
+    """
+
+    def __init__(self, machine: Machine, new_machine: Callable[[], Machine]) -> None:
+        self.states: dict[int, bytes] = {}
+        self.failure: MachineError | None = None
+        self._machine = machine
+        self._new_machine = new_machine
+        self._adapter = adapter_in(machine)
+        self._budget = Budget()
+
+    def users_object(self, machine: Machine) -> Any:
+        """Return the instance of the user's class inside a copy of the state machine."""
+        inner: Any = without_sessions(machine)
+        return inner if self._adapter is None else inner.state
+
+    def sample_state(self, machine: Machine) -> bytes | None:
+        """Return a copy's state, if the budget allows."""
+        state = state_or_none(machine) if self._budget.allows_check() else None
+        return None if state is None else self._budget.spend(state)
+
+    def apply(self, index: int, data: bytes) -> Any:
+        machine, adapter = self._machine, self._adapter
+        copy = self._restored_copy()
+        before = None if copy is None else state_of(machine)
+        result = plain_answer(machine.apply(index, data))
+        if adapter is None:
+            if (state := self.sample_state(machine)) is not None:
+                self.states[index] = state
+        elif copy is not None and before is not None:
+            self._check_command(copy, index, data, unwrap_result(data, result), before)
+        return result
+
+    def query(self, query: tuple[Any, ...]) -> Any:
+        result = plain_answer(self._machine.query(query))
+        if (copy := self._restored_copy()) is not None:
+            self._check_result(query, lambda: plain_answer(copy.query(query)), result)
+        return result
+
+    def _check_command(self, copy: Machine, index: int, data: bytes, result: Any, before: bytes) -> None:
+        machine = self._machine
+        assert self._adapter is not None
+        try:
+            after = self.states[index] = state_of(machine)
+        except USER_ERRORS as error:
+            self._fail(data, f"left a state that can't be saved: {describe_error(error)}", error)
+            return
+        if after != before and self._adapter.is_rejection(result):
+            difference = state_difference(machine, after, before)
+            self._fail(data, f"changed the state before it raised {result_text(machine, result)}: {difference}")
+        self._check_result(data, lambda: unwrap_result(data, plain_answer(copy.apply(index, data))), result)
+        if (copied := state_or_none(copy)) is not None and copied != after:
+            difference = state_difference(machine, copied, after)
+            self._fail(data, f"has another effect after a restart from a snapshot: {difference}. {_NOT_RESTORED}")
+
+    def _check_result(self, request: bytes | tuple[Any, ...], run_on_copy: Callable[[], Any], expected: Any) -> None:
+        try:
+            actual = run_on_copy()
+        except USER_ERRORS as error:
+            self._fail(request, f"fails after a restart from a snapshot: {describe_error(error)}", error)
+            return
+        if actual != expected:
+            results = f"{result_text(self._machine, actual)} instead of {result_text(self._machine, expected)}"
+            self._fail(request, f"returns {results} after a restart from a snapshot. {_NOT_RESTORED}")
+
+    def _restored_copy(self) -> Machine | None:
+        if self._adapter is None or not self._budget.allows_check():
+            return None
+        copy = self._new_machine()
+        try:
+            run_to_completion(copy.restore([self._budget.spend(b"".join(self._machine.snapshot()))]))
+        except USER_ERRORS as error:
+            message = f"the state can't be saved and restored: {describe_error(error)}"
+            self.failure = self.failure or MachineError(message, error)
+            return None
+        return copy
+
+    def _fail(self, request: bytes | tuple[Any, ...], problem: str, cause: BaseException | None = None) -> None:
+        self.failure = self.failure or MachineError(f"{describe_request(self._machine, request)} {problem}", cause)

@@ -1,0 +1,71 @@
+"""Derives a stateful test's rules from the type hints of a replicated class."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from hypothesis import reject
+from hypothesis import strategies as st
+from hypothesis.stateful import precondition, rule
+from msgspec import inspect as types
+
+from raftsim.machine.plain_class import adapter_in
+from raftsim.replicated.calls import Call
+from raftsim.replicated.examples import Examples, typed_arguments
+from raftsim.replicated.methods import Method, method_of
+from raftsim.replicated.schema import methods_of
+from raftsim.testing.machine_factory import factory_for
+
+_CHOICES: Final = st.sampled_from(range(256))
+_LARGE: Final = 10_000  # A method may loop or allocate in proportion to a number.
+
+
+def add_derived_rules(test: Any) -> None:
+    """Give a test class a rule named `call_NAME` for each method in its `derive_calls`, unless it has that name."""
+    adapter = adapter_in(factory_for(test.machine)())
+    if adapter is None:
+        raise TypeError(f"{test.__name__}.derive_calls requires its machine to be a Replicated class")
+    state: Any = adapter.state
+    methods = methods_of(state.__class__)
+    names = list(methods) if test.derive_calls is True else [method_of(each).name for each in test.derive_calls]
+    for name in names:
+        if name not in methods:
+            raise TypeError(f"{test.__name__}.derive_calls: {type(state).__name__} has no command or query {name}")
+        if not hasattr(test, f"call_{name}"):
+            setattr(test, f"call_{name}", _rule_for(name))
+    test._derived_methods = {name: methods[name] for name in names}
+
+
+def _rule_for(name: str) -> Callable[..., Any]:
+    """Create a rule. It looks up the method by name, because a subclass of the test may have another machine."""
+
+    def call(self: Any, arguments: dict[str, Any]) -> None:
+        method: Method = self._derived_methods[name]
+        self.cluster.send(Call(method.function, **typed_arguments(method, arguments)))
+
+    call.__name__ = call.__qualname__ = f"call_{name}"
+    is_derived = precondition(lambda test: bool(test.derive_calls) and name in test._derived_methods)
+    return is_derived(rule(arguments=_arguments(name))(call))
+
+
+@st.composite
+def _arguments(draw: st.DrawFn, /, name: str) -> dict[str, Any]:
+    """Draw arguments in their JSON form, so that a failure's printed steps need no imports."""
+    test = draw(st.runner())
+    state = test.cluster._context.target.reference.users_object()
+    examples = Examples(state, lambda: draw(_CHOICES), lambda info: draw(_any_value(info)))
+    arguments = examples.arguments(test._derived_methods[name])
+    return reject() if arguments is None else arguments
+
+
+def _any_value(info: types.StrType | types.IntType | types.FloatType) -> st.SearchStrategy[Any]:
+    if isinstance(info, types.StrType):
+        characters = st.characters(codec="utf-8")
+        if info.pattern:
+            return st.from_regex(info.pattern, alphabet=characters)
+        return st.text(characters, min_size=info.min_length or 0, max_size=info.max_length)
+    low, high = (info.gt if info.ge is None else info.ge), (info.lt if info.le is None else info.le)
+    low = min(high or 0, 0) - _LARGE if low is None else low
+    high = max(low, 0) + _LARGE if high is None else high
+    return st.floats(low, high) if isinstance(info, types.FloatType) else st.integers(int(low), int(high))

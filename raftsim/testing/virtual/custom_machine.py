@@ -1,0 +1,29 @@
+"""Checks a custom state machine in `simulate`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from raftsim.check.server_errors import NoException
+from raftsim.check.violation import Violation
+from raftsim.scenario.model.target import InvariantBroken
+from raftsim.sim.world import World
+
+
+@contextmanager
+def machine_checked(world: World) -> Iterator[None]:
+    """Raise InvariantBroken if a custom state machine fails, instead of the timeout that the program would see."""
+    if world.reference is None:
+        yield
+        return
+    try:
+        yield
+        world.reference.check_hash_seeds(world.names[0])
+    finally:
+        if world.violations:
+            raise InvariantBroken(world.violations[0]) from world.error_behind(world.violations[0])
+        for host in world.hosts.values():
+            if host.error is not None:
+                message = f"{host.name} failed: {host.error}"
+                raise InvariantBroken(Violation(NoException.name, world.now, host.name, message)) from host.error

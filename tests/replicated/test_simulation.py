@@ -1,0 +1,133 @@
+"""A replicated class runs in every kind of simulation, and a failure points to its method."""
+
+import pytest
+from hypothesis import Phase, settings
+from hypothesis.stateful import run_state_machine_as_test
+
+from raftsim.agent.import_state_machine import GivenMachine
+from raftsim.bughunt.explore.machine_orders import explore_orders
+from raftsim.bughunt.swarm import swarm_run
+from raftsim.client import Client
+from raftsim.replicated import Call
+from raftsim.replicated.capture import Capture
+from raftsim.scenario import Cluster, InvariantBroken
+from raftsim.server.node import Node
+from raftsim.server.node_settings import NodeSettings
+from raftsim.server.requests import Command
+from raftsim.sim.disk import DiskModel
+from raftsim.sim.world import World
+from raftsim.testing import ClusterStateMachine, on_every_replica, simulate
+from tests.replicated import banks
+from tests.replicated.banks import Bank, Declined
+
+
+class Banking(ClusterStateMachine):
+    machine = Bank
+    derive_calls = True
+
+    @on_every_replica
+    def conserved(self, bank):
+        assert sum(bank.balances.values()) == 200
+
+
+def run(machine, calls, tier="protocol"):
+    with Cluster.simulated(machine=machine, tier=tier) as cluster:
+        cluster.wait_for_leader()
+        return [cluster.call(getattr(machine, name), *arguments) for name, *arguments in calls]
+
+
+@pytest.mark.parametrize("tier", ["protocol", "agent"])
+def test_outcomes(tier):
+    calls = [("transfer", "bob", "c", 500), ("balance", "c"), ("balance", 1), *[("transfer", "bob", "c", 1)] * 20]
+    rejected, failed, invalid, *_, last = run(Bank, calls, tier)
+    assert {rejected.kind, failed.kind, invalid.kind} == {"refused"}
+    with pytest.raises(Declined, match="500"):
+        rejected.unwrap()
+    assert "KeyError: 'c' (Bank.balance at banks.py:" in failed.detail
+    assert "$.name" in invalid.detail
+    assert last.unwrap() == 80
+
+
+@pytest.mark.parametrize("tier", ["protocol", "agent"])
+@pytest.mark.parametrize(
+    ("machine", "calls", "message"),
+    [
+        (banks.RandomId, [("open_account",)], "different results"),
+        (banks.SetOrder, [("enter", "a"), ("enter", "b"), ("draw",)], "order of a set"),
+        (banks.RejectsLate, [("transfer", "bob", "c", 2)], r"balances\['bob'\] is 98 instead of 100"),
+        (banks.Undeclared, [("transfer", "bob", "c", 2)], r"entry at index \d+: KeyError"),
+        (banks.WritingQuery, [("balance", "c")], "changed the state"),
+        (banks.HiddenState, [("receipt",)] * 2, "1 instead of 2 after a restart"),
+        (banks.WrongType, [("share", "bob", "c")], "WrongType.balances: Expected `int`"),
+    ],
+)
+def test_a_bug_is_reported_with_its_method(machine, calls, message, tier):
+    with pytest.raises(InvariantBroken, match=message) as raised:
+        run(machine, calls, tier)
+    assert f"{machine.__name__}.{calls[-1][0]} at banks.py:" in str(raised.value)
+
+
+@pytest.mark.hypothesis
+@pytest.mark.parametrize(
+    ("bank", "message"),
+    [(banks.SelfTransfer, "conserved failed .*SelfTransfer.transfer"), (banks.ReadsClock, "ReadsClock.audit .*audits")],
+)
+def test_derived_calls_find_a_bug(bank, message, tmp_path):
+    class Buggy(Banking):
+        machine = bank
+        failure_directory = tmp_path
+
+    with pytest.raises(InvariantBroken, match=message):
+        run_state_machine_as_test(
+            Buggy, settings=settings(Buggy.TestCase.settings, max_examples=500, phases=[Phase.generate])
+        )
+
+
+def test_deriving_calls_needs_a_replicated_class():
+    with pytest.raises(TypeError, match="derive_calls requires"):
+        type("Test", (ClusterStateMachine,), {"derive_calls": True})
+
+
+def test_the_swarm_and_explore_derive_their_requests():
+    assert swarm_run.run(1, 2.0, machine=GivenMachine(Bank)).verdict == "pass"
+    assert not explore_orders(GivenMachine(Bank), 1, 100).violation
+    assert "HiddenState.receipt" in explore_orders(GivenMachine(banks.HiddenState), 2, 100).violation
+
+
+@pytest.mark.virtual(machine=Bank)
+async def test_virtual_cluster(virtual_cluster):
+    async with Client(map(virtual_cluster.rpc_address, virtual_cluster.names)) as client:
+        virtual_cluster.kill("leader")
+        assert await client.call(Bank.transfer, "alice", "bob", 1) == 99
+    assert (await virtual_cluster.call(Bank.balance, "bob")).unwrap() == 101
+
+
+@pytest.mark.parametrize("machine", [banks.Undeclared, banks.RejectsLate])
+def test_simulate_reports_a_bug(machine):
+    async def main(cluster):
+        await cluster.call(machine.transfer, "bob", "c", 1)
+
+    with pytest.raises(InvariantBroken, match=f"{machine.__name__}.transfer"):
+        simulate(main, machine=machine)
+
+
+def test_a_large_snapshot_is_spread_over_turns(monkeypatch):
+    slices_per_turn = []
+    turn, advance = Node.turn, Capture.advance
+
+    def counted_turn(node):
+        slices_per_turn.append(0)
+        turn(node)
+
+    def counted_advance(capture):
+        slices_per_turn[-1] += not capture.is_complete
+        advance(capture)
+
+    monkeypatch.setattr(Node, "turn", counted_turn)
+    monkeypatch.setattr(Capture, "advance", counted_advance)
+    machine = GivenMachine(lambda: Bank(dict.fromkeys(map(str, range(20_000)), 100)))
+    disk = DiskModel(save_min_s=1, save_max_s=1)
+    world = World(1, machine=machine, disk=disk, node_settings=NodeSettings(snapshot_threshold_entries=4))
+    assert all(world.request("n1", Command(Call(Bank.transfer, "1", "2", 1).request)).ok for _ in range(5))
+    assert sum(slices_per_turn) >= 20
+    assert max(slices_per_turn) <= 2
