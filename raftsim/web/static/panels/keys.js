@@ -100,6 +100,7 @@ const TEXT_INPUTS = "select, textarea, dialog[open], #request input, #find, #wor
  * @param {(number: number) => void} choose selects a server by its number, counting from 1
  */
 export function listen(act, choose) {
+  releaseFocusAfterClicks();
   addEventListener("keydown", (event) => {
     const { key, target, ctrlKey, metaKey, altKey } = event;
     if (ctrlKey || metaKey || altKey || !(target instanceof Element) || target.closest(TEXT_INPUTS)) return;
@@ -119,6 +120,21 @@ export function listen(act, choose) {
     event.preventDefault();
     act(binding[0], event.shiftKey && !(key in KEYS));
   });
+}
+
+/** Take the focus away from a control after a mouse click. Otherwise, the space bar would activate it again. */
+function releaseFocusAfterClicks() {
+  let usesPointer = false;
+  const release = (/** @type {string} */ controls) => () => {
+    const focused = document.activeElement;
+    if (usesPointer && focused instanceof HTMLElement && focused.matches(controls)) focused.blur();
+  };
+  // These run before the control's own handler, which may move the focus on purpose.
+  const options = { capture: true };
+  addEventListener("pointerdown", () => (usesPointer = true), options);
+  addEventListener("keydown", () => (usesPointer = false), options);
+  addEventListener("click", release("button, summary"), options);
+  addEventListener("change", release("select, [type=checkbox]"), options);
 }
 
 /** Return the contents of the help dialog. */
