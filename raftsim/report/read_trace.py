@@ -59,6 +59,7 @@ def read_trace(
         traffic=traffic.result(tier, is_partial=is_partial),
         invariants=evidence.result(path, names, trace.ending.judged),
         configurations=configurations.result(names),
+        change_results=configurations.change_results(names),
         scenes=selected_scenes,
         scenes_left_out=omitted,
         is_partial=is_partial,

@@ -256,7 +256,7 @@ class Operation:
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """A cluster configuration. `committed_s` is None if it was never committed."""
+    """A cluster configuration. `committed_s` is None if it was never committed. `change` is its entry's label."""
 
     index: int
     time_s: float
@@ -264,6 +264,16 @@ class Configuration:
     voters: tuple[str, ...]
     outgoing: tuple[str, ...]
     learners: tuple[str, ...]
+    change: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class ChangeResult:
+    """A membership change's commit, rollback, or failure. `label` is for the timeline, and `text` is a sentence."""
+
+    time_s: float
+    label: str
+    text: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -322,6 +332,7 @@ class Trace:
     configurations: tuple[Configuration, ...] = ()
     scenes: tuple[Scene, ...] = ()
     scenes_left_out: int = 0
+    change_results: tuple[ChangeResult, ...] = field(default=(), metadata=_INTERNAL, kw_only=True)
     # True for a user's Raft implementation, whose trace only has the events that raftsim can observe.
     is_partial: bool = field(default=False, metadata=_INTERNAL)
 

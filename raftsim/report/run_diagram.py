@@ -1,4 +1,4 @@
-"""Draw a timeline of the entire run, with one lane per server showing its roles and faults."""
+"""Draw a timeline of the entire run, with one lane per server showing its roles and faults, and membership changes."""
 
 from __future__ import annotations
 
@@ -8,13 +8,15 @@ from typing import Final
 
 from raftsim.report.formatting import duration_text, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
-from raftsim.report.report_model import Facts, Invariant, Span, Trace
+from raftsim.report.report_model import ChangeResult, Facts, Invariant, Span, Trace
 
 WIDTH: Final = 1080
 LEFT: Final = 56
 RIGHT: Final = 14
 TOP: Final = 30
 LANE: Final = 46
+CHANGE_ROW: Final = 18
+CHANGE_ROWS: Final = 12  # how many of the last membership changes to draw
 MAX_SPANS: Final = 2000  # maximum number of spans to draw, counted separately for roles and faults
 CHAR_WIDTH: Final = 6.6  # estimated character width, in pixels
 ROLES: Final = {"pre-candidate": "candidate", "candidate": "candidate", "leader": "leader"}
@@ -23,7 +25,9 @@ ROLES: Final = {"pre-candidate": "candidate", "candidate": "candidate", "leader"
 def timeline(facts: Facts, trace: Trace) -> Html:
     """Draw the timeline. The report's tables present the same data as text."""
     scale = _Scale(trace.end_s)
-    bottom = TOP + LANE * len(trace.servers)
+    lanes_bottom = TOP + LANE * len(trace.servers)
+    changes = trace.change_results[-CHANGE_ROWS:]
+    bottom = lanes_bottom + CHANGE_ROW * len(changes)
     lanes = {name: TOP + LANE * number for number, name in enumerate(trace.servers)}
     violated = [invariant for invariant in trace.invariants if invariant.violation]
     label = (
@@ -36,6 +40,7 @@ def timeline(facts: Facts, trace: Trace) -> Html:
         *(_server(name, top) for name, top in lanes.items()),
         *(_role(span, scale, lanes[span.server]) for span in _longest(trace.roles, trace.end_s)),
         *(_fault_box(span, scale, lanes[span.server]) for span in _longest(trace.faults, trace.end_s)),
+        *(_change_marker(change, scale, lanes_bottom + CHANGE_ROW * row) for row, change in enumerate(changes)),
         *(_violation_marker(invariant, scale, bottom) for invariant in violated),
         viewBox=f"0 0 {WIDTH} {bottom + 24 + 16 * len(violated)}",
         class_="strip",
@@ -126,6 +131,15 @@ def _fault_box(span: Span, scale: _Scale, top: float) -> Html:
     return join(
         tag("rect", title, **_box(left, top + 24, width, 15, "fault")),
         _fitting_label(labels, left, width, top + 35, "on-fault"),
+    )
+
+
+def _change_marker(change: ChangeResult, scale: _Scale, top: float) -> Html:
+    x = scale(change.time_s)
+    is_left = x < WIDTH / 2
+    return join(
+        tag("path", tag("title", change.text), d=f"M{x:.1f} {top + 2}l6 6l-6 6l-6 -6z", class_="change"),
+        tag("text", change.label, x=x + (10 if is_left else -10), y=top + 12, text_anchor=None if is_left else "end"),
     )
 
 

@@ -216,7 +216,7 @@ def configurations(trace: Trace) -> Html:
     uncommitted = NOT_RECORDED if trace.traffic.committed is None else "never"
     rows = (
         (
-            f"entry {config.index}",
+            f"entry {config.index}: {config.change}" if config.change else f"entry {config.index}",
             members(config),
             clock(config.time_s),
             uncommitted if config.committed_s is None else clock(config.committed_s),

@@ -1,4 +1,4 @@
-"""Summarize a run in a few sentences: its faults, its periods without a leader, and any violated invariants."""
+"""Summarize a run in a few sentences: its faults, membership changes, periods without a leader, and violations."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def _writes(standstill: WriteStall | None) -> Iterator[str]:
 
 def story(trace: Trace) -> tuple[list[OutputLine], int]:
     """Return sentences about the longest-lasting events, in time order, and the number of omitted sentences."""
-    sentences = [*_first_leader(trace), *_faults(trace), *_leaderless(trace), *_violations(trace)]
+    sentences = [*_first_leader(trace), *_faults(trace), *_leaderless(trace), *_violations(trace), *_changes(trace)]
     chosen = sorted(sentences, key=lambda weighted: -weighted[0])[:MAX_SENTENCES]
     in_order = sorted((sentence for _, sentence in chosen), key=lambda sentence: sentence.time_s)
     return in_order, len(sentences) - len(chosen)
@@ -81,6 +81,13 @@ def _first_leader(trace: Trace) -> Iterator[_Weighted]:
     if trace.elections:
         first = trace.elections[0]
         yield inf, OutputLine(first.time_s, f"{first.leader} is elected as the first leader.")
+
+
+def _changes(trace: Trace) -> Iterator[_Weighted]:
+    """Describe the membership changes. The last few outrank any fault, and the rest only fill free space."""
+    for position, result in enumerate(trace.change_results):
+        is_recent = position >= len(trace.change_results) - MAX_SENTENCES // 2
+        yield trace.end_s if is_recent else 0.0, OutputLine(result.time_s, f"{result.text}.")
 
 
 def _violations(trace: Trace) -> Iterator[_Weighted]:

@@ -7,6 +7,7 @@
 - `state_checkpoint.py` and `active_faults.py` reconstruct the cluster state at a given point in a trace.
 - `client_history.py` reads the clients' operations, for checkers and exports.
 - `sentences.py` describes events in English, using `server_names.py` and `command_text.py`.
+- `membership_changes.py` follows each membership change, and `membership_words.py` has the templates for it.
 - `server_event_buffer.py` holds a live server's recent events, and `merge.py` combines them across a cluster.
 - `recent_events.py` and `simulation_buffer.py` retain the last few minutes of a running cluster for the web UI.
 - `export/` converts traces for other tools.

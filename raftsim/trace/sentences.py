@@ -20,6 +20,7 @@ from typing import Any, Final, NamedTuple
 from raftsim.trace import events
 from raftsim.trace.command_text import command
 from raftsim.trace.event_json import compact
+from raftsim.trace.membership_words import MEMBERSHIP_WORDS
 from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
 
@@ -195,6 +196,7 @@ WORDS: Final[Mapping[str, Mapping[str, str]]] = {
         "rot": "has a flipped bit in {3}",
         "mend": "is back to normal",
     },
+    **MEMBERSHIP_WORDS,
 }
 
 _FIELD: Final = re.compile(FIELD)
@@ -232,6 +234,18 @@ def loss_text(reason: str) -> str:
 def disk_text(words: Sequence[str]) -> str:
     """Describe a disk fault, such as "is 50x slower", given the fields of its `fault` event."""
     return phrase("disk", words[2], words, Names({})) if len(words) > 2 else ""
+
+
+def steps_text(steps: Sequence[tuple[str, str]], names: Names) -> str:
+    """Describe a membership change, such as "promote n4 and remove n1, n2"."""
+    servers = {op: [server for step_op, server in steps if step_op == op] for op in WORDS["step"]}
+    return " and ".join(phrase("step", op, ids, names) for op, ids in servers.items() if ids)
+
+
+def quorum_change(before: int, after: int) -> str:
+    """Describe how the quorum changes, given the old and new number of voters."""
+    quorums = {key: f"{voters // 2 + 1} of {voters}" for key, voters in (("before", before), ("after", after))}
+    return phrase("quorum", "same" if before == after else "changed", quorums, Names({}))
 
 
 def printable(text: str) -> str:
@@ -316,6 +330,18 @@ def _request(request: Mapping[str, Any], names: Names) -> str:
     return f"{request['type']}: {', '.join(arguments)}" if arguments else str(request["type"])
 
 
+def _failure(outcome: Mapping[str, Any], names: Names) -> str:
+    """Explain why a membership request didn't succeed."""
+    match outcome.get("detail"):
+        case {"rolled_back": {"missing_voters": list(ids)} as rollback}:
+            missing = [id for id in ids if isinstance(id, str)]
+            return phrase("failure", "rolled back", {**rollback, "missing": missing}, names)
+        case str(detail):
+            named = re.sub("[^ ,]+", lambda word: names(word[0]), detail)
+            return phrase("failure", outcome["reason"], {"detail": named}, names)
+    return phrase("failure", outcome["reason"], {}, names)
+
+
 def _word(value: Any) -> str:
     return value if isinstance(value, str) else compact(value)
 
@@ -351,6 +377,7 @@ _FORMS: Final[Mapping[str, Callable[[Any, Names], str]]] = {
     "content": lambda entry, names: phrase("content", f"kind {entry['kind']}", entry, names),
     "count": lambda items, _: str(len(items)),
     "disk": lambda words, _: disk_text(words),
+    "failure": _failure,
     "fault": _fault,
     "first": lambda fields, _: str(_index_before(fields) + 1),
     "last": lambda fields, _: str(_index_before(fields) + len(fields["entries"])),
@@ -358,6 +385,7 @@ _FORMS: Final[Mapping[str, Callable[[Any, Names], str]]] = {
     "loss": lambda reason, _: loss_text(reason),
     "members": lambda words, _: ", ".join(words[2:]),
     "message": message_text,
+    "quorum": lambda voters, _: quorum_change(**voters),
     "refusal": lambda reason, names: phrase("refusal", reason, None, names),
     "refusals": lambda refusals, names: ", ".join(
         f"{names(voter)} {phrase('refusal', reason, None, names)}" for voter, reason in refusals.items()
@@ -366,6 +394,7 @@ _FORMS: Final[Mapping[str, Callable[[Any, Names], str]]] = {
     "role": lambda change, names: phrase("role", change["role"], change, names),
     "server": lambda id, names: names(id),
     "servers": lambda ids, names: names.all(ids),
+    "steps": steps_text,
     "words": lambda words, _: " ".join(map(_word, words)),
     "write": _write,
 }

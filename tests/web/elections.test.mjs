@@ -34,6 +34,7 @@ function run(...parts) {
     count: events.length,
     end: time(events.length),
     markers: { elections },
+    changes: { replications: [] },
     time,
     kind: (seq) => events[seq - 1]?.kind,
     arrival: (seq) => (events[seq - 1]?.kind === "send" && events[seq - 1].fields.type !== "Append" ? next(seq) : 0),
@@ -47,7 +48,7 @@ function shown(found) {
   let [time, all_s, slow_s] = [0, 0, 0];
   for (; time < found.end; all_s += 0.01) {
     time = playing.after(time, 0.01, 1);
-    slow_s += playing.election ? 0.01 : 0;
+    slow_s += playing.slowed ? 0.01 : 0;
   }
   return { all_s, slow_s };
 }
@@ -79,11 +80,11 @@ test("a user can skip an election, but not the next one", () => {
   const found = run(election(0.5), heartbeat(0.9), election(1));
   const playing = new PlayingTime(found);
   playing.after(0.4, 0.2, 1);
-  assert.ok(playing.election);
+  assert.ok(playing.slowed);
   playing.skip();
   assert.equal(playing.after(0.5, 0.1, 1).toFixed(3), "0.600");
   playing.after(0.95, 0.2, 1);
-  assert.ok(playing.election);
+  assert.ok(playing.slowed);
 });
 
 test("a long time without events passes within two seconds", () => {

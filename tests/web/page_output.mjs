@@ -8,6 +8,7 @@
  * OTHER...`: the first difference from each of the other traces. `faults SEQ...`: the faults after each of these
  * events, in words. `calls`: the requests of clients. `leases TIME...`: the remaining lease of each server at these
  * times. `errors OTHER...`: the reasons why these traces are invalid. `story`: a sentence for every important event.
+ * `milestones`: the sentences about membership changes. `changes`: how each of those changes ended.
  */
 import { readFile } from "node:fs/promises";
 import { leaseLeft } from "../../raftsim/web/static/cluster/leader_lease.js";
@@ -15,6 +16,7 @@ import { agree, at } from "../../raftsim/web/static/cluster/log.js";
 import { firstDifference } from "../../raftsim/web/static/compare/run_differences.js";
 import { linkFaults, linkSentences } from "../../raftsim/web/static/drawing/link_faults.js";
 import { serverStatus } from "../../raftsim/web/static/drawing/server_status.js";
+import { changeProgress } from "../../raftsim/web/static/panels/change_progress.js";
 import { eventText } from "../../raftsim/web/static/run/event_text.js";
 import { readTrace } from "../../raftsim/web/static/run/read_trace.js";
 import { statistics } from "../../raftsim/web/static/run/run_statistics.js";
@@ -57,7 +59,15 @@ function leases(run, time) {
   return Object.fromEntries([...state.servers.keys()].map((name) => [name, leaseLeft(name, state, time, run.names)]));
 }
 
+/** @param {import("../../raftsim/web/static/run/run.js").Run} run */
+function changes(run) {
+  const all = new Set([...run.changes.milestones.values()].flat().map(({ change }) => change));
+  return [...all].map((change) => changeProgress(change, { run, state: run.present, seq: run.count }));
+}
+
 const COMMANDS = {
+  changes,
+  milestones: (run) => [...run.changes.milestones.keys()].map((seq) => run.changes.sentence(seq)),
   calls: (run) => run.history.calls.filter(({ asks }) => asks),
   leases: (run) => rest.map((time) => leases(run, Number(time))),
   faults: (run) => rest.map((seq) => faults(run, Math.min(run.count, Number(seq)))),

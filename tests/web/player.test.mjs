@@ -39,7 +39,7 @@ test("an election that starts before the displayed time is shown in slow motion"
   player.extend();
   frames(10);
   assert.equal(player.live, false);
-  assert.ok(player.pace.election);
+  assert.ok(player.pace.slowed);
 });
 
 for (const [cluster, clock] of [
@@ -53,7 +53,7 @@ for (const [cluster, clock] of [
     becomes("b", "leader", 4.1);
     player.extend();
     frames(10);
-    assert.ok(player.pace.election);
+    assert.ok(player.pace.slowed);
   });
 }
 
@@ -65,11 +65,11 @@ test("an election stays in slow motion however far playback falls behind the clu
   ping(1.4);
   player.extend();
   frames(10);
-  assert.ok(player.pace.election);
+  assert.ok(player.pace.slowed);
   ping(15);
   player.extend();
   frames(10);
-  assert.ok(player.pace.election);
+  assert.ok(player.pace.slowed);
   assert.ok(player.time < 1.21);
 });
 

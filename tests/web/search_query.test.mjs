@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MembershipChanges } from "../../raftsim/web/static/run/membership_changes.js";
 import { BadQuery, parse } from "../../raftsim/web/static/run/search_query.js";
 import { Names } from "../../raftsim/web/static/trace/names.js";
 
@@ -15,6 +16,7 @@ const EVENTS = [
 const names = new Names({ n1: "1", n2: "2" });
 const runOf = (events) => ({
   names,
+  changes: new MembershipChanges(names),
   event: (seq) => events[seq],
   node: (seq) => events[seq].node,
   kind: (seq) => events[seq].kind,

@@ -15,11 +15,12 @@ from raftsim.local_cluster.local_node import ClusterNode, faults_file_of
 from raftsim.local_cluster.merged_events import MergedEvents
 from raftsim.local_cluster.status_changes import Change
 from raftsim.local_cluster.supervise import watch_changes
-from raftsim.trace.sentences import phrase
+from raftsim.trace.sentences import phrase, quorum_change
 from raftsim.trace.server_names import Names
 
 MAX_EVENTS: Final = 200
 _PRE_VOTE_LABELS: Final = ("PRE-CANDIDATE", "FOLLOWER")  # a server that loses a pre-vote alternates between these
+_MEMBERSHIP_LABELS: Final = ("REMOVED", "ADDED", "PROMOTED", "DEMOTED")
 _BUSY_POLL_S: Final = 0.1
 _QUIET_POLL_S: Final = 0.5
 
@@ -35,6 +36,13 @@ def with_event(events: tuple[Event, ...], new: Event) -> tuple[Event, ...]:
     earlier = events[: len(events) - len(pre_votes)]
     different = [event for event in reversed(pre_votes) if event.change != new.change]
     return (*earlier, *different, new)[-MAX_EVENTS:]
+
+
+def with_quorum(change: Change, voters_before: int, voters_after: int) -> Change:
+    """Describe a committed membership change in the web UI's words. Other changes are returned as they are."""
+    if change.label not in _MEMBERSHIP_LABELS:
+        return change
+    return change._replace(detail=quorum_change(voters_before, voters_after))
 
 
 class ClusterFeed:
@@ -91,7 +99,10 @@ class ClusterFeed:
 
     def _observe(self, previous: ClusterView | None) -> ClusterView:
         watcher = self._watcher
-        self.add_events(*watcher.changes())
+        voters_before = sum(member.voter for member in watcher.members)
+        changes = watcher.changes()
+        voters_after = sum(member.voter for member in watcher.members)
+        self.add_events(*(with_quorum(change, voters_before, voters_after) for change in changes))
         other_faults = [fault for node in list(self._cluster.nodes.values()) for fault in _server_faults(node)]
         plans = self._cluster.plan.nodes
         return build_view(plans, watcher.statuses, watcher.members, watcher.link_faults, other_faults, previous)

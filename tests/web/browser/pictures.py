@@ -50,13 +50,15 @@ def rule(page: Page) -> None:
     page.screenshot(path=FOLDER / "rule.png")
 
 
-def leader_isolated(page: Page) -> None:
-    open_run(page, "leader-isolated", "-seed=5")
-    page.keyboard.press("e")
-    expect(page.locator("#what")).to_contain_text("is the leader in term 1")
-    page.keyboard.press("e")
-    expect(page.locator("#what")).to_contain_text("is the leader in term 2")
-    page.screenshot(path=FOLDER / "leader-isolated.png")
+def peer_removal(page: Page) -> None:
+    """Capture a dead peer's removal, with that peer's outdated configuration."""
+    page.set_viewport_size({"width": 1440, "height": 950})
+    open_run(page, "remove-dead-peer", "-seed=5")
+    page.locator("#told").get_by_role("button", name="responds to “remove").first.click()
+    page.locator("#ring .removed").press("Enter")
+    page.locator("#ring .removed").blur()
+    expect(page.locator("#configuration")).to_contain_text("Out of date")
+    page.screenshot(path=FOLDER / "peer-removal.png")
 
 
 SCENES = {  # the caption of the stop to capture in each lecture
@@ -148,7 +150,7 @@ def report(page: Page) -> None:
 PICTURES = {
     "figure-8": figure_8,
     "rule": rule,
-    "leader-isolated": leader_isolated,
+    "peer-removal": peer_removal,
     "lecture": lecture,
     "tour": tour,
     "live": live,

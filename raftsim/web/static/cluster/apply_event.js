@@ -71,6 +71,8 @@ const HANDLERS = {
   },
   role(server, { role, term, leader }, event, state) {
     if (role !== "follower" || (leader !== null && leader !== server.leader)) server.heard = event.time;
+    // A forced recovery or a new bootstrap can reuse terms.
+    if (role === "leader" && server.role === "candidate" && term < (state.members?.term ?? 0)) state.members = null;
     if (role !== server.role || term > server.term) {
       const isElected = state.lease_s && role === "leader" && server.role === "candidate";
       Object.assign(server, { votes: [], match: {}, lease: isElected ? NEW_LEASE : null });
@@ -80,9 +82,16 @@ const HANDLERS = {
   config(server, { index, config }) {
     Object.assign(server, { configIndex: index, config, lease: server.lease && withMembers(server.lease, config) });
   },
-  commit(server, { index, role }, _, state) {
+  commit(server, { index, role, term }, _, state) {
     server.commit = Math.max(server.commit, index);
     if (role === "leader" && index > state.committed.last) state.committed = upTo(server.log, index);
+    if (
+      role === "leader" &&
+      server.config?.servers &&
+      server.configIndex <= index &&
+      term >= (state.members?.term ?? 0)
+    )
+      state.members = { index: server.configIndex, config: server.config, term };
   },
   apply(server, [index]) {
     server.applied = Math.max(server.applied, index);

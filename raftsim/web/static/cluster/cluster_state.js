@@ -40,11 +40,12 @@ import { EMPTY } from "./log.js";
 /** @typedef {{seq: number, time: number, src: string, dst: string, message: any, copies: number}} InFlight */
 /**
  * `lease_s` is the leader's lease duration, or 0 if leases are disabled. `clients` names the hosts that run client
- * programs.
+ * programs. `members` is the last configuration that a leader committed, with that leader's term.
  * @typedef {{
  *   time: number, seq: number, lease_s: number, servers: Map<string, Server>, clients: ReadonlySet<string>,
  *   flying: Map<number, InFlight>,
  *   cuts: ReadonlySet<string>, faults: import("./active_faults.js").Faults, committed: Log,
+ *   members: {index: number, config: any, term: number} | null,
  * }} State
  */
 
@@ -84,6 +85,7 @@ export const initialState = (names, lease_s) => ({
   cuts: new Set(),
   faults: new Map(),
   committed: EMPTY,
+  members: null,
 });
 
 /** Return the names of all servers and clients. @param {State} state */

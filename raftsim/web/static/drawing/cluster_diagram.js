@@ -2,6 +2,7 @@
 
 import { newServer } from "../cluster/cluster_state.js";
 import { leaseLeft } from "../cluster/leader_lease.js";
+import { isRemoved } from "../cluster/membership.js";
 import { newestConfig, quorumText, votesText } from "../cluster/quorum.js";
 import { classNames, h, setAttributes, setText, svg } from "../page/dom.js";
 import { shortNames, shortWrite } from "../page/short_text.js";
@@ -138,7 +139,8 @@ export class ClusterDiagram {
       const place = /** @type {Place} */ (points.get(name));
       const isPlain = lessonKind() === "plain";
       const hideRole = isPlain && server.up && (server.role === "follower" || points.size === 1);
-      const text = hideRole ? "" : roleText(server, points.size > CROWDED_ABOVE);
+      const removed = isRemoved(name, state, run.names);
+      const text = removed ? "removed" : hideRole ? "" : roleText(server, points.size > CROWDED_ABOVE);
       const inside = isPlain ? (server.up && run.variants.value(server.log, server.commit)) || "" : String(server.term);
       const write = server.up && showsValues(points) && run.variants.lastWrite(server.log, server.applied);
       const texts = {
@@ -147,13 +149,13 @@ export class ClusterDiagram {
         inside,
         value: write ? shortWrite(write, MAX_VALUE_LENGTH) : "",
       };
-      const around = { place, end, ...texts, votes: votes(name), signs: serverStatus(name, moment) };
+      const around = { place, end, ...texts, votes: votes(name), removed, signs: serverStatus(name, moment) };
       this.#drawServer(name, server, moment.chosen === name, around);
     }
     for (const name of state.clients) {
       const place = /** @type {Place} */ (points.get(name));
       const texts = { shortName: names.get(name) ?? name, text: "program", inside: "", value: "" };
-      const around = { place, end, ...texts, votes: true, signs: [] };
+      const around = { place, end, ...texts, votes: true, removed: false, signs: [] };
       this.#drawServer(name, PROGRAM, moment.chosen === name, around);
     }
     this.#drawLinkFaults(moment, points);
@@ -176,9 +178,9 @@ export class ClusterDiagram {
   /**
    * @param {string} name @param {Server} server @param {boolean} chosen
    * @param {{place: Place, end: number, shortName: string, text: string, inside: string, value: string,
-   *   votes: boolean, signs: import("./server_status.js").Status[]}} around
+   *   votes: boolean, removed: boolean, signs: import("./server_status.js").Status[]}} around
    */
-  #drawServer(name, server, chosen, { place, end, shortName, text, inside, value, votes, signs }) {
+  #drawServer(name, server, chosen, { place, end, shortName, text, inside, value, votes, removed, signs }) {
     let parts = this.#servers.get(name);
     if (!parts) {
       parts = serverElements(name, () => this.choose(name));
@@ -189,8 +191,15 @@ export class ClusterDiagram {
     setAttributes(parts.group, {
       transform: `translate(${place.x} ${place.y})`,
       "aria-pressed": String(chosen),
-      "aria-label": `${name}, ${statusText(server, signs)}`,
-      class: classNames("server", role, server.paused && "paused", !votes && "listens", chosen && "chosen"),
+      "aria-label": `${name}, ${statusText(server, signs)}${removed ? ", removed" : ""}`,
+      class: classNames(
+        "server",
+        role,
+        server.paused && "paused",
+        !votes && "listens",
+        removed && "removed",
+        chosen && "chosen",
+      ),
     });
     setAttributes(parts.body, { transform: place.size < 1 && `scale(${place.size})` });
     setAttributes(parts.label, {

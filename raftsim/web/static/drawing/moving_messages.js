@@ -5,6 +5,7 @@
  * leader to each follower that's receiving them.
  */
 
+import { CONFIG } from "../cluster/log.js";
 import { assignment } from "../trace/commands.js";
 import { glyph, HEARTBEAT } from "../trace/messages.js";
 import { colors, drawLine, lessonKind } from "./canvas.js";
@@ -25,6 +26,7 @@ const SLOW_FACTOR = 3; // multiple of the usual flight time at which a message i
 const PULSE_PERIOD = 3; // a pulse's period, as a multiple of a message's display time
 const PULSE_TRAVEL = 0.7; // the fraction of that period during which the pulse is moving
 const LETTER_SCALE = 2; // scale factor for letters in presentation mode
+const MAX_LABEL_LENGTH = 16;
 const WORD_SCALE = 1.5;
 const FAST_S = 0.05; // longest message display time at which heartbeats don't overlap
 
@@ -63,12 +65,24 @@ function messageText(run, seq) {
   const { fields } = run.event(seq);
   const { letter, result } = glyph(fields);
   const kind = lessonKind();
-  if (!kind) return letter + result;
+  if (!kind) return changeText(run, fields) || letter + result;
   if (fields.type === "Vote") return "vote?";
   if (fields.type === "VoteReply") return fields.granted ? "yes" : "no";
   const write = fields.type === "Append" && assignment(String(fields.entries.at(-1).data));
   if (write || kind === "plain") return write || HEARTBEAT; // the opening lessons only show writes
   return fields.type === "Append" ? "entry" : { "+": "ok", "−": "no", "": letter }[result];
+}
+
+/**
+ * Label a message that carries or acknowledges the entry of a membership change. Returns "" for other messages.
+ * @param {import("../run/run.js").Run} run @param {any} message
+ */
+function changeText({ changes }, { type, entries, prev_index, ok, index, term }) {
+  if (type === "AppendReply") return ok && changes.label(index, term) ? "saved" : "";
+  if (type !== "Append") return "";
+  const offset = entries.findLastIndex((/** @type {any} */ entry) => entry.kind === CONFIG);
+  const label = offset < 0 ? "" : changes.label(prev_index + 1 + offset, entries[offset].term);
+  return label.length > MAX_LABEL_LENGTH ? `entry ${prev_index + 1 + offset}` : label;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Shows all servers' logs side by side, aligned by index. A long range of similar entries collapses into one row. */
 
 import { quorumParts } from "../cluster/quorum.js";
-import { byId, h, setAttributes, setText } from "../page/dom.js";
+import { byId, classNames, h, setAttributes, setText } from "../page/dom.js";
 import { digits } from "../page/number_format.js";
 import { shortKey, shortNames } from "../page/short_text.js";
 import { logRanges, rows } from "./log_rows.js";
@@ -51,7 +51,7 @@ export class Logs {
     const searched = Number(/(?:^|\s)entry:(\d+)/i.exec(byId("find").value)?.[1]);
     // Servers from other products report their commit index, but not their entries.
     const empty = servers.some(({ commit }) => commit) ? "Log entries aren't available." : "All logs are empty.";
-    const drawn = JSON.stringify([columns, entries, match, searched, empty]);
+    const drawn = JSON.stringify([columns, entries, match, searched, empty, run.names.ids.size]);
     if (drawn === this.#drawn) return;
     this.#drawn = drawn;
     const names = shortNames([...state.servers.keys()], Math.max(5, Math.floor(HEADER_LENGTH / servers.length)));
@@ -174,12 +174,14 @@ function entry(cell, match, content) {
  * @param {import("../run/run.js").Run} run @param {number} index the entry's index, or 0 for a range
  * @param {Place} place @param {string} shownKey the key in the row's header, which the cell doesn't repeat
  */
-function content({ variants }, index, place, shownKey) {
+function content({ variants, changes }, index, place, shownKey) {
   const term = h("small", {}, place.term + "′".repeat(place.variant));
   const write = variants.describe(index, place);
   if (!write) return [term];
-  const { kind, key, value } = write;
+  const { kind, key } = write;
+  const change = kind === "members" && changes.label(index, place.term);
+  const value = change || write.value;
   const title = `${key ? `${key} = ${value}` : value} (term ${place.term})`;
   const text = key && key !== shownKey ? `${shortKey(key)}=${value}` : value;
-  return [h("span", { class: `write ${kind}`, title }, text), term];
+  return [h("span", { class: classNames("write", kind, !!change && "change"), title }, text), term];
 }

@@ -10,6 +10,7 @@ import { setUrlValues, urlValue } from "../page/url_state.js";
 import { eventText } from "../run/event_text.js";
 import { Player } from "../run/player.js";
 import { Bookmarks } from "./bookmarks.js";
+import { ChangePanel } from "./change_panel.js";
 import { Checks } from "./checks.js";
 import { EventsPanel } from "./events_panel.js";
 import { failureSummary } from "./failure_summary.js";
@@ -19,6 +20,7 @@ import { KeyFigures } from "./key_figures.js";
 import { Linearizability } from "./linearizability.js";
 import { Logs } from "./logs.js";
 import { Search } from "./search.js";
+import { ServerConfiguration } from "./server_configuration.js";
 import { ServersTable } from "./servers_table.js";
 import { Sound } from "./sound.js";
 import { LIVE_S, SpeedControl } from "./speed_control.js";
@@ -75,7 +77,8 @@ export class RunView {
     this.linearizability = new Linearizability(byId("seen"), run, go);
     const { headline, diagram, logs, events, table, speed } = this;
     const others = [this.checks, this.linearizability, this.interval, this.bookmarks, this.sound];
-    this.panels = [headline, new KeyFigures(), diagram, logs, events, table, speed, ...others];
+    const membership = [new ChangePanel(player, this.#closed.signal), new ServerConfiguration()];
+    this.panels = [headline, new KeyFigures(), diagram, logs, events, table, speed, ...membership, ...others];
     this.#addListeners();
     this.search = new Search(player, this.#closed.signal);
   }

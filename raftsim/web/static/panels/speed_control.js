@@ -32,7 +32,7 @@ export class SpeedControl {
     this.#select.replaceChildren(...this.speeds.map((speed) => h("option", { value: speed }, speedText(speed))));
     this.#select.addEventListener("change", () => this.#set(Number(this.#select.value)), { signal: closed });
     this.#skip.addEventListener("click", () => player.skip());
-    addEventListener("keydown", ({ key }) => key === "Escape" && player.pace.election && player.skip(), {
+    addEventListener("keydown", ({ key }) => key === "Escape" && player.pace.slowed && player.skip(), {
       signal: closed,
     });
     byId("pace")?.remove(); // left over from the previous run
@@ -56,8 +56,9 @@ export class SpeedControl {
     this.#select.value = this.#isLive ? (clock?.usual ?? 1) : speed;
     const isReplaying = playing && !live;
     const quiet = pace.quiet_s && `fast-forwarding: no events for ${duration(pace.quiet_s)}`;
-    setText(this.#notice, (isReplaying && (pace.election ? "slow motion: election" : quiet)) || "");
-    setAttributes(this.#skip, { hidden: !isReplaying || !pace.election });
+    const subject = pace.slowed?.entry ? "membership change" : "election";
+    setText(this.#notice, (isReplaying && (pace.slowed ? `slow motion: ${subject}` : quiet)) || "");
+    setAttributes(this.#skip, { hidden: !isReplaying || !pace.slowed });
   }
 
   /** @param {number} speed */

@@ -6,6 +6,8 @@ import { sentence } from "../trace/sentences.js";
 
 /** Describe an event in one sentence. @param {Run} run @param {number} seq */
 export function eventText(run, seq) {
+  const milestone = run.changes.sentence(seq);
+  if (milestone) return milestone;
   const event = run.event(seq);
   const details = run.markers.details.get(seq);
   if (details) return sentence({ ...event, fields: { ...event.fields, ...details } }, run.names);

@@ -9,7 +9,7 @@ import { TimeScale } from "./time_scale.js";
  *
  * - `place` is the position on the time axis.
  * - `live` is whether playback is following a running cluster.
- * - `returns` is whether playback is showing an election in slow motion and will follow the cluster again afterward.
+ * - `returns` is whether playback is in slow motion and will follow the cluster again afterward.
  * - `seen_s` is the minimum time to display each message, since most are too fast to see. If it's 0, messages are
  *   displayed for their actual duration.
  * - `since` is when `seen_s` took effect. Messages sent before then are displayed for their actual duration.
@@ -43,7 +43,7 @@ export class Player {
   ended = false;
   /** Whether playback is following a running cluster. */
   live = false;
-  /** Whether playback will return to a running cluster's present after showing an election in slow motion. */
+  /** Whether playback will return to a running cluster's present after slow motion. */
   returns = false;
   /** The selected server. @type {string | null} */
   chosen = null;
@@ -59,6 +59,7 @@ export class Player {
   /** The event whose causes are shown, or 0 for the current event. */
   #origin = 0;
   #isJumping = false; // whether playback is jumping to the present, as it does at startup
+  #followedFrom = 0; // the last event at the time that playback started following the cluster
   #idle_s = 0; // how long the followed cluster has gone without events, in seconds of the run
   #nextFrame = 0; // animation frame request ID
   #frameTime = 0; // timestamp of the previous frame
@@ -94,7 +95,7 @@ export class Player {
 
   /** Whether playback is at the present, or is catching up after an election. */
   get isPresent() {
-    return this.live || (this.returns && !this.pace.election);
+    return this.live || (this.returns && !this.pace.slowed);
   }
 
   /** Set the minimum display time for messages sent from this point on. @param {number} seen_s */
@@ -183,6 +184,7 @@ export class Player {
     this.live = this.#isJumping = true;
     this.returns = false;
     this.#idle_s = 0;
+    this.#followedFrom = this.run.count;
     this.pace.skip();
     if (!this.playing) this.toggle();
   }
@@ -194,6 +196,14 @@ export class Player {
   playAt(speed) {
     this.speed = speed;
     this.live = this.returns = false;
+  }
+
+  /** Play from an earlier event and, for a running cluster, then return to the present. @param {number} seq */
+  replay(seq) {
+    this.go(seq);
+    this.pace.unskip();
+    this.returns = this.run.live;
+    this.toggle();
   }
 
   /** End slow motion and, for a running cluster, return to the present. */
@@ -251,11 +261,14 @@ export class Player {
     if (this.run.count) this.#isJumping = lag_s > (this.#isJumping ? STEADY_S : JUMP_S);
     this.#idle_s = this.run.count && next > this.#latest ? this.#idle_s + elapsed_s * speed : 0;
     const election = this.#isJumping ? null : this.pace.nextElection(this.seq, next, speed);
-    if (election !== null) {
+    // A change starts right after the click that requests it, so replay it even if playback has jumped past its start.
+    const change = this.pace.nextReplication(this.#followedFrom, next, speed);
+    const slowFrom = Math.min(election ?? Infinity, change ?? Infinity);
+    if (slowFrom <= next) {
       this.live = false;
       this.returns = true;
     } else this.#setDisplayTime(speed >= SLOW ? SEEN_S * speed : 0);
-    this.#advanceTo(election ?? next);
+    this.#advanceTo(Math.min(slowFrom, next));
   }
 
   /** @param {number} elapsed_s @param {{seq: number, speed: number}} goal */
@@ -271,8 +284,8 @@ export class Player {
     const normalSpeed = this.returns ? (this.clock?.usual ?? 1) : this.speed;
     const lag_s = this.returns ? Math.max(0, this.#present - this.#reached) : 0;
     const time = pace.after(this.#reached, elapsed_s, normalSpeed, lag_s);
-    this.#setDisplayTime(pace.election ? 0 : SEEN_S * normalSpeed);
-    if (run.live && !pace.election && (time >= this.#present || lag_s > LATE_S * normalSpeed)) return this.follow();
+    this.#setDisplayTime(pace.slowed ? 0 : SEEN_S * normalSpeed);
+    if (run.live && !pace.slowed && (time >= this.#present || lag_s > LATE_S * normalSpeed)) return this.follow();
     this.playing = time < run.end;
     this.ended = !this.playing;
     this.#advanceTo(time);

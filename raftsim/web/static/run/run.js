@@ -21,6 +21,7 @@ import {
   TOO_MANY_SERVERS,
 } from "../trace/trace_format.js";
 import { Lines, PART } from "./lines.js";
+import { MembershipChanges } from "./membership_changes.js";
 import { ServerHistory } from "./server_history.js";
 import { TimelineMarkers } from "./timeline_markers.js";
 
@@ -69,6 +70,7 @@ export class Run {
     const isFromLiveServers = Boolean(this.header.version) && !this.header.file && !this.header.scenario;
     /** Whether messages can be lost without a `drop` event, as they are when an agent's connection breaks. */
     this.omitsLosses = isFromLiveServers || AGENT_TIER.test(this.header.scenario);
+    this.changes = new MembershipChanges(this.names);
     this.markers = new TimelineMarkers();
     this.history = new ServerHistory();
     this.#newest = initialState(this.names.ids.keys(), this.header.lease_s);
@@ -82,6 +84,7 @@ export class Run {
     for (const [node, kind, fields] of events) {
       const event = checkedEvent({ time, seq: before, node, kind, cause: null, fields }, before, time);
       applyEvent(this.#newest, event, this.variants);
+      this.changes.note(event, this.#newest);
       this.history.note(event);
     }
     this.first = this.#newest.seq = before;
@@ -146,7 +149,8 @@ export class Run {
     rows.cause.push(cause);
     rows.arrival.push(0);
     if ((kind === "deliver" || kind === "drop") && cause > this.first) rows.arrival[cause - this.first] ||= seq;
-    this.markers.note(event);
+    this.changes.note(event, this.#newest);
+    this.markers.note(event, this.changes.milestones.has(seq));
     this.history.note(event);
   }
 
@@ -158,6 +162,7 @@ export class Run {
     this.#lines.forget(parts);
     this.#keyframes.splice(0, parts);
     this.first += parts * PART;
+    this.changes.forget(this.first);
     this.markers.forget(this.first);
     this.history.forget(this.first);
   }

@@ -34,7 +34,8 @@ export function parse(query, servers) {
 const normalize = (text) => text.replaceAll('"', "").toLowerCase();
 
 /** @param {string} words @returns {Test} */
-const containsText = (words) => (run, seq) => sentence(run.event(seq), run.names).toLowerCase().includes(words);
+const containsText = (words) => (run, seq) =>
+  `${sentence(run.event(seq), run.names)}\n${run.changes.sentence(seq)}`.toLowerCase().includes(words);
 
 /**
  * Parsing events takes most of the search time, so these tests avoid it whenever they can.

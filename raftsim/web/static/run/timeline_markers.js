@@ -22,7 +22,16 @@ export class TimelineMarkers {
    * The event numbers for each kind of marker, in order. `hit` holds the current search results.
    * @type {Record<string, number[]>}
    */
-  by = { election: [], term: [], commit: [], fault: [], violation: [], interesting: [], caption: [] };
+  by = {
+    election: [],
+    term: [],
+    commit: [],
+    fault: [],
+    violation: [],
+    interesting: [],
+    caption: [],
+    "membership change": [],
+  };
   /** @type {Violation | null} */
   violation = null;
   elections = new Elections();
@@ -49,8 +58,8 @@ export class TimelineMarkers {
   /** @type {Map<string, string>} */
   #roles = new Map();
 
-  /** @param {TraceEvent} event */
-  note(event) {
+  /** @param {TraceEvent} event @param {boolean} [isMilestone] whether it's part of a membership change */
+  note(event, isMilestone = false) {
     const { seq, time, node, kind, fields } = event;
     const { by } = this;
     this.elections.note(event);
@@ -87,6 +96,12 @@ export class TimelineMarkers {
       const drops = this.lost.get(fields[1]);
       if (drops) drops.push(seq);
       else this.lost.set(fields[1], [seq]);
+    }
+    if (isMilestone) {
+      by["membership change"].push(seq);
+      by.interesting.push(seq);
+      this.#committer = "";
+      return;
     }
     const isRepeatedCommit = kind === "commit" && node === this.#committer;
     if (isHighlight && isRepeatedCommit) by.interesting.pop(); // keep only the last of several consecutive commits

@@ -152,5 +152,42 @@ export const WORDS = {
     "power cut": "loses power during a write",
     "rot": "has a flipped bit in {3}",
     "mend": "is back to normal"
+  },
+  "step": {
+    "add": "add {:servers}",
+    "promote": "promote {:servers}",
+    "demote": "demote {:servers}",
+    "non-voter": "make {:servers} {1?non-voters|a non-voter}",
+    "move": "move {:servers}",
+    "remove": "remove {:servers}"
+  },
+  "entry": {
+    "single": "{steps:steps}",
+    "joint": "{steps:steps}",
+    "final": "finish change",
+    "rollback": "roll back"
+  },
+  "milestone": {
+    "request": "receives a request to {steps:steps}",
+    "proposal": "{stage=rollback?rolls back|{stage=final?finishes|proposes}} \u201c{steps:steps}\u201d in entry {index}",
+    "commit": "commits {stage=rollback?the rollback of }{stage=joint?the first half of }\u201c{steps:steps}\u201d (entry {index}){stage=joint?|: {voters:quorum}}",
+    "discard": "commits a log without \u201c{steps:steps}\u201d, which discards that change",
+    "response": "{outcome.kind=refused?refuses \u201c{steps:steps}\u201d|responds to \u201c{steps:steps}\u201d with outcome {outcome.kind}}{outcome.kind=ok?|: {outcome:failure}}"
+  },
+  "quorum": {
+    "changed": "quorum is now {after} (was {before})",
+    "same": "quorum is still {after}"
+  },
+  "failure": {
+    "invalid": "{detail?{detail}|the change is invalid}",
+    "lagging": "{detail}",
+    "last voter": "a cluster needs at least one voter",
+    "leadership lost": "the leader stepped down before the change committed",
+    "link lost": "the connection to the leader broke",
+    "no leader": "there's no leader",
+    "not found": "that server isn't in the configuration",
+    "not ready": "the leader hasn't committed an entry yet",
+    "rolled back": "{committed?rolled back|a rollback started}, because the new configuration had no quorum{missing? without {missing:servers}}",
+    "unreachable": "the leader is unreachable"
   }
 };

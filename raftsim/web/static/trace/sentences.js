@@ -33,6 +33,38 @@ export const lossText = (reason) => WORDS.loss[reason] ?? reason;
 /** Describe a disk fault, such as "is 50x slower". @param {readonly string[]} words the fields of a `fault` event */
 export const diskText = (words) => phrase("disk", words[2], words);
 
+/**
+ * Describe a membership change, such as "promote n4 and remove n1, n2".
+ * @param {[op: string, server: string][]} steps @param {Names} names
+ */
+export function stepsText(steps, names) {
+  const parts = Object.keys(WORDS.step).flatMap((op) => {
+    const servers = steps.filter((step) => step[0] === op).map((step) => step[1]);
+    return servers.length ? [phrase("step", op, servers, names)] : [];
+  });
+  return parts.join(" and ");
+}
+
+/** Describe how the quorum changes. @param {{before: number, after: number}} voters the old and new number of voters */
+export function quorumChange(voters) {
+  const [before, after] = [voters.before, voters.after].map((count) => `${(count >> 1) + 1} of ${count}`);
+  return phrase("quorum", before === after ? "same" : "changed", { before, after });
+}
+
+/** Explain why a membership request didn't succeed. @param {any} outcome @param {Names} names */
+export function failureText({ reason, detail }, names) {
+  const ids = detail?.rolled_back?.missing_voters;
+  if (Array.isArray(ids))
+    return phrase(
+      "failure",
+      "rolled back",
+      { ...detail.rolled_back, missing: ids.filter((id) => typeof id === "string") },
+      names,
+    );
+  const named = typeof detail === "string" ? detail.replace(/[^ ,]+/g, (word) => names.of(word)) : "";
+  return phrase("failure", reason, { detail: named }, names);
+}
+
 /** Explain an event that has no recorded cause. @param {TraceEvent} event */
 export const root = ({ kind }) => WORDS.root[kind] ?? WORDS.root.other;
 
@@ -40,7 +72,7 @@ export const root = ({ kind }) => WORDS.root[kind] ?? WORDS.root.other;
  * Fill in the template for `key` using the fields of `value`. If there's no such template, return the key.
  * @param {string} table @param {string} key @param {any} [value] @param {Names} [names]
  */
-function phrase(table, key, value, names) {
+export function phrase(table, key, value, names) {
   return Object.hasOwn(WORDS[table], key) ? fillTemplate(WORDS[table][key], value, names) : key;
 }
 
@@ -70,6 +102,7 @@ const FORMS = {
   content: (entry, names) => phrase("content", `kind ${entry.kind}`, entry, names),
   count: (items) => String(items.length),
   disk: diskText,
+  failure: failureText,
   fault(words, names) {
     const rename = (/** @type {string} */ word) => word.replace(/[^ ]+/g, (id) => names.of(id)).replace(/\.0$/, "");
     const [verb, ...others] = words.map(rename);
@@ -88,6 +121,7 @@ const FORMS = {
   loss: lossText,
   members: (words) => words.slice(2).join(", "),
   message: messageText,
+  quorum: quorumChange,
   refusal: (reason) => phrase("refusal", reason),
   refusals: (refusals, names) =>
     Object.entries(refusals)
@@ -103,6 +137,7 @@ const FORMS = {
   role: (change, names) => phrase("role", change.role, change, names),
   server: (id, names) => names.of(id),
   servers: (ids, names) => names.all(ids),
+  steps: stepsText,
   words: (words) => words.map(word).join(" "),
   write(write, names) {
     const parts = Object.keys(WORDS.write).filter((part) => !isEmpty(write[part]));
