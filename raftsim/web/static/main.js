@@ -206,6 +206,7 @@ if (embeddedTrace?.dataset.lecture && (urlValue("stop") || !urlValue("event"))) 
       if (viewer?.run.count) return viewer.lose(); // keep showing the cluster's history
       welcome(title, reason);
     },
+    isSimulated,
   );
 } else if (params.has("trace")) {
   const stays = urlValue("event") !== "";

@@ -9,9 +9,9 @@ const HEADER = '{"schema"'; // a simulated cluster starts a new trace when it's 
 /**
  * Follow the cluster for as long as the page is open. Reconnecting after a lost connection starts a new run.
  * @param {(run: Run) => void} onNewRun @param {() => void} onEvents
- * @param {(title: string, reason: string) => void} onLost
+ * @param {(title: string, reason: string) => void} onLost @param {boolean} isSimulated
  */
-export function followCluster(onNewRun, onEvents, onLost) {
+export function followCluster(onNewRun, onEvents, onLost, isSimulated) {
   /** @type {Run | null} */
   let run = null;
   /** The run being displayed. @type {Run | null} */
@@ -19,7 +19,7 @@ export function followCluster(onNewRun, onEvents, onLost) {
   const read = (/** @type {string} */ lines) => {
     for (const line of lines.split("\n").filter(Boolean)) {
       if (run && !line.startsWith(HEADER)) run.add(line);
-      else run = new Run(line, true);
+      else run = new Run(line, true, isSimulated);
     }
   };
   const onLines = (/** @type {string} */ lines) => {

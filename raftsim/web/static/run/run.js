@@ -61,13 +61,17 @@ export class Run {
   /** @type {Map<number, TraceEvent>} */
   #events = new Map();
 
-  /** @param {string} firstLine @param {boolean} [served] whether the trace comes from a running cluster */
-  constructor(firstLine, served = false) {
+  /**
+   * @param {string} firstLine @param {boolean} [served] whether the trace comes from a running cluster
+   * @param {boolean} [isSimulated] whether that cluster is simulated, which a header without a scenario doesn't show
+   */
+  constructor(firstLine, served = false, isSimulated = false) {
     this.served = served;
     this.header = parseHeader(firstLine);
     this.names = new Names(this.header.servers);
     this.zones = zonesOf(this.header.scenario);
-    const isFromLiveServers = Boolean(this.header.version) && !this.header.file && !this.header.scenario;
+    const isFromLiveServers =
+      !isSimulated && Boolean(this.header.version) && !this.header.file && !this.header.scenario;
     /** Whether messages can be lost without a `drop` event, as they are when an agent's connection breaks. */
     this.omitsLosses = isFromLiveServers || AGENT_TIER.test(this.header.scenario);
     this.changes = new MembershipChanges(this.names);
