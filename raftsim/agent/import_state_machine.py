@@ -80,7 +80,9 @@ class GivenMachine:
 
 
 def _replay(name: str, module: str, history: list[Any]) -> list[Any]:
-    from raftsim.agent.replay_processes import WORKERS  # noqa: PLC0415 - a browser has no processes
+    if sys.platform == "emscripten":
+        raise CannotReplay("a browser can't start processes")
+    from raftsim.agent.replay_processes import WORKERS  # noqa: PLC0415 - the browser's archive omits it
 
     return WORKERS.replay(name, module, history)
 

@@ -83,6 +83,17 @@ def test_derived_calls_find_a_bug(bank, message, tmp_path):
         )
 
 
+@pytest.mark.parametrize(("machine", "reason"), [(Bank, "browser"), (type("Local", (Bank,), {}), "top level")])
+def test_a_skipped_replay_is_noted(machine, reason, monkeypatch):
+    lines = []
+    cluster = Cluster.simulated(0, lines.append, machine=machine)
+    cluster.send(Call(Bank.transfer, "alice", "bob", 1), within=5).unwrap()
+    with monkeypatch.context() as patch:
+        patch.setattr("sys.platform", "emscripten")
+        cluster.finish()
+    assert reason in lines[-1].text
+
+
 def test_deriving_calls_needs_a_replicated_class():
     with pytest.raises(TypeError, match="derive_calls requires"):
         type("Test", (ClusterStateMachine,), {"derive_calls": True})
