@@ -62,7 +62,7 @@ class ElectionRules(Rules):
         raft = self._raft(server)
         quiet_s = self._clock(server) - self._leader_contact.get(server, 0.0)
         has_no_leader = raft.role != LEADER and quiet_s > raft.settings.election_timeout_min_s + ROUNDING_S
-        is_free = has_no_leader or vote.force or not raft.settings.stickiness
+        is_free = (has_no_leader and not raft.settings.own_timeout) or vote.force or not raft.settings.stickiness
         is_repeated = not vote.pre and vote.term == raft.term and raft.vote == vote.src
         is_up_to_date = (vote.last_term, vote.last_index) >= (raft.log.last_term, raft.log.last_index)
         return is_free and is_up_to_date and (vote.term > raft.term or is_repeated)
@@ -115,6 +115,9 @@ class ElectionRules(Rules):
         if event.subject.role not in (PRE_CANDIDATE, CANDIDATE):
             return
         server = event.node
+        settings = self._raft(server).settings
+        if settings.election_timeout_min_s == settings.election_timeout_max_s:
+            return
         timeout_s = self._raft(server).timeout_s
         last_start, last_timeout_s = self._last_campaign.get(server, (0.0, 0.0))
         if timeout_s == last_timeout_s and event.time > last_start + self._slot_s + ROUNDING_S:

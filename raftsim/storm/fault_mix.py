@@ -51,3 +51,23 @@ class FaultMix:
             changing=changing,
             partial_repair=not (change or wipe) and rng.random() < 0.7,
         )
+
+    @staticmethod
+    def draw_dense(rng: Random, *, changes: bool) -> FaultMix:
+        """Return a mix for a storm of a few rounds, without the steps that discard data."""
+        return FaultMix(
+            crash=rng.choice([0.05, 0.3]),
+            cut=rng.choice([0.05, 0.15]),
+            pause=0.05,
+            change=rng.choice([0, 0.25]) if changes else 0,
+            transfer=rng.choice([0.05, 0.25]),
+            burst=0.1,
+            wipe=0,
+            disk_fault=rng.choice([0.1, 0.5]),
+            leader_fault=0.1,
+            lock=0,
+            restore=0,
+            windows=0.7,
+            changing=False,
+            partial_repair=False,
+        )

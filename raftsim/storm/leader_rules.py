@@ -62,7 +62,7 @@ class LeaderRules(Rules):
 
     def _on_config(self, event: Event) -> None:
         entry = self._changes.latest(event.node)
-        if entry is None or entry.start.time < event.time:
+        if entry is None or entry.start.time < event.time or not self._raft(event.node).settings.confirm_changes:
             return
         if not has_quorum(entry.config, entry.start.confirmed_by):
             self._report(event.node, "changed the voters before the new quorum had replied to a new heartbeat")

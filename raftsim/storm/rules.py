@@ -7,6 +7,7 @@ can't be checked on a trace. They never change a run.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Final
 
 from raftsim.check.violation import Violation
@@ -21,12 +22,14 @@ class Rules:
 
     def __init__(self, world: World, name: str) -> None:
         self.violation: Violation | None = None
+        self.on_violation: Callable[[Violation], None] = lambda _: None
         self._world = world
         self._name = name
 
     def _report(self, server: str, problem: str) -> None:
         if self.violation is None:
             self.violation = Violation(self._name, self._world.now, server, f"{server} {problem}")
+            self.on_violation(self.violation)
 
     def _raft(self, server: str) -> Raft:
         node = self._world.hosts[server].node

@@ -23,7 +23,7 @@ COMMAND_LIMIT_BYTES: Final = 2_000  # the maximum command size; servers must rej
 
 def generate_setup(seed: int, mix: FaultMix) -> Setup:
     rng = Random(f"{seed}/setup")
-    setup = _with_clients(_environment(rng), rng)
+    setup = _with_clients(draw_environment(rng), rng)
     has_default_settings = not mix.changing and rng.random() < DEFAULT_SETTINGS_SHARE
     if not has_default_settings:
         setup = _with_protocol_settings(setup, rng, needs_leases=mix.changing)
@@ -37,7 +37,13 @@ def generate_setup(seed: int, mix: FaultMix) -> Setup:
     return replace(setup, founded=mix.partial_repair or not setup.pre_vote or rng.random() < 0.7)
 
 
-def _environment(rng: Random) -> Setup:
+def draw_limits(rng: Random) -> Setup:
+    """Return a setup whose protocol and server settings are always drawn, instead of often being the defaults."""
+    return _with_node_settings(_with_protocol_settings(draw_environment(rng), rng, needs_leases=False), rng)
+
+
+def draw_environment(rng: Random) -> Setup:
+    """Return a setup with a random size, network, and disks."""
     return Setup(
         servers=rng.choice(SIZES),
         raft_protocol=rng.choice([2, 3]),

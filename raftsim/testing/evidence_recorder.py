@@ -9,12 +9,14 @@ from contextlib import contextmanager
 from raftsim.raft.roles import LEADER
 from raftsim.scenario.model.effect_monitor import Watch
 from raftsim.scenario.model.scenario_model import Step
+from raftsim.scenario.model.target import Ticket
+from raftsim.scenario.steps.attempts import result_and_reason
 from raftsim.scenario.steps.basic_actions import Put
 from raftsim.scenario.steps.fault_actions import Hold, LinkStep, PartitionStep, StopStep
 from raftsim.scenario.steps.inject_and_repair import InjectFault
 from raftsim.scenario.steps.put_and_get import Batch
 from raftsim.scenario.steps.run_context import Ended, RunContext
-from raftsim.server.requests import OK
+from raftsim.server.requests import OK, UNKNOWN, Outcome
 from raftsim.testing.evidence import CHECK, FAULT, NO_EFFECT, REQUEST, STEP, Action, Evidence
 from raftsim.trace.events import RESTORE, ROLE, SNAPSHOT, Event
 
@@ -48,7 +50,9 @@ class EvidenceRecorder:
         ]
         self._batches: list[tuple[Action, Batch]] = []
         self._required_checks: dict[Action, str] = {}
+        self._unawaited: list[tuple[Action, Ticket]] = []
         context.on_attempt = self._add_request
+        context.on_unawaited = lambda name, ticket: self._unawaited.append((Action(self.source, REQUEST, name), ticket))
 
     @contextmanager
     def attributing_to(self, source: str) -> Iterator[None]:
@@ -103,6 +107,8 @@ class EvidenceRecorder:
         for action, watches in self._faults:
             took_effect = any(watch.count() for watch in watches)
             actions[action].add(OK if took_effect else NO_EFFECT, watches[0].effect.no_effect_reason)
+        for action, ticket in self._unawaited:
+            actions[action].add(*result_and_reason(ticket.outcome or Outcome(UNKNOWN, reason="no response")))
         for action, batch in self._batches:
             for result in batch.counts().elements():
                 actions[action].add(result, ", ".join(sorted(batch.failures)))

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from functools import wraps
+from inspect import getmembers_static
 from typing import Any, Final
 
+from hypothesis.internal.conjecture.providers import AVAILABLE_PROVIDERS
 from hypothesis.stateful import INITIALIZE_RULE_MARKER, INVARIANT_MARKER, RULE_MARKER, RuleBasedStateMachine
 
 Function = Callable[..., Any]
@@ -15,8 +17,22 @@ Around = Callable[[Any, Function], AbstractContextManager[None]]
 _IS_OBSERVED: Final = "_raftsim_is_observed"
 
 
+def independent_examples(backend: str) -> str:
+    """Return a backend that draws like Hypothesis's default, unless `backend` is already another one.
+
+    With its default backend, Hypothesis makes most examples by changing one value in an earlier example, so they repeat
+    nearly the same simulation. It doesn't do that with a backend that's registered under another name.
+    """
+    AVAILABLE_PROVIDERS["raftsim"] = AVAILABLE_PROVIDERS["hypothesis"]
+    return "raftsim" if backend == "hypothesis" else backend
+
+
 def is_called_by_hypothesis(value: object) -> bool:
     return any(hasattr(value, marker) for marker in (RULE_MARKER, INITIALIZE_RULE_MARKER, INVARIANT_MARKER))
+
+
+def declared_rules(test: type[RuleBasedStateMachine]) -> list[Function]:
+    return [value for _, value in getmembers_static(test) if hasattr(value, RULE_MARKER)]
 
 
 def rule_functions(machine: RuleBasedStateMachine) -> list[Function]:

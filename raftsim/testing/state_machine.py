@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import lru_cache
 from inspect import iscoroutinefunction, isgeneratorfunction
+from itertools import compress
 from pathlib import Path
 from typing import ClassVar, Final, Unpack
 
@@ -20,6 +21,7 @@ from raftsim.bughunt.mutants.mutant import flag
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario import Head
 from raftsim.scenario.incomplete_machine import require_methods
+from raftsim.sim.disk import BYTES
 from raftsim.testing.cluster_settings import ClusterSettings, combined_head
 from raftsim.testing.command_coverage import CommandCoverage
 from raftsim.testing.evidence import BUILT_IN
@@ -33,21 +35,44 @@ from raftsim.testing.examples import (
     show,
     start_example,
 )
-from raftsim.testing.hypothesis_rules import Function, LaterInitializers, observe_rules, rule_functions
+from raftsim.testing.hypothesis_rules import (
+    Function,
+    LaterInitializers,
+    declared_rules,
+    independent_examples,
+    observe_rules,
+    rule_functions,
+)
 from raftsim.testing.replica_invariants import watch_replicas
+from raftsim.testing.storms import KEYS, PREFIX, StormScope, generate_storm
 from raftsim.testing.strategies import fault_steps, membership_changes
 from raftsim.testing.tested_cluster import Step, TestedCluster
 from raftsim.testing.unused_names import unused_names
+from raftsim.testing.varied_setup import can_vary, varied_head
 
-_KEYS: Final = st.sampled_from("abc")
+_KEYS: Final = st.sampled_from(KEYS)
 _SERVER_NUMBERS: Final = st.integers(0, 8)
+_BUILT_IN_STEPS: Final = 18
+_STORMS: Final = 5  # The limit for one example, which must stay short enough to be saved as a scenario.
 _FINAL_CHECKS: Final = "teardown", "the final checks"
 
 
 @st.composite
 def _clusters(draw: st.DrawFn, /) -> TestedCluster:
     test: ClusterStateMachine = draw(st.runner())
-    return test.cluster_for(**draw(cluster_choices(type(test).nodes)))
+    choices = draw(cluster_choices(type(test).nodes))
+    return test.cluster_for(**choices, variant=draw(st.integers(0, 1000)) if _is_varied(type(test)) else 0)
+
+
+@st.composite
+def _storms(draw: st.DrawFn, /) -> list[Step]:
+    test: ClusterStateMachine = draw(st.runner())
+    if test._storm_count >= _STORMS:
+        return []
+    steps = generate_storm(draw(st.integers(0, 2**20)), test._storm_scope())
+    # The shrinker deletes a step by setting its byte to zero. One draw costs much less than one for each step.
+    kept = draw(st.binary(min_size=len(steps), max_size=len(steps)))
+    return list(compress(steps, kept))
 
 
 class ClusterStateMachine(RuleBasedStateMachine):
@@ -104,6 +129,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
             inherited,
             phases=[phase for phase in inherited.phases if phase is not Phase.explain],
             report_multiple_bugs=False,
+            stateful_step_count=_step_count(cls, inherited.stateful_step_count),
+            backend=independent_examples(inherited.backend),
         )
         cls._coverage = CommandCoverage(cls.__name__)
         cls.TestCase.runTest = collecting()(cls._coverage.checking(cls.TestCase.runTest))  # type: ignore[assignment]
@@ -113,15 +140,18 @@ class ClusterStateMachine(RuleBasedStateMachine):
         if callable(new_machine := type(self).machine):
             require_methods(new_machine())
         self._write_count = 0
+        self._storm_count = 0
         self._outer_error = sys.exception()  # The test itself may be running in an `except` block.
         observe_rules(self, _running)
         self._later_initializers = LaterInitializers(self, "start_cluster")
 
-    def cluster_for(self, **choices: Unpack[ClusterChoices]) -> TestedCluster:
+    def cluster_for(self, variant: int = 0, **choices: Unpack[ClusterChoices]) -> TestedCluster:
         """Create the cluster for Hypothesis's choices. The steps that a failing test prints start with this call."""
         cls = type(self)
-        cluster = start_example(choices, _head_of(cls), cls.machine, cls.mutant, cls.__name__)
-        cluster._expression = f"state.cluster_for({', '.join(f'{key}={value}' for key, value in choices.items())})"
+        head = varied_head(_head_of(cls), variant) if _is_varied(cls) else _head_of(cls)
+        cluster = start_example(choices, head, cls.machine, cls.mutant, cls.__name__)
+        arguments = {**choices, "variant": variant} if variant else choices
+        cluster._expression = f"state.cluster_for({', '.join(f'{key}={value}' for key, value in arguments.items())})"
         recorder = cluster._recorder
         recorder.source = "teardown"  # Everything else runs inside a rule.
         recorder.require_check(*_FINAL_CHECKS, "call super().teardown()")
@@ -145,6 +175,29 @@ class ClusterStateMachine(RuleBasedStateMachine):
         """Inject or clear a fault, or let time pass."""
         self.cluster.fault(step)
 
+    @precondition(lambda self: self._has_built_in("inject_fault"))
+    @rule(steps=_storms())
+    def inject_storm(self, steps: list[Step]) -> None:
+        """Inject several faults while requests are in flight. Overriding `inject_fault` also turns this off."""
+        self._storm_count += 1
+        self.cluster._run_storm(steps)
+
+    def _storm_scope(self) -> StormScope:
+        scenario = self.cluster._scenario
+        return StormScope(
+            self.cluster.configuration(),
+            scenario.cluster.settings,
+            scenario.disks.model.form if scenario.tier == PROTOCOL else BYTES,
+            prefix=f"s{self._storm_count}.",
+            may_write=not scenario.has_custom_machine and self._has_built_in("write_variable"),
+            may_read=not scenario.has_custom_machine and self._has_built_in("read_variable"),
+            may_change_members=self._has_built_in("change_membership"),
+        )
+
+    @classmethod
+    def _has_built_in(cls, rule_name: str) -> bool:
+        return getattr(cls, rule_name) is getattr(ClusterStateMachine, rule_name)
+
     @rule()
     def recover(self) -> None:
         """Clear all faults and wait for the servers to converge, so that an example isn't spent without a quorum."""
@@ -160,13 +213,13 @@ class ClusterStateMachine(RuleBasedStateMachine):
     def write_variable(self, key: str, server: int) -> None:
         """Try to write a value that no other write has."""
         self._write_count += 1
-        self._send({"write": {f"property-test/{key}": f"v{self._write_count}"}}, server)
+        self._send({"write": {PREFIX + key: f"v{self._write_count}"}}, server)
 
     @precondition(lambda self: not type(self).machine)
     @rule(key=_KEYS, server=_SERVER_NUMBERS)
     def read_variable(self, key: str, server: int) -> None:
         """Try to read a variable."""
-        self._send({"read": f"property-test/{key}"}, server)
+        self._send({"read": PREFIX + key}, server)
 
     def _send(self, request: Step, server: int) -> None:
         names = self.cluster.names
@@ -221,6 +274,23 @@ def _head_of(test: type[ClusterStateMachine]) -> Head:
     if isinstance(test.cluster_settings, ClusterSettings):  # An older test may use the name for its own data.
         head = combined_head(test.cluster_settings, head)
     return head if test.tier == PROTOCOL else {**head, "tier": test.tier}
+
+
+def _has_storms(test: type[ClusterStateMachine]) -> bool:
+    return test._has_built_in("inject_fault") and test._has_built_in("inject_storm")
+
+
+def _is_varied(test: type[ClusterStateMachine]) -> bool:
+    return _has_storms(test) and can_vary(_head_of(test))
+
+
+def _step_count(test: type[ClusterStateMachine], inherited: int) -> int:
+    """Shorten the examples of a test that only has the built-in rules, because one storm is worth many steps."""
+    default: int = settings.get_profile("default").stateful_step_count
+    if inherited not in (default, _BUILT_IN_STEPS):
+        return inherited
+    has_own_rules = any(_is_users(function) for function in declared_rules(test))
+    return _BUILT_IN_STEPS if _has_storms(test) and not has_own_rules else default
 
 
 @lru_cache(maxsize=16)

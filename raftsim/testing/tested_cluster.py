@@ -2,18 +2,27 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterable
+from math import ceil
+from typing import Any, Final
 
+from raftsim.faults.kinds.links import ClogLinks
+from raftsim.faults.table import ActiveFault, Repair
 from raftsim.scenario import Cluster
 from raftsim.scenario.language.read_steps import VERBS
+from raftsim.scenario.language.write_faults import repair_step
 from raftsim.scenario.model import scenario_model
 from raftsim.scenario.steps.basic_actions import expect
 from raftsim.scenario.steps.coroutines import run_until_complete
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, VACUOUS
+from raftsim.storm.fault_menu import DRAWN_FAMILIES
+from raftsim.testing.evidence import BUILT_IN
 from raftsim.testing.evidence_recorder import EvidenceRecorder
 
 Step = dict[str, Any]  # the same format as in a scenario file
+
+_KEEP_STORM_FAULTS: Final = ("attempt", "run", "calm")
 
 
 class TestedCluster(Cluster):
@@ -24,6 +33,8 @@ class TestedCluster(Cluster):
     def __init__(self, context: RunContext, scenario: scenario_model.Scenario) -> None:
         super().__init__(context, scenario)
         self._expression = ""  # the Python code that creates this cluster again
+        self._storm_faults: list[ActiveFault] = []  # those that could keep a server from starting or catching up
+        self._in_storm = False
         self._recorder = EvidenceRecorder(context)
         for condition in scenario.expect:
             self._recorder.require_check("expect", condition.text, "call check_expectations() at the end of the test")
@@ -69,6 +80,34 @@ class TestedCluster(Cluster):
         super().finish()
         for condition in self._scenario.expect:
             self._recorder.add_check("expect", condition.text)
+
+    def _run_storm(self, steps: Iterable[Step]) -> None:
+        table = self._context.fault_table
+        unclogged_at = 0.0
+        self._in_storm = True
+        try:
+            for step in steps:
+                earlier = set(table.rows)
+                self.fault(step)
+                for row in (row for row in table.rows if row not in earlier):
+                    if isinstance(row.fault, DRAWN_FAMILIES):
+                        self._storm_faults.append(row)
+                    elif isinstance(row.fault, ClogLinks):
+                        unclogged_at = max(unclogged_at, self.now + row.fault.for_s)
+        finally:
+            self._in_storm = False
+        if unclogged_at > self.now:  # No repair ends a clog.
+            self.run(f"{ceil(1000 * (unclogged_at - self.now))}ms")
+
+    def _execute(self, verb: str, value: Any, options: dict[str, Any]) -> tuple[str, ...]:
+        # A test's requests should meet a storm's disk faults, but its own repairs can't know about them.
+        if verb == "restart" or not (self._in_storm or verb in _KEEP_STORM_FAULTS):
+            active = [row.fault for row in self._storm_faults if row in self._context.fault_table.rows]
+            self._storm_faults = []
+            for repair in dict.fromkeys(Repair(fault.family, fault.location) for fault in active):
+                with self._recorder.attributing_to(BUILT_IN):
+                    self.fault(repair_step(repair))
+        return super()._execute(verb, value, options)
 
     def _run_step(self, step: scenario_model.Step) -> None:
         with self._recorder.running(step):

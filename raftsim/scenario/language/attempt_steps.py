@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import msgpack
 
+from raftsim.machine.variable_commands import delete_command
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.argument_types import Duration, Servers
 from raftsim.scenario.language.bound_names import Names
@@ -14,17 +15,18 @@ from raftsim.scenario.language.read_operator_steps import MAX_JOINING
 from raftsim.scenario.language.step_table import StepMethods, step, waits, within
 from raftsim.scenario.language.yaml_fields import Block, Field
 from raftsim.scenario.model.selectors import ANY, LEADER, named, union
-from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
-from raftsim.scenario.steps.attempts import CHANGE_OPS, AttemptChange, AttemptRequest
+from raftsim.scenario.model.variable_requests import NAMESPACE, ClientRequest, ReadVariable, WriteVariable
+from raftsim.scenario.steps.attempts import CHANGE_OPS, TRANSFER, AttemptChange, AttemptRequest
 from raftsim.scenario.steps.final_checks import Verify
 from raftsim.server.requests import Command, Query
 
 _HEX: Final = schemas.object_with({"hex": schemas.TEXT}, required=("hex",))
 _REQUESTS: Final[dict[str, schemas.Schema]] = {
-    **dict.fromkeys(CHANGE_OPS, schemas.SELECTOR),
+    **dict.fromkeys((*CHANGE_OPS, TRANSFER), schemas.SELECTOR),
     "add": schemas.AMOUNT,
     "write": {**schemas.map_of(schemas.TEXT), "maxProperties": 1},
     "read": schemas.TEXT,
+    "delete": schemas.TEXT,
     "command": schemas.one_of(schemas.TEXT, _HEX),
     "query": schemas.one_of({"type": "array"}, _HEX),
 }
@@ -35,10 +37,10 @@ def _attempt(block: Block, field: Field, names: Names) -> AttemptChange | Attemp
     if len(spec.entries) != 1:
         raise field.problem(f"'attempt' requires exactly one of {', '.join(_REQUESTS)}, got {field.show()}")
     ((key, (_, value)),) = spec.entries.items()
-    if key not in CHANGE_OPS:
-        if not waits(block):
-            raise field.problem("'wait: false' only applies to membership changes. Use 'put' or 'get' instead")
-        return AttemptRequest(_request(key, value), block.get("via", names.selector, ANY), within(block))
+    if key not in (*CHANGE_OPS, TRANSFER):
+        return AttemptRequest(
+            _request(key, value), block.get("via", names.selector, ANY), within(block), wait=waits(block)
+        )
     via = block.get("via", names.selector, LEADER)
     new_servers = names.new_servers(value.integer(1, MAX_JOINING)) if key == "add" else ()
     server = union([named(name) for name in new_servers]) if new_servers else names.selector(value)
@@ -48,6 +50,8 @@ def _attempt(block: Block, field: Field, names: Names) -> AttemptChange | Attemp
 def _request(key: str, field: Field) -> ClientRequest:
     if key == "read":
         return ReadVariable(field.text())
+    if key == "delete":
+        return Command(delete_command(NAMESPACE, field.text(), None))
     if key == "write":
         (path, value), *others = field.pairs("'write'", "{color: blue}")
         if others:

@@ -50,6 +50,7 @@ class ClusterSection(TypedDict, total=False):
     acl: bool
     peer_protocol: int
     pings: bool
+    check_rules: bool
     leader: str
     product: str
     version: str | float

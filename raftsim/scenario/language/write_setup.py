@@ -35,12 +35,12 @@ def scenario_head(setup: Setup) -> Document:
     return {
         "cluster": cluster,
         **({"settings": overrides} if overrides else {}),
-        "network": _network(setup.network),
+        "network": network_section(setup.network),
         "disks": _disks(setup.disk),
     }
 
 
-def _network(model: NetworkModel) -> Document:
+def network_section(model: NetworkModel) -> Document:
     rates = {"loss": model.loss, "duplicate": model.duplicate}
     network = {"delay": _delay(model.delay), **{key: rate for key, rate in rates.items() if rate}}
     if model.fifo:

@@ -166,6 +166,8 @@ def _action_features(action: Action, paths: tuple[str, ...]) -> Iterator[str]:
             yield "change"
         case AttemptChange(change="demote"):
             yield "attempt: demote"
+        case AttemptChange(change="transfer"):
+            yield "transfer"
         case AttemptRequest(request=Command() | Query()):
             yield "attempt: a command or a query"
         case Operator() if not action.target.startswith(paths) or action.target.startswith("/v1/raftsim/"):

@@ -90,6 +90,7 @@ class ScenarioCluster:
     settings_given: tuple[str, ...] = ()
     acl: bool = False  # whether the operator API requires tokens
     peer_protocol: int = PEER_PROTOCOL  # initial protocol version for all servers
+    check_rules: bool = False  # see storm/rules.py
     pings: bool = False  # whether servers also ping each other in virtual time
     identities: Mapping[str, Identity] = field(default_factory=dict)  # only those specified in the file
     non_voters: tuple[str, ...] = ()

@@ -15,7 +15,7 @@ from raftsim.scenario.model.direct_writes import write_in_request, write_outcome
 from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
 from raftsim.scenario.model.membership import PeerChange
 from raftsim.scenario.model.observed_state import ObservedState
-from raftsim.scenario.model.operator_calls import Reply, change_members, remove_peer
+from raftsim.scenario.model.operator_calls import Reply, change_members, remove_peer, transfer_leadership
 from raftsim.scenario.model.selectors import ALL, Selector
 from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
 from raftsim.scenario.steps.operator_actions import current_membership
@@ -25,7 +25,9 @@ from raftsim.sim.sample_requests import request_text
 from raftsim.trace.sentences import printable
 
 CHANGE_OPS: Final = {"add": LEARNER, "promote": VOTER, "demote": LEARNER, "remove": REMOVE}
+TRANSFER: Final = "transfer"
 _REQUEST_NAMES: Final = {WriteVariable: "write", ReadVariable: "read", Command: "command", Query: "query"}
+_NOT_WAITING: Final = "not waiting for the response"
 _MAX_LABEL: Final = 60  # characters of a request to show in the output
 
 
@@ -37,9 +39,15 @@ class AttemptRequest:
     via: Selector
     within_s: float
     call: Call[Any] | None = None
+    wait: bool = True
 
     async def execute(self, context: RunContext) -> None:
-        await self.send(context)
+        if self.wait:
+            await self.send(context)
+            return
+        name = context.find(self.via)[0]
+        context.on_unawaited(_REQUEST_NAMES[type(self.request)], context.submit(name, self.request))
+        self._record(context, name, Outcome(UNKNOWN, reason=_NOT_WAITING))
 
     async def send(self, context: RunContext) -> Outcome:
         name = context.find(self.via)[0]
@@ -47,6 +55,10 @@ class AttemptRequest:
         await context.wait(lambda _: ticket.outcome is not None, self.within_s)
         context.view()  # Raises InvariantBroken if an invariant was violated.
         outcome = ticket.outcome or Outcome(UNKNOWN, reason=f"no response within {self.within_s:g} s")
+        return finish_attempt(context, self.request, self._record(context, name, outcome))
+
+    def _record(self, context: RunContext, server: str, outcome: Outcome) -> Outcome:
+        """Record and print an outcome, and return it with its value decoded."""
         write = write_in_request(self.request) if context.target.samples is None else None
         if write and (kind := write_outcome(write, outcome)):
             context.record_write(write, kind)
@@ -54,8 +66,9 @@ class AttemptRequest:
             context.report.writes[outcome.kind] += 1
         if self.call is not None:
             outcome = decoded(self.call, outcome)
-        _report(context, f"{self._label()[:_MAX_LABEL]} via {name}", outcome.kind, outcome.reason)
-        return finish_attempt(context, self.request, outcome)
+        label = f"delete {write.path}" if write and write.value is None else self._label()
+        _report(context, f"{label[:_MAX_LABEL]} via {server}", outcome.kind, outcome.reason)
+        return outcome
 
     def _label(self) -> str:
         match self.request:
@@ -71,18 +84,20 @@ class AttemptRequest:
 
 def finish_attempt(context: RunContext, request: ClientRequest, outcome: Outcome) -> Outcome:
     """Count a request's outcome, and return it in the form that a test receives."""
-    name = _REQUEST_NAMES[type(request)]
-    if outcome.ok:
-        context.on_attempt(name, OK, "")
-    else:
-        failure = failure_of(outcome)
-        context.on_attempt(name, failure.kind, failure.reason)
+    context.on_attempt(_REQUEST_NAMES[type(request)], *result_and_reason(outcome))
     return ExplicitOutcome.of(outcome)
+
+
+def result_and_reason(outcome: Outcome) -> tuple[str, str]:
+    if outcome.ok:
+        return OK, ""
+    failure = failure_of(outcome)
+    return failure.kind, failure.reason
 
 
 @dataclass(frozen=True, slots=True)
 class AttemptChange:
-    """Request a membership change. `change` is a key of `CHANGE_OPS`, and `new_servers` are started first."""
+    """Request a change, which is TRANSFER or a key of `CHANGE_OPS`. `new_servers` are started first."""
 
     change: str
     server: Selector
@@ -126,27 +141,31 @@ class AttemptChange:
 
     async def _request(self, context: RunContext, via: str, servers: tuple[str, ...], deadline: float) -> Reply:
         target = context.target
-        op = CHANGE_OPS[self.change]
+        op = CHANGE_OPS.get(self.change, TRANSFER)
         ids = [target.ids[name] for name in servers]
         if reason := self._refusal(context, servers):
             return _no_reply(REFUSED, reason)
         if self.wait and op == VOTER:  # The leader refuses to promote a server that's behind.
             halfway = (target.now() + deadline) / 2
             await _wait_until(context, lambda view: all(map(view.is_caught_up, ids)), halfway)
-        if op == REMOVE and len(ids) == 1:
+        if op == TRANSFER:
+            call = transfer_leadership(ids[0])
+        elif op == REMOVE and len(ids) == 1:
             call = remove_peer(ids[0])
         else:
             call = change_members((op, target.ids[name], target.address(name)) for name in servers)
         ticket = target.call(via, call)
         context.attempted_changes = [other for other in (*context.attempted_changes, ticket) if other.reply is None]
         if not self.wait:
-            return _no_reply(UNKNOWN, "not waiting for the response")
+            return _no_reply(UNKNOWN, _NOT_WAITING)
         await _wait_until(context, lambda _: ticket.reply is not None, deadline)
         target.discard_statuses()
         return ticket.reply or _no_reply(UNKNOWN, f"no response within {context.limit(self.within_s)}")
 
     def _refusal(self, context: RunContext, servers: tuple[str, ...]) -> str:
         """Return why the request mustn't be sent, or "" if it can be."""
+        if self.change == TRANSFER:
+            return "a transfer needs exactly one server" if len(servers) > 1 else ""
         if len(servers) > 1 and _is_product(context):
             return f"{context.product.title} changes one member at a time"
         changes = tuple((CHANGE_OPS[self.change], name) for name in servers)

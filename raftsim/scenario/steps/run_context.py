@@ -73,6 +73,7 @@ class RunContext:
         self.has_outside_input: Callable[[], bool] = lambda: False  # whether a user or another program has intervened
         self.attempted_changes: list[CallTicket] = []  # the membership requests that may still be pending
         self.on_attempt: Callable[[str, str, str], None] = lambda *_: None  # takes the request, result, and reason
+        self.on_unawaited: Callable[[str, Ticket], None] = lambda *_: None  # for an attempt with `wait: false`
         self.announced: tuple[str, ...] = ()  # the servers in the last call to `announce`
         self.removal_count = 0
         self.vacuous: list[str] = []  # messages about faults that had no effect
@@ -360,8 +361,8 @@ class RunContext:
         self.server_groups.removed -= members - old_members
         self.server_groups.removed |= old_members - members
         self.removal_count += len(old_members - members)
-        planned_changes = status["autopilot"]["wishes"] if status["autopilot"] else ()
-        for change in planned_changes:
+        autopilot = status["autopilot"] if old_members - members else None  # Reading it computes a full status.
+        for change in autopilot["wishes"] if autopilot else ():
             peer = self._names_by_id.get(change["id"], "")
             if change["does"] == "remove" and peer in old_members - members:
                 self.say(f"autopilot removed {peer}")

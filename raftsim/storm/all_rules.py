@@ -1,0 +1,33 @@
+"""Checks every rule in a simulation that the swarm doesn't control."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from raftsim.sim.world import World
+from raftsim.storm.change_history import ChangeHistory
+from raftsim.storm.election_rules import ElectionRules
+from raftsim.storm.leader_rules import LeaderRules
+from raftsim.storm.message_loops import MessageLoops
+from raftsim.storm.storage_rules import StorageRules
+from raftsim.trace.events import FAULT, Event
+
+# The rules assume that servers keep their data, address, and release, and that they handle each input instantly.
+_UNSUPPORTED_FAULTS: Final = ("wipe", "recover", "readdress", "peer protocol", "slow apply")
+
+
+def enforce_rules(world: World) -> None:
+    """Treat a broken rule in a new world as a violation, until a fault invalidates the rules' assumptions."""
+    counts = {kind: len(listeners) for kind, listeners in world.listeners.items()}
+    history = ChangeHistory(world)
+    for rules in (ElectionRules(world, 0.0), LeaderRules(world, history), StorageRules(world), MessageLoops(world)):
+        rules.on_violation = world.violations.append
+    added = [(kind, listener) for kind, count in counts.items() for listener in world.listeners[kind][count:]]
+
+    def stop_if_unsupported(event: Event) -> None:
+        if event.subject[0] in _UNSUPPORTED_FAULTS:
+            for kind, listener in added:
+                world.listeners[kind].remove(listener)
+            added.clear()
+
+    world.listeners[FAULT].append(stop_if_unsupported)
