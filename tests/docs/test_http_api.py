@@ -25,6 +25,7 @@ DETAILS = {
     "unreachable": "ADDRESS",
     "busy": "LIMIT",
     "invalid": "...",
+    "bad result": "REASON",
     "lagging": "...",
     "too large": "SIZE",
     "not caught up": {"empty": False},

@@ -17,6 +17,7 @@ from raftsim.server.requests import Command
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.world import World
 from raftsim.testing import ClusterStateMachine, on_every_replica, simulate
+from tests.depth import scaled
 from tests.replicated import banks
 from tests.replicated.banks import Bank, Declined
 
@@ -79,7 +80,8 @@ def test_derived_calls_find_a_bug(bank, message, tmp_path):
 
     with pytest.raises(InvariantBroken, match=message):
         run_state_machine_as_test(
-            Buggy, settings=settings(Buggy.TestCase.settings, max_examples=500, phases=[Phase.generate])
+            Buggy,
+            settings=settings(Buggy.TestCase.settings, max_examples=scaled(500, at_least=500), phases=[Phase.generate]),
         )
 
 

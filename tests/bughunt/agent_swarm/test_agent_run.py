@@ -238,9 +238,16 @@ def test_fault_waits_for_its_trigger():
 @pytest.mark.parametrize("failure", ["power", "EIO"])
 def test_interrupted_file_stops_the_first_start(failure):
     events = []
-    step = fault(0, "interrupt_file", "all", 2, files="other", skip=8, failure=failure)
+    step = fault(0, "interrupt_file", "all", 2, files="other", skip=14, failure=failure)
     assert execute(plan_of(step, servers=1), [events.append]).verdict == "pass"
     assert min(event.time for event in events if event.kind == "start") > 2
+
+
+def test_protocol_2_starts_despite_an_error_writing_node_id():
+    events = []
+    step = fault(0, "interrupt_file", "all", 2, files="other", skip=8, failure="EIO")
+    assert execute(plan_of(step, servers=1), [events.append]).verdict == "pass"
+    assert min(event.time for event in events if event.kind == "start") < 2
 
 
 def test_rejected_connections_depose_the_leader():
