@@ -93,7 +93,7 @@ def browser(session: nox.Session) -> None:
     """Test the web UI's main screens in Chromium."""
     install_project(session, "dev")
     install_programs(session, "chromium")
-    screens = ("first_screen", "live", "plan", "player", "report", "server_page")
+    screens = ("first_screen", "live", "membership", "plan", "player", "report", "server_page")
     run_pytest(session, "-m", "browser", *(f"tests/web/browser/test_{screen}.py" for screen in screens))
 
 

@@ -489,7 +489,8 @@ async def _retry_until_done(
     """
     deadline = context.target.now() + retry_policy.retry_s * context.target.slack
     while True:
-        name, reply = await _attempt(context, retry_policy, call, is_done)
+        name, response, in_time = await _attempt(context, retry_policy, call, is_done)
+        reply = response if in_time else None
         if reply is not None and reply.outcome != REFUSED:
             return name, reply
         if context.target.now() >= deadline:
@@ -500,8 +501,9 @@ async def _retry_until_done(
             if reply is not None:
                 raise context.violated(f"{label} via {name} was rejected: {format_reply(reply)}", advice=advice)
             via = f"via {name}" if name else "(no server available)"
+            cause = f": {format_reply(response)}" if response is not None and response.outcome != OK else ""
             raise context.timed_out(
-                f"{label} {via} didn't complete within {context.limit(retry_policy.within_s)}",
+                f"{label} {via} didn't complete within {context.limit(retry_policy.within_s)}{cause}",
                 retry_policy.within_s,
                 advice,
             )
@@ -511,15 +513,15 @@ async def _retry_until_done(
 
 async def _attempt(
     context: RunContext, retry_policy: RetryPolicy, call: Call, is_done: Callable[[ObservedState, Reply], bool]
-) -> tuple[str, Reply | None]:
-    """Make one attempt, and return the server's name and its response.
+) -> tuple[str, Reply | None, bool]:
+    """Make one attempt, and return the server's name, its response if any, and whether the attempt ended in time.
 
-    The name is "" if no server is available. The response is None if the attempt timed out.
+    The name is "" if no server is available.
     """
     await retry_policy.wait_for_leader(context)
     servers = retry_policy.via.find(context.view()) if retry_policy.retry_s else context.find(retry_policy.via)
     if not servers:
-        return "", None
+        return "", None, False
     ticket = context.target.call(servers[0], call)
 
     def is_finished(view: ObservedState) -> bool:
@@ -527,5 +529,4 @@ async def _attempt(
         return reply is not None and (reply.outcome == REFUSED or is_done(view, reply))
 
     in_time = await context.wait(is_finished, retry_policy.within_s)
-    reply = ticket.reply if in_time else None
-    return servers[0], reply
+    return servers[0], ticket.reply, in_time

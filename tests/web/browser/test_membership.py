@@ -189,3 +189,11 @@ async def test_space_bar_pauses_after_a_click_and_activates_a_keyboard_focus(pag
     await page.get_by_role("button", name="Restart", exact=True).press("Space")
     await expect(page.locator("#done")).to_have_text("Restarted n1.")
     await expect(kill).to_be_focused()
+
+
+@pytest.mark.parametrize("servers", ["simulated"], indirect=True)
+async def test_remove_button_reports_a_rollback(page: Page, servers: Servers) -> None:
+    await servers.do(disk={"node": "n3", "stall": "forever"})
+    await page.keyboard.press("1")
+    await page.get_by_role("button", name="Remove peer").click()
+    await expect(page.locator("#done")).to_contain_text("rolled back")
