@@ -1,7 +1,7 @@
 """Types for a server's status, which is the result of `NodeView.status` and the body of GET /v1/raftsim/status.
 
 Start reading at `ServerStatus`, which comes last because it's built from the other types. A status is plain JSON data,
-and its keys are public (docs/reference/http-api.md). Servers are identified by ID unless a key says otherwise. This
+and its keys are public (docs/reference/extensions-api.md). Servers are identified by ID unless noted otherwise. This
 module imports only `typing`, so any command can use it without slowing down its startup.
 """
 

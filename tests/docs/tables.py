@@ -26,9 +26,9 @@ class Table:
         return found
 
 
-def tables(page: Path, section: str) -> list[Table]:
-    """Return the tables directly under the heading `section`, excluding its subsections."""
-    title = re.compile(rf"#+ {re.escape(section)}$")
+def tables(page: Path, section: str | None = None) -> list[Table]:
+    """Return the tables directly under the heading `section`, excluding its subsections, or else all tables."""
+    title = re.compile("#" if section is None else rf"#+ {re.escape(section)}$")
     found: list[Table] = []
     inside = False
     before = ""
