@@ -9,7 +9,8 @@ from statistics import mean, median
 
 from benchmarks.report import Cells, Row, progress
 from benchmarks.systems import BenchmarkError
-from raftsim.bughunt.sweep.process_pool import distribute_seeds, processes
+from raftsim.base.worker_pool import processes
+from raftsim.bughunt.sweep.process_pool import distribute_seeds
 from raftsim.bughunt.sweep.seed_result import FAILED, Result
 from raftsim.bughunt.sweep.subjects import Swarm
 

@@ -26,7 +26,7 @@ class _Worker:
     def __init__(self, hash_seed: int) -> None:
         environment = {"PYTHONHASHSEED": str(hash_seed), "PYTHONPATH": os.pathsep.join(sys.path), _IN_WORKER: "1"}
         self._process = subprocess.Popen(
-            [sys.executable, "-P", "-m", "raftsim.agent.replay_worker"],
+            [sys.executable, "-P", "-m", "raftsim.agent_sim.replay_worker"],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,

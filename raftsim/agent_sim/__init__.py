@@ -12,4 +12,5 @@
 - `invariants.py`: the Raft checkers, for each history
 - `recorder.py`: a run's events, output, and digest
 - `traced_events.py`: adapts the events for traces
+- `replay_worker.py`: a separate program that replays a custom state machine for `sim/hash_seed_check.py`
 """

@@ -5,5 +5,5 @@
 compiled module.
 
 `arguments/` and `printing/` contain the parsing and output code that commands share. `dashboard/` is the full-screen
-view of `raftsim demo`.
+view of `raftsim demo`. `scenario_runs.py`, `parallel_runs.py`, and `swarm_plan_runs.py` execute `raftsim run`.
 """

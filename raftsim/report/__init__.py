@@ -1,7 +1,7 @@
 """Run reports, written as a self-contained HTML page and as JSON with the same content.
 
 - `report_model.py` defines the content of a report.
-- `read_trace.py` builds that content from a trace, using the other `read_*.py` modules and `requests.py`.
+- `read_trace.py` builds that content from a trace, using `trace/timeline/`, `read_*.py`, and `requests.py`.
 - `requests.py`, `variable_history.py`, `client_results.py`, and `client_waits.py` analyze what the clients saw.
 - `scenario_steps.py` pairs the scenario's steps with their output.
 - `story.py` summarizes the run in a few sentences.

@@ -8,14 +8,11 @@ from typing import Final
 from raftsim.base.phrases import counted
 from raftsim.check import VIOLATED, CheckResult, Map, Operation, linearizable
 from raftsim.check.client_history.minimal_violation import minimal_violation
+from raftsim.check.client_history.timed_requests import calls_by_client
 from raftsim.report import report_model
-from raftsim.report.client_waits import (
-    calls_by_client,
-    latencies,
-    longest_waits,
-    longest_write_stall,
-)
+from raftsim.report.client_waits import latencies, longest_waits
 from raftsim.report.report_model import Clients
+from raftsim.trace.timeline.write_stalls import longest_write_stall
 
 NO_VALUE: Final = "nothing"
 MAX_ILLEGAL: Final = 30  # maximum number of operations to show, starting from the last

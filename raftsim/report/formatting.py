@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from raftsim.base.phrases import plain_duration
-from raftsim.report.report_model import Span
+from raftsim.trace.timeline.model import Span
 
 _GAP = "\N{NO-BREAK SPACE}"  # separates a number from its unit
 _LABELS = {"frozen": "paused", "cut off": "isolated"}  # the keys are public values in report.json

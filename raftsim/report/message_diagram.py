@@ -13,9 +13,10 @@ from typing import Final
 from raftsim.base.phrases import counted
 from raftsim.report.formatting import clock, duration_text, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
-from raftsim.report.report_model import Mark, Message, OutputLine, Scene, Span, Trace
+from raftsim.report.report_model import Mark, Message, OutputLine, Scene, Trace
 from raftsim.report.widgets import legend, scroll, timed_line
 from raftsim.trace.sentences import loss_text
+from raftsim.trace.timeline.model import Span
 
 LEFT: Final = 56
 RIGHT: Final = 72

@@ -7,9 +7,7 @@ from collections import Counter
 from raftsim.base.tiers import AGENT, PROTOCOL, Tier
 from raftsim.check.violation import Violation as CheckerViolation
 from raftsim.report.read_configurations import Configurations
-from raftsim.report.read_faults import Faults
 from raftsim.report.read_invariants import Evidence
-from raftsim.report.read_roles import Roles
 from raftsim.report.read_scenes import Scenes
 from raftsim.report.report_model import UNDELIVERED, Clients, Trace, Traffic
 from raftsim.report.requests import Requests
@@ -18,6 +16,8 @@ from raftsim.trace.events import COMMIT, DELIVER, DROP, SEND, SYNCED
 from raftsim.trace.file import TraceReader
 from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
+from raftsim.trace.timeline.read_faults import Faults
+from raftsim.trace.timeline.read_roles import Roles
 
 
 def read_trace(

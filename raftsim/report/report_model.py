@@ -11,10 +11,11 @@ from typing import Any
 
 from raftsim import __version__
 from raftsim.base.tiers import PROTOCOL, Tier
+from raftsim.trace.timeline.model import INTERNAL, Election, Span, Timeline
+from raftsim.trace.timeline.write_stalls import WriteStall
 
 SCHEMA = "raftsim.report/1"
 UNDELIVERED = "undelivered"  # the key in `Traffic.lost` for messages that were either lost or still in flight
-_INTERNAL = {"internal": True}  # marks a field that report.json omits
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,8 +28,8 @@ class OutputLine:
     time_s: float
     text: str
     wrong: bool = False
-    verb: str = field(default="", metadata=_INTERNAL)
-    role: str = field(default="", metadata=_INTERNAL)
+    verb: str = field(default="", metadata=INTERNAL)
+    role: str = field(default="", metadata=INTERNAL)
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,45 +109,11 @@ class Facts:
     replay: str
     summary: str
     steps: tuple[Step, ...] = ()
-    code: tuple[CodePlace, ...] = field(default=(), metadata=_INTERNAL)  # only set by `raftsim test`
-    diagnosis: Diagnosis | None = field(default=None, metadata=_INTERNAL)  # likewise
+    code: tuple[CodePlace, ...] = field(default=(), metadata=INTERNAL)  # only set by `raftsim test`
+    diagnosis: Diagnosis | None = field(default=None, metadata=INTERNAL)  # likewise
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "judge", self.failed_check)
-
-
-@dataclass(frozen=True, slots=True)
-class Span:
-    """A period during which a server had a role or a fault. `what` is the kind, and `detail` describes the specifics.
-
-    The internal fields hold the data behind `detail`, so that no code has to parse it.
-    """
-
-    server: str
-    what: str
-    detail: str
-    from_s: float
-    to_s: float | None
-    term: int | None = field(default=None, metadata=_INTERNAL)  # set for a leader or a candidate
-    cut_from: tuple[str, ...] = field(default=(), metadata=_INTERNAL)  # peers with a cut link in either direction
-    # True if at least one peer's link is cut in both directions.
-    cut_both_ways: bool = field(default=False, metadata=_INTERNAL)
-    is_end_recorded: bool = field(default=True, metadata=_INTERNAL)  # if false, `to_s` equals `from_s`
-
-
-@dataclass(frozen=True, slots=True)
-class Election:
-    """A successful election.
-
-    `stood_s` is when the winner started its campaign. `votes` lists the voters whose replies the winner had received.
-    """
-
-    time_s: float
-    term: int
-    leader: str
-    stood_s: float
-    votes: tuple[str, ...]
-    rivals: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -175,15 +142,6 @@ class Latency:
     p50_s: float
     p99_s: float
     max_s: float
-
-
-@dataclass(frozen=True, slots=True)
-class WriteStall:
-    """The longest period in which a client was waiting to write and no write succeeded."""
-
-    since_s: float
-    lasted_s: float
-    served_again: bool
 
 
 @dataclass(frozen=True, slots=True)
@@ -332,9 +290,13 @@ class Trace:
     configurations: tuple[Configuration, ...] = ()
     scenes: tuple[Scene, ...] = ()
     scenes_left_out: int = 0
-    change_results: tuple[ChangeResult, ...] = field(default=(), metadata=_INTERNAL, kw_only=True)
+    change_results: tuple[ChangeResult, ...] = field(default=(), metadata=INTERNAL, kw_only=True)
     # True for a user's Raft implementation, whose trace only has the events that raftsim can observe.
-    is_partial: bool = field(default=False, metadata=_INTERNAL)
+    is_partial: bool = field(default=False, metadata=INTERNAL)
+
+    @property
+    def timeline(self) -> Timeline:
+        return Timeline(self.servers, self.end_s, self.roles, self.faults, self.elections)
 
 
 @dataclass(frozen=True, slots=True)
@@ -375,7 +337,7 @@ def document(runs: Sequence[Run]) -> dict[str, Any]:
 
 def json_keys(part: Any) -> list[str]:
     """Return the names of this dataclass's fields that appear in report.json."""
-    return [declared.name for declared in fields(part) if declared.metadata != _INTERNAL]
+    return [declared.name for declared in fields(part) if declared.metadata != INTERNAL]
 
 
 def _plain(value: Any) -> Any:

@@ -6,11 +6,12 @@ from typing import Final
 
 from raftsim.check import CheckResult, Map, linearizable
 from raftsim.report.client_results import summarize_result
-from raftsim.report.client_waits import TimedRequest, latencies, longest_waits, longest_write_stall
+from raftsim.report.client_waits import latencies, longest_waits
 from raftsim.report.report_model import Clients
 from raftsim.report.variable_history import BEFORE, client_name, variable_history
 from raftsim.trace.client_history import Decode, HistoryReader, UnsupportedHistory
 from raftsim.trace.record import Record
+from raftsim.trace.timeline.write_stalls import TimedRequest, longest_write_stall
 
 MAX_CHECKED_OPERATIONS: Final = 50_000
 

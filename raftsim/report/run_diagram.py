@@ -8,7 +8,8 @@ from typing import Final
 
 from raftsim.report.formatting import duration_text, span_label, span_text, span_title
 from raftsim.report.html import Html, join, tag
-from raftsim.report.report_model import ChangeResult, Facts, Invariant, Span, Trace
+from raftsim.report.report_model import ChangeResult, Facts, Invariant, Trace
+from raftsim.trace.timeline.model import Span
 
 WIDTH: Final = 1080
 LEFT: Final = 56

@@ -10,17 +10,16 @@ from raftsim.report.report_model import (
     Client,
     Clients,
     Configuration,
-    Election,
     Facts,
     Invariant,
     OutputLine,
-    Span,
     Step,
     Trace,
     Violation,
 )
 from raftsim.report.widgets import table, timed_line
 from raftsim.trace.sentences import loss_text
+from raftsim.trace.timeline.model import Election, Span
 
 NOT_RECORDED = "not recorded"
 MAX_OUTPUT_LINES = 40  # maximum output lines per step; longer output is truncated in the middle

@@ -3,57 +3,31 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from itertools import groupby
 from math import inf
 from typing import Final
 
 from raftsim.base.phrases import counted, listed
 from raftsim.report.formatting import duration_text, span_text
-from raftsim.report.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED, SLOW
-from raftsim.report.read_roles import LEADER
-from raftsim.report.report_model import Facts, OutputLine, Span, Trace, WriteStall
+from raftsim.report.report_model import Facts, OutputLine, Trace
+from raftsim.trace.timeline.downtime_summary import downtime_summary
+from raftsim.trace.timeline.leader_gaps import leader_gaps
+from raftsim.trace.timeline.model import Span
+from raftsim.trace.timeline.read_faults import CLOCK, CUT, DISK, DOWN, LINK, PAUSED, SLOW
+from raftsim.trace.timeline.read_roles import LEADER
+from raftsim.trace.timeline.write_stalls import WriteStall
 
 MAX_SENTENCES: Final = 6  # maximum number of sentences in a summary
 HARMLESS_STEPS: Final = frozenset(  # steps that don't disrupt the cluster
     {"until", "put", "get", "check", "pick", "run", "save", "say", "ask", "note", "expect"}
 )
-MIN_STALL_S: Final = 0.01  # shortest wait to report, since anything shorter is normal write latency
 
 _Weighted = tuple[float, OutputLine]  # a sentence and the duration that it describes; the shortest are omitted first
 
 
-@dataclass(frozen=True, slots=True)
-class _Gap:
-    """A period with no leader able to commit. `next_leader` is "" if the gap lasted until the end of the run."""
-
-    from_s: float
-    to_s: float
-    next_leader: str
-
-
-def summary(trace: Trace | None, standstill: WriteStall | None, *, is_live: bool = False) -> str:
+def summary(trace: Trace | None, standstill: WriteStall | None) -> str:
     """Summarize how long the cluster had no leader and how long writes were stalled."""
-    text = "; ".join([*_leadership(trace, is_live=is_live), *_writes(standstill)])
-    return f"{text[0].upper()}{text[1:]}." if text else ""
-
-
-def _leadership(trace: Trace | None, *, is_live: bool) -> Iterator[str]:
-    if trace is None:
-        return
-    gaps = [gap.to_s - gap.from_s for gap in _gaps(trace)]
-    if not trace.elections:  # live servers are only polled, and may not respond
-        yield "no leader was observed" if is_live else "no leader was ever elected"
-    elif gaps:
-        yield f"no leader for {duration_text(sum(gaps))}{' in total' if len(gaps) > 1 else ''}"
-    else:
-        yield "there was always a leader after the first election"
-
-
-def _writes(standstill: WriteStall | None) -> Iterator[str]:
-    if standstill and standstill.lasted_s >= MIN_STALL_S:
-        suffix = "" if standstill.served_again else ", until the end of the run"
-        yield f"writes stalled for {duration_text(standstill.lasted_s)}{suffix}"
+    return downtime_summary(trace.timeline if trace else None, standstill, duration_text)
 
 
 def story(trace: Trace) -> tuple[list[OutputLine], int]:
@@ -101,7 +75,7 @@ def _violations(trace: Trace) -> Iterator[_Weighted]:
 
 def _leaderless(trace: Trace) -> Iterator[_Weighted]:
     elected = {(election.time_s, election.leader) for election in trace.elections}
-    for gap in _gaps(trace):
+    for gap in leader_gaps(trace.timeline):
         verb = "is elected" if (gap.to_s, gap.next_leader) in elected else "resumes as leader"
         end = f"until {gap.next_leader} {verb}" if gap.next_leader else "until the end of the run"
         duration_s = gap.to_s - gap.from_s
@@ -145,54 +119,14 @@ def _fault(subject: str, fault: Span, servers: int) -> str:
 def _server_list(servers: Sequence[str], trace: Trace, time_s: float) -> str:
     """List the servers, pointing out which one is the leader at `time_s`."""
     leaders = {
-        span.server for span in trace.roles if span.what == LEADER and span.from_s <= time_s <= _end(span, trace)
+        span.server
+        for span in trace.roles
+        if span.what == LEADER and span.from_s <= time_s <= trace.timeline.end_of(span)
     }
     if len(servers) == 1:
         return f"{servers[0]}, the leader," if leaders.issuperset(servers) else servers[0]
     names = [f"{name} (the leader)" if name in leaders else name for name in servers]
     return listed(names)
-
-
-def _gaps(trace: Trace) -> Iterator[_Gap]:
-    """Yield the periods after the first election in which no leader could commit."""
-    leaders = sorted(period for span in trace.roles if span.what == LEADER for period in _working(span, trace))
-    until = leaders[0][1] if leaders else inf
-    for from_s, to_s, name in leaders:
-        if from_s > until:
-            yield _Gap(until, from_s, name)
-        until = max(until, to_s)
-    if until < trace.end_s:
-        yield _Gap(until, trace.end_s, "")
-
-
-def _working(leader: Span, trace: Trace) -> Iterator[tuple[float, float, str]]:
-    """Yield the periods in which a leader was running and could reach a majority."""
-    from_s = leader.from_s
-    end_s = _end(leader, trace)
-    for fault in sorted(trace.faults, key=lambda span: span.from_s):
-        if (
-            fault.server == leader.server
-            and _blocks_commits(fault, trace)
-            and fault.from_s < end_s
-            and _end(fault, trace) > from_s
-        ):
-            if fault.from_s > from_s:
-                yield from_s, fault.from_s, leader.server
-            from_s = _end(fault, trace)
-    if from_s < end_s:
-        yield from_s, end_s, leader.server
-
-
-def _blocks_commits(fault: Span, trace: Trace) -> bool:
-    """Return whether this fault prevents a leader from committing."""
-    if fault.what != CUT:
-        return fault.what in (DOWN, PAUSED)
-    lost_peers = sum(name in fault.cut_from for name in trace.servers)
-    return 2 * lost_peers >= len(trace.servers)
-
-
-def _end(span: Span, trace: Trace) -> float:
-    return trace.end_s if span.to_s is None else span.to_s
 
 
 def omitted_text(omitted: int) -> str:

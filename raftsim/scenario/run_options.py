@@ -46,3 +46,8 @@ class RunOptions:
     def replay(self, report: Report) -> str:
         """Return the command line that reproduces a run."""
         return f"raftsim run {shell_quote(report.file)} -seed={report.seed}{self.flags}"
+
+
+def mutant_flag(id: str) -> str:
+    """Return the command-line flag that injects the mutant, or "" if `id` is empty."""
+    return f" -mutant={id}" if id else ""

@@ -16,8 +16,6 @@ from hypothesis import strategies as st
 from hypothesis.control import cleanup
 from hypothesis.errors import HypothesisException, StopTest
 
-from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.run_with_mutant import package
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario.language.head_types import ClusterSection, Head, HeadWithMachine
 from raftsim.scenario.steps.run_context import Line
@@ -60,12 +58,19 @@ def ignored_keys(head: Head, nodes: int | None) -> list[str]:
     return messages
 
 
+def _mutated_cluster_class(mutant: str) -> type[TestedCluster]:
+    from raftsim.bughunt.mutants import catalogue, run_with_mutant  # noqa: PLC0415 - only for a mutant
+
+    if mutant not in catalogue.CATALOGUE:
+        raise ValueError(f"unknown mutant {mutant!r}. To list them, run 'raftsim mutants -list'")
+    cluster_class: type[TestedCluster] = run_with_mutant.package(mutant).module("testing.tested_cluster").TestedCluster
+    return cluster_class
+
+
 def start_example(
     choices: ClusterChoices, head: Head, machine: str | MachineFactory, mutant: str, test_name: str = ""
 ) -> TestedCluster:
-    if mutant and mutant not in CATALOGUE:
-        raise ValueError(f"unknown mutant {mutant!r}. To list them, run 'raftsim mutants -list'")
-    cluster_class: type[TestedCluster] = package(mutant).module("testing.tested_cluster").TestedCluster
+    cluster_class = _mutated_cluster_class(mutant) if mutant else TestedCluster
     chosen: ClusterSection = {
         "nodes": choices["nodes"],
         "snapshot": {"threshold": choices["snapshot_threshold"], "trailing": 0},

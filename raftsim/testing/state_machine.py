@@ -17,10 +17,10 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
 from raftsim.base.tiers import PROTOCOL, Tier
-from raftsim.bughunt.mutants.mutant import flag
 from raftsim.machine.plain_class import MachineFactory
 from raftsim.scenario import Head
 from raftsim.scenario.incomplete_machine import require_methods
+from raftsim.scenario.run_options import mutant_flag
 from raftsim.sim.disk import BYTES
 from raftsim.testing.cluster_settings import ClusterSettings, combined_head
 from raftsim.testing.command_coverage import CommandCoverage
@@ -258,7 +258,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
     def _save(self) -> None:
         """Save this example. Hypothesis runs the smallest one last, so it replaces the others."""
         path = Path(self.failure_directory) / f"{type(self).__name__}.yaml"
-        command = f"raftsim run {shlex.quote(str(path))} -seed={self.cluster.seed}{flag(self.mutant)}"
+        command = f"raftsim run {shlex.quote(str(path))} -seed={self.cluster.seed}{mutant_flag(self.mutant)}"
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
             self.cluster.save_scenario(path, f"To replay: {command}")

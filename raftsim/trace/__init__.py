@@ -10,5 +10,6 @@
 - `membership_changes.py` follows each membership change, and `membership_words.py` has the templates for it.
 - `server_event_buffer.py` holds a live server's recent events, and `merge.py` combines them across a cluster.
 - `recent_events.py` and `simulation_buffer.py` retain the last few minutes of a running cluster for the web UI.
+- `timeline/` finds a run's roles, faults, and downtime.
 - `export/` converts traces for other tools.
 """

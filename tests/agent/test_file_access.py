@@ -19,7 +19,6 @@ ALLOWED = {
     "agent/main.py": ({"tempfile"}, "creates the temporary data directory for -dev"),
     "agent/output_files.py": ({"exists", "mkdir", "open", "os.replace"}, "writes the log file, which is only output"),
     "agent/replay_processes.py": ({"open"}, "reads a pipe for the simulator"),
-    "agent/replay_worker.py": ({"open"}, "is a separate program"),
 }
 STORAGE = ("data_dir.py", "identity.py", "inspection.py", "quorum_recovery.py")
 

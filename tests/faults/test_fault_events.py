@@ -14,7 +14,6 @@ from raftsim.faults.fault import InstantFault, ServerFault
 from raftsim.faults.kinds.disks import DiskFault
 from raftsim.faults.kinds.processes import Wipe
 from raftsim.report import sections
-from raftsim.report.read_faults import Faults
 from raftsim.report.report_model import Trace, Traffic
 from raftsim.report.story import story
 from raftsim.sim.disk import BYTES, DiskModel
@@ -22,6 +21,7 @@ from raftsim.sim.world import World
 from raftsim.trace.active_faults import ActiveFaults
 from raftsim.trace.events import FAULT, PAUSE, RESUME, Event
 from raftsim.trace.record import Record
+from raftsim.trace.timeline.read_faults import Faults
 from tests.bughunt.agent_swarm import plans
 from tests.faults.test_catalog import IN_STEPS, example
 

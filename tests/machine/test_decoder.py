@@ -49,7 +49,6 @@ ENTRY_POINTS = {
 # The number of direct uses of msgpack's decoders in each server or client file. All of them read local data.
 STORED_DATA_DECODERS = {
     "agent/replay_processes.py": 1,
-    "agent/replay_worker.py": 1,
     "machine/differences.py": 1,
     "machine/record_reader.py": 4,
     "machine/sessions.py": 2,

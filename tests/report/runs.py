@@ -7,7 +7,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
-from raftsim.bughunt.single_run.scenario_run import run_scenario
+from raftsim.bughunt.single_run.scenario_report import run_with_report
 from raftsim.check import Map, Operation, linearizable
 from raftsim.report.client_results import clients
 from raftsim.report.report_model import Clients, Run, Trace
@@ -54,7 +54,7 @@ def from_text(steps: str, seed: int = 7) -> Run:
 
 
 def run(scenario: Scenario, seed: int, mutant: str = "") -> Run:
-    found = run_scenario(scenario, seed, RunOptions(mutant=mutant, report="run.html"), lambda _: None).page
+    found = run_with_report(scenario, seed, RunOptions(mutant=mutant, report="run.html"), lambda _: None).page
     assert found is not None
     return found
 

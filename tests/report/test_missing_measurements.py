@@ -7,10 +7,10 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.bughunt.single_run.run_summary import RunSummarizer
 from raftsim.report.message_diagram import LANE, lanes
 from raftsim.report.report_model import Message, Scene, Traffic
 from raftsim.report.report_page import page
+from raftsim.scenario.run_summary import RunSummarizer
 from raftsim.scenario.steps.run_report import Report
 from tests.report.runs import from_text, played, trace
 

@@ -10,9 +10,10 @@ from html.parser import HTMLParser
 import pytest
 
 from raftsim.report.html import tag, text
-from raftsim.report.report_model import Run, Span
+from raftsim.report.report_model import Run
 from raftsim.report.report_page import page
 from raftsim.report.sweep_page import index
+from raftsim.trace.timeline.model import Span
 from tests.report.runs import broken, from_text, played, saying, trace
 
 HOSTILE = (

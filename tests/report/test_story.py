@@ -6,10 +6,11 @@ from dataclasses import replace
 
 import pytest
 
-from raftsim.report.client_waits import TimedRequest, longest_write_stall
-from raftsim.report.report_model import Election, Span, Trace, Traffic, WriteStall
+from raftsim.report.report_model import Trace, Traffic
 from raftsim.report.story import MAX_SENTENCES, live_summary, story, summary
 from raftsim.trace.client_history import OK, REFUSED, UNKNOWN
+from raftsim.trace.timeline.model import Election, Span
+from raftsim.trace.timeline.write_stalls import TimedRequest, WriteStall, longest_write_stall
 from tests.report.runs import from_text
 
 QUIET = Trace(

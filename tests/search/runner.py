@@ -9,7 +9,7 @@ from collections.abc import Callable, Collection, Iterable
 from concurrent.futures import FIRST_COMPLETED, wait
 from dataclasses import dataclass
 
-from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.base.worker_pool import processes
 
 MAX_FAILURES = 10  # After this many, a search leaves its share to the others.
 SEED_TIMEOUT_S = 600

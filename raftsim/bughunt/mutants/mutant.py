@@ -73,11 +73,6 @@ class Mutant:
     tier: Tier = PROTOCOL
 
 
-def flag(id: str) -> str:
-    """Return the command-line flag that injects the mutant, or "" if `id` is empty."""
-    return f" -mutant={id}" if id else ""
-
-
 def mutant(
     number: str, title: str, *, failed_check: str, needs: tuple[str, ...] = (), source: str = ""
 ) -> Callable[[Callable[[], None]], Mutant]:

@@ -10,12 +10,11 @@ from typing import Any, Final, cast
 
 from raftsim.agent.import_state_machine import is_machine_name, relative_to, resolve_from
 from raftsim.base.input.registry import reader
-from raftsim.base.text_files import decode_text, normalize_newlines
 from raftsim.base.tiers import PROTOCOL, TIERS, Tier
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
-from raftsim.scenario.language.load import is_swarm_plan
-from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
+from raftsim.scenario.language.problems import BadScenario, FieldError
 from raftsim.scenario.language.read_scenario import scenario_directory
+from raftsim.scenario.language.swarm_plans import read_plan_text
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_output import flow
 from raftsim.scenario.language.yaml_parser import compose
@@ -24,7 +23,6 @@ from raftsim.trace.sentences import printable
 
 SCHEMA: Final = "raftsim.swarm-plan/1"
 MAX_STORM_S: Final = 3600.0
-MAX_PLAN_BYTES: Final = 8 << 20  # twice the largest plan that the longest storm can have
 
 _KEYS: Final = ("schema", "tier", "seed", "machine", "storm_s", "setup", "steps")
 _EXAMPLE_STEP: Final = "{step: 1, at_s: 2.5, crash: {server: n1}}"
@@ -69,19 +67,8 @@ def describe(step: Step) -> str:
 )
 def read_plan(file: str) -> PlanFile | None:
     """Return None unless `file` is a readable plan file. Raises BadScenario if the plan is malformed."""
-    try:
-        if not Path(file).is_file():  # Reading a pipe would leave nothing for the scenario parser.
-            return None
-        with open(file, "rb") as stream:
-            data = stream.read(MAX_PLAN_BYTES + 1)
-        text = normalize_newlines(decode_text(data))
-    except (OSError, UnicodeDecodeError):
-        return None
-    if not is_swarm_plan(text):
-        return None
-    if len(data) > MAX_PLAN_BYTES:
-        raise BadScenario(file, [Problem(1, 1, f"the plan is larger than {MAX_PLAN_BYTES >> 20} MiB")])
-    return parse_plan(text, file)
+    text = read_plan_text(file)
+    return None if text is None else parse_plan(text, file)
 
 
 def parse_plan(text: str, file: str) -> PlanFile:

@@ -7,7 +7,6 @@ from textwrap import wrap
 from typing import Any, Final
 
 from raftsim.agent.import_state_machine import relative_to
-from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.plans.plan_file import plan_text
 from raftsim.bughunt.plans.run_plan import RunPlan
 from raftsim.bughunt.shrink.shrinker import Shrinker
@@ -17,6 +16,7 @@ from raftsim.check.violation import violation_message
 from raftsim.scenario.language.read_scenario import scenario_directory
 from raftsim.scenario.language.yaml_output import write
 from raftsim.scenario.library import shell_quote
+from raftsim.scenario.run_options import mutant_flag
 
 SEEDS: Final = 20  # how many seeds the result is tested with
 OUTPUT_LINES: Final = 24  # the maximum number of output lines in the header comment
@@ -124,4 +124,4 @@ def _footer(file: str, seed: int, mutant: str, failing: int | None) -> list[str]
 
 
 def _replay(file: str, seed: int, mutant: str) -> str:
-    return f"raftsim run {shell_quote(file)} -seed={seed}{flag(mutant)}"
+    return f"raftsim run {shell_quote(file)} -seed={seed}{mutant_flag(mutant)}"

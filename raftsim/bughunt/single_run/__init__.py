@@ -1,6 +1,5 @@
-"""Runs one scenario or swarm plan for `raftsim run`, sweep reports, and plan reports.
+"""Single runs that need the swarm or an HTML report. Other scenario runs only need `scenario/single_run.py`.
 
-`scenario_run.py` combines the scenario runner with mutants, traces, and reports. `run_summary.py` summarizes the run in
-one sentence, and `scenario_report.py` collects the data for its report. `plan_run.py` does all that for a swarm plan,
+`scenario_report.py` runs a scenario and collects the data for its report. `plan_run.py` does that for a swarm plan,
 which `plan_runner.py` executes in its tier while `fault_counter.py` counts the faults.
 """

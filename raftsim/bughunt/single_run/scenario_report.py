@@ -1,10 +1,12 @@
-"""Collects the report data for one scenario run from its result, output, and trace."""
+"""Runs a scenario and collects the data for its report from its result, output, and trace."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
+from tempfile import TemporaryDirectory
 
+from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
 from raftsim.machine.variable_commands import decode_command
 from raftsim.report.client_results import clients
 from raftsim.report.read_trace import read_trace
@@ -15,11 +17,30 @@ from raftsim.scenario import titles, verdicts
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.run_options import RunOptions, is_lecture
 from raftsim.scenario.run_statistics import statistics
-from raftsim.scenario.steps.run_context import Line
+from raftsim.scenario.single_run import run_scenario
+from raftsim.scenario.steps.run_context import Line, OnState
 from raftsim.scenario.steps.run_report import Report
 
 
-def build_report(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
+def run_with_report(
+    scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], on_state: OnState | None = None
+) -> Report:
+    """Call `run_scenario`, and fill in `report.page`. For a simulated run, the page is built from a trace."""
+    lines: list[Line] = []
+
+    def record_line(line: Line) -> None:
+        lines.append(line)
+        emit(line)
+
+    with TemporaryDirectory(prefix="raftsim-") as directory:
+        if not (options.live or options.trace):
+            options = replace(options, trace=f"{directory}/trace.jsonl.gz")
+        report = run_scenario(scenario, seed, options, record_line, on_state, mutant_runner(options.mutant))
+        report.page = _build_report(scenario, report, options, lines)
+    return report
+
+
+def _build_report(scenario: Scenario, report: Report, options: RunOptions, lines: Sequence[Line]) -> Run:
     """Build the report for one run. The clients' own histories take precedence over the requests in the trace."""
     facts = _facts(scenario, report, options, lines)
     if options.trace is None:

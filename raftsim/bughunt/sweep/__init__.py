@@ -3,14 +3,13 @@
 - `subjects.py`: what a sweep can run
 - `sweep_job.py`: runs one sweep
 - `sweep_report.py`: writes a sweep's HTML reports
-- `many_scenarios.py`: runs several scenarios in parallel, once each
 - `process_pool.py`: runs the seeds in parallel
 - `named_executors.py`: Dask and custom executors
 - `dask_executor.py`: notices the loss of a Dask cluster
 - `seed_result.py`: the result of one seed, and the signature that groups failures
 - `tally.py`: the combined results
 - `saved_state.py`: the files that let a sweep resume
-- `sweep_output.py`: the final result as JSON or, using `junit_xml.py`, as JUnit XML
+- `sweep_output.py`: the final result as JSON or JUnit XML
 - `mutant_hunt.py`: how many seeds the swarm needs to find a mutant
 
 Each result depends only on the subject and the seed, and the tally doesn't depend on the order of the results. A sweep

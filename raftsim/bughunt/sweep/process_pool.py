@@ -2,33 +2,25 @@
 
 from __future__ import annotations
 
-import gc
-import os
-import signal
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import (
     FIRST_COMPLETED,
     BrokenExecutor,
     Executor,
     Future,
-    ProcessPoolExecutor,
     as_completed,
     wait,
 )
 from contextlib import contextmanager
 from itertools import islice
-from multiprocessing import active_children, connection, parent_process
-from threading import Thread
-from types import TracebackType
 from typing import Any, Final
 
-from raftsim.base import system
+from raftsim.base.worker_pool import WorkerPool, processes
 from raftsim.bughunt.sweep.seed_result import Result
 from raftsim.bughunt.sweep.subjects import Runnable, run_seeds
 
 BATCH: Final = 4  # seeds per job
 AHEAD: Final = 4  # batches queued per worker: enough to keep it busy, but few enough to stop quickly
-_WINDOWS_WORKERS: Final = 61  # the most that ProcessPoolExecutor accepts on Windows
 
 
 class Inline(Executor):
@@ -80,7 +72,7 @@ def distribute_seeds(
         raise
     except KeyboardInterrupt:
         # The pool is about to kill its workers, and Python 3.11 then prints a traceback for any canceled job.
-        if isinstance(executor, _Processes):
+        if isinstance(executor, WorkerPool):
             pending.clear()
         raise
     finally:
@@ -97,39 +89,6 @@ def _as_broken_executor() -> Iterator[None]:
         raise
     except Exception as error:
         raise BrokenExecutor(" ".join(f"{type(error).__name__}: {error}".split()).removesuffix(":")) from error
-
-
-class _Processes(ProcessPoolExecutor):
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        if kind is not None and not issubclass(kind, Exception):  # on Ctrl-C, also kill the running jobs
-            for child in active_children():
-                child.kill()
-        elif kind is not None:
-            self.shutdown(cancel_futures=True)
-        super().__exit__(kind, error, trace)
-
-
-def processes(count: int) -> ProcessPoolExecutor:
-    """Return a pool of `count` workers that ignore Ctrl-C and exit with this process, even if it's killed."""
-    return _Processes(min(count, _WINDOWS_WORKERS) if system.IS_WINDOWS else count, initializer=_init_worker)
-
-
-def _init_worker() -> None:
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
-    gc.set_threshold(10_000)  # halves the time that swarm runs spend in the collector, from about 2% to 1%
-    owner = parent_process()
-    assert owner is not None, "not running in a worker process"
-    if not system.die_with_parent() or os.getppid() != owner.pid:
-        # With the `forkserver` start method, workers are children of the fork server, and they keep it alive.
-        Thread(target=_exit_with, args=(owner.sentinel,), daemon=True).start()
-
-
-def _exit_with(sentinel: int) -> None:
-    """Exit as soon as the sentinel's process exits."""
-    connection.wait([sentinel])
-    os._exit(1)
 
 
 def run_tasks(jobs: int, tasks: Mapping[str, tuple[Any, ...]], on_progress: Callable[[int], None]) -> dict[str, Any]:

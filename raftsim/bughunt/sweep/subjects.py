@@ -12,7 +12,6 @@ from typing import Any, ClassVar, Final, Protocol
 
 from raftsim.base.tiers import PROTOCOL, Tier, tier_flag
 from raftsim.bughunt.mutants.catalogue import CATALOGUE
-from raftsim.bughunt.mutants.mutant import flag
 from raftsim.bughunt.mutants.run_with_mutant import mutant_runner
 from raftsim.bughunt.plans.plan_file import PlanFile
 from raftsim.bughunt.plans.run_plan import RunPlan
@@ -23,6 +22,7 @@ from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, PASS, VACUOUS, Re
 from raftsim.scenario.language.load import PROGRAM, parse
 from raftsim.scenario.library import shell_quote
 from raftsim.scenario.model.scenario_model import Scenario
+from raftsim.scenario.run_options import mutant_flag
 from raftsim.scenario.steps import run_report as reports
 
 SWARM: Final = "swarm"
@@ -119,7 +119,7 @@ class Swarm:
 
     @property
     def _flags(self) -> str:
-        flags = flag(self.mutant) + machine_flag(self.machine)
+        flags = mutant_flag(self.mutant) + machine_flag(self.machine)
         if self.saved is not None:
             return flags
         is_default = self.tier == PROTOCOL and not (self.mutant and CATALOGUE[self.mutant].tier != PROTOCOL)
@@ -179,7 +179,7 @@ class ScenarioSubject:
 
     @property
     def flags(self) -> str:
-        return tier_flag(self.tier) + flag(self.mutant)
+        return tier_flag(self.tier) + mutant_flag(self.mutant)
 
 
 def run_seeds(subject: Runnable, seeds: Sequence[int]) -> list[Result]:

@@ -9,8 +9,9 @@ from contextlib import contextmanager
 from typing import Final
 
 from raftsim.base.errors import BAD_INPUT, Failure, failing
+from raftsim.base.worker_pool import processes
 from raftsim.bughunt.sweep.named_executors import BadExecutor, create_executor
-from raftsim.bughunt.sweep.process_pool import Inline, distribute_seeds, processes
+from raftsim.bughunt.sweep.process_pool import Inline, distribute_seeds
 from raftsim.bughunt.sweep.saved_state import BadState, SweepDirectory
 from raftsim.bughunt.sweep.seed_result import PASS, Result
 from raftsim.bughunt.sweep.subjects import Subject, Swarm

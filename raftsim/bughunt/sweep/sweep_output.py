@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from raftsim.bughunt.sweep.junit_xml import ERROR, FAILURE, SKIPPED, Case, document
 from raftsim.bughunt.sweep.seed_result import BLOCKED, FAILED, VACUOUS
 from raftsim.bughunt.sweep.subjects import Subject
 from raftsim.bughunt.sweep.tally import Tally
 from raftsim.report.sweep_result import SweepResult
+from raftsim.scenario.junit_xml import ERROR, FAILURE, SKIPPED, Case, document
 
 SCHEMA: Final = "raftsim.sweep/1"
 

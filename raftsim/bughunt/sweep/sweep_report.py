@@ -8,11 +8,11 @@ from functools import partial
 from pathlib import Path
 from typing import Final
 
+from raftsim.base.worker_pool import processes
 from raftsim.bughunt.plans.plan_file import PlanFile, plan_text
 from raftsim.bughunt.single_run.plan_run import run_plan_file
-from raftsim.bughunt.single_run.scenario_run import run_scenario
+from raftsim.bughunt.single_run.scenario_report import run_with_report
 from raftsim.bughunt.swarm.coverage import LABELS
-from raftsim.bughunt.sweep.process_pool import processes
 from raftsim.bughunt.sweep.subjects import EXCEPTION, ScenarioSubject, Swarm
 from raftsim.report.report_files import save_report, write_report
 from raftsim.report.report_model import Run
@@ -45,7 +45,7 @@ def _run_seed(subject: Swarm | ScenarioSubject, seed: int) -> Run:
 
 def _scenario_report(subject: ScenarioSubject, seed: int) -> Run:
     options = RunOptions(seed, mutant=subject.mutant, report="", flags=subject.flags)
-    run = run_scenario(parse(subject.text, subject.file), seed, options, lambda _: None).page
+    run = run_with_report(parse(subject.text, subject.file), seed, options, lambda _: None).page
     assert isinstance(run, Run)
     return run
 

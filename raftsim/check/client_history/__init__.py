@@ -7,6 +7,7 @@
 - `evidence.py` and `minimal_violation.py` explain a violation.
 - `client_guarantees.py` checks weaker guarantees that don't require a search.
 - `appends.py` checks histories of strings with an `append` operation.
+- `timed_requests.py` reduces histories to their timing, for summaries and reports.
 
 If no stage reaches a decision, the result is unknown. All limits are counts rather than timeouts, so the result is the
 same on every machine.

@@ -12,7 +12,6 @@ import click
 from raftsim.agent.config_values import parse_duration
 from raftsim.base.errors import BAD_INPUT, failing
 from raftsim.base.tiers import TIERS
-from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.go_style_options import closest, option
 from raftsim.local_cluster.errors import ClusterError
@@ -67,8 +66,9 @@ def check_mutant(id: str, argument: str = "-mutant") -> None:
     """Fail with a usage error unless the ID is empty or belongs to a known mutant. The error names `argument`."""
     if not id:
         return
-    if id not in CATALOGUE:
-        guess = closest(id, list(CATALOGUE))
+    ids = scenario_completion.mutant_ids()
+    if id not in ids:
+        guess = closest(id, ids)
         hint = f" (did you mean {guess}?)" if guess else ". Run 'raftsim mutants -list' to see the IDs."
         click.get_current_context().fail(f"{argument}: unknown mutant {id!r}{hint}")
 

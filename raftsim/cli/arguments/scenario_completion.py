@@ -6,7 +6,6 @@ from typing import Final
 
 import click
 
-from raftsim.bughunt.mutants.catalogue import CATALOGUE
 from raftsim.cli.arguments.shell_completion import starting_with
 from raftsim.scenario.library import groups, names
 
@@ -31,4 +30,10 @@ def subjects(ctx: click.Context, param: click.Parameter, incomplete: str) -> lis
 
 def mutants(_: click.Context, __: click.Parameter, incomplete: str) -> list[str]:
     """Complete mutant IDs."""
-    return starting_with(incomplete, CATALOGUE)
+    return starting_with(incomplete, mutant_ids())
+
+
+def mutant_ids() -> list[str]:
+    from raftsim.bughunt.mutants.catalogue import CATALOGUE  # noqa: PLC0415 - only for -mutant
+
+    return list(CATALOGUE)

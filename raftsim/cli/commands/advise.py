@@ -7,7 +7,7 @@ from typing import Any, Final
 from raftsim.agent.config_values import format_duration
 from raftsim.api_client.client import Client
 from raftsim.base.errors import BAD_INPUT, failing
-from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.base.worker_pool import processes
 from raftsim.cli.arguments.client_options import with_client
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.printing.fitted_table import Cell, fitted_table

@@ -9,7 +9,7 @@ import click
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.base.phrases import counted
-from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.base.worker_pool import processes
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.printing.fitted_table import Cell, fitted_table
 from raftsim.cli.printing.progress import Progress

@@ -14,8 +14,8 @@ from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.printing.results import result_line
 from raftsim.cli.printing.terminal import show
 from raftsim.scenario import record_replay
-from raftsim.scenario.language.load import is_swarm_plan
 from raftsim.scenario.language.problems import BadScenario
+from raftsim.scenario.language.swarm_plans import is_swarm_plan
 from raftsim.trace.file import TraceReader
 from raftsim.trace.sentences import event_line, printable
 from raftsim.trace.server_names import Names

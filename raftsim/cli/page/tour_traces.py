@@ -9,7 +9,6 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 from raftsim.base.data_files import bundled_directory
-from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, runner_in
 from raftsim.scenario.language.load import load
 from raftsim.scenario.library import DIRECTORY
 from raftsim.scenario.model.scenario_model import Scenario
@@ -44,6 +43,8 @@ def _mutant_runner(mutant: str) -> ScenarioRunner:
 
     The returned report still contains the violation.
     """
+    from raftsim.bughunt.mutants.run_with_mutant import MutatedPackage, runner_in  # noqa: PLC0415 - only for a mutant
+
     copy = MutatedPackage(mutant)  # This copy is never closed, so that no other run can reuse it.
 
     def run_twice(scenario: Scenario, seed: int, *args: Any, **kwargs: Any) -> Report:

@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from raftsim.base.phrases import counted
-from raftsim.bughunt.sweep.junit_xml import ERROR, FAILURE, Case, document
 from raftsim.bughunt.sweep.seed_result import FAILED, PASS, VACUOUS
 from raftsim.check.violation import Violation
 from raftsim.cli.printing.results import suggestion
@@ -20,6 +19,7 @@ from raftsim.grader.results.grading import GraderResult
 from raftsim.grader.results.next_steps import Missing, NextStep, next_step
 from raftsim.grader.results.recording import Recorded
 from raftsim.grader.simulating.run import ELECTIONS, REPLICATION
+from raftsim.scenario.junit_xml import ERROR, FAILURE, Case, document
 from raftsim.trace.sentences import printable
 
 # The part to suggest for an implementation that lacks something, with its name in the MIT lab.

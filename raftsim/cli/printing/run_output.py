@@ -6,7 +6,6 @@ from collections.abc import Sequence
 from typing import Final
 
 from raftsim.base.tiers import AGENT
-from raftsim.bughunt.plans.plan_file import PlanFile, describe
 from raftsim.cli.printing.results import label_style, result_line, suggestion
 from raftsim.cli.printing.terminal import Style, role_style, styled, wrapped
 from raftsim.scenario.language import INLINE_PREFIX
@@ -33,14 +32,6 @@ def heading(scenario: Scenario, seed: int, *, live: bool) -> str:
         mode = "virtual time"
     parts = (styled(scenario.name, Style.BOLD), title(scenario), f"(seed {seed}, {mode})")
     return wrapped("  ".join(filter(None, parts)))
-
-
-def plan_lines(saved: PlanFile, report: Report) -> list[str]:
-    """Return the heading of a swarm plan's run, and the steps that were due before it ended."""
-    plan = saved.plan
-    due = [Line(step.at_s, describe(step)) for step in plan.steps if step.at_s <= (report.virtual_s or 0)]
-    first = wrapped(f"{styled(saved.name, Style.BOLD)}  (seed {report.seed}, swarm plan for the {plan.tier} tier)")
-    return [first, *map(line_text, due)]
 
 
 def line_text(line: Line) -> str:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.base.worker_pool import processes
 from raftsim.check.violation import Violation
 from raftsim.grader.findings.sweep import Group
 from raftsim.grader.findings.symptoms import Observation, describe_symptom, observe

@@ -7,7 +7,8 @@ from contextlib import nullcontext, suppress
 from dataclasses import asdict, dataclass
 from typing import Any, Final, TextIO
 
-from raftsim.bughunt.sweep.process_pool import Inline, distribute_seeds, processes
+from raftsim.base.worker_pool import processes
+from raftsim.bughunt.sweep.process_pool import Inline, distribute_seeds
 from raftsim.bughunt.sweep.seed_result import PASS, VACUOUS, Result
 from raftsim.grader.invariants.rules import DESCRIPTIONS, LAB_CHECKS, Unchecked, unchecked
 from raftsim.grader.loading.contract import SNAPSHOT

@@ -7,7 +7,7 @@ from dataclasses import asdict
 from itertools import groupby
 from operator import itemgetter
 
-from raftsim.bughunt.single_run import scenario_run
+from raftsim.bughunt.single_run.scenario_report import run_with_report
 from raftsim.ops.plan.assessment import Assessment
 from raftsim.ops.plan.example_scenarios import Example, whole_plan
 from raftsim.ops.plan.outcomes import SAFE
@@ -48,9 +48,7 @@ def _whole(title: str, assessment: Assessment, example: Example) -> tuple[PlanRu
 
 def _run_example(example: Example) -> Run:
     scenario = parse(example.text, f"{example.name}.yaml")
-    run = scenario_run.run_scenario(
-        scenario, example.seed, RunOptions(example.seed, report="plan.html"), lambda _: None
-    ).page
+    run = run_with_report(scenario, example.seed, RunOptions(example.seed, report="plan.html"), lambda _: None).page
     assert isinstance(run, Run)
     return run
 

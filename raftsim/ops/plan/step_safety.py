@@ -7,7 +7,7 @@ from concurrent.futures import as_completed
 from dataclasses import dataclass
 from typing import Final, NamedTuple
 
-from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.base.worker_pool import processes
 from raftsim.ops.plan.downtime import Cause, Downtime, Failover, predict_downtime
 from raftsim.ops.plan.further_failures import ZONE, Failure
 from raftsim.ops.plan.plan import Plan, format_step

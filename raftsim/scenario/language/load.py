@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
@@ -18,6 +17,7 @@ from raftsim.scenario.language.python_scenario import program
 from raftsim.scenario.language.read_scenario import read_scenario
 from raftsim.scenario.language.read_steps import ATTEMPT_VERBS
 from raftsim.scenario.language.standard_verbs import standardize_verbs
+from raftsim.scenario.language.swarm_plans import is_swarm_plan
 from raftsim.scenario.language.vary import Choice, check_expansion, draw_values, extremes, read_choices, substitute
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.language.yaml_parser import compose
@@ -30,7 +30,6 @@ from raftsim.server.requests import Command, Query
 PROGRAM = ".py"
 MACHINE = "machine"
 MAX_BYTES = 256 << 10
-_PLAN_SCHEMA = re.compile(r"""^schema: *["']?raftsim\.swarm-plan/""", re.MULTILINE)
 
 
 def load(file: str) -> Scenario:
@@ -84,11 +83,6 @@ def text_of(file: str) -> str:
 def _encoding_problem(error: UnicodeDecodeError) -> Problem:
     valid_text = error.object[: error.start].decode(error.encoding).removeprefix("\N{BYTE ORDER MARK}")
     return Problem.after(valid_text, f"invalid {error.encoding.upper()}: {error.reason}. Save the file as UTF-8")
-
-
-def is_swarm_plan(text: str) -> bool:
-    """Return whether `text` is a plan for the swarm (bughunt/plans/plan_file.py) instead of a scenario."""
-    return _PLAN_SCHEMA.search(text) is not None
 
 
 @reader(

@@ -25,6 +25,7 @@ _ENTRIES: Final = (
 _EXCLUDED: Final = (  # These modules start processes or produce output that the web UI never requests.
     "ctypes",
     "raftsim.agent.replay_processes",
+    "raftsim.base.worker_pool",
     "raftsim.replicated.adapter",
     "raftsim.replicated.methods",
     "raftsim.local_cluster.cluster",
@@ -32,7 +33,7 @@ _EXCLUDED: Final = (  # These modules start processes or produce output that the
     "raftsim.cli.printing.go_template",
     "raftsim.cli.printing.go_structs",
     "raftsim.cli.printing.go_template_functions",
-    "raftsim.bughunt.sweep.many_scenarios",
+    "raftsim.cli.parallel_runs",
     "raftsim.bughunt.sweep.sweep_output",
     "raftsim.bughunt.sweep.process_pool",
     "raftsim.bughunt.sweep.named_executors",

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.bughunt.plans import plan_file
 from raftsim.bughunt.plans.plan_file import parse_plan, plan_text
 from raftsim.bughunt.single_run.plan_runner import swarm_of
 from raftsim.cli.main import main
+from raftsim.scenario.language import swarm_plans
 
 PLAN = """\
 schema: raftsim.swarm-plan/1
@@ -117,6 +117,6 @@ def test_json_reports_the_injected_faults_and_the_checked_operations(capsys):
 
 
 def test_size_limit(monkeypatch, capsys):
-    monkeypatch.setattr(plan_file, "MAX_PLAN_BYTES", 50)
+    monkeypatch.setattr(swarm_plans, "MAX_PLAN_BYTES", 50)
     assert main(["run", "plan.yaml"]) == 2
     assert "the plan is larger than" in capsys.readouterr().err

@@ -15,9 +15,10 @@ from pathlib import Path
 import pytest
 
 from raftsim.agent.process import ProcessId
-from raftsim.bughunt.sweep import process_pool
+from raftsim.base import worker_pool
+from raftsim.base.worker_pool import processes
 from raftsim.bughunt.sweep.named_executors import create_executor
-from raftsim.bughunt.sweep.process_pool import Inline, distribute_seeds, processes
+from raftsim.bughunt.sweep.process_pool import Inline, distribute_seeds
 from raftsim.bughunt.sweep.seed_result import FAILED
 from raftsim.bughunt.sweep.subjects import ScenarioSubject, Subject, Swarm
 from raftsim.bughunt.sweep.sweep_job import open_executor
@@ -104,7 +105,7 @@ def _plain(tally: Tally) -> object:
 def test_workers_exit_when_the_sweep_is_killed(method: str) -> None:
     """With `forkserver`, Python's default since 3.14, the workers aren't children of the sweep."""
     code = (
-        "import multiprocessing, os, time; from raftsim.bughunt.sweep.process_pool import processes\n"
+        "import multiprocessing, os, time; from raftsim.base.worker_pool import processes\n"
         f"multiprocessing.set_start_method({method!r})\n"
         "with processes(1) as pool:\n    print(pool.submit(os.getpid).result(), flush=True)\n    time.sleep(600)\n"
     )
@@ -137,8 +138,8 @@ def test_ctrl_c_kills_running_jobs() -> None:
 def test_windows_gets_no_more_workers_than_it_supports(monkeypatch: pytest.MonkeyPatch) -> None:
     counts = []
     monkeypatch.setattr("raftsim.base.system.IS_WINDOWS", True)
-    monkeypatch.setattr(process_pool, "_Processes", lambda count, **_: counts.append(count))
-    process_pool.processes(128)
+    monkeypatch.setattr(worker_pool, "WorkerPool", lambda count, **_: counts.append(count))
+    processes(128)
     assert counts == [61]
 
 

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from raftsim.bughunt.sweep.process_pool import BATCH, distribute_seeds, processes
+from raftsim.base.worker_pool import processes
+from raftsim.bughunt.sweep.process_pool import BATCH, distribute_seeds
 from raftsim.bughunt.sweep.subjects import Swarm
 from raftsim.cli.main import main
 from raftsim.grader.findings.stack_traces import Crash, read_crash, read_stacks

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import dataclass, field, replace
 
-from raftsim.report.report_model import Election, Span
 from raftsim.trace import events
 from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
+from raftsim.trace.timeline.model import Election, Span
 
 FOLLOWER = "follower"
 LEADER = "leader"

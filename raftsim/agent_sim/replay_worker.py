@@ -1,4 +1,4 @@
-"""The program that `replay_processes.py` starts. It replays histories until its input is closed."""
+"""The program that `agent/replay_processes.py` starts. It replays histories until its input is closed."""
 
 from __future__ import annotations
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator, Sequence
 
-from raftsim.bughunt.single_run.scenario_run import run_scenario
-from raftsim.bughunt.sweep.process_pool import processes
+from raftsim.base.worker_pool import processes
+from raftsim.cli.scenario_runs import run_with_options
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.run_options import RunOptions
@@ -29,4 +29,4 @@ def run_in_parallel(
 def _run_text(source: tuple[str, str], seed: int, options: RunOptions) -> tuple[Report, list[Line]]:
     """Run one scenario in a worker process. The worker gets the text because a Scenario can't be pickled."""
     lines: list[Line] = []
-    return run_scenario(parse(*source), seed, options, lines.append), lines
+    return run_with_options(parse(*source), seed, options, lines.append), lines

@@ -8,12 +8,12 @@ from dataclasses import replace
 from math import inf
 from typing import Final
 
-from raftsim.report.report_model import Span
 from raftsim.trace import events
 from raftsim.trace.active_faults import ActiveFaults, TracedFault
 from raftsim.trace.record import Record
 from raftsim.trace.sentences import WORDS, disk_text, phrase
 from raftsim.trace.server_names import Names
+from raftsim.trace.timeline.model import Span
 
 DOWN: Final = "down"
 PAUSED: Final = "frozen"

@@ -4,11 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from raftsim.report.client_waits import calls_by_client, longest_write_stall
-from raftsim.report.read_faults import Faults
-from raftsim.report.read_roles import LEADER, Roles
-from raftsim.report.report_model import Election, Span, Trace, Traffic
-from raftsim.report.story import summary
+from raftsim.check.client_history.timed_requests import calls_by_client
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.steps.run_report import Report
 from raftsim.server.status_types import ServerStatus
@@ -17,6 +13,11 @@ from raftsim.trace.event_json import plain
 from raftsim.trace.events import Event
 from raftsim.trace.record import Record
 from raftsim.trace.server_names import Names
+from raftsim.trace.timeline.downtime_summary import downtime_summary
+from raftsim.trace.timeline.model import Election, Span, Timeline
+from raftsim.trace.timeline.read_faults import Faults
+from raftsim.trace.timeline.read_roles import LEADER, Roles
+from raftsim.trace.timeline.write_stalls import longest_write_stall
 
 _SILENCE_S: Final = 2.0  # maximum time between a healthy follower's responses on a busy machine
 _RELEVANT_EVENTS: Final = frozenset(
@@ -82,16 +83,12 @@ class RunSummarizer:
         elections = self._roles.elections(Names({})) or tuple(
             Election(span.from_s, 0, span.server, span.from_s, (), ()) for span in leader_spans
         )
-        trace = Trace(
+        timeline = Timeline(
             servers=tuple(filter(None, self._servers)),
             end_s=self._now,
-            events=0,
             roles=(*self._roles.spans, *leader_spans),
             faults=tuple(self._faults.spans),
             elections=elections,
-            traffic=Traffic({}, {}, 0, 0, 0),
         )
-        text = summary(
-            trace, longest_write_stall(calls_by_client(report.histories), self._now), is_live=report.virtual_s is None
-        )
-        return text.replace("\N{NO-BREAK SPACE}", " ")
+        stall = longest_write_stall(calls_by_client(report.histories), self._now)
+        return downtime_summary(timeline, stall, is_live=report.virtual_s is None)

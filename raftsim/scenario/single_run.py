@@ -1,54 +1,36 @@
-"""Runs one scenario with the options of `raftsim run`: live or simulated, with a mutant, a trace, or a report."""
+"""Runs one scenario as `raftsim run` does: live or simulated, with a summary and an optional trace."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
-from dataclasses import replace
-from tempfile import TemporaryDirectory
 from typing import Any
 
 from raftsim.base.errors import BAD_INPUT, Failure
-from raftsim.bughunt.mutants import run_with_mutant
-from raftsim.bughunt.single_run.run_summary import RunSummarizer
-from raftsim.bughunt.single_run.scenario_report import build_report
 from raftsim.scenario.model.observed_state import ObservedState
 from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.record_replay import run_traced
 from raftsim.scenario.run_options import RunOptions
+from raftsim.scenario.run_summary import RunSummarizer
+from raftsim.scenario.runner import ScenarioRunner
 from raftsim.scenario.steps.run_context import Line, OnOutput, OnState
 from raftsim.scenario.steps.run_report import Report
 from raftsim.sim.server_config import Observer
 
 
 def run_scenario(
-    scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], on_state: OnState | None = None
+    scenario: Scenario,
+    seed: int,
+    options: RunOptions,
+    emit: Callable[[Line], None],
+    on_state: OnState | None,
+    runner: ScenarioRunner,
 ) -> Report:
     """Run a scenario once, calling `emit` with each line of output as soon as it's available.
 
-    If `options.report` is set, this also fills in `report.page`. For a simulated run, the page is built from a trace of
-    the run.
+    `runner` simulates the scenario, and must have `options.mutant` injected. The caller handles `options.report`.
     """
-    if options.report is None:
-        return _run_summarized(scenario, seed, options, emit, on_state)
-    lines: list[Line] = []
-
-    def record_line(line: Line) -> None:
-        lines.append(line)
-        emit(line)
-
-    with TemporaryDirectory(prefix="raftsim-") as directory:
-        if not (options.live or options.trace):
-            options = replace(options, trace=f"{directory}/trace.jsonl.gz")
-        report = _run_summarized(scenario, seed, options, record_line, on_state)
-        report.page = build_report(scenario, report, options, lines)
-    return report
-
-
-def _run_summarized(
-    scenario: Scenario, seed: int, options: RunOptions, emit: Callable[[Line], None], on_state: OnState | None
-) -> Report:
     summarizer = RunSummarizer()
-    report = _run_observed(scenario, seed, options, emit, on_state, summarizer)
+    report = _run_observed(scenario, seed, options, emit, on_state, runner, summarizer)
     report.story = summarizer.summarize(report)
     return report
 
@@ -59,6 +41,7 @@ def _run_observed(
     options: RunOptions,
     emit: Callable[[Line], None],
     on_state: OnState | None,
+    runner: ScenarioRunner,
     summarizer: RunSummarizer,
 ) -> Report:
     def observe_state(now_s: float, line: int, view: ObservedState) -> None:
@@ -70,7 +53,6 @@ def _run_observed(
         from raftsim.scenario.live_runner import run_live  # noqa: PLC0415 - needs processes, which browsers lack
 
         return run_live(scenario, seed, options.slack, emit, observe_state, options.until_s)
-    runner = run_with_mutant.mutant_runner(options.mutant)
 
     def run_with_summarizer(
         scenario: Scenario,

@@ -1,0 +1,5 @@
+"""When a cluster had leaders, faults, and stalled writes. Both the terminal's summary and the reports show this.
+
+- `model.py` defines the timeline, and `read_roles.py` and `read_faults.py` collect its parts from events.
+- `leader_gaps.py` and `write_stalls.py` find the downtime, and `downtime_summary.py` describes it in one sentence.
+"""
