@@ -5,7 +5,7 @@ different initial servers, it discards the plan. This is safe because the server
 or acknowledged anything, and its disk is equivalent to an empty one (see raft/disk_incarnation.py). Once there has been
 a leader, the log determines the membership and the bootstrap settings have no effect.
 
-docs/reference/configuration.md has a table of the cases.
+docs/reference/startup.md has a table of the cases.
 """
 
 from __future__ import annotations

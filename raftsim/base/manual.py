@@ -12,12 +12,12 @@ from pathlib import Path
 from typing import Final
 
 from raftsim.base.data_files import bundled_directory
-from raftsim.base.moved_topics import MOVED_TOPICS
+from raftsim.base.moved_topics import MOVED_SECTIONS, MOVED_TOPICS
 
 INDEX: Final = "README.md"
 _FIRST_GROUP: Final = "Start here:"
 _INDEX_ENTRY: Final = re.compile(r"- \[(?P<title>[^]]+)\]\((?P<path>[^)]+\.md)\)(?P<rest>.*)", re.DOTALL)
-_REHEARSAL: Final = re.compile(r"^## Rehearse it\n.*?^\$ raftsim run ([a-z0-9 -]*[a-z0-9])", re.MULTILINE | re.DOTALL)
+_REHEARSAL: Final = re.compile(r"^## Rehearse it\n.*?`raftsim run ([a-z0-9 -]*[a-z0-9])", re.MULTILINE | re.DOTALL)
 _HEADING: Final = re.compile(r"^(##+) (.*)\n", re.MULTILINE)
 _HIDDEN_BLOCK: Final = re.compile(r"^<!--.*?-->\n+", re.MULTILINE | re.DOTALL)
 
@@ -51,7 +51,10 @@ def current_reference(reference: str) -> tuple[str, str]:
     if "#" in MOVED_TOPICS.get(heading, ""):
         page, heading = heading, ""
     current_page, _, current_heading = MOVED_TOPICS.get(page, page).partition("#")
-    return current_page, heading or current_heading
+    heading = heading or current_heading
+    if moved := MOVED_SECTIONS.get(f"{current_page}#{_normalize(heading).replace(' ', '-')}"):
+        current_page, _, heading = moved.partition("#")
+    return current_page, heading
 
 
 def search(query: str) -> dict[str, str]:

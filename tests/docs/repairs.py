@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
-from textwrap import fill
+from collections.abc import Mapping
 
 from raftsim.ops.logs.diagnosis.advice import printable_repairs
 from raftsim.products.registry import PRODUCTS, REAL_PRODUCTS
@@ -26,7 +25,7 @@ def text(results: Mapping[str, Json]) -> str:
     """Return the expected text of the page, given the trials that have passed."""
     passed = _still_valid(results)
     introduction = PAGE.read_text().partition(_FIRST_GENERATED_HEADING)[0]
-    destructive, others = _untested(passed)
+    destructive = _untested_destructive(passed)
     lines = [
         _FIRST_GENERATED_HEADING,
         "",
@@ -39,10 +38,6 @@ def text(results: Mapping[str, Json]) -> str:
         "| Cause | Has an untested destructive step for |",
         "|---|---|",
         *(f"| `{cause}` | {', '.join(titles)} |" for cause, titles in sorted(destructive.items())),
-        "",
-        "## Other untested repairs",
-        "",
-        *_grouped_by_products(others),
     ]
     return introduction + "\n".join(lines) + "\n"
 
@@ -64,30 +59,19 @@ def _tested_row(case: Case, result: Json) -> str:
     return f"| {PRODUCTS[case.product].title} {result['version']} | `{case.cause}` | {state} | {steps} |"
 
 
-def _untested(passed: Mapping[Case, Json]) -> tuple[dict[str, list[str]], dict[str, list[str]]]:
-    """Return the products for each cause with an untested destructive step, and for each other untested cause."""
+def _untested_destructive(passed: Mapping[Case, Json]) -> dict[str, list[str]]:
+    """Return the products for each cause with an untested destructive step."""
     tested_steps = defaultdict(set)
     for case, result in passed.items():
         tested_steps[PRODUCTS[case.product].title, case.cause].update(result["steps"])
 
-    destructive, others = defaultdict(list), defaultdict(list)
+    destructive = defaultdict(list)
     for title, (product, distribution) in _TARGETS.items():
         for cause, steps in printable_repairs(product, distribution).items():
             tested = tested_steps[title, cause]
             if any(step.destructive and number not in tested for number, step in enumerate(steps, start=1)):
                 destructive[cause].append(title)
-            elif not tested:
-                others[cause].append(title)
-    return destructive, others
-
-
-def _grouped_by_products(titles_by_cause: Mapping[str, list[str]]) -> Iterator[str]:
-    causes_by_titles = defaultdict(list)
-    for cause, titles in sorted(titles_by_cause.items()):
-        causes_by_titles[tuple(titles)].append(f"`{cause}`")
-    for titles, causes in sorted(causes_by_titles.items(), key=lambda group: (-len(group[0]), group[0])):
-        label = "All products" if len(titles) == len(_TARGETS) else ", ".join(titles)
-        yield fill(f"- **{label}:** {', '.join(causes)}", 120, subsequent_indent="  ", break_on_hyphens=False)
+    return destructive
 
 
 if __name__ == "__main__":

@@ -73,7 +73,7 @@ def test_schema_defaults_match_settings_classes() -> None:
 
 def test_reloadable_keys_are_documented() -> None:
     page = PAGE.read_text()
-    section = page[page.index("## Reload") : page.index("## Initial servers")]
+    section = page[page.index("## Reload") : page.index("## Hostnames")]
     named = set(marked(section.partition("If any other key")[0]))
     live = {key for key, entry in config_schema.KEYS.items() if entry.live}
     assert {key for key in live if not key.startswith("tls.")} | {"tls", "tls.http", "tls.rpc"} == named

@@ -10,6 +10,9 @@ import pytest
 from tests.docs.pages import DOCS, PAGES, REPOSITORY, name_of
 
 MAX_COLUMNS = 120
+OTHER_PAGES = sorted(
+    page for pattern in ("*.md", "benchmarks/*.md", "tests/*/README.md") for page in REPOSITORY.glob(pattern)
+)
 
 
 def prose(page: Path) -> list[str]:
@@ -28,7 +31,7 @@ def anchors(page: Path) -> set[str]:
     return {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in titles}
 
 
-@pytest.mark.parametrize("page", [*PAGES, *sorted(REPOSITORY.glob("*.md"))], ids=lambda page: page.name)
+@pytest.mark.parametrize("page", [*PAGES, *OTHER_PAGES], ids=lambda page: page.name)
 def test_links(page: Path) -> None:
     for target in re.findall(r"\]\(([^)]+)\)", "\n".join(prose(page))):
         if target.startswith("https://"):

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from raftsim.base.manual import scenarios_of
+from raftsim.cli.main import main
 from tests.docs.pages import PAGES, REPOSITORY, blocks, is_live, name_of
 from tests.docs.play import differences, needs
 
@@ -21,12 +23,14 @@ NOTHING_TO_RUN = {
     "reference/http-api.md",
     "reference/interfaces.md",
     "reference/limits.md",
+    "reference/mixed-releases.md",
     "reference/operations.md",
     "reference/python-api.md",
     "reference/raft-checks.md",
     "reference/real-products.md",
     "reference/repairs.md",
     "reference/scenarios.md",
+    "reference/startup.md",
     "reference/test-fixtures.md",
     "benchmarks.md",
 }
@@ -58,6 +62,12 @@ def test_readme_examples(tmp_path: Path) -> None:
     page = tmp_path / "README.md"
     page.write_text(CLONE_SETTINGS + START_DEMO + (REPOSITORY / "README.md").read_text() + STOP_DEMO)
     play(page, tmp_path)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("page", [page for page in PAGES if scenarios_of(page)], ids=name_of)
+def test_rehearsal_passes(page: Path) -> None:
+    assert main(["run", *scenarios_of(page), "-seed=1"]) == 0
 
 
 def test_only_known_pages_have_nothing_to_run() -> None:

@@ -16,9 +16,12 @@ def test_page_is_current() -> None:
 
 
 @pytest.mark.parametrize("product", REAL_PRODUCTS)
-def test_page_lists_every_repair(product: str) -> None:
+def test_page_lists_every_destructive_repair(product: str) -> None:
     page = PAGE.read_text()
-    assert [cause for cause in printable_repairs(product) if f"`{cause}`" not in page] == []
+    causes = [cause for cause, steps in printable_repairs(product).items() if any(step.destructive for step in steps)]
+    assert causes
+    assert [cause for cause in causes if f"`{cause}`" not in page] == []
+    assert "Every other repair is untested" in page
 
 
 def test_repair_with_changed_commands_is_no_longer_tested() -> None:

@@ -75,7 +75,7 @@ def test_background() -> None:
 
 
 def test_settings() -> None:
-    section = TEXT.partition("### settings")[2].partition("### needs and optional")[0]
+    section = TEXT.partition("### settings")[2].partition("### network")[0]
     assert set(marked(section.partition("The available settings are")[2])) == set(SETTINGS)
 
 

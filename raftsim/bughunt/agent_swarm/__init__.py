@@ -15,4 +15,16 @@
 - `repair.py`: the state that the cluster must reach after the faults
 - `idle_clients.py`: clients that disappear without closing their connections
 - `oracle/`: the users, and the checks of what they observe
+
+A needless repair could hide a bug, so the operator follows these rules:
+
+- If a server lists another in `retry_join`, the operator adds it only if the operator may have removed it.
+- To apply new join settings, it only restarts servers that aren't members, or that lack the logs or addresses to elect
+  a leader.
+- It wipes a disk that the agent refuses, or that has another history, only if the plan may have caused that.
+- It uses `peers.json` only if the disks can't elect a leader, and the plan may have caused that. If no member has data
+  left, it starts an empty cluster instead.
+
+In the closing bootstrap, one server often starts late, but never the only server in `retry_join`. The others would have
+to wait for their next attempt to find it.
 """

@@ -15,7 +15,7 @@ from raftsim.sim.disk import DiskModel
 from raftsim.sim.keyed_random import SLOT_S
 from raftsim.storm.setup_generator import SLOTS_S
 
-# How the servers find each other (see "Initial servers" in docs/reference/configuration.md)
+# How the servers find each other (see "Initial servers" in docs/reference/startup.md)
 RETRY_JOIN: Final = "retry_join"  # bootstrap_expect, and every server in retry_join
 SERF: Final = "serf"  # the same through the Serf ports, as in Nomad
 SEED: Final = "seed"  # bootstrap_expect, and one server in retry_join

@@ -16,4 +16,15 @@
 - `divergent_logs.py`: a deposed leader that returns with conflicting entries
 - `client_requests.py`: the requests that the other modules share
 - `coverage.py`: counts the rare events in a run
+
+A third of the seeds use the default protocol settings. The additional faults appear in about these shares of the runs:
+
+- Up to half: a failover on a network whose one-way delay is up to a quarter of the election timeout
+- Up to a third each: locks, autopilot, and a follower that fetches 80 to 600 kB over a slow link
+- A quarter each: restores, and leases with frequent membership changes and disk losses
+- Up to a fifth: data from an earlier cluster
+- 15%: a bandwidth limit on every link
+- Every run that repairs all servers: a follower that rejects all entries. Half of them also have divergent logs.
+
+Seeds use time slots of 1, 20, or 250 ms, so that the swarm tests both single losses and bursts.
 """

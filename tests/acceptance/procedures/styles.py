@@ -1,4 +1,4 @@
-"""The ways to bootstrap a cluster, from the "Initial servers" table in docs/reference/configuration.md."""
+"""The ways to bootstrap a cluster, from the "Initial servers" table in docs/reference/startup.md."""
 
 from __future__ import annotations
 

@@ -9,13 +9,15 @@ import pytest
 
 import raftsim
 from raftsim.base import manual
-from raftsim.base.moved_topics import MOVED_TOPICS
+from raftsim.base.moved_topics import MOVED_SECTIONS, MOVED_TOPICS
 from raftsim.cli.command_tree import OVERVIEW
 from raftsim.cli.main import main
 from raftsim.cli.printing import markdown_text
 from raftsim.scenario.library import names
 
 TOPICS = manual.topics()
+# Each entry is a page, followed by the anchors of its sections.
+RELEASED_PAGES = re.split(r"\n(?=\S)", Path(__file__).with_name("guide_topics_0.4.0.txt").read_text(encoding="utf-8"))
 OLD_TOPICS = """
     a-lost-management-token add-and-replace-servers back-up-and-restore benchmarks break-a-cluster-from-the-page
     check-a-maintenance choose-election-timeouts commands compatibility configuration elect-a-worker explore-every-run
@@ -164,6 +166,9 @@ def test_search_terms_open_the_matching_page(words: str, title: str, capsys: pyt
         ("what-is-durable-when#every-way-a-disk-can-fail", "Every way a disk can fail"),
         ("elect-a-worker", "Elect a worker"),
         ("report-data", "Report data"),
+        ("http-api#members", "Raft operator API"),
+        ("http-api#Server status", "Server status"),
+        ("configuration#histories", "Histories"),
     ],
 )
 def test_link_from_an_old_release_opens_the_moved_section(words, title, capsys) -> None:
@@ -177,6 +182,16 @@ def test_multiple_matches_are_listed(capsys: pytest.CaptureFixture[str]) -> None
 @pytest.mark.parametrize("topic", OLD_TOPICS.split())
 def test_topics_from_old_releases_open_a_single_page(topic: str) -> None:
     assert len(manual.search(topic)) == 1
+
+
+@pytest.mark.parametrize("entry", RELEASED_PAGES, ids=lambda entry: entry.split()[0])
+def test_every_released_page_and_section_is_still_found(entry: str) -> None:
+    topic, *anchors = entry.split()
+    assert len(manual.search(topic)) == 1
+    for anchor in anchors:
+        page, heading = manual.current_reference(f"{topic}#{anchor}")
+        text = manual.visible_text(TOPICS[page])
+        assert not heading or manual.section(text, heading), f"add {topic}#{anchor} to MOVED_SECTIONS"
 
 
 def test_single_section_is_shown(capsys: pytest.CaptureFixture[str]) -> None:
@@ -221,7 +236,7 @@ def test_hidden_setup_is_not_shown(capsys: pytest.CaptureFixture[str]) -> None:
     assert not re.search(r"<!--|-->|wait_for_catch_up|node wipe \$name", capsys.readouterr().out)
 
 
-@pytest.mark.parametrize(("old_name", "reference"), MOVED_TOPICS.items())
+@pytest.mark.parametrize(("old_name", "reference"), (MOVED_TOPICS | MOVED_SECTIONS).items())
 def test_every_moved_topic_points_to_an_existing_section(old_name: str, reference: str) -> None:
     page, _, heading = reference.partition("#")
     assert list(manual.search(old_name)) == [page]
