@@ -13,4 +13,19 @@
 - `recorder.py`: a run's events, output, and digest
 - `traced_events.py`: adapts the events for traces
 - `replay_worker.py`: a separate program that replays a custom state machine for `sim/hash_seed_check.py`
+
+Each agent and each client is a process: an event loop with its own address, clock, and entropy. Pausing or killing a
+process means not running its loop, so a kill runs no cleanup. No raftsim module is patched. An agent gets its simulated
+parts in these ways:
+
+- Configuration and data files: the `files` argument
+- Disk threads, the CPU clock, and memory gauges: `Runtime` in `agent/runtime.py`
+- DNS: the resolver's `lookup` argument
+- Output, logs, and exit: the arguments of `Runner` in `agent/main.py`
+- Signals and background work: its event loop
+- Sockets, clocks, and entropy: the standard library, for which `virtual/` stands in
+
+An exception that escapes in any process fails the run. The digest covers every byte sent and every line of output, so
+it can differ between platforms and between versions of Python or aiohttp. Latencies and election timeouts come from
+`sim/keyed_random.py`.
 """

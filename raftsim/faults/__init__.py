@@ -8,4 +8,12 @@
 - `partition_shapes.py`: the links that each kind of partition cuts
 
 ARCHITECTURE.md explains how to add a fault.
+
+A fault is a frozen dataclass with its name, aliases, parameters, and precondition, and the code that injects and clears
+it. It acts through primitives, which are the methods of a small protocol. `Simulation`, `World`, `AgentWorld`,
+`LocalFaults`, and `LiveFaults` implement them. `scenario/model/effect_monitor.py` checks that a fault took effect.
+
+A fault that only one tool can inject, such as those in `grader/simulating/host_faults.py`, stays with that tool and out
+of the catalog. `hold`, `readdress`, and `peers_json` are ordinary steps, because a script drives them and they have
+nothing to clear.
 """

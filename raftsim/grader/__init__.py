@@ -12,4 +12,7 @@ Each package imports only the packages before it in this list.
 - `findings/`: runs every seed instead, and reports each distinct failure
 
 `templates/` has the starter files that `raftsim test -new` writes.
+
+The grader's plans are typed, and count time in election timeouts. `results/plan_conversion.py` converts them for the
+swarm's shrinker. `simulating/draws.py` and the Go adapters key their draws by time.
 """

@@ -8,6 +8,10 @@ when a class is first used.
 - `values.py` converts between typed values and plain data.
 - `snapshot_format.py` splits a state into records, and `capture.py` copies them before the state changes.
 - `examples.py` derives arguments from type hints.
+
+A server only knows the `Machine` protocol. `machine/plain_class.py` lets other code apply the adapter without importing
+it, or msgspec. The adapter can't copy a mutable state quickly, so it does that in slices while `prepare_to_apply` holds
+back the next command. In simulation, `sim/reference_machine.py` compares each server with a copy that never restarts.
 """
 
 from raftsim.replicated.calls import Call

@@ -7,4 +7,7 @@
 - `change_history.py`: when each membership change started, and whether its leader abandoned it
 - `confirmations.py`: which voters replied to the leader after a membership change was requested
 - `cluster_queries.py`: read-only queries about a simulated cluster
+
+`testing/storms.py` expresses the rounds as scenario steps, so that a property test's failure shrinks, prints, and
+replays like any other.
 """

@@ -12,4 +12,7 @@
 - `recent_events.py` and `simulation_buffer.py` retain the last few minutes of a running cluster for the web UI.
 - `timeline/` finds a run's roles, faults, and downtime.
 - `export/` converts traces for other tools.
+
+Traces have no event for a whole membership change. `membership_changes.py` and `web/static/run/membership_changes.js`
+derive it from requests, configurations, and commits, and describe it with the templates in `membership_words.py`.
 """

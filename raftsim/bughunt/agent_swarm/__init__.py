@@ -27,4 +27,7 @@ A needless repair could hide a bug, so the operator follows these rules:
 
 In the closing bootstrap, one server often starts late, but never the only server in `retry_join`. The others would have
 to wait for their next attempt to find it.
+
+A procedure only changes the intended cluster in `deployment.py`, and `cluster_operator.py` works toward it. Any
+procedure can therefore be abandoned or deleted.
 """
