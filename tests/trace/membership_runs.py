@@ -22,6 +22,7 @@ _STEPS = {
         "isolate: n2",
     ],
     "inherited": [_STALL, _START_REMOVAL, "run: 200ms", "crash: n2", "disk: {node: n3, repair: true}", "restart: n2"],
+    "returned": ["{attempt: {transfer: n3}, wait: false}", "{remove: n1, via: n3}"],  # n3 forwards it, and then leads.
     "joint": ["change: {n1: remove, n3: non-voter}"],
     "added": ["join: 1"],
 }

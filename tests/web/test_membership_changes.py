@@ -24,6 +24,7 @@ pytestmark = pytest.mark.integration
         ("committed", "Committed", "200 OK", ["n2 n3"]),
         ("leader", "Committed", "200 OK", ["n1 n3"]),
         ("inherited", "Committed", "No response", ["n2 n3"]),
+        ("returned", "Committed", "200 OK", ["n2 n3"]),
         ("refused", "Refused", "500 error", []),
         ("rolled back", "Rolled back", "500 error", ["n2", "n1 n2"]),
         ("discarded", "Discarded", "500 error", ["n2", ""]),

@@ -198,9 +198,14 @@ export class MembershipChanges {
           (asked === op || (asked === "non-voter" && (op === "add" || op === "demote"))),
       );
     const waiting = [...this.#open.values()].filter(
-      ({ request, entries }) => request?.handler === leader && !entries.length,
+      (change) => !change.entries.length && steps.every((step) => asksFor(change, step)),
     );
-    return waiting.find((change) => steps.every((step) => asksFor(change, step))) ?? { steps, seqs: [], entries: [] };
+    // A server whose forwarded request was refused handles it itself if it becomes the leader.
+    const change =
+      waiting.find(({ request }) => request?.handler === leader) ??
+      waiting.find(({ request }) => request?.node === leader);
+    if (change?.request) change.request.handler = leader;
+    return change ?? { steps, seqs: [], entries: [] };
   }
 
   /**
