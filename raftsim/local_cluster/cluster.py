@@ -521,7 +521,11 @@ class LocalCluster:
 
 def is_temporary(directory: Path) -> bool:
     """Return whether the cluster belongs to a demo or a drill, which may have been killed."""
-    return (directory / "owner").exists()
+    if not (directory / "owner").exists():
+        return False
+    # Before 0.5.0, `cluster start` left the file in place when it took over from a killed owner.
+    starts = [action.node for action in action_log.read(directory) if action.what == action_log.START]
+    return owner_of(directory) is not None or len(starts) == len(set(starts))
 
 
 def owner_command(directory: Path) -> str:

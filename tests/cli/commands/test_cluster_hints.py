@@ -5,11 +5,13 @@ import shlex
 import shutil
 import signal
 import socket
+from contextlib import suppress
 
 import pytest
 
-from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster import LocalCluster, remove_abandoned
 from raftsim.local_cluster.cluster_spec import ClusterSpec
+from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
 from tests import forked
 from tests.agent.processes import free_base_ports, raftsim, run_to_exit, running, wait_until
@@ -176,3 +178,14 @@ def test_recovery_without_any_data():
     assert "Stop and start the cluster" in error_of("recover")
     ok("stop")
     ok("start")
+
+
+@pytest.mark.parametrize("starts", [1, 2])
+def test_demo_that_an_older_release_started_again_is_kept(starts):
+    directory = cluster_dir("demo-1")
+    LocalCluster.create(directory, ClusterSpec(1, *free_base_ports(1)))
+    (directory / "owner").write_text("1 0 00000000-0000-0000-0000-000000000000\n")
+    (directory / "doings.jsonl").write_text('{"time": 1, "what": "start", "node": "n1"}\n' * starts)
+    with suppress(ClusterError):
+        remove_abandoned(directory)
+    assert directory.exists() == (starts == 2)
