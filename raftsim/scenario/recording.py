@@ -32,6 +32,10 @@ class Recording:
         if failed:
             self._replayable = min(self._replayable, len(self._steps))
 
+    def allow_faults_without_effect(self) -> None:
+        """Let the saved scenario pass even if a fault has no effect, as random faults often do."""
+        self._head = {**self._head, "require_effects": False}
+
     def text(self, directory: Path, comment: Iterable[str]) -> str:
         """Return the text of a scenario file in `directory`. Raises ValueError if a file can't express the run."""
         if not 0 < len(self._steps) <= MAX_STEPS:

@@ -86,6 +86,7 @@ async def run_in_context(
         if (
             end.verdict == VIOLATED
             and end.failed_check in {EXPECTATION, LIVENESS}
+            and scenario.requires_effects
             and (ineffective := _ineffective_faults(context))
         ):
             # The expectation failed only because an injected fault had no effect.

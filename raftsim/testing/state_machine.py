@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import lru_cache
-from inspect import iscoroutinefunction, isgeneratorfunction
+from inspect import iscoroutinefunction, isfunction, isgeneratorfunction
 from itertools import compress
 from pathlib import Path
 from typing import ClassVar, Final, Unpack
@@ -53,7 +53,7 @@ from raftsim.testing.varied_setup import can_vary, varied_head
 _KEYS: Final = st.sampled_from(KEYS)
 _SERVER_NUMBERS: Final = st.integers(0, 8)
 _BUILT_IN_STEPS: Final = 18
-_STORMS: Final = 5  # The limit for one example, which must stay short enough to be saved as a scenario.
+_STORM_STEPS: Final = 160  # The limit for one example, which should stay short enough to be saved as a scenario.
 _FINAL_CHECKS: Final = "teardown", "the final checks"
 
 
@@ -61,15 +61,16 @@ _FINAL_CHECKS: Final = "teardown", "the final checks"
 def _clusters(draw: st.DrawFn, /) -> TestedCluster:
     test: ClusterStateMachine = draw(st.runner())
     choices = draw(cluster_choices(type(test).nodes))
-    return test.cluster_for(**choices, variant=draw(st.integers(0, 1000)) if _is_varied(type(test)) else 0)
+    # Small batches and chunks would take too long with the amount of data that a test's own code may write.
+    has_variants = _is_varied(type(test)) and not _has_own_data(type(test))
+    return test.cluster_for(**choices, variant=draw(st.integers(0, 1000)) if has_variants else 0)
 
 
 @st.composite
 def _storms(draw: st.DrawFn, /) -> list[Step]:
     test: ClusterStateMachine = draw(st.runner())
-    if test._storm_count >= _STORMS:
-        return []
-    steps = generate_storm(draw(st.integers(0, 2**20)), test._storm_scope())
+    room = (_STORM_STEPS // 2 if _has_own_data(type(test)) else _STORM_STEPS) - test._storm_step_count
+    steps = generate_storm(draw(st.integers(0, 2**20)), test._storm_scope())[:room]
     # The shrinker deletes a step by setting its byte to zero. One draw costs much less than one for each step.
     kept = draw(st.binary(min_size=len(steps), max_size=len(steps)))
     return list(compress(steps, kept))
@@ -140,7 +141,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
         if callable(new_machine := type(self).machine):
             require_methods(new_machine())
         self._write_count = 0
-        self._storm_count = 0
+        self._storm_step_count = 0
         self._outer_error = sys.exception()  # The test itself may be running in an `except` block.
         observe_rules(self, _running)
         self._later_initializers = LaterInitializers(self, "start_cluster")
@@ -179,7 +180,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
     @rule(steps=_storms())
     def inject_storm(self, steps: list[Step]) -> None:
         """Inject several faults while requests are in flight. Overriding `inject_fault` also turns this off."""
-        self._storm_count += 1
+        self._storm_step_count += len(steps)
         self.cluster._run_storm(steps)
 
     def _storm_scope(self) -> StormScope:
@@ -188,7 +189,7 @@ class ClusterStateMachine(RuleBasedStateMachine):
             self.cluster.configuration(),
             scenario.cluster.settings,
             scenario.disks.model.form if scenario.tier == PROTOCOL else BYTES,
-            prefix=f"s{self._storm_count}.",
+            prefix=f"s{self._storm_step_count}.",
             may_write=not scenario.has_custom_machine and self._has_built_in("write_variable"),
             may_read=not scenario.has_custom_machine and self._has_built_in("read_variable"),
             may_change_members=self._has_built_in("change_membership"),
@@ -259,6 +260,8 @@ class ClusterStateMachine(RuleBasedStateMachine):
         """Save this example. Hypothesis runs the smallest one last, so it replaces the others."""
         path = Path(self.failure_directory) / f"{type(self).__name__}.yaml"
         command = f"raftsim run {shlex.quote(str(path))} -seed={self.cluster.seed}{mutant_flag(self.mutant)}"
+        assert self.cluster._recording is not None
+        self.cluster._recording.allow_faults_without_effect()
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
             self.cluster.save_scenario(path, f"To replay: {command}")
@@ -282,6 +285,12 @@ def _has_storms(test: type[ClusterStateMachine]) -> bool:
 
 def _is_varied(test: type[ClusterStateMachine]) -> bool:
     return _has_storms(test) and can_vary(_head_of(test))
+
+
+def _has_own_data(test: type[ClusterStateMachine]) -> bool:
+    """Return whether the test has a state machine, or any method that could write."""
+    own_classes = set(test.__mro__) - set(ClusterStateMachine.__mro__)
+    return bool(test.machine) or any(isfunction(value) for own in own_classes for value in vars(own).values())
 
 
 def _step_count(test: type[ClusterStateMachine], inherited: int) -> int:

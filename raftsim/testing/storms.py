@@ -32,8 +32,9 @@ _MOMENTS: Final = (0.001, 0.003, 0.007)  # within a request's round trips
 _GAPS: Final = (*_MOMENTS, 0.02, 0.2, 1.1)
 _FAILOVER: Final = 2.1
 _CLOCK_DRIFT: Final = 0.5
-# A few messages arrive in a later term, and many arrive twice.
-_STRAGGLERS: Final = {"delay": {"long_tail": ["0.006x", "3x"]}, "duplicate": 0.3}
+_DUPLICATES: Final = {"duplicate": 0.3}
+# No repair speeds up a message that's in flight, so its delay must be far below a request's time limit.
+_LONGEST_DELAY_S: Final = 1.0
 _CHANGES: Final = {VOTER: "promote", LEARNER: "demote", REMOVE: "remove"}
 _REPAIR: Final[list[Step]] = [{"heal": "all"}, {"resume": "all"}, {"restart": "all"}]
 
@@ -76,8 +77,7 @@ class _Storm:
             self._steps += _REPAIR
             self._regrow()
         if self._chance(0.4):
-            network = rng.choice([network_section(setup.network), _STRAGGLERS])
-            self._add(link={"from": list(self._names), "to": list(self._names), **network})
+            self._degrade_links(rng.choice([network_section(setup.network), _DUPLICATES]))
         if self._chance(0.25):
             self._diverge_logs()
             return self._steps
@@ -139,6 +139,13 @@ class _Storm:
                 self._change({peer: REMOVE})
             case "change":
                 self._change(arguments["changes"])
+
+    def _degrade_links(self, network: Mapping[str, Any]) -> None:
+        everyone = list(self._names)
+        self._add(link={"from": everyone, "to": everyone, **network})
+        if self._chance(0.5):  # One server's messages may arrive in a later term.
+            longest = duration(round(min(_FAILOVER * self._timeout_s, _LONGEST_DELAY_S), 6))
+            self._add(link={"from": self._server(), "to": everyone, "delay": ["0.001x", longest]})
 
     def _diverge_logs(self) -> None:
         """Write on both sides of a partition around the leader, and then let the two logs meet."""

@@ -1,10 +1,13 @@
 """A property test's storms find bugs, and stay out of the way of the test's own rules."""
 
+from random import Random
+
 import pytest
 from hypothesis import Phase, settings
 from hypothesis.stateful import rule, run_state_machine_as_test
 
-from raftsim.faults.kinds.links import ClogLinks
+from raftsim.cli.main import main
+from raftsim.faults.kinds.links import ClogLinks, LinkChange
 from raftsim.scenario import Cluster
 from raftsim.storm.fault_menu import DRAWN_FAULTS
 from raftsim.testing import ClusterSettings, ClusterStateMachine
@@ -190,3 +193,52 @@ def test_attempts_can_overlap_delete_and_transfer():
         assert (cluster.value("a"), cluster.value("b")) == (None, "2")
         assert cluster.leader not in (None, old)
         cluster.verify()
+
+
+def test_no_delay_outlasts_a_request_after_the_repair():
+    links = [step["link"] for step in steps_of(started()) if "delay" in step.get("link", {})]
+    state = started()
+    state.inject_storm([{"link": link} for link in {str(link["delay"]): link for link in links}.values()])
+    rng = Random(0)
+    changes = [row.fault.properties() for row in state.cluster._context.fault_table.of(LinkChange)]
+    delays = [change["delay"] for change in changes if "delay" in change]
+    assert 0.5 < max(delay.draw(rng) for delay in delays for _ in range(2000)) <= 1
+
+
+@pytest.mark.hypothesis
+def test_own_data_gets_the_default_limits_and_room_in_the_saved_scenario():
+    totals = []
+
+    class Orders(ClusterStateMachine):
+        @rule()
+        def place_order(self):
+            self.cluster.write("order", "1")
+
+        def check_final_state(self):
+            assert "variant" not in repr(self.cluster)
+            totals.append(self._storm_step_count)
+
+    search(Orders, 6)
+    assert 0 < max(totals) <= 80
+
+
+def test_saved_example_passes_although_a_fault_had_no_effect(tmp_path):
+    state = started()
+    state.inject_storm([{"heal": "all"}, {"isolate": "leader"}])
+    state.recover()
+    state._save()
+    assert main(["run", str(tmp_path / "Subject.yaml"), "-seed=0"]) == 0
+
+
+def test_single_server_skips_faults_on_followers():
+    state = OnFiles()
+    state.start_cluster(state.cluster_for(seed=0, nodes=1, snapshot_threshold=3))
+    assert not state.cluster.try_step({"crash": "follower:2"})
+
+
+@pytest.mark.hypothesis
+def test_class_without_methods_gets_variants(monkeypatch):
+    clusters = []
+    monkeypatch.setattr(ClusterStateMachine, "set_up", lambda self: clusters.append(repr(self.cluster)))
+    search(OnFiles, 5)
+    assert any("variant" in cluster for cluster in clusters)

@@ -13,7 +13,9 @@ from raftsim.scenario.language.yaml_output import ORDER, Document, Step, duratio
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 CONFIG_KEYS: Final = tuple(
-    key for key in ORDER if key not in ("name", "about", "violates", "machine", "tier", "steps", "expect")
+    key
+    for key in ORDER
+    if key not in ("name", "about", "violates", "require_effects", "machine", "tier", "steps", "expect")
 )
 _FAULT_COUNTS: Final = [
     parameter.key

@@ -142,6 +142,7 @@ class Head(TypedDict, total=False):
     about: str
     paper: str
     violates: str
+    require_effects: bool
     tier: Tier
     cluster: ClusterSection
     settings: _Settings

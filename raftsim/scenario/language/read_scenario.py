@@ -51,6 +51,7 @@ _OPTIONAL: Final = (
 KEYS: Final[dict[str, Schema]] = {
     "name": {"type": "string", "pattern": f"^{NAME.pattern}$"},
     **dict.fromkeys(("about", "paper", "violates"), schemas.TEXT),
+    "require_effects": schemas.BOOLEAN,
     "vary": schemas.map_of(object_with(CHOICE_KEYS)),
     "machine": schemas.TEXT,
     "tier": schemas.enum_of(TIERS),
@@ -115,6 +116,7 @@ def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], No
         machine=machine,
         needs=block.get("needs", lambda field: tuple(map(Need, _choices(field, _NEEDS))), ()),
         optional=block.get("optional", lambda field: _choices(field, _OPTIONAL), ()),
+        requires_effects=block.get("require_effects", Field.boolean, default=True),
         tier=block.get("tier", _tier, PROTOCOL),
     )
 

@@ -54,6 +54,7 @@ class Scenario:
     needs: tuple[Need, ...] = ()  # what a real product must do (see live/premises.py)
     optional: tuple[str, ...] = ()  # the settings that a real product may ignore
     tier: Tier = PROTOCOL  # only applies in virtual time
+    requires_effects: bool = True  # whether a fault that has no effect makes the run vacuous
 
     @property
     def has_custom_machine(self) -> bool:

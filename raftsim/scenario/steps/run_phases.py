@@ -77,6 +77,8 @@ async def finish(context: RunContext, scenario: Scenario) -> None:
     context.report.line = 0
     check_requests(context)
     context.effects.finish(context.effects.watches)
+    if not scenario.requires_effects:
+        context.vacuous.clear()
     for name, results in context.server_groups.history.client_results.items():
         if not results.acked(0.0):
             context.vacuous.append(f"clients {name}: no operation was ever acknowledged")
