@@ -1,4 +1,4 @@
-"""The processes that replay a custom state machine's commands with other hash seeds (sim/hash_seed_check.py).
+"""The processes that replay a state machine's commands with other hash seeds and clocks (sim/hash_seed_check.py).
 
 They're kept until another module's state machine is replayed, because a property test replays every example.
 """
@@ -19,14 +19,16 @@ from raftsim.machine.user_errors import CannotReplay
 
 # Two random seeds would order half of all pairs alike. These disagree on common names, such as "a", "b", and "c".
 _HASH_SEEDS: Final = (8, 38)
+# In 2001 and 2037. They differ in every unit, so even a command that only reads the year or the weekday differs.
+_UNIX_TIMES: Final = (981_173_106, 2_139_324_521)
 _IN_WORKER: Final = "_RAFTSIM_REPLAY_WORKER"
 
 
 class _Worker:
-    def __init__(self, hash_seed: int) -> None:
+    def __init__(self, hash_seed: int, unix_time: int) -> None:
         environment = {"PYTHONHASHSEED": str(hash_seed), "PYTHONPATH": os.pathsep.join(sys.path), _IN_WORKER: "1"}
         self._process = subprocess.Popen(
-            [sys.executable, "-P", "-m", "raftsim.agent_sim.replay_worker"],
+            [sys.executable, "-P", "-m", "raftsim.agent_sim.replay_worker", str(unix_time)],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.DEVNULL,
@@ -75,7 +77,7 @@ class _Workers:
         if self._owner != (os.getpid(), source):
             self.close()
             self._owner = os.getpid(), source
-            self._workers.extend(map(_Worker, _HASH_SEEDS))
+            self._workers.extend(map(_Worker, _HASH_SEEDS, _UNIX_TIMES))
         for worker in self._workers:
             worker.send(request)
         return [worker.receive() for worker in self._workers]

@@ -5,11 +5,13 @@ from __future__ import annotations
 import faulthandler
 import importlib
 import os
+import sys
 from typing import Final
 
 import msgpack
 
 from raftsim.agent.import_state_machine import import_state_machine, with_sessions
+from raftsim.agent_sim.replay_clock import ReplayClock
 from raftsim.machine.base import Machine
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
 from raftsim.sim.hash_seed_check import replay
@@ -18,12 +20,15 @@ _TIMEOUT_S: Final = 120
 
 
 def main() -> None:
+    clock = ReplayClock(int(sys.argv[1]))
+    clock.install()
     with open(os.dup(0), "rb", buffering=0) as requests, open(os.dup(1), "wb") as responses:
         null = os.open(os.devnull, os.O_RDWR)  # The user's code may print.
         os.dup2(null, 0)
         os.dup2(null, 1)
         for name, module, history in msgpack.Unpacker(requests, max_buffer_size=0):
             faulthandler.dump_traceback_later(_TIMEOUT_S, exit=True)
+            clock.reset()
             response: object
             try:
                 response = replay(_create(name, module), history)

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import json
+from collections import deque
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import fields, is_dataclass
 from functools import partial
 from typing import Any, Final
 
@@ -34,6 +36,22 @@ def state_difference(machine: Machine, actual: bytes, expected: bytes) -> str:
     offset = next((offset for offset in range(shared) if actual[offset] != expected[offset]), shared)
     excerpt = slice(max(0, offset - _CONTEXT_BYTES), offset + _CONTEXT_BYTES)
     return f"the snapshot near byte {offset} is {actual[excerpt]!r} instead of {expected[excerpt]!r}"
+
+
+def type_difference(path: str, restored: Any, original: Any) -> str:
+    """Describe the first value that a snapshot converted to another type, or return ""."""
+    if type(restored) is not type(original):
+        return f"{path} has the type {type(original).__name__}, but it's restored as {type(restored).__name__}"
+    if is_dataclass(original):
+        names = [field.name for field in fields(original)]
+        parts = [(f"{path}.{name}", getattr(restored, name), getattr(original, name)) for name in names]
+    elif isinstance(original, dict):
+        parts = [(f"{path}[{_shortened(key)}]", restored.get(key, item), item) for key, item in original.items()]
+    elif isinstance(original, list | tuple | deque):
+        parts = [(f"{path}[{index}]", *pair) for index, pair in enumerate(zip(restored, original, strict=False))]
+    else:
+        return ""
+    return next(filter(None, (type_difference(*part) for part in parts)), "")
 
 
 def result_text(machine: Machine, result: object) -> str:

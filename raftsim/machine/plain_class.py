@@ -28,8 +28,8 @@ class Adapter(Protocol):
     def state(self) -> object:
         """The current instance of the user's class."""
 
-    def locate(self, request: bytes | tuple[Any, ...]) -> str:
-        """Return the name and location of the method that a request calls, or "" if there's none."""
+    def show_call(self, request: bytes | tuple[Any, ...]) -> str:
+        """Format a request with the location of its method. Returns "" if the request isn't a call."""
 
     def is_rejection(self, result: object) -> bool:
         """Return whether a result stands for a declared exception."""

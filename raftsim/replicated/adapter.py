@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any
+from typing import Any, Final
 
 from raftsim.machine.base import InvalidRequest, Slices, run_to_completion
 from raftsim.machine.user_errors import USER_ERRORS, describe_error
@@ -14,6 +14,8 @@ from raftsim.replicated.methods import QUERY, Method
 from raftsim.replicated.schema import methods_of
 from raftsim.replicated.snapshot_format import SnapshotReader
 from raftsim.replicated.values import codec_of, to_plain
+
+_SHOWN_BYTES: Final = 200
 
 
 class ClassAdapter:
@@ -61,16 +63,32 @@ class ClassAdapter:
         return self._capture.read()
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
-        try:
-            self.state = yield from self._read(SnapshotReader(state))
-        except (ValueError, MemoryError):
-            raise
-        except USER_ERRORS as error:  # The current state is unchanged, so this needn't stop the server.
-            raise ValueError(describe_error(error)) from error
-        self._capture = None
+        yield from self._load(SnapshotReader(state))
 
     def replace(self, _index: int, state: Iterable[bytes]) -> Slices[None]:
-        return self.restore(state)
+        """Restore an archive that has passed `check_class_snapshot` on some server.
+
+        Another version of the class may accept this log entry, now or after an upgrade. Skipping the entry would make
+        the replicas diverge, so a failure stops the server unless every version would reject the archive.
+        """
+        reader = SnapshotReader(state)
+        try:
+            yield from self._load(reader)
+        except ValueError as error:
+            raise RuntimeError(f"this version of {self._class.__name__} can't read the backup: {error}") from error
+
+    def check_class_snapshot(self, state: Iterable[bytes]) -> Slices[None]:
+        """See `machine.base.snapshot_check`."""
+        return ClassAdapter(self.state).restore(state)
+
+    def _load(self, reader: SnapshotReader) -> Slices[None]:
+        try:
+            self.state = yield from self._read(reader)
+        except (ValueError, MemoryError):
+            raise
+        except USER_ERRORS as error:
+            raise ValueError(describe_error(error)) from error
+        self._capture = None
 
     def _read(self, reader: SnapshotReader) -> Slices[Any]:
         cls = self._class
@@ -100,11 +118,13 @@ class ClassAdapter:
 
     # For checkers
 
-    def locate(self, request: bytes | tuple[Any, ...]) -> str:
+    def show_call(self, request: bytes | tuple[Any, ...]) -> str:
         try:
-            return self._parse(request)[0].location
+            method, arguments = self._parse(request)
         except InvalidRequest:
             return ""
+        text = f"{method.name} {arguments[:_SHOWN_BYTES].decode(errors='replace')}".rstrip()
+        return f"'{text}{'…' if len(arguments) > _SHOWN_BYTES else ''}' ({method.location})"
 
     def is_rejection(self, result: object) -> bool:
         return methods.is_rejection(result)

@@ -9,28 +9,32 @@ from __future__ import annotations
 import inspect
 from collections.abc import Callable, Mapping, Sequence
 from copy import deepcopy
+from decimal import Decimal
 from functools import lru_cache, partial
 from math import isfinite
 from typing import Any, Final
 
 import msgspec
 
+from raftsim.base.input.nesting import check_json
 from raftsim.machine.base import InvalidRequest
 from raftsim.machine.results import Unsendable
-from raftsim.machine.user_errors import USER_ERRORS, code_location
+from raftsim.machine.user_errors import USER_ERRORS, code_location, describe_error
 from raftsim.replicated.markers import marker_of
 from raftsim.replicated.rejections import pack_rejection, show_rejection, unpack_rejection
 from raftsim.replicated.values import (
     Codec,
     codec_of,
-    decode_collection,
+    decode_json_collection,
     hints_of,
     pack,
     require_all_keys,
+    scalars_in,
     to_plain,
     unpack,
 )
 
+MAX_RESULT_BYTES: Final = 31 << 20  # A result must fit in a frame, and in a snapshot of its session.
 QUERY: Final = "call"  # the first item of a query, which keeps method names apart from the reserved queries
 _RETURNED: Final = b"="
 _REJECTED: Final = b"!"
@@ -57,9 +61,10 @@ class Method:
         self.parameters = {parameter.name: self._codec(parameter.name) for parameter in parameters}
         self._result = self._codec("return")
         self._has_records = any(codec.has_records for codec in self.parameters.values())
+        self._has_decimals = any(codec.has_decimals for codec in self.parameters.values())
         fields = [(each.name, self.parameters[each.name].hint, _field(each)) for each in parameters]
         arguments = msgspec.defstruct(self.name, fields, kw_only=True, forbid_unknown_fields=True)
-        self._decoder = msgspec.json.Decoder(arguments, dec_hook=decode_collection)
+        self._decoder = msgspec.json.Decoder(arguments, dec_hook=decode_json_collection)
 
     def _codec(self, name: str) -> Codec:
         hints = hints_of(self.function)
@@ -81,10 +86,11 @@ class Method:
                 bound.apply_defaults()
                 args = list(bound.arguments.values())
             plain = dict(zip(self.parameters, map(to_plain, args), strict=True))
+            for name, value in plain.items():
+                if type(value) not in (str, int):
+                    _require_json(name, value, self.parameters[name])
             arguments = msgspec.json.encode(plain)
-            if b"null" in arguments:
-                _require_finite(plain)
-        except (TypeError, ValueError) as error:
+        except (TypeError, ValueError, RecursionError) as error:
             raise TypeError(f"{self.function.__qualname__}(): {error}") from None
         data = b"%s %s" % (self.name.encode(), arguments) if plain else self.name.encode()
         return data if self.is_command else (QUERY, data.decode())
@@ -97,7 +103,10 @@ class Method:
     def decode_result(self, response: object) -> Any:
         if not (isinstance(response, bytes) and response.startswith(_RETURNED)):
             raise ValueError("the cluster's state machine isn't a Replicated class")
-        return self._result.from_plain(unpack(response[1:]))
+        try:
+            return self._result.from_plain(unpack(response[1:]))
+        except USER_ERRORS as error:
+            raise ValueError(f"the result doesn't match this program's type hint: {error}") from error
 
     # The server's side
 
@@ -105,7 +114,10 @@ class Method:
         """Return new objects for the arguments. Raises InvalidRequest."""
         data = data or b"{}"
         try:
+            check_json(data)
             arguments = msgspec.structs.asdict(self._decoder.decode(data))
+            if self._has_decimals:
+                _require_finite_decimals(arguments)
             if self._has_records:
                 kept = msgspec.json.encode(to_plain(arguments))
                 require_all_keys(msgspec.json.decode(data), msgspec.json.decode(kept))
@@ -120,10 +132,17 @@ class Method:
             result = self.function(state, **arguments)
         except self._raises as error:
             return _REJECTED + pack_rejection(error)
+        except InvalidRequest as error:
+            if self.is_command:  # The server would take it for an entry that this class doesn't know.
+                raise RuntimeError(f"undeclared {describe_error(error)}") from error
+            raise
         try:
-            return _RETURNED + pack(self._result.to_plain(result))
+            response = _RETURNED + pack(self._result.to_plain(result))
         except USER_ERRORS as error:
             return Unsendable(f"the result of {self.location} doesn't match its type hint: {error}")
+        if len(response) > MAX_RESULT_BYTES:
+            return Unsendable(f"the result of {self.location} exceeds the limit of {MAX_RESULT_BYTES} bytes")
+        return response
 
 
 method_of: Final = lru_cache(maxsize=1024)(Method)
@@ -145,10 +164,17 @@ def _field(parameter: inspect.Parameter) -> Any:
     return msgspec.field(default_factory=partial(deepcopy, parameter.default))
 
 
-def _require_finite(plain: object) -> None:
-    """Reject the floats that JSON would silently turn into null."""
-    if isinstance(plain, float) and not isfinite(plain):
-        raise ValueError(f"an argument can't be {plain}")
-    if isinstance(plain, dict | list):
-        for item in plain.values() if isinstance(plain, dict) else plain:
-            _require_finite(item)
+def _require_json(name: str, plain: object, codec: Codec) -> None:
+    """Reject the values that JSON would silently turn into null or into Base64 text."""
+    for value in scalars_in(plain):
+        if isinstance(value, float) and not isfinite(value):
+            raise ValueError(f"{name} can't contain {value}")
+        if isinstance(value, bytes) and not codec.has_bytes:
+            raise ValueError(f"{name} can't contain bytes, because its type hint doesn't")
+
+
+def _require_finite_decimals(arguments: dict[str, Any]) -> None:
+    """Reject NaN and infinity, which would make a command's comparisons or arithmetic raise."""
+    for value in scalars_in(arguments):
+        if isinstance(value, Decimal) and not value.is_finite():
+            raise ValueError(f"an argument can't be {value}")

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Any
 
+from raftsim.machine.user_errors import USER_ERRORS
 from raftsim.replicated.values import codec_of, hints_of, pack, to_plain, unpack
 
 
@@ -41,8 +42,8 @@ def show_rejection(data: bytes) -> str:
 
 def _storable(value: object) -> Any:
     try:
-        return unpack(pack(to_plain(value)))
-    except (TypeError, ValueError, RecursionError):
+        return unpack(pack(str(value) if isinstance(value, Exception) else to_plain(value)))
+    except USER_ERRORS:
         return None
 
 

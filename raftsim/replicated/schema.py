@@ -34,6 +34,11 @@ def _check_fields(cls: type) -> None:
         raise TypeError(f"{cls.__name__} needs the @dataclass decorator")
     hints = hints_of(cls)
     names = {field.name for field in fields(cls)}
+    # As a field, the version would be restored from old data, which would then be upgraded again.
+    if "state_version" in names or type(getattr(cls, "state_version", None)) is not int:
+        raise TypeError(
+            f"{cls.__name__}.state_version must be an integer without a type hint, so that it isn't a field"
+        )
     for name, hint in hints.items():
         if name in names:
             try:

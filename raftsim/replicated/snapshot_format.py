@@ -94,7 +94,7 @@ def copy_state(state: Any) -> Iterator[list[SupportsBytes]]:
     """
     part: list[SupportsBytes] = [_MAGIC + _record(state.state_version)]
     size = 0
-    for record in _write_fields(state, type(state).__name__):
+    for record in _write_fields(state, type(state).__name__, ()):
         part.append(record)
         size += len(record)
         if not record or size >= _SLICE_BYTES:
@@ -103,40 +103,43 @@ def copy_state(state: Any) -> Iterator[list[SupportsBytes]]:
     yield part
 
 
-def _write(value: Any, hint: Any, path: str) -> _Records:
+def _write(value: Any, hint: Any, path: str, parents: tuple[int, ...]) -> _Records:
+    if id(value) in parents:
+        raise ValueError(f"{path} is a circular reference. Store a key instead of the object")
+    parents += (id(value),)
     layout = None if _is_small(value) else _layout(hint, type(value))
     if layout is None or not isinstance(value, layout.kind) or getattr(value, "maxlen", None) is not None:
         yield _draft(_WHOLE, value, hint, path)
     elif is_dataclass(value):
-        yield from _write_fields(value, path)
+        yield from _write_fields(value, path, parents)
     else:
         yield _record(_LIST if layout.key is None else _MAP)
         if isinstance(value, set | frozenset):
             value = yield from _sorted(value)
         for batch in _batches(value if layout.key is None else value.items()):
-            yield from _write_batch(batch, layout, path)
+            yield from _write_batch(batch, layout, path, parents)
         yield _record(_END)
 
 
-def _write_fields(value: Any, path: str) -> _Records:
+def _write_fields(value: Any, path: str, parents: tuple[int, ...]) -> _Records:
     yield _record(_MAP)
     for name, hint in _field_hints(value.__class__).items():
         yield _record(_CHILD, name)
-        yield from _write(getattr(value, name), hint, f"{path}.{name}")
+        yield from _write(getattr(value, name), hint, f"{path}.{name}", parents)
     yield _record(_END)
 
 
-def _write_batch(batch: list[Any], layout: _Layout, path: str) -> _Records:
+def _write_batch(batch: list[Any], layout: _Layout, path: str, parents: tuple[int, ...]) -> _Records:
     items = batch if layout.key is None else dict(batch)
     if _is_small(items):
         yield _draft(_ITEMS, items, layout.batch, path)
     elif half := len(batch) // 2:
-        yield from _write_batch(batch[:half], layout, path)
-        yield from _write_batch(batch[half:], layout, path)
+        yield from _write_batch(batch[:half], layout, path, parents)
+        yield from _write_batch(batch[half:], layout, path, parents)
     else:
         key, item = (None, batch[0]) if layout.key is None else batch[0]
         yield _draft(_CHILD, key, layout.key, path)
-        yield from _write(item, layout.item, f"{path}[...]")
+        yield from _write(item, layout.item, f"{path}[...]", parents)
 
 
 def _sorted(items: Iterable[Any]) -> Generator[bytes, None, Iterator[Any]]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from dataclasses import fields, is_dataclass
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import Any, Final, NewType, get_args, get_origin, get_type_hints
 
 import msgpack
@@ -28,6 +28,8 @@ class Codec:
         self._scalar = hint if hint in SCALARS else None  # Its values need no conversion.
         parts = list(_parts(hint, set()))
         self.info = parts[0]
+        self.has_bytes = any(isinstance(part, types.BytesType | types.ByteArrayType) for part in parts)
+        self.has_decimals = any(isinstance(part, types.DecimalType) for part in parts)
         self.has_records = any(isinstance(part, RECORD_TYPES) for part in parts)
         self._may_have_sets = any(
             isinstance(part, types.SetType | types.FrozenSetType | types.AnyType) for part in parts
@@ -79,6 +81,17 @@ def to_plain(value: Any) -> Any:
     if is_dataclass(value):
         return {field.name: to_plain(getattr(value, field.name)) for field in fields(value)}
     return to_builtins(value)
+
+
+def scalars_in(value: Any) -> Iterator[Any]:
+    """Yield every key and value that isn't a collection or a dataclass."""
+    if is_dataclass(value):
+        value = [getattr(value, field.name) for field in fields(value)]
+    if isinstance(value, dict | list | tuple | set | frozenset | deque):
+        for item in value.items() if isinstance(value, dict) else value:
+            yield from scalars_in(item)
+    else:
+        yield value
 
 
 def pack(plain: object) -> bytes:
@@ -148,6 +161,8 @@ def _parts(hint: Any, seen: set[int]) -> Iterator[types.Type]:
     info = types.type_info(stored)
     if isinstance(info, types.CustomType | types.StructType | types.RawType | types.ExtType):
         raise TypeError(f"{hint!r} can't be stored. Use a dataclass, or a built-in type such as dict or list")
+    if isinstance(info, types.DictType) and isinstance(info.key_type, types.DataclassType):
+        raise TypeError(f"{hint!r} can't be stored, because its keys are dataclasses. Use a NamedTuple")
     yield info
     inner = [argument for argument in get_args(stored) if _is_hint(argument)]
     if isinstance(info, RECORD_TYPES):
@@ -172,7 +187,7 @@ def to_builtins(value: object) -> Any:
 
 def _convert(plain: object, hint: Any) -> Any:
     try:
-        return msgspec.convert(plain, hint, builtin_types=(bytes,), dec_hook=decode_collection)
+        return msgspec.convert(plain, hint, builtin_types=(bytes,), dec_hook=_decode_collection)
     except msgspec.ValidationError as error:
         raise ValueError(str(error)) from None
 
@@ -185,11 +200,16 @@ def _encode_collection(value: object) -> object:
     return list(value)
 
 
-def decode_collection(hint: Any, plain: object) -> object:
+def _decode_collection(hint: Any, plain: object, convert: Callable[[object, Any], Any] = _convert) -> object:
     stored = builtin_equivalent(hint)
     if stored is hint:
         raise TypeError(f"{hint!r} can't be stored")
-    return (get_origin(hint) or hint)(_convert(plain, stored))
+    return (get_origin(hint) or hint)(convert(plain, stored))
+
+
+def decode_json_collection(hint: Any, plain: object) -> object:
+    """Build a `deque` or `Counter` from JSON, where bytes and numeric keys are strings."""
+    return _decode_collection(hint, plain, partial(msgspec.convert, str_keys=True, dec_hook=decode_json_collection))
 
 
 def _pack_big_integer(number: int) -> object:

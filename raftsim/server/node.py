@@ -15,7 +15,15 @@ from typing import Final
 
 from raftsim.machine.acl_machine import WithAcl
 from raftsim.machine.autopilot_config import WithAutopilot
-from raftsim.machine.base import Listener, Machine, apply_preparation, lease_keeping, leasing
+from raftsim.machine.base import (
+    Listener,
+    Machine,
+    SnapshotCheck,
+    apply_preparation,
+    lease_keeping,
+    leasing,
+    snapshot_check,
+)
 from raftsim.machine.boundary import Boundary, OnError
 from raftsim.machine.continuity import WithContinuity
 from raftsim.machine.sessions import Sessions
@@ -123,6 +131,7 @@ class Node:
         lease_keeper = lease_keeping(machine)
         self.replay = machine.replay if isinstance(machine, Sessions) else None
         self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
+        self.check_class_snapshot: SnapshotCheck | None = snapshot_check(machine)
         boundary: Boundary | None = None
         if not self.has_standard_machine:
             machine = boundary = Boundary(machine, on_machine_error, copies_results=copies_results)

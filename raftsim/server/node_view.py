@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Final, Protocol
 
+from raftsim.machine.base import SnapshotCheck
 from raftsim.machine.continuity import WithContinuity
 from raftsim.raft.config import Config, Server
 from raftsim.raft.log import Restored
@@ -84,6 +85,11 @@ class NodeView:
     def has_standard_machine(self) -> bool:
         """Whether this server runs the default state machine, rather than a custom one."""
         return self._node.has_standard_machine
+
+    @property
+    def check_class_snapshot(self) -> SnapshotCheck | None:
+        """The function that validates a snapshot of this server's plain class, if it runs one."""
+        return self._node.check_class_snapshot
 
     def initial_servers(self) -> tuple[Server, ...]:
         """Return the cluster's initial servers, or () once entry 1 has been compacted."""
@@ -183,6 +189,7 @@ class NodeParts(Protocol):
     latencies: LatencySamples
     continuity: WithContinuity
     has_standard_machine: bool
+    check_class_snapshot: SnapshotCheck | None
     applied_index: int
     durable_seq: int
 

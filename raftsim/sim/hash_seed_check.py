@@ -1,6 +1,6 @@
-"""Finds a custom state machine's dependence on the hash seed, which every simulated server shares.
+"""Finds a custom state machine's dependence on the hash seed or the date, which every simulated server shares.
 
-Two other processes with fixed seeds replay the commands. They're compared with each other rather than with this
+Two other processes with fixed seeds and clocks replay the commands. They're compared with each other, not with this
 process, so the verdict depends neither on this process's seed nor on anything that a test has patched.
 """
 
@@ -46,7 +46,7 @@ def hash_seed_dependence(new_machine: object, history: History) -> str:
             continue
         return (
             f"two processes differ after {describe_request(machine, work)} at index {index}: {difference}. "
-            "Each live server has its own hash seed, so don't rely on hash(), id(), or the order of a set"
+            "Each live server has its own clock and hash seed, so don't rely on the time, hash(), or the order of a set"
         )
     return ""
 

@@ -47,9 +47,8 @@ def describe_request(machine: Machine, request: bytes | tuple[Any, ...] | Replac
     """Format a request, along with the method that it calls if `machine` is a plain class."""
     if isinstance(request, Replacement):
         return "an operator's restore"
-    text = request_text(request)
-    if isinstance(request, bytes):
-        text, request = f"'{text}'", unwrap_command(request) or b""
     adapter = adapter_in(machine)
-    location = "" if adapter is None else adapter.locate(request)
-    return f"{text} ({location})" if location else text
+    inner = unwrap_command(request) if isinstance(request, bytes) else request
+    if adapter is not None and inner and (call := adapter.show_call(inner)):
+        return call
+    return f"'{request_text(request)}'" if isinstance(request, bytes) else request_text(request)

@@ -20,6 +20,7 @@ from raftsim.machine.base import (
     report_changes,
     require_slices,
     run_to_completion,
+    snapshot_check,
 )
 from raftsim.machine.differences import result_text, state_difference
 from raftsim.machine.user_errors import USER_ERRORS, CannotReplay, describe_error
@@ -148,11 +149,31 @@ class Reference:
 
     def queried(self, name: str, query: tuple[Any, ...], result: Any, *, restored: bool) -> None:
         """Check a query result from a server that has applied every command."""
-        if not self._ended:
-            actual = plain_answer(result)
+        if self._ended:
+            return
+        try:
             expected = self._audit.query(query)
-            self._compare(name, query, f"after index {self.index}", actual, expected, restored=restored)
+        except USER_ERRORS as error:
+            self._fail_query(name, query, f"succeeded on {name}, but another replica raised", error, restored=restored)
+        else:
+            self._compare(name, query, f"after index {self.index}", plain_answer(result), expected, restored=restored)
             self._report_audit(name)
+
+    def query_failed(self, name: str, query: tuple[Any, ...], error: BaseException, *, restored: bool) -> None:
+        """Like `queried`, for a query that raised `error`. That's only harmless if it fails on every replica."""
+        if self._ended:
+            return
+        try:
+            self._machine.query(query)
+        except USER_ERRORS:
+            return
+        self._fail_query(name, query, f"succeeded on another replica, but {name} raised", error, restored=restored)
+
+    def _fail_query(
+        self, name: str, query: tuple[Any, ...], problem: str, error: BaseException, *, restored: bool
+    ) -> None:
+        subject = f"after index {self.index}, the query {describe_request(self._machine, query)}"
+        self._fail(name, f"{subject} {problem} {describe_error(error)}: {self._cause(restored=restored)}", error)
 
     def observe(self, event: Event) -> None:
         """Check that each client receives the result of its own command."""
@@ -214,6 +235,7 @@ class ComparedMachine:
     def __init__(self, machine: Machine, reference: Reference, name: str) -> None:
         self._machine = machine
         self.prepare_to_apply: Callable[[], bool] = apply_preparation(machine)
+        self.check_class_snapshot = snapshot_check(machine)
         self._leasing = leasing(machine)
         self._reference = reference
         self._name = name
@@ -253,8 +275,14 @@ class ComparedMachine:
         return result
 
     def query(self, query: tuple[Any, ...]) -> Any:
-        result = self._reference.run_query(self._name, self._machine, query)
-        if self._index and self._index == self._reference.index:
+        is_current = 0 < self._index == self._reference.index
+        try:
+            result = self._reference.run_query(self._name, self._machine, query)
+        except USER_ERRORS as error:
+            if is_current:
+                self._reference.query_failed(self._name, query, error, restored=self._restored)
+            raise
+        if is_current:
             self._reference.queried(self._name, query, result, restored=self._restored)
         return result
 

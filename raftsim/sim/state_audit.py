@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from raftsim.machine.base import Machine, run_to_completion
-from raftsim.machine.differences import result_text, state_difference, state_of
+from raftsim.machine.differences import result_text, state_difference, state_of, type_difference
 from raftsim.machine.plain_class import adapter_in, without_sessions
 from raftsim.machine.user_errors import USER_ERRORS, MachineError, describe_error
 from raftsim.sim.machine_history import describe_request, unwrap_result
@@ -102,17 +102,26 @@ class StateAudit:
         self._check_result(data, lambda: unwrap_result(data, plain_answer(copy.apply(index, data))), result)
         if (copied := state_or_none(copy)) is not None and copied != after:
             difference = state_difference(machine, copied, after)
-            self._fail(data, f"has another effect after a restart from a snapshot: {difference}. {_NOT_RESTORED}")
+            self._fail_restart(data, f"has another effect after a restart from a snapshot: {difference}")
 
     def _check_result(self, request: bytes | tuple[Any, ...], run_on_copy: Callable[[], Any], expected: Any) -> None:
         try:
             actual = run_on_copy()
         except USER_ERRORS as error:
-            self._fail(request, f"fails after a restart from a snapshot: {describe_error(error)}", error)
+            self._fail_restart(request, f"fails after a restart from a snapshot: {describe_error(error)}", error)
             return
         if actual != expected:
             results = f"{result_text(self._machine, actual)} instead of {result_text(self._machine, expected)}"
-            self._fail(request, f"returns {results} after a restart from a snapshot. {_NOT_RESTORED}")
+            self._fail_restart(request, f"returns {results} after a restart from a snapshot")
+
+    def _fail_restart(self, request: bytes | tuple[Any, ...], problem: str, cause: BaseException | None = None) -> None:
+        self._fail(request, f"{problem}. {self._conversion_note()}{_NOT_RESTORED}", cause)
+
+    def _conversion_note(self) -> str:
+        """Return a sentence about a value that doesn't have its hint's exact type, such as 0 in a float field."""
+        copy, state = self._restored_copy(), self.users_object(self._machine)
+        difference = "" if copy is None else type_difference(type(state).__name__, self.users_object(copy), state)
+        return difference and f"{difference}. "
 
     def _restored_copy(self) -> Machine | None:
         if self._adapter is None or not self._budget.allows_check():

@@ -4,13 +4,16 @@ import asyncio
 import subprocess
 import sys
 from contextlib import AsyncExitStack
+from unittest.mock import AsyncMock
 
 import httpx
 import pytest
 
 from raftsim.client import Refused, ResultLost
 from raftsim.embed import LeadershipLost, ServerFailed
+from raftsim.embed.local_channel import LocalChannel
 from raftsim.replicated import Call, command
+from raftsim.server.requests import Outcome
 from tests.embed.conftest import FAST_ELECTIONS
 from tests.replicated.banks import Bank, Declined, Undeclared, WrongType
 
@@ -87,6 +90,43 @@ async def test_a_failed_snapshot_does_not_stop_the_server(embed, addresses, capl
                 await server.call(WrongType.share, "alice", "alice")
         assert "WrongType.balances" in (await http.get(f"http://{addresses[1]}/v1/operator/snapshot")).text
         assert await server.call(Bank.balance, "bob") == 100
+
+
+async def test_an_interrupted_command_stops_the_server(embed):
+    class Interrupted(Bank):
+        def check(self, source, amount):
+            self.balances[source] -= amount
+            raise asyncio.CancelledError  # KeyboardInterrupt would also end the test's event loop.
+
+    asyncio.get_running_loop().set_exception_handler(lambda *_: None)
+    with pytest.raises(ServerFailed, match="interrupted"):
+        async with embed(0, Interrupted) as server:
+            await server.call(Bank.transfer, "alice", "bob", 5)
+    async with embed(0, Bank) as server:
+        assert await server.call(Bank.balance, "alice") == 95
+
+
+async def test_a_failed_query_has_its_cause_after_a_lost_connection(embed, monkeypatch):
+    outcomes = [Outcome("unknown", reason="link lost"), Outcome("refused", reason="invalid", detail="KeyError")]
+    async with embed(0, Bank) as server:
+        monkeypatch.setattr(LocalChannel, "call", AsyncMock(side_effect=outcomes))
+        with pytest.raises(Refused, match="KeyError"):
+            await server.call(Bank.balance, "nobody")
+
+
+async def test_a_refused_restore_stays_refused_after_an_upgrade(embed, addresses):
+    class Newer(Bank):
+        state_version = 2
+
+    url = f"http://{addresses[2]}/v1/operator/snapshot"
+    async with httpx.AsyncClient(timeout=60, headers={"Connection": "close"}) as http:
+        async with embed(1, Newer, http=addresses[2]):
+            backup = (await http.get(url)).raise_for_status().content
+        async with embed(0, Bank, http=addresses[2]) as server:
+            await server.call(Bank.transfer, "alice", "bob", 5)
+            assert "state_version 2" in (await http.put(url, content=backup)).text
+    async with embed(0, Newer) as server:
+        assert await server.call(Bank.balance, "bob") == 105
 
 
 FORKING = """

@@ -99,6 +99,7 @@ class FakeNode(NodeView):
     """Reads its facts from a `FakeAgent`."""
 
     has_standard_machine = False
+    check_class_snapshot = None
 
     def __init__(self, agent: FakeAgent) -> None:
         self._agent = agent

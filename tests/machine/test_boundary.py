@@ -2,6 +2,7 @@
 
 import json
 import traceback
+from contextlib import suppress
 from dataclasses import dataclass
 
 import pytest
@@ -14,15 +15,17 @@ from raftsim.machine.plain_class import adapted
 from raftsim.machine.results import Unsendable
 from raftsim.machine.sessions import Sessions, register_command, session_command
 from raftsim.raft.errors import ProtocolViolation
-from raftsim.replicated import Replicated, command
+from raftsim.replicated import Replicated, command, query
 from raftsim.scenario import Cluster, InvariantBroken
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import Command, Query, RenewLock
 from raftsim.server.storage.errors import StorageError
+from raftsim.sim.reference_machine import Reference
 from raftsim.sim.world import World
 from tests.depth import scaled
 from tests.embed.journal import Journal
 from tests.machine.tickets import Tickets
+from tests.replicated.banks import Bank
 
 EARLY = NodeSettings(snapshot_threshold_entries=4, trailing_entries=0)
 ERRORS = [KeyError, ValueError, StopIteration, InvalidRequest, UnreadableState, StorageError, ProtocolViolation]
@@ -98,6 +101,41 @@ def test_an_exception_at_every_call(seed, error):
             assert outcomes == ["ok"] * 3
 
 
+@given(error=st.sampled_from([*ERRORS, SystemExit, RecursionError, MemoryError]), stale=st.booleans())
+def test_no_exception_in_a_read_of_a_plain_class_stops_a_server(error, stale):
+    def enter(place, failing):
+        if place == failing:
+            raise error("planted")
+
+    @dataclass
+    class Argument:
+        failing: str
+
+        def __post_init__(self):
+            enter("argument", self.failing)
+
+    @dataclass
+    class Result:
+        failing: str
+
+        def __post_init__(self):
+            enter("result", self.failing)
+
+    class Failing(Bank):
+        @query
+        def read(self, argument: Argument) -> Result:
+            enter("method", argument.failing)
+            result = Result("")
+            result.failing = argument.failing
+            return result
+
+    world = World(1, machine=lambda: adapted(Failing()), strict=False)
+    for place in ("argument", "method", "result", "nowhere"):
+        call = "read " + json.dumps({"argument": {"failing": place}})
+        outcome = world.request("n1", Query(("call", call), stale=stale))
+        assert outcome.ok if place == "nowhere" else outcome.kind == "refused" and "planted" in outcome.detail
+
+
 @pytest.mark.parametrize("error", ERRORS)
 @pytest.mark.parametrize("is_declared", [True, False])
 def test_only_a_declared_exception_rejects_a_command(error, is_declared):
@@ -110,6 +148,7 @@ def test_only_a_declared_exception_rejects_a_command(error, is_declared):
     world = World(1, machine=lambda: adapted(Rejecting()), strict=False)
     outcome = world.request("n1", Command(b"fail"))
     assert (outcome.kind, bool(world.alive)) == ("ok" if is_declared else "unknown", is_declared)
+    assert is_declared or "Rejecting.fail at" in world.violations[0].sentence
 
 
 @pytest.mark.parametrize("result", [{1: 2}, {1: 2, "a": 3}, {1}, 1 << 64])
@@ -159,3 +198,24 @@ def test_a_lazy_snapshot_is_explained():
     cluster = Cluster.simulated(machine=Lazy)
     with pytest.raises(InvariantBroken, match="must copy the state"):
         all(cluster.command(b"a", within=5).ok for _ in range(100))
+
+
+@pytest.mark.parametrize("fails_if_restored", [True, False])
+def test_a_query_that_fails_on_only_some_replicas_is_reported(fails_if_restored):
+    class Uneven(Tickets):
+        is_restored = False
+
+        def restore(self, state):
+            self.is_restored = True
+            return super().restore(state)
+
+        def query(self, _query):
+            return 1 / (self.is_restored != fails_if_restored)
+
+    reports = []
+    replica = Reference(Uneven, lambda _, message: reports.append(message)).compared("n1")
+    run_to_completion(replica.restore(Uneven().snapshot()))
+    replica.apply(1, b"sell")
+    with suppress(ZeroDivisionError):
+        replica.query(())
+    assert "Uneven.query at" in reports[0]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 import uuid
 from dataclasses import dataclass, field
+from datetime import UTC, date, datetime
 
 from raftsim.replicated import Replicated, command, query
 
@@ -40,6 +41,23 @@ class ReadsClock(Bank):
     @command
     def audit(self) -> None:
         self.audits.append(time.time())
+
+
+@dataclass
+class ReadsYear(Bank):
+    @command
+    def year(self, clock: int) -> int:
+        today = date.today()  # noqa: DTZ011
+        return (int(time.time() / 3e7), datetime.now(UTC).year, today.year, int(time.strftime("%Y")))[clock]
+
+
+@dataclass
+class IntegerRate(Bank):
+    rate: float = 0
+
+    @command
+    def quote(self) -> str:
+        return f"{self.rate}%"
 
 
 @dataclass

@@ -19,6 +19,7 @@ from msgspec import Meta
 
 from raftsim.machine import InvalidRequest, run_to_completion
 from raftsim.replicated import Call, Replicated, command
+from raftsim.replicated.methods import MAX_RESULT_BYTES
 from tests.replicated.banks import Bank, Declined
 
 
@@ -79,6 +80,8 @@ VALUES = [
     (Row, {"cells": frozenset([1])}),
     (deque[Point], deque([Point(1, 2.0)])),
     (Counter[str], Counter("aab")),
+    (Counter[int], Counter([1])),
+    (deque[bytes], deque([b"a"])),
     (Annotated[int, Meta(gt=5000)], 5001),
     (list[NewType("Name", str)], ["a"]),
     (dict[str, Any], {"a": [1, {"b": None}]}),
@@ -142,7 +145,7 @@ def test_a_corrupt_snapshot_leaves_the_state_unchanged(start, length, noise):
     snapshot, state = saved(Bank()), Bank({"a": 1})
     machine = state.__machine__()
     with suppress(ValueError):
-        run_to_completion(machine.replace(1, [snapshot[:start], noise, snapshot[start + length :]]))
+        run_to_completion(machine.restore([snapshot[:start], noise, snapshot[start + length :]]))
         state = restored(Bank(), saved(machine.state))
     assert machine.state == state
 
@@ -182,6 +185,42 @@ def test_an_invalid_command_is_refused(data):
         box(Tree, None).__machine__().check_command(data)
 
 
+@pytest.mark.parametrize(
+    ("hint", "value", "message"),
+    [(Decimal, b'"NaN"', "NaN"), (list[Decimal], b'["inf"]', "Infinity"), (Any, b"[" * 600 + b"]" * 600, "nested")],
+    ids=["NaN", "infinity", "depth"],
+)
+def test_an_argument_that_would_break_a_correct_class_is_refused(hint, value, message):
+    with pytest.raises(InvalidRequest, match=message):
+        box(hint, None).__machine__().check_command(b'put {"value":%s}' % value)
+
+
+def test_a_circular_reference_is_named():
+    tree = Tree()
+    tree.children.append(tree)
+    with pytest.raises(ValueError, match=r"Box\.value\.children.* circular"):
+        saved(box(Tree, tree))
+
+
+def test_a_result_that_fits_in_no_frame_is_dropped():
+    class Verbose(Bank):
+        @command
+        def export(self) -> bytes:
+            return bytes(MAX_RESULT_BYTES)
+
+    assert "Verbose.export" in Verbose().__machine__().apply(1, b"export").problem
+
+
+@pytest.mark.parametrize(("argument", "received"), [(ValueError("why"), "why"), (object.__new__(Tree), None)])
+def test_a_rejection_can_have_any_argument(argument, received):
+    class Wrapping(Bank):
+        def check(self, _source, _amount):
+            raise Declined(argument)
+
+    call = Call(Bank.transfer, "a", "b", 1)
+    assert call.rejection(Wrapping().__machine__().apply(1, call.request)).args == (received,)
+
+
 def test_a_command_cannot_run_as_a_query():
     with pytest.raises(InvalidRequest, match="no query named 'transfer'"):
         Bank().__machine__().query(("call", Call(Bank.transfer, "alice", "bob", 1).request.decode()))
@@ -211,6 +250,11 @@ def test_a_rejection_keeps_its_class_and_attributes():
         (lambda: Call(Bank.transfer, "a"), "target"),
         (lambda: Call(Bank.balance, inf), "inf"),
         (lambda: Call(command(lambda _, amount: amount), 1), "amount needs a type hint"),
+        (lambda: Call(Bank.balance, b"alice"), "bytes"),
+        (lambda: Call(type(box(dict[str, Any], {})).put, {"a": [b"x"]}), "bytes"),
+        (lambda: saved(box(dict[Tree, int], {})), "keys are dataclasses"),
+        (lambda: saved(make_dataclass("Sub", [("state_version", int, 2)], bases=(Bank,))()), "Sub.state_version"),
+        (lambda: saved(type("Sub", (Bank,), {"state_version": 1.1})()), "Sub.state_version"),
         (lambda: command(raises=Exception), "narrower"),
         (lambda: command(lambda _: (yield)), "regular method"),
         (lambda: saved(Replicated()), "@dataclass"),

@@ -8,7 +8,7 @@ from raftsim.agent.import_state_machine import GivenMachine
 from raftsim.bughunt.explore.machine_orders import explore_orders
 from raftsim.bughunt.swarm import swarm_run
 from raftsim.client import Client
-from raftsim.replicated import Call
+from raftsim.replicated import Call, command
 from raftsim.replicated.capture import Capture
 from raftsim.scenario import Cluster, InvariantBroken
 from raftsim.server.node import Node
@@ -55,6 +55,9 @@ def test_outcomes(tier):
     [
         (banks.RandomId, [("open_account",)], "different results"),
         (banks.SetOrder, [("enter", "a"), ("enter", "b"), ("draw",)], "order of a set"),
+        *[(banks.ReadsYear, [("year", clock)], "rely on the time") for clock in range(4)],
+        (banks.IntegerRate, [("quote",)], "IntegerRate.rate has the type int"),
+        (banks.RejectsLate, [("transfer", "bob", "zoë", 2)], '"target":"zoë"'),
         (banks.RejectsLate, [("transfer", "bob", "c", 2)], r"balances\['bob'\] is 98 instead of 100"),
         (banks.Undeclared, [("transfer", "bob", "c", 2)], r"entry at index \d+: KeyError"),
         (banks.WritingQuery, [("balance", "c")], "changed the state"),
@@ -94,6 +97,14 @@ def test_a_skipped_replay_is_noted(machine, reason, monkeypatch):
         patch.setattr("sys.platform", "emscripten")
         cluster.finish()
     assert reason in lines[-1].text
+
+
+def test_a_result_of_another_type_keeps_the_outcome():
+    @command
+    def transfer(_, source: str, target: str, amount: int) -> str: ...
+
+    outcome = Cluster.simulated(machine=Bank).send(Call(transfer, "alice", "bob", 1), within=5)
+    assert (outcome.kind, outcome.reason) == ("ok", "bad result")
 
 
 def test_deriving_calls_needs_a_replicated_class():
@@ -144,3 +155,16 @@ def test_a_large_snapshot_is_spread_over_turns(monkeypatch):
     assert all(world.request("n1", Command(Call(Bank.transfer, "1", "2", 1).request)).ok for _ in range(5))
     assert sum(slices_per_turn) >= 20
     assert max(slices_per_turn) <= 2
+
+
+def test_a_server_stops_at_a_restore_that_only_the_others_can_read():
+    class Newer(Bank):
+        state_version = 2
+
+    states = iter([Newer(), Newer(), Bank()])
+    world = World(3, machine=GivenMachine(lambda: next(states)), strict=False)
+    assert world.request("n1", Command(Call(Bank.transfer, "alice", "bob", 1).request)).ok
+    world.restore("n1", GivenMachine(Newer)().snapshot())
+    world.run(2)
+    assert len(world.alive) == 2
+    assert "state_version 2" in world.violations[0].sentence

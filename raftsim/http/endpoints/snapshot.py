@@ -117,8 +117,9 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
     try:
         meta, size = await work.in_slices(check_archive(file, MAX_BYTES))
         meta.check(size)
-        if info.node.has_standard_machine:  # A custom state machine can only validate a state by restoring it.
-            await _check_state(work, file)
+        # Any other state machine can only validate a state by restoring it.
+        if info.node.has_standard_machine or info.node.check_class_snapshot is not None:
+            await _check_state(work, file, info)
         state = archived_state(file)
         same_history = bool(meta.history_id) and meta.history_id == info.history_id
         steps = restore_steps(
@@ -135,10 +136,10 @@ async def _restore(request: HttpRequest, info: ServerInfo, work: BackgroundWork,
     return failure_response(outcome)
 
 
-async def _check_state(work: BackgroundWork, file: BinaryIO) -> None:
+async def _check_state(work: BackgroundWork, file: BinaryIO, info: ServerInfo) -> None:
     """Raise ArchiveError if the state is invalid, so that it never reaches the log."""
     try:
-        await work.in_slices(check_state(archived_state(file)))
+        await work.in_slices(check_state(archived_state(file), info.node.check_class_snapshot))
     except ValueError as error:
         raise ArchiveError(f"{CANNOT_RESTORE}{INVALID_STATE}{error}") from None
 

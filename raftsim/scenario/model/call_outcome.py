@@ -39,4 +39,8 @@ def decoded(call: Call[Any], outcome: Outcome) -> Outcome:
         return outcome
     if (rejection := call.rejection(outcome.value)) is not None:
         return Outcome(REFUSED, None, REJECTED, rejection, outcome.forwarded)
-    return Outcome(OK, call.result(outcome.value), forwarded=outcome.forwarded)
+    try:
+        return Outcome(OK, call.result(outcome.value), forwarded=outcome.forwarded)
+    except ValueError as error:
+        was_applied = isinstance(call.request, bytes)
+        return Outcome(OK if was_applied else REFUSED, None, BAD_RESULT, str(error), outcome.forwarded)

@@ -11,7 +11,7 @@ from raftsim.machine.acl_records import Table
 from raftsim.machine.acl_records import pack_table as pack_access
 from raftsim.machine.acl_records import unpack_table as unpack_access
 from raftsim.machine.autopilot_config import AUTOPILOT, AutopilotConfig
-from raftsim.machine.base import Slices, run_to_completion
+from raftsim.machine.base import Slices, SnapshotCheck, run_to_completion
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.machine.session_table import Limits, Session, pack_table, pieces_of, unpack_table
 from raftsim.machine.variable_records import count_variables, scan_state, unpack_state
@@ -28,10 +28,13 @@ class Stat:
     size: int
 
 
-def check_state(state: Iterable[bytes]) -> Slices[None]:
-    """Raise ValueError if the default state machine would reject `state`. The variables aren't kept in memory."""
+def check_state(state: Iterable[bytes], check_class: SnapshotCheck | None = None) -> Slices[None]:
+    """Raise ValueError if the default state machine would reject `state`. The variables aren't kept in memory.
+
+    With `check_class`, the state must hold a plain class instead of variables.
+    """
     _, rest = yield from _split_in_slices(state)
-    yield from scan_state(rest, lambda _: None)
+    yield from scan_state(rest, lambda _: None) if check_class is None else check_class(rest)
 
 
 def stats(state: Iterable[bytes], size: int) -> list[Stat]:
