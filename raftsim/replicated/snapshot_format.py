@@ -35,13 +35,17 @@ from raftsim.replicated.values import (
 )
 
 MAX_RECORD_VALUES: Final = 1 << 20  # Only a value whose type can't be split comes near this.
+MAX_SPLIT_DEPTH: Final = 150  # Restoring must not overflow the stack, which is deeper than when saving.
 
 _MAGIC: Final = b"replicated 1\n"
 _WHOLE, _MAP, _LIST, _ITEMS, _CHILD, _END = range(6)
 _LENGTH_BYTES: Final = 4
-_BATCH_ITEMS: Final = 1024
+_BATCH_ITEMS: Final = 64
+_SORTED_ITEMS: Final = 1024
 _VALUE_WEIGHT: Final = 256  # A character weighs 1.
-_RECORD_WEIGHT: Final = 8192 * _VALUE_WEIGHT  # what takes a few milliseconds to encode
+# A record's temporary objects must stay below the garbage collector's default threshold of 700. Otherwise, they cause
+# full collections, which pause an embedded server with a large state for long enough to lose its leadership.
+_RECORD_WEIGHT: Final = 200 * _VALUE_WEIGHT
 _SLICE_BYTES: Final = 4096
 _SEQUENCES: Final = (list, tuple, set, frozenset, deque)
 
@@ -106,6 +110,8 @@ def copy_state(state: Any) -> Iterator[list[SupportsBytes]]:
 def _write(value: Any, hint: Any, path: str, parents: tuple[int, ...]) -> _Records:
     if id(value) in parents:
         raise ValueError(f"{path} is a circular reference. Store a key instead of the object")
+    if len(parents) >= MAX_SPLIT_DEPTH:
+        raise ValueError(f"{path:.100}… is nested more than {MAX_SPLIT_DEPTH} levels deep")
     parents += (id(value),)
     layout = None if _is_small(value) else _layout(hint, type(value))
     if layout is None or not isinstance(value, layout.kind) or getattr(value, "maxlen", None) is not None:
@@ -116,7 +122,7 @@ def _write(value: Any, hint: Any, path: str, parents: tuple[int, ...]) -> _Recor
         yield _record(_LIST if layout.key is None else _MAP)
         if isinstance(value, set | frozenset):
             value = yield from _sorted(value)
-        for batch in _batches(value if layout.key is None else value.items()):
+        for batch in _batches(value if layout.key is None else value.items(), _BATCH_ITEMS):
             yield from _write_batch(batch, layout, path, parents)
         yield _record(_END)
 
@@ -145,16 +151,16 @@ def _write_batch(batch: list[Any], layout: _Layout, path: str, parents: tuple[in
 def _sorted(items: Iterable[Any]) -> Generator[bytes, None, Iterator[Any]]:
     """Sort a large set in runs, and yield an empty record after each."""
     runs = []
-    for batch in _batches(items):
+    for batch in _batches(items, _SORTED_ITEMS):
         by_encoding = {pack(to_plain(item)): item for item in batch}
         runs.append({key: by_encoding[key] for key in sorted(by_encoding)}.items())
         yield b""
     return map(itemgetter(1), merge(*runs, key=itemgetter(0)))
 
 
-def _batches(items: Iterable[Any]) -> Iterator[list[Any]]:
+def _batches(items: Iterable[Any], size: int) -> Iterator[list[Any]]:
     remaining = iter(items)
-    while batch := list(islice(remaining, _BATCH_ITEMS)):
+    while batch := list(islice(remaining, size)):
         yield batch
 
 
@@ -208,6 +214,7 @@ class SnapshotReader:
     def __init__(self, parts: Iterable[bytes]) -> None:
         self._parts = iter(parts)
         self._buffer = bytearray()
+        self._bytes_in_slice = 0
         if not self._fill(len(_MAGIC)) or self._take(len(_MAGIC)) != _MAGIC:
             raise ValueError("the snapshot isn't from a Replicated class")
         match self._next():
@@ -254,7 +261,9 @@ class SnapshotReader:
                     items[name] = yield from self._value(field_hints[name], f"{path}.{name}")
                 case _:
                     raise ValueError(f"{path}: malformed record")
-            yield
+            if self._bytes_in_slice >= _SLICE_BYTES:
+                self._bytes_in_slice = 0
+                yield
         if field_hints is not None:
             return _instance(layout.kind, items)
         return items if type(items) is layout.kind else layout.kind(items)
@@ -267,6 +276,7 @@ class SnapshotReader:
             raise ValueError("the snapshot is truncated")
         data = bytes(self._buffer[:size])
         del self._buffer[:size]
+        self._bytes_in_slice += size
         return data
 
     def _fill(self, size: int) -> bool:

@@ -1,5 +1,6 @@
 """The encoding, snapshots, and versions that are derived from a class."""
 
+import gc
 import subprocess
 import sys
 from collections import Counter, defaultdict, deque
@@ -8,6 +9,7 @@ from dataclasses import dataclass, field, make_dataclass
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
+from functools import partial
 from math import inf
 from typing import Annotated, Any, Literal, NamedTuple, NewType, TypedDict
 from uuid import UUID
@@ -114,10 +116,30 @@ def test_a_large_value_is_split_wherever_it_is(hint, build):
     machine = state.__machine__()
     parts = list(machine.snapshot())
     assert max(map(len, parts)) < sum(map(len, parts)) / 4
-    assert len(list(machine.restore(parts))) > 10
+    assert len(list(machine.restore(parts))) > 5
     assert machine.state == state
     assert list(machine.snapshot()) == parts
     assert machine.read_snapshot(b"".join(parts))["value"]
+
+
+def test_a_snapshot_rarely_triggers_the_garbage_collector(request):
+    request.addfinalizer(partial(gc.set_threshold, *gc.get_threshold()))
+    gc.set_threshold(700)
+    state = box(list[Tree], [Tree(children=[Tree()]) for _ in range(5000)])
+    saved(state)  # The first snapshot makes CPython create each instance's `__dict__`.
+    before = gc.get_stats()[0]["collections"]
+    saved(state)
+    assert gc.get_stats()[0]["collections"] - before < 10
+
+
+def test_a_deep_value_is_only_saved_if_it_can_be_restored():
+    trees = [Tree()]
+    for _ in range(200):
+        trees.append(Tree(children=[trees[-1]]))
+    state = box(Tree, trees[130])
+    assert saved(restored(state, saved(state))) == saved(state)
+    with pytest.raises(ValueError, match="levels deep"):
+        saved(box(Tree, trees[-1]))
 
 
 def test_equal_states_have_equal_snapshots():
