@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from raftsim.agent import ConfigError
 from raftsim.agent.formats.document import MAX_FILE_BYTES
-from raftsim.agent.server_files import read_file
+from raftsim.agent.server_files import read_file, write_durably
 from raftsim.base.input.nesting import load_json
 from raftsim.raft.config import Server
 from raftsim.server.discovery_view import Decision
@@ -66,11 +66,3 @@ def _parse_server(row: Any) -> Server:
         case {"id": str(id), "address": str(address)} if id and address:
             return Server(id, address)
     raise ValueError
-
-
-def write_durably(path: Path, text: str, files: FileSystem) -> None:
-    """Atomically replace the file at `path`, so a crash leaves either the old or the new contents. Raises OSError."""
-    temp_path = path.with_suffix(".tmp")
-    files.write(temp_path, text.encode())
-    files.rename(temp_path, path)
-    files.directory(path.parent, make=False).sync()

@@ -9,7 +9,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final
 
-from raftsim.agent import ConfigError
+from raftsim.agent import ConfigError, machine_values
 from raftsim.agent import config_values as checks
 from raftsim.agent.address_templates import expand_templates
 from raftsim.agent.config_ignored_keys import ENTERPRISE, NO_GOSSIP
@@ -75,7 +75,7 @@ KEYS: Final[dict[str, Key]] = {
     "server.server_join.retry_interval": Key(checks.retry_interval, default=checks.RETRY_INTERVAL),
     "server.server_join.retry_max": Key(checks.integer(0, 1 << 31), default=0),
     "server.server_join.start_join": Key(checks.join_addresses, default=()),
-    SCHEDULER_ALGORITHM: Key(checks.scheduler_algorithm),
+    SCHEDULER_ALGORITHM: Key(machine_values.scheduler_algorithm),
     f"{SCHEDULER_BLOCK}.memory_oversubscription_enabled": Key(checks.boolean),
     f"{SCHEDULER_BLOCK}.reject_job_registration": Key(checks.boolean),
     f"{SCHEDULER_BLOCK}.pause_eval_broker": Key(checks.boolean),
@@ -139,7 +139,7 @@ KEYS: Final[dict[str, Key]] = {
     "raftsim.owner": Key(checks.digest, secret=True),
     "raftsim.same_origin": Key(checks.boolean, default=False),
     "raftsim.live_view_file": Key(checks.path),
-    "raftsim.machine": Key(checks.factory, default="raftsim.machine.standard:standard_machine"),
+    "raftsim.machine": Key(machine_values.factory, default="raftsim.machine.standard:standard_machine"),
     "raftsim.http_max_conns": Key(checks.integer(1, checks.MAX_CONNECTIONS), default=4096, live=True),
     "raftsim.http_max_head": Key(checks.integer(1 << 10, 1 << 20), default=16 << 10),
     "raftsim.http_max_headers": Key(checks.integer(16, 1 << 10), default=128),

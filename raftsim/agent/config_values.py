@@ -13,11 +13,9 @@ import secrets
 from collections.abc import Callable
 
 from raftsim.agent.address_templates import expand_templates
-from raftsim.agent.import_state_machine import is_machine_name
 from raftsim.base.input.registry import reader
 from raftsim.base.paths import expand_home
 from raftsim.http import go_values
-from raftsim.machine.scheduler_config import ALGORITHMS
 from raftsim.network.addresses import RPC_PORT, endpoint, host_of, join_address, split_address
 from raftsim.network.tls.settings import CIPHER_SUITES, OLD_VERSIONS, VERSIONS, WEAK_SUITES
 
@@ -176,14 +174,6 @@ def raft_multiplier(value: object) -> int:
     return number or 1  # 0 means the default
 
 
-def scheduler_algorithm(value: object) -> str:
-    if value == "":  # Nomad treats this as the default
-        return ALGORITHMS[0]
-    if value not in ALGORITHMS:
-        raise ValueError(f"invalid scheduler algorithm: {show(value)}. Must be {' or '.join(ALGORITHMS)}")
-    return str(value)
-
-
 def log_level(value: object) -> str:
     level = text(value).upper()
     if level == "ERR":  # the spelling in older Nomad files
@@ -279,10 +269,3 @@ def cipher_suites(value: object) -> tuple[str, ...]:
     if unsupported:
         raise ValueError(f"unsupported TLS cipher {show(unsupported[0])}; choose from {', '.join(CIPHER_SUITES)}")
     return strong
-
-
-def factory(value: object) -> str:
-    name = text(value)
-    if not is_machine_name(name):
-        raise ValueError(f"must be package.module:factory or file.py:Class, got {show(value)}")
-    return name

@@ -28,12 +28,12 @@ from raftsim.base.input.size import within_size
 from raftsim.base.text_files import decode_text
 from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Server
-from raftsim.server.storage.data_dir import WAL
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import FileSystem
 from raftsim.server.storage.files import publish
 from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.inspection import inspect
+from raftsim.server.storage.layout import WAL
 from raftsim.server.storage.quorum_recovery import complete_replacement, replace_members
 from raftsim.server.storage.wal import WalSettings
 

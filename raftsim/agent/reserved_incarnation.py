@@ -7,12 +7,10 @@ log that has used that vote, so the file is removed before the server runs as a 
 from __future__ import annotations
 
 import secrets
-from typing import Final
 
 from raftsim.raft.log import INCARNATIONS
 from raftsim.server.storage.files import Directory, publish, read_file
-
-FILE: Final = "incarnation"
+from raftsim.server.storage.layout import INCARNATION_FILE
 
 
 def new_incarnation() -> int:
@@ -24,21 +22,21 @@ def reserve_incarnation(raft: Directory, incarnation: int = 0) -> int:
     stored = _read(raft)
     incarnation = incarnation or stored or new_incarnation()
     if incarnation != stored:
-        publish(raft, FILE, b"%d\n" % incarnation)
+        publish(raft, INCARNATION_FILE, b"%d\n" % incarnation)
     return incarnation
 
 
 def clear_reservation(raft: Directory) -> None:
     """Durably remove the file, if it exists. Raises OSError."""
-    if FILE in raft.names():
-        raft.remove(FILE)
+    if INCARNATION_FILE in raft.names():
+        raft.remove(INCARNATION_FILE)
         raft.sync()
 
 
 def _read(raft: Directory) -> int:
     """Return 0 if the file is missing or corrupt. A new incarnation is always safe, because it has no vote."""
     try:
-        incarnation = int(read_file(raft, FILE)) if FILE in raft.names() else 0
+        incarnation = int(read_file(raft, INCARNATION_FILE)) if INCARNATION_FILE in raft.names() else 0
     except ValueError:
         return 0
     return incarnation if 0 < incarnation <= INCARNATIONS else 0

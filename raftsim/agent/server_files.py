@@ -45,3 +45,11 @@ def as_uuid(text: str) -> str | None:
         return str(uuid.UUID(text))
     except ValueError:
         return None
+
+
+def write_durably(path: Path, text: str, files: FileSystem) -> None:
+    """Atomically replace the file at `path`, so a crash leaves either the old or the new contents. Raises OSError."""
+    temp_path = path.with_suffix(".tmp")
+    files.write(temp_path, text.encode())
+    files.rename(temp_path, path)
+    files.directory(path.parent, make=False).sync()

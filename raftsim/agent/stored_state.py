@@ -15,12 +15,12 @@ from raftsim.raft.config import Config, Server, initial
 from raftsim.raft.log import HardState
 from raftsim.server.discovery_view import Decision
 from raftsim.server.initial_disks import lists_disks, without_disks
-from raftsim.server.storage.data_dir import WAL, check_links
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.file_system import FileSystem
 from raftsim.server.storage.files import TEMPORARY
-from raftsim.server.storage.identity import FILE, Identity, read_identity
+from raftsim.server.storage.identity import Identity, read_identity
 from raftsim.server.storage.inspection import inspect
+from raftsim.server.storage.layout import IDENTITY_FILE, WAL, check_links
 from raftsim.server.storage.log_recovery import segment_numbers
 from raftsim.server.storage.segment import SEGMENT_BYTES
 
@@ -108,7 +108,7 @@ def discard_unused_log(server_dir: Path, files: FileSystem) -> None:
                 # This disk has never voted, so it can keep its vote if it returns to the same bootstrap.
                 reserve_incarnation(directory, identity.incarnation)
             with suppress(FileNotFoundError):
-                directory.remove(FILE)
+                directory.remove(IDENTITY_FILE)
             directory.sync()
             for name in sorted(wal.names(), key=lambda name: not name.endswith(TEMPORARY)):
                 wal.remove(name)

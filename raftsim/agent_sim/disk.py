@@ -11,8 +11,8 @@ from raftsim.agent_sim.durable_state import DurableState
 from raftsim.agent_sim.host import Environment
 from raftsim.faults.fault import EffectCount
 from raftsim.network.disk_threads import SNAPSHOT_THREAD
-from raftsim.server.storage.data_dir import WAL
 from raftsim.server.storage.identity import Identity
+from raftsim.server.storage.layout import WAL
 from raftsim.server.storage.segment import number_of
 from raftsim.sim.disk import DiskModel
 from raftsim.sim.file_primitives import FilePrimitives

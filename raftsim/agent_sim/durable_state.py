@@ -9,9 +9,9 @@ from hashlib import blake2b
 from pathlib import Path
 
 from raftsim.raft.output import Write
-from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
 from raftsim.server.storage.file_system import FileSystem
 from raftsim.server.storage.identity import read_identity
+from raftsim.server.storage.layout import SNAPSHOTS, WAL
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import read_log
 from raftsim.server.storage.snapshots import Snapshots

@@ -12,7 +12,6 @@ import shlex
 import shutil
 import subprocess
 import sys
-from importlib import metadata
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
@@ -72,6 +71,8 @@ def _install_command(requirement: str, environment: Path) -> str:
 
 def _source() -> str:
     """Return the path or URL that raftsim was installed from (PEP 610), or "" if it's unknown."""
+    from importlib import metadata  # noqa: PLC0415 - only for a hint under uvx
+
     try:
         origin = json.loads(metadata.distribution("raftsim").read_text("direct_url.json") or "{}")
     except (metadata.PackageNotFoundError, ValueError):

@@ -9,9 +9,13 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from raftsim.faults.kinds.processes import Crash
+# These actions are named after their faults, whose classes most commands don't need to load.
+CRASH: Final = "crash"
+STOP: Final = "stop"
+WIPE: Final = "wipe"
+PAUSE: Final = "pause"
+ISOLATE: Final = "isolate"
 
-# An action is the name of a fault, or one of these.
 START: Final = "start"  # includes starting after a stop or a crash
 RESTART: Final = "restart"
 RESUME: Final = "resume"
@@ -20,7 +24,7 @@ HEAL: Final = "heal"  # applies to all servers, although the entry names only on
 
 MAX_BYTES: Final = 1 << 20  # size limit, which is enough for tens of thousands of actions; later actions aren't logged
 _FILE: Final = "doings.jsonl"
-_STORED_NAMES: Final = {Crash.name: "kill"}
+_STORED_NAMES: Final = {CRASH: "kill"}
 _LOADED_NAMES: Final = {stored: name for name, stored in _STORED_NAMES.items()}
 
 

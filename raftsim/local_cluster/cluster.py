@@ -26,6 +26,7 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from functools import cached_property, lru_cache, partial
 from pathlib import Path
+from typing import TYPE_CHECKING, TypeGuard
 
 from raftsim.agent.client_environment import client_environment
 from raftsim.agent.config_values import MAX_SERVERS, new_gossip_key
@@ -33,8 +34,6 @@ from raftsim.agent.deferred_signals import DeferredSignals
 from raftsim.agent.process import DEAD, PAUSED, RUNNING, ProcessId, poll_until
 from raftsim.base import system
 from raftsim.base.mount_points import remove_directory
-from raftsim.faults.kinds.links import Isolate
-from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
 from raftsim.local_cluster import action_log
 from raftsim.local_cluster.certificates import Certificates
 from raftsim.local_cluster.cluster_spec import ClusterSpec, NodePlan, Plan, has_plan, load_plan, make_plan
@@ -45,9 +44,12 @@ from raftsim.local_cluster.history import was_member
 from raftsim.local_cluster.local_node import ClusterNode, forget_link_faults
 from raftsim.local_cluster.membership import selectable, with_membership
 from raftsim.local_cluster.port_conflicts import FREE_PORTS, explain_start_failure
-from raftsim.local_cluster.product_node import ProductNode
 from raftsim.local_cluster.state_dir import state_dir_hint, unwritable
 from raftsim.machine.acl_records import digest
+
+if TYPE_CHECKING:  # Only an adapter imports this class, whose relays need asyncio.
+    from raftsim.local_cluster.product_node import ProductNode
+
 
 READY_TIMEOUT_S = 30.0
 _EXTRA_TIMEOUT_PER_NODE_S = 2.0  # nodes that start together compete for the CPU
@@ -60,7 +62,7 @@ FOLLOWER = "follower"
 SELECTORS = (LEADER, FOLLOWER)  # the same selectors as in scenarios
 
 MakeNode = Callable[[NodePlan, Path], ClusterNode]
-AdapterLookup = Callable[[str], type[ProductNode]]  # maps a program to the node class that runs it
+AdapterLookup = Callable[[str], type["ProductNode"]]  # maps a program to the node class that runs it
 
 
 class LocalCluster:
@@ -160,7 +162,7 @@ class LocalCluster:
             is_new = not any(node.has_data() for node in self.nodes.values())
             try:
                 self._start(dead)
-                if dead and isinstance(dead[0], ProductNode):
+                if dead and _runs_product(dead[0]):
                     dead[0].await_formed()
                 elif is_new:  # A fault that comes right after the start must not interrupt discovery.
                     poll_until(self._has_finished_discovery, READY_TIMEOUT_S, _POLL_S)
@@ -185,7 +187,7 @@ class LocalCluster:
         with self._locked():
             running = [name for name, node in self.nodes.items() if node.state() != DEAD]
             self._stop(list(self.nodes.values()))
-        self._log_action(Stop.name, *running)
+        self._log_action(action_log.STOP, *running)
 
     def kill_all(self) -> None:
         for node in self.nodes.values():
@@ -205,14 +207,14 @@ class LocalCluster:
         node = self.select(selector)
         if not node.kill():
             raise ClusterError(f"{node.plan.name} is not running")
-        return self._log_node_action(Crash.name, node)
+        return self._log_node_action(action_log.CRASH, node)
 
     def stop_node(self, selector: str) -> str:
         """Stop one node with SIGTERM, falling back to SIGKILL after `STOP_TIMEOUT_S`."""
         node = self.select(selector)
         with self._locked():
             self._stop([node])
-        return self._log_node_action(Stop.name, node)
+        return self._log_node_action(action_log.STOP, node)
 
     def add(self, name: str = "", prepare: Callable[[], object] = lambda: None) -> NodePlan:
         """Start a new node, which waits for an operator to add it to the cluster.
@@ -267,7 +269,7 @@ class LocalCluster:
         node = self.select(selector)
         node.kill()
         node.wipe()
-        return self._log_node_action(Wipe.name, node)
+        return self._log_node_action(action_log.WIPE, node)
 
     def restart(self, selector: str) -> str:
         """Restart a node with its existing data, or start it if it's down."""
@@ -289,7 +291,7 @@ class LocalCluster:
 
     def pause(self, selector: str) -> str:
         """Pause a node's process with SIGSTOP. Its connections stay open."""
-        return self._log_node_action(Pause.name, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
+        return self._log_node_action(action_log.PAUSE, self._signal(selector, system.SIGSTOP, RUNNING, PAUSED))
 
     def resume(self, selector: str) -> str:
         """Resume a paused node."""
@@ -300,7 +302,7 @@ class LocalCluster:
         node = self.select(selector)
         others = [other.plan.id for other in self.nodes.values() if other is not node]
         node.block(others, self.credentials)
-        return self._log_node_action(Isolate.name, node)
+        return self._log_node_action(action_log.ISOLATE, node)
 
     def heal(self) -> list[str]:
         """Clear all link faults between running nodes and return the nodes' names."""
@@ -358,7 +360,7 @@ class LocalCluster:
     def environment(self, http_address: str) -> dict[str, str]:
         """Return the environment variables that point CLI commands at the server at `http_address`."""
         for node in self.nodes.values():
-            if isinstance(node, ProductNode) and node.plan.http_address == http_address:
+            if _runs_product(node) and node.plan.http_address == http_address:
                 return node.client_environment()
         if self._certificates is None:
             return client_environment(f"http://{http_address}")
@@ -404,7 +406,7 @@ class LocalCluster:
         return node.plan.name
 
     def _write_config(self, node: ClusterNode) -> None:
-        if isinstance(node, ProductNode):  # a product node writes its own configuration on every start
+        if _runs_product(node):  # a product node writes its own configuration on every start
             node.directory.mkdir()
             return
         config = self.plan.agent_config(node.plan)
@@ -539,6 +541,10 @@ def owner_of(directory: Path) -> ProcessId | None:
     except OSError:
         return None
     return owner if owner and owner.state() != DEAD else None
+
+
+def _runs_product(node: ClusterNode) -> TypeGuard[ProductNode]:
+    return node.runs_product
 
 
 def _adapter(spec: ClusterSpec, adapter_of: AdapterLookup | None) -> type[ProductNode] | None:

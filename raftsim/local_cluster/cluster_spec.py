@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import json
+import os
+import secrets
 import uuid
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
@@ -17,11 +19,11 @@ from raftsim.agent.free_ports import free_ports
 from raftsim.agent.server_files import NODE_ID, read_node_id
 from raftsim.base.input.nesting import load_json
 from raftsim.base.input.size import read_file
-from raftsim.local_cluster.choose_cluster_id import choose_cluster_id
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.network.addresses import HTTP_PORT, LOOPBACK, MAX_PORT, RPC_PORT, join_address
 from raftsim.raft.config import Server
 from raftsim.raft.settings import Settings
+from raftsim.server.cluster_id import new_cluster_id
 from raftsim.server.storage.file_system import OS_FILES
 
 PORT_STEP = 10  # node i listens on the base ports + 10 * (i - 1)
@@ -186,8 +188,12 @@ def _cluster_id(spec: ClusterSpec, nodes: Sequence[NodePlan]) -> str:
     # A lone server must generate a new ID whenever it's wiped, because it then bootstraps a new cluster.
     if spec.program or len(nodes) == 1:
         return ""
-    servers = [Server(node.id, node.rpc_address) for node in nodes]
-    return choose_cluster_id(servers, [Path(node.data_dir) for node in nodes])
+    if any(os.path.exists(node.data_dir) for node in nodes):
+        from raftsim.local_cluster.stored_cluster_id import stored_cluster_id  # noqa: PLC0415 - only for existing data
+
+        if (stored := stored_cluster_id([Path(node.data_dir) for node in nodes])) is not None:
+            return stored
+    return new_cluster_id([Server(node.id, node.rpc_address) for node in nodes], secrets.token_hex(8))
 
 
 def _node(spec: ClusterSpec, directory: Path, name: str, ports: tuple[int, int], *, ids_are_names: bool) -> NodePlan:

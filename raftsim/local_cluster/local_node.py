@@ -16,10 +16,9 @@ from collections.abc import Mapping
 from contextlib import closing, suppress
 from http.client import HTTPException, HTTPMessage, IncompleteRead
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from raftsim.agent.process import DEAD, ProcessId
-from raftsim.agent.reserved_incarnation import FILE as INCARNATION_FILE
 from raftsim.agent.server_files import FAULTS, NODE_ID
 from raftsim.base import system
 from raftsim.base.log_markers import ERROR_PREFIX, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
@@ -28,10 +27,9 @@ from raftsim.local_cluster.cluster_spec import NodePlan
 from raftsim.local_cluster.credentials import Credentials
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.server.status_types import ServerStatus
-from raftsim.server.storage.data_dir import SNAPSHOTS, WAL, check_links
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
-from raftsim.server.storage.identity import FILE as IDENTITY_FILE
+from raftsim.server.storage.layout import IDENTITY_FILE, INCARNATION_FILE, SNAPSHOTS, WAL, check_links
 
 KILL_WAIT_S = 10.0
 _MAX_LOG_BYTES = 10 << 20  # size above which the log is rotated to agent.log.1 on the next start
@@ -61,6 +59,8 @@ _RAFT_FILES: Final = (
 
 class ClusterNode:
     """A node's files and process. A `tied` node exits whenever the process that started it exits, for any reason."""
+
+    runs_product: ClassVar[bool] = False  # true only for a `ProductNode`
 
     def __init__(self, plan: NodePlan, directory: Path, *, tied: bool) -> None:
         self.plan = plan

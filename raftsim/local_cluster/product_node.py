@@ -102,6 +102,7 @@ class ProductNode(ClusterNode, ABC):
     `nodes` returns all nodes in the cluster. Methods that query the server may raise any exception in FAILURES.
     """
 
+    runs_product = True
     product: ClassVar[str]  # the product's key in the registry
     version_banner: ClassVar[str]  # the start of the --version output, case-insensitive
     ids_are_names: ClassVar[bool] = False  # operators identify servers by name

@@ -12,8 +12,8 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Final
 
-from raftsim.agent.cluster_file import write_durably
 from raftsim.agent.formats.document import MAX_FILE_BYTES
+from raftsim.agent.server_files import write_durably
 from raftsim.base.input.nesting import load_json
 from raftsim.base.input.size import read_file
 from raftsim.local_cluster.errors import ClusterError

@@ -15,7 +15,6 @@ from itertools import count
 from pathlib import Path
 from typing import Final
 
-from raftsim.agent.cluster_file import write_durably
 from raftsim.agent.peers_json import (
     BACKUP_PREFIX,
     PEERS_JSON,
@@ -24,14 +23,15 @@ from raftsim.agent.peers_json import (
     format_peers_json,
 )
 from raftsim.agent.process import DEAD
+from raftsim.agent.server_files import write_durably
 from raftsim.base.mount_points import LOST_AND_FOUND
 from raftsim.local_cluster.cluster import READY_TIMEOUT_S, LocalCluster, leader_of
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode, faults_file_of, write_atomically
 from raftsim.network.addresses import split_address
 from raftsim.raft.config import Server
-from raftsim.server.storage.data_dir import check_links
 from raftsim.server.storage.file_system import OS_FILES
+from raftsim.server.storage.layout import check_links
 
 MEMBERS: Final = "/v1/raftsim/members"
 POLL_S: Final = 0.1

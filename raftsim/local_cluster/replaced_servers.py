@@ -6,8 +6,6 @@ from raftsim.agent.process import DEAD
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.history import was_member
-from raftsim.local_cluster.recovery_plan import electable, most_up_to_date, newest_history
-from raftsim.local_cluster.stored_logs import read_disks
 
 
 def replaced_servers(cluster: LocalCluster) -> list[str]:
@@ -19,14 +17,16 @@ def replaced_servers(cluster: LocalCluster) -> list[str]:
     down = [node.plan for node in cluster.nodes.values() if node.state() == DEAD]
     if plan.spec.program or plan.nodes == plan.initial_nodes or not down:
         return []
+    from raftsim.local_cluster import recovery_plan, stored_logs  # noqa: PLC0415 - only for added servers
+
     try:
-        logs = newest_history(read_disks(cluster.nodes.values()).logs)
+        logs = recovery_plan.newest_history(stored_logs.read_disks(cluster.nodes.values()).logs)
     except ClusterError:
         return []
-    best = most_up_to_date(logs)
+    best = recovery_plan.most_up_to_date(logs)
     config = best.config
     # Until a majority has stored the removal, an election may need the removed server.
-    is_final = electable([log for log in logs if log.config == config and log.id in config.voters])
+    is_final = recovery_plan.electable([log for log in logs if log.config == config and log.id in config.voters])
     voters = {*config.voters, *config.returning}
     if not is_final or len(voters) < plan.spec.nodes:
         return []

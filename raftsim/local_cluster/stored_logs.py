@@ -10,11 +10,10 @@ from raftsim.agent.stored_state import stored_identity
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.raft.config import Config
 from raftsim.server.history import History
-from raftsim.server.storage.data_dir import WAL, check_links
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem
-from raftsim.server.storage.identity import FILE
 from raftsim.server.storage.inspection import inspect
+from raftsim.server.storage.layout import IDENTITY_FILE, WAL, check_links
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import segment_numbers
 from raftsim.server.storage.segment import SEGMENT_BYTES
@@ -67,7 +66,7 @@ def read_stored_log(
             return None
     data = inspect(server_dir, files, segment_bytes)
     if data.identity is None or not has_log:
-        raise StorageError(f"{wal.parent}: {FILE if has_log else 'the log'} is missing")
+        raise StorageError(f"{wal.parent}: {IDENTITY_FILE if has_log else 'the log'} is missing")
     last = Position.after(data.restored)
     incarnation = 0 if data.restored.hard.founder else data.identity.incarnation
     history = data.identity.known_history

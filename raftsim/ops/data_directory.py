@@ -27,10 +27,10 @@ from raftsim.machine.variables import Variables
 from raftsim.raft.config import Config
 from raftsim.raft.log import COMMAND, RESTORE_STEP, Entry, SnapshotMeta
 from raftsim.server.operator_restore import RestoreBuffer
-from raftsim.server.storage.data_dir import SNAPSHOTS
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.inspection import Inspection, inspect
+from raftsim.server.storage.layout import SNAPSHOTS
 from raftsim.server.storage.snapshots import Snapshots
 
 _FIELDS: Final = {

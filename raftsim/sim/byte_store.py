@@ -14,9 +14,10 @@ from typing import Final, Literal
 from raftsim.machine.user_errors import MachineError
 from raftsim.raft.log import Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
-from raftsim.server.storage.data_dir import SNAPSHOTS, WAL, open_wal
+from raftsim.server.storage.data_dir import open_wal
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.identity import Identity
+from raftsim.server.storage.layout import SNAPSHOTS, WAL
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import DiskContent, read_log
 from raftsim.server.storage.snapshots import Snapshots

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from math import inf
 
 from raftsim.faults.fault import EffectCount
-from raftsim.server.storage.data_dir import WAL
+from raftsim.server.storage.layout import WAL
 from raftsim.server.storage.log_recovery import segment_numbers
 from raftsim.server.storage.segment import Image, name_of
 from raftsim.sim.byte_store import ByteStore

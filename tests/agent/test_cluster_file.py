@@ -5,7 +5,8 @@ import json
 import pytest
 
 from raftsim.agent import ConfigError
-from raftsim.agent.cluster_file import ClusterFile, read_cluster_file, write_cluster_file, write_durably
+from raftsim.agent.cluster_file import ClusterFile, read_cluster_file, write_cluster_file
+from raftsim.agent.server_files import write_durably
 from raftsim.agent.startup import BootstrapSettings
 from raftsim.base import system
 from raftsim.raft.config import Server, initial

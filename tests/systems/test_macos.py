@@ -52,7 +52,7 @@ print({sys.platform for _ in range(10_000)})
 _SYNC = """
 import errno, os, tempfile, types
 from pathlib import Path
-from raftsim.agent.cluster_file import write_durably
+from raftsim.agent.server_files import write_durably
 from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.files import OsDirectory, publish
 

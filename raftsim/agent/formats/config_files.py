@@ -8,19 +8,30 @@ from typing import Final
 
 from raftsim.agent.formats.document import MAX_FILE_BYTES, Document, Unreadable
 from raftsim.agent.formats.hcl import read_hcl
-from raftsim.agent.formats.toml import read_toml
-from raftsim.agent.formats.yaml import read_yaml
 from raftsim.base.input import LimitExceeded
 from raftsim.base.input.size import within_size
 from raftsim.base.text_files import decode_text, normalize_newlines
 from raftsim.server.storage.file_system import FileSystem
 
+
+def _read_toml(text: str) -> Document:
+    from raftsim.agent.formats.toml import read_toml  # noqa: PLC0415 - only for a TOML file
+
+    return read_toml(text)
+
+
+def _read_yaml(text: str) -> Document:
+    from raftsim.agent.formats.yaml import read_yaml  # noqa: PLC0415 - only for a YAML file
+
+    return read_yaml(text)
+
+
 _PARSERS: Final[dict[str, Callable[[str], Document]]] = {
     ".hcl": read_hcl,
     ".json": read_hcl,
-    ".toml": read_toml,
-    ".yaml": read_yaml,
-    ".yml": read_yaml,
+    ".toml": _read_toml,
+    ".yaml": _read_yaml,
+    ".yml": _read_yaml,
 }
 
 

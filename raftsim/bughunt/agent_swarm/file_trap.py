@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from raftsim.bughunt.agent_swarm.deployment import Deployment
-from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
+from raftsim.server.storage.layout import SNAPSHOTS, WAL
 from raftsim.sim.simulated_files import os_error
 
 POWER: Final = "power"

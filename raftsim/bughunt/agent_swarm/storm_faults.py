@@ -25,7 +25,7 @@ from raftsim.faults.kinds import clocks, disks, links, processes
 from raftsim.faults.kinds.slow_apply import SlowApply
 from raftsim.faults.partition_shapes import Link, links_around
 from raftsim.server.faults.file_faults import MUTATING
-from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
+from raftsim.server.storage.layout import SNAPSHOTS, WAL
 from raftsim.storm.fault_menu import build_fault
 from raftsim.trace import events
 

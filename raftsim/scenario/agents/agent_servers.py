@@ -9,9 +9,8 @@ from itertools import permutations
 from random import Random
 from typing import Any, Final, NoReturn
 
-from raftsim.agent.cluster_file import write_durably
 from raftsim.agent.peers_json import PEERS_JSON, format_peers_json
-from raftsim.agent.server_files import NODE_ID
+from raftsim.agent.server_files import NODE_ID, write_durably
 from raftsim.agent.stored_state import prepare_server_dir
 from raftsim.agent_sim.agent_host import AgentHost, AgentOverrides
 from raftsim.agent_sim.disk import LOG_DIR, SERVER_DIR

@@ -11,7 +11,7 @@ from raftsim.scenario.live.fault_state import FOREVER_S, LiveFaultState
 from raftsim.server.faults.delays import Uniform
 from raftsim.server.faults.fault_json import plain_delay
 from raftsim.server.faults.file_faults import MUTATING
-from raftsim.server.storage.data_dir import WAL
+from raftsim.server.storage.layout import WAL
 from raftsim.sim.disk import DiskModel
 
 

@@ -3,6 +3,7 @@
 Start with `data_dir.py`, which opens all of these. The log is in `wal.py`, and `log_recovery.py` reads it at startup.
 `snapshots.py` manages the server's snapshots. `snapshot_archive.py` handles the archives that operators save and
 restore. `file_system.py` and `files.py` are the port through which the data directory is read and written.
+`layout.py` has the names in that directory.
 
 The server handles disk faults as follows:
 

@@ -15,7 +15,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import Final
 
 from raftsim.raft.log import EntryId, Restored, SnapshotMeta
 from raftsim.raft.output import StoredChunk, Write
@@ -25,14 +24,12 @@ from raftsim.server.storage import errors, peer_protocols
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem, HeldLock
 from raftsim.server.storage.files import Directory
-from raftsim.server.storage.identity import FILE, Identity, check_identity, read_identity, write_identity
+from raftsim.server.storage.identity import Identity, check_identity, read_identity, write_identity
+from raftsim.server.storage.layout import IDENTITY_FILE, SNAPSHOTS, WAL
 from raftsim.server.storage.log_recovery import segment_numbers
 from raftsim.server.storage.snapshot_file import BLOCK_BYTES
 from raftsim.server.storage.snapshots import Snapshots
 from raftsim.server.storage.wal import Wal, WalSettings
-
-WAL: Final = "wal"
-SNAPSHOTS: Final = "snapshots"
 
 
 class DataDir:
@@ -172,17 +169,6 @@ class DataDir:
         self._lock.release()
 
 
-def check_links(path: Path, files: FileSystem) -> None:
-    """Raise StorageError if a broken symbolic link would make the data under `path` look empty. Raises OSError."""
-    wal = path / "raft" / WAL
-    for location in (*reversed(wal.parents), wal, path / "raft" / SNAPSHOTS):
-        if files.is_symlink(location) and not files.is_dir(location):
-            raise StorageError(
-                f"{location}: this symbolic link doesn't lead to a directory. "
-                "Mount the disk that it points to, or create the directory if this server is new"
-            )
-
-
 def open_wal(
     raft: Directory,
     wal: Directory,
@@ -201,7 +187,7 @@ def open_wal(
     if stored is None:
         try:
             if log.restored != Restored():
-                raise StorageError(f"{raft.path}/{FILE}: missing, although the directory contains a log")
+                raise StorageError(f"{raft.path}/{IDENTITY_FILE}: missing, although the directory contains a log")
             write_identity(raft, identity)
         except BaseException:
             log.close()

@@ -12,11 +12,11 @@ from raftsim.server.initial_disks import InitialDisks
 from raftsim.server.storage import files
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.files import Directory, publish
+from raftsim.server.storage.layout import IDENTITY_FILE
 
 # Format 2 adds the history. It's used only where format 1 would let an earlier release join the wrong history.
 _FORMAT_WITHOUT_HISTORY: Final = 1
 FORMAT: Final = 2
-FILE: Final = "identity.json"
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,11 +43,11 @@ class Identity:
 
 def read_identity(directory: Directory) -> Identity | None:
     """Return the identity in `directory`, or None if the file doesn't exist. Raises StorageError or OSError."""
-    if FILE not in directory.names():
+    if IDENTITY_FILE not in directory.names():
         return None
-    path = f"{directory.path}/{FILE}"
+    path = f"{directory.path}/{IDENTITY_FILE}"
     try:
-        document = json.loads(files.read_file(directory, FILE))
+        document = json.loads(files.read_file(directory, IDENTITY_FILE))
     except ValueError:
         raise StorageError(f"{path}: invalid JSON") from None
     match document:
@@ -110,7 +110,7 @@ def write_identity(directory: Directory, identity: Identity) -> None:
         plain |= {"format": FORMAT, "history": asdict(identity.known_history)}
     if identity.recovery is not None:
         plain["recovery"] = {"previous": asdict(identity.recovery.previous), "term": identity.recovery.term}
-    publish(directory, FILE, (json.dumps(plain) + "\n").encode())
+    publish(directory, IDENTITY_FILE, (json.dumps(plain) + "\n").encode())
 
 
 def check_identity(directory: Directory, stored: Identity, expected: Identity) -> None:

@@ -13,10 +13,10 @@ from typing import Final
 
 from raftsim.raft.config import Config
 from raftsim.raft.log import Restored, SnapshotMeta
-from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem
 from raftsim.server.storage.identity import Identity, read_identity
+from raftsim.server.storage.layout import SNAPSHOTS, WAL
 from raftsim.server.storage.log_recovery import read_log
 from raftsim.server.storage.segment import SEGMENT_BYTES
 from raftsim.server.storage.snapshots import Snapshots

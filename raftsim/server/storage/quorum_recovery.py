@@ -43,11 +43,11 @@ from raftsim.raft.config import Config
 from raftsim.raft.log import CONFIG, Entry, Restored
 from raftsim.raft.output import Write
 from raftsim.server.history import History, recover_history, recovered_hard_state
-from raftsim.server.storage.data_dir import SNAPSHOTS, WAL
 from raftsim.server.storage.errors import StorageError, as_storage_error
 from raftsim.server.storage.file_system import FileSystem
 from raftsim.server.storage.files import TEMPORARY, copy_files, publish
-from raftsim.server.storage.identity import FILE, Identity, check_identity, read_identity, write_identity
+from raftsim.server.storage.identity import Identity, check_identity, read_identity, write_identity
+from raftsim.server.storage.layout import IDENTITY_FILE, SNAPSHOTS, WAL
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import DiskContent, read_log, segment_numbers
 from raftsim.server.storage.snapshots import Snapshots
@@ -154,7 +154,7 @@ def complete_replacement(path: Path, peers_file: str, files: FileSystem) -> Path
 
 def _check_layout(path: Path, peers_file: str, files: FileSystem) -> None:
     """Raise StorageError if the swap would fail halfway."""
-    for file in (path / "raft" / peers_file, path / "raft" / FILE):
+    for file in (path / "raft" / peers_file, path / "raft" / IDENTITY_FILE):
         if files.is_mount_point(file):
             raise StorageError(
                 f"{file}: a recovery must move this file, but it's a mount point. Nothing was changed. "
@@ -255,15 +255,15 @@ def _swap_state(path: Path, peers_file: str, files: FileSystem) -> Path:
         files.directory(directory).sync()
     for name in (WAL, SNAPSHOTS):
         _swap_directory(raft / name, ready / name, old / name, files)
-    if not files.exists(old / FILE):
-        publish(files.directory(old), FILE, files.read(raft / FILE))
+    if not files.exists(old / IDENTITY_FILE):
+        publish(files.directory(old), IDENTITY_FILE, files.read(raft / IDENTITY_FILE))
     if files.exists(ready / _ENTERED):
         publish(files.directory(path), _ENTERED, files.read(ready / _ENTERED))
     if files.is_dir(ready / _SERVER_FILES):
         for name in sorted(files.directory(ready / _SERVER_FILES).names()):
             publish(files.directory(path), name, files.read(ready / _SERVER_FILES / name))
-    if files.exists(ready / FILE):
-        _move(ready / FILE, raft / FILE, files)
+    if files.exists(ready / IDENTITY_FILE):
+        _move(ready / IDENTITY_FILE, raft / IDENTITY_FILE, files)
     if files.exists(raft / peers_file):
         _retire_peers_file(raft / peers_file, ready / _APPLIED, old, files)
     _remove_ready(raft, files)

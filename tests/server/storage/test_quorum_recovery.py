@@ -11,11 +11,11 @@ import pytest
 
 from raftsim.base import system
 from raftsim.raft.config import of
-from raftsim.server.storage.data_dir import check_links
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.identity import Identity
 from raftsim.server.storage.inspection import inspect
+from raftsim.server.storage.layout import check_links
 from raftsim.server.storage.quorum_recovery import Replaced, complete_replacement, replace_members
 from tests.server.storage.helpers import chunks, open_dir, put, vote
 from tests.server.storage.lives import meta_of

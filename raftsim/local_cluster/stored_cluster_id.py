@@ -1,39 +1,36 @@
-"""Choose the ID for a local cluster, taking into account any ID already stored in its data directories."""
+"""Find the ID of the earlier cluster whose data a new local cluster inherits."""
 
 from __future__ import annotations
 
-import secrets
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 
 from raftsim.local_cluster.errors import ClusterError
-from raftsim.raft.config import Server
-from raftsim.server.cluster_id import new_cluster_id
 from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.identity import Identity, read_identity
 from raftsim.server.storage.inspection import inspect
 
 
-def choose_cluster_id(servers: Sequence[Server], data_dirs: Sequence[Path]) -> str:
-    """Return the cluster ID to use.
+def stored_cluster_id(data_dirs: Sequence[Path]) -> str | None:
+    """Return the cluster ID to use, or None if no directory has one.
 
-    This is a new ID, the ID stored in a majority of `data_dirs`, or "" if the servers must learn it from each other.
+    This is the ID stored in a majority of `data_dirs`, or "" if the servers must learn it from each other.
     Raises ClusterError if the directories contain part of an earlier cluster, but not enough to restart it.
     """
     stored = _stored_identities(data_dirs)
     if not stored:
-        return new_cluster_id(servers, secrets.token_hex(8))
+        return None
     cluster_id, count = Counter(identity.cluster_id for identity in stored.values()).most_common(1)[0]
-    if count > len(servers) // 2:
+    if count > len(data_dirs) // 2:
         return cluster_id
     if any(_can_elect_leader(data_dir, stored) for data_dir in stored):
         return ""  # the earlier cluster resumes, and the empty servers query it for its ID
     raise ClusterError(
         f"can't start a cluster in {data_dirs[0].parent}: found data from an earlier cluster in "
-        f"{', '.join(map(str, stored))}, but no majority of the {len(servers)} servers has data from the same "
+        f"{', '.join(map(str, stored))}, but no majority of the {len(data_dirs)} servers has data from the same "
         "cluster. To start a new cluster, move that data away or choose another -data-dir. To restart the earlier "
         "cluster, restore its other data directories or recover it with peers.json"
     )

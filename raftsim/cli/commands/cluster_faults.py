@@ -1,0 +1,134 @@
+"""`raftsim cluster node` and `raftsim cluster heal`: break and repair the servers of a local cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import click
+
+from raftsim.agent.process import DEAD
+from raftsim.base.errors import Failure
+from raftsim.cli.arguments.go_style_options import GoGroup, command
+from raftsim.cli.commands.cluster_shared import (
+    explain_blocked_bootstrap,
+    name_option,
+    node_argument,
+    open_cluster,
+)
+from raftsim.cli.printing.cluster_notices import advise
+from raftsim.cli.printing.cluster_output import cluster_command, peer_options
+from raftsim.cli.printing.results import suggestion
+from raftsim.faults.kinds.processes import Crash, Pause, Stop, Wipe
+from raftsim.local_cluster.local_faults import IsolateProcess, LocalFaults
+from raftsim.local_cluster.shell_address import clusters_at_address
+
+
+# The aliases are the words that scenarios and plans use for the same actions.
+@click.group("node", cls=GoGroup, aliases={"crash": "kill", "freeze": "pause", "reboot": "restart"})
+def node_group() -> None:
+    """Break or repair a single server. NODE is a server name, 'leader', or 'follower'."""
+
+
+def _node_command(verb: str, example: str, node: str) -> Callable[[Callable[..., None]], click.Command]:
+    """Declare a command that takes -name and NODE, with an example that targets `node`."""
+    declare = node_group.command(verb, (example, f"raftsim cluster node {verb} {node}"))
+    return lambda function: declare(name_option(node_argument(function)))
+
+
+@_node_command("kill", "Kill the leader", "leader")
+def kill(*, name: str | None, node: str) -> None:
+    """Kill a server's process (SIGKILL)."""
+    print(f"Killed {LocalFaults(open_cluster(name)).inject(Crash, node)}")
+
+
+@_node_command("stop", "Shut down a follower", "follower")
+def stop_node(*, name: str | None, node: str) -> None:
+    """Shut down a server gracefully (SIGTERM)."""
+    print(f"Stopped {LocalFaults(open_cluster(name)).inject(Stop, node)}")
+
+
+@_node_command("start", "Start a server that you stopped", "n2")
+def start_node(*, name: str | None, node: str) -> None:
+    """Start a server that's down."""
+    local = open_cluster(name)
+    server = local.select(node)
+    if server.state() != DEAD:
+        raise Failure(f"{server.plan.name} is already running")
+    print(f"Started {local.restart(server.plan.name)}")
+
+
+@_node_command("restart", "Bring a server back up", "n2")
+def restart(*, name: str | None, node: str) -> None:
+    """Restart a server with its existing data.
+
+    If the server is running, it's stopped first.
+    """
+    local = open_cluster(name)
+    print(f"Restarted {local.restart(node)}")
+    explain_blocked_bootstrap(local)
+
+
+@node_group.command("add", ("Start a fourth server", "raftsim cluster node add"))
+@name_option
+def add(*, name: str | None) -> None:
+    """Start an additional server with an empty disk.
+
+    The new server waits until you add it to the Raft configuration.
+    """
+    local = open_cluster(name)
+    node = local.add()
+    if local.directory.name not in clusters_at_address(["NOMAD_ADDR"]):
+        advise("First, point your shell at this cluster", f'eval "$({cluster_command(local.directory, "env")})"')
+    print(f"Started {node.name}  http {node.http_address}  rpc {node.rpc_address}")
+    add_peer = f"raftsim operator raft add-peer {peer_options(node)}"
+    print(suggestion("To add it to the cluster, run", add_peer))
+
+
+@_node_command("wipe", "Simulate losing a server's disk", "n2")
+def wipe(*, name: str | None, node: str) -> None:
+    """Kill a server and delete its log and snapshots.
+
+    This simulates a lost disk. The server stays down until you restart it.
+    """
+    print(f"Wiped {LocalFaults(open_cluster(name)).inject(Wipe, node)}")
+
+
+@_node_command("readdress", "Move a server to a new address", "n2")
+def readdress(*, name: str | None, node: str) -> None:
+    """Restart a server at a different peer address.
+
+    The server keeps its data. This requires Raft protocol 3.
+    """
+    moved = open_cluster(name).readdress(node)
+    print(f"Moved {moved.name}  rpc {moved.rpc_address}")
+
+
+@_node_command("pause", "Pause the leader", "leader")
+def pause(*, name: str | None, node: str) -> None:
+    """Pause a server's process (SIGSTOP).
+
+    The server's connections stay open, but it stops responding.
+    """
+    print(f"Paused {LocalFaults(open_cluster(name)).inject(Pause, node)}")
+
+
+@_node_command("resume", "Resume a server", "n1")
+def resume(*, name: str | None, node: str) -> None:
+    """Resume a paused server."""
+    print(f"Resumed {open_cluster(name).resume(node)}")
+
+
+@_node_command("isolate", "Isolate the leader", "leader")
+def isolate(*, name: str | None, node: str) -> None:
+    """Isolate a server from all of its peers.
+
+    Clients can still reach the server. It stays isolated until you restart it or run 'raftsim cluster heal'.
+    """
+    print(f"Isolated {LocalFaults(open_cluster(name)).inject(IsolateProcess, node)}")
+
+
+@command("heal", ("Heal all partitions", "raftsim cluster heal"))
+@name_option
+def heal(*, name: str | None) -> None:
+    """Restore all network links between running servers."""
+    print(f"Healed all links on {', '.join(LocalFaults(open_cluster(name)).heal_running())}")
