@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import socket
+import sys
 from pathlib import Path
 
 import pytest
@@ -236,3 +237,38 @@ def test_run_without_the_fixture_imports_nothing(pytester: pytest.Pytester) -> N
     pytester.makepyfile("import sys\ndef test(): assert not {'raftsim.local_cluster', 'msgpack'} & set(sys.modules)\n")
     pytester.runpytest_subprocess(*OPTIONS).assert_outcomes(passed=1)
     assert not list(Path(pytester.path).glob("raftsim*"))
+
+
+LOADERS = """
+import sys
+
+def is_rewritten(name):
+    return "@pytest_ar" in vars(sys.modules[name])
+
+def test_loaders():
+    import raftsim.node.requests  # an old name, which needs raftsim's own finder
+
+    assert is_rewritten("raftsim") and is_rewritten(__name__)
+    assert not is_rewritten("raftsim.raft.config")
+    assert not is_rewritten("raftsim.server.requests")
+"""
+TWO_SESSIONS = """
+import sys
+import pytest
+
+for _ in range(2):
+    assert pytest.main(["-W", "error", *sys.argv[1:]]) == 0
+    assert not [finder for finder in sys.meta_path if "pytest_plugin" in type(finder).__module__]
+"""
+
+
+def test_pytest_uses_the_installed_bytecode(pytester: pytest.Pytester) -> None:
+    # pytest rewrites the packages in a distribution's list of files, which an editable installation omits.
+    distribution = pytester.mkdir("raftsim-0.dist-info")
+    (distribution / "METADATA").write_text("Name: raftsim\nVersion: 0\n")
+    (distribution / "entry_points.txt").write_text("[pytest11]\nraftsim = raftsim.pytest_plugin\n")
+    (distribution / "RECORD").write_text("raftsim/__init__.py,,\n")
+    (pytester.path / "raftsim").symlink_to(Path(__file__).parents[1] / "raftsim")
+    pytester.makeconftest("import raftsim.raft.config")
+    test = pytester.makepyfile(LOADERS)
+    assert pytester.run(sys.executable, "-c", TWO_SESSIONS, test, *OPTIONS).ret == 0

@@ -7,6 +7,7 @@ rest of raftsim isn't imported until a test uses one of the fixtures.
   Like `virtual_state.py`, they're always loaded, so they import the simulator and the servers only inside functions.
 - `shell_variables.py`: always loaded, because it records the environment that pytest started with
 - `evidence_summary.py`, `scenario_files.py`: the hooks for property tests and scenario files, also always loaded
+- `installed_bytecode.py`: always loaded, to keep pytest from recompiling the rest of raftsim
 - `live_clusters.py`, `virtual_runs.py`, `scenario_items.py`: loaded when a test needs them
 """
 
@@ -22,6 +23,7 @@ if hasattr(pytest, "StashKey") and "wrapper" in inspect.signature(pytest.hookimp
         "raftsim.pytest_live_cluster",
         "raftsim.pytest_virtual_time",
         "raftsim.pytest_plugin.evidence_summary",
+        "raftsim.pytest_plugin.installed_bytecode",
         "raftsim.pytest_plugin.scenario_files",
     ]
 else:
