@@ -69,10 +69,10 @@ class Link:
     def up(self) -> bool:
         return self._transport() is not None
 
-    def send(self, frame: bytes) -> bool:
+    def send(self, frame: bytes, *, held: bool = False) -> bool:
         """Queue `frame` until `flush` or the next event loop iteration, whichever comes first.
 
-        Return False if the link is down or its buffer is full.
+        If the frame is `held`, the caller must call `flush`. Return False if the link is down or its buffer is full.
         """
         self.used = True
         transport = self._transport()
@@ -80,7 +80,7 @@ class Link:
             return False
         if self._queued_bytes + transport.get_write_buffer_size() + len(frame) > self._limits.max_outgoing_bytes:
             return False
-        if not self._queue:
+        if not (held or self._queue):
             self._loop.call_soon(self.flush)
         self._queue.append(frame)
         self.sent_bytes += len(frame)

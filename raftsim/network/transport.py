@@ -121,6 +121,7 @@ class TcpNetwork:
         self._listener = Listener(self._port)
         self._node: Receiver | None = None
         self._peers: dict[str, str] = {}
+        self._is_holding = False
         self._links: dict[str, Link] = {}  # links to all peers, and to active guests
         self._tasks: set[asyncio.Task[None]] = set()  # tasks for these links, including links that are closing
         # One for each link to a guest, least recently renewed first.
@@ -149,8 +150,13 @@ class TcpNetwork:
         self._claims.abort()
         self._listener.abort()
 
+    def hold(self) -> None:
+        """Queue messages without waking the event loop to send them. The caller must then call `flush`."""
+        self._is_holding = True
+
     def flush(self) -> None:
         """Send the queued messages now, instead of in the next event loop iteration."""
+        self._is_holding = False
         for link in self._links.values():
             link.flush()
 
@@ -190,7 +196,7 @@ class TcpNetwork:
             return self._transmit(replace(message, outcome=too_large))
         if size > limit:
             logger.error("dropped a %d-byte message to %r: the limit is %d bytes", size, message.dst, limit)
-        elif link.send(frame):
+        elif link.send(frame, held=self._is_holding):
             return True
         self.dropped += 1
         return False

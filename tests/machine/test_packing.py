@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import tracemalloc
+
 import msgpack
 import pytest
 
@@ -13,3 +15,14 @@ def test_failed_pack_does_not_corrupt_the_next_value() -> None:
         pack(["written before the failure", object()])
     value = ("put", {"key": b"value"}, None, 1 << 40)
     assert pack(value) == pack(value) == msgpack.packb(value)
+
+
+def test_large_value_does_not_leave_its_buffer_behind() -> None:
+    value = bytes(8 << 20)
+    tracemalloc.start()
+    try:
+        pack(value)
+        kept_bytes, _ = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert kept_bytes < len(value)

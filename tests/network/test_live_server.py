@@ -538,6 +538,15 @@ async def test_messages_are_flushed_after_each_turn_and_sync(offline: OfflineSer
     offline.network.flush.assert_called_once()
 
 
+async def test_messages_are_not_left_on_hold_after_a_protocol_violation(offline: OfflineServer, monkeypatch) -> None:
+    server = await offline.start()
+    monkeypatch.setattr(server._node, "synced", Mock(side_effect=ProtocolViolation("bad")))
+    offline.network.reset_mock()
+    with pytest.raises(ProtocolViolation):
+        server.synced(1)
+    assert [name for name, *_ in offline.network.mock_calls] == ["hold", "flush"]
+
+
 async def test_pings_repeat(offline: OfflineServer, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(live_server, "PING_INTERVAL_S", 0.001)
     server, ping = await offline.start(), Mock()

@@ -47,6 +47,30 @@ async def test_flush_sends_queued_messages_immediately_and_once(peers: Peers) ->
     await received(b, first, second)
 
 
+async def test_held_messages_wait_for_the_flush_but_later_messages_do_not(peers: Peers) -> None:
+    a, b = await peers.start("n1", knows="n2"), await peers.start("n2", knows="n1")
+    await connected(a, b)
+    first, second = Append(1, "n1", "n2", 0, 0), Append(2, "n1", "n2", 0, 0)
+    a.network.hold()
+    assert a.network.send(first)
+    await asyncio.sleep(0)
+    assert a.network._links["n2"]._queue
+    a.network.flush()
+    assert a.network.send(second)
+    await received(b, first, second)
+
+
+async def test_flush_after_an_abort_sends_nothing(peers: Peers) -> None:
+    a, b = await peers.start("n1", knows="n2"), await peers.start("n2", knows="n1")
+    await connected(a, b)
+    a.network.hold()
+    assert a.network.send(Append(1, "n1", "n2", 0, 0))
+    a.network.abort()
+    a.network.flush()
+    await eventually(lambda: b.network._listener.connection_from("n1") is None)
+    await received(b)
+
+
 async def test_sending_fails_while_a_peer_is_down_and_resumes_when_it_is_back(peers: Peers) -> None:
     a = await peers.start("n1", knows="n2")
     assert not a.network.send(vote("n1", "n2"))

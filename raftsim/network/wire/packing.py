@@ -7,6 +7,7 @@ from typing import Any, TypeVar
 
 import msgpack
 
+from raftsim.machine import packing
 from raftsim.machine.decoder import decode, decode_trusted, with_empty_container
 from raftsim.machine.value_count import MAX_VALUES, TooManyValues
 from raftsim.raft.errors import ProtocolViolation
@@ -21,7 +22,7 @@ def pack(plain: Any) -> bytes:
     """
     packed: bytes
     try:
-        packed = msgpack.packb(plain)
+        packed = packing.pack(plain)
     except UnicodeEncodeError:  # only use the option when needed, since it doubles the cost of every string
         packed = msgpack.packb(plain, unicode_errors="surrogatepass")
     return packed
