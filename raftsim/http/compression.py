@@ -12,7 +12,8 @@ from raftsim.machine.base import Slices
 
 MAX_CODED_BYTES: Final = 1 << 20  # maximum size of a body to compress
 SLICE_BYTES: Final = 64 << 10  # takes about a millisecond to compress
-_WINDOWS: Final = {"gzip": 31, "deflate": -15}  # zlib's wbits for each encoding; deflate is raw, with no header
+_CODINGS: Final = ("gzip", "deflate")
+_LOOKAHEAD_BYTES: Final = 262  # the part of its window that zlib can't use for matches
 _LEVEL: Final = 1  # fastest compression
 # This is how Go compresses an empty body. zlib's output is three bytes shorter, and some clients check the length.
 _EMPTY_BLOCK: Final = b"\x01\x00\x00\xff\xff"
@@ -29,7 +30,7 @@ def compressed(response: HttpResponse, headers: Mapping[str, str]) -> Slices[Htt
     if accepted is None or "upgrade" in headers or len(response.body) > MAX_CODED_BYTES:
         return response
     codings = (name.strip() for name in accepted.split(","))
-    coding = next((name for name in codings if name in _WINDOWS), None)
+    coding = next((name for name in codings if name in _CODINGS), None)
     if coding is None:
         return response
     response_headers = {**response.headers, "Content-Encoding": coding}
@@ -37,7 +38,11 @@ def compressed(response: HttpResponse, headers: Mapping[str, str]) -> Slices[Htt
         return replace(response, headers=response_headers)
     if not response.body:
         return replace(response, headers=response_headers, body=_EMPTY[coding])
-    compressor = zlib.compressobj(_LEVEL, wbits=_WINDOWS[coding])
+    # Size zlib's tables to the body. For a small body, setting up the default ones takes longer than compressing it.
+    window_bits = min((len(response.body) + _LOOKAHEAD_BYTES).bit_length(), zlib.MAX_WBITS)
+    memory_level = zlib.DEF_MEM_LEVEL - (zlib.MAX_WBITS - window_bits)
+    wbits = 16 + window_bits if coding == "gzip" else -window_bits  # deflate is raw, with no header
+    compressor = zlib.compressobj(_LEVEL, wbits=wbits, memLevel=memory_level)
     chunks = []
     for offset in range(0, len(response.body), SLICE_BYTES):
         chunks.append(compressor.compress(response.body[offset : offset + SLICE_BYTES]))

@@ -5,12 +5,15 @@ from __future__ import annotations
 import gzip
 import json
 import zlib
+from random import Random
 
 import pytest
 
-from raftsim.http.compression import MAX_CODED_BYTES
+from raftsim.http.compression import MAX_CODED_BYTES, compressed
 from raftsim.http.http_server import HttpServer
+from raftsim.http.request_response import HttpResponse
 from raftsim.http.responder import SIZED_BYTES
+from raftsim.machine.base import run_to_completion
 from raftsim.server.requests import NO_LEADER
 from tests.http.fakes import Client, FakeAgent, Reply, exchange, membership, ok, refused
 
@@ -29,6 +32,15 @@ async def test_first_supported_encoding_is_used(server: HttpServer, agent: FakeA
     assert (reply.headers["Content-Encoding"], reply.headers["Content-Type"]) == ("gzip", "application/json")
     assert reply.headers["Content-Length"] == str(len(reply.body))
     assert gzip.decompress(reply.body) == LEADER
+
+
+@pytest.mark.parametrize(("coding", "wbits"), [("gzip", 31), ("deflate", -15)])
+@pytest.mark.parametrize("half_bytes", [1, 124, 125, 1000, 16_000, 30_000])
+def test_window_covers_the_body(coding: str, wbits: int, half_bytes: int) -> None:
+    body = 2 * Random(0).randbytes(half_bytes)
+    response = run_to_completion(compressed(HttpResponse(body=body), {"accept-encoding": coding}))
+    assert zlib.decompress(response.body, wbits) == body
+    assert len(response.body) <= 1.2 * len(zlib.compress(body, 1, wbits))
 
 
 async def test_deflate_has_no_zlib_header(server: HttpServer, agent: FakeAgent) -> None:
