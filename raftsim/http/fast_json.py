@@ -18,7 +18,7 @@ else:
     IS_AVAILABLE = True
 
 # orjson accepts deeper nesting than `go_json`, and a duplicate key can hide a deeply nested value from the result.
-_MAX_BRACKETS: Final = 64
+_MAX_BRACKETS: Final = 256
 
 
 def encode_without_floats(value: object) -> bytes | None:
@@ -38,7 +38,7 @@ def decode_items(body: bytes) -> dict[str, str] | None:
     """Return the items if `body` is an object whose only key is `Items`, and every item is a string."""
     if not IS_AVAILABLE or not body.startswith(b'{"Items":'):
         return None
-    if body.count(b"{") + body.count(b"[") > _MAX_BRACKETS or body.count(b",") > MAX_VALUES - _MAX_BRACKETS:
+    if len(body) > 2 * _MAX_BRACKETS and _may_exceed_limits(body):  # Brackets come in pairs in valid JSON.
         return None
     try:
         variable: dict[str, Any] = orjson.loads(body)
@@ -51,3 +51,7 @@ def decode_items(body: bytes) -> dict[str, str] | None:
         if type(value) is not str:
             return None
     return items
+
+
+def _may_exceed_limits(body: bytes) -> bool:
+    return body.count(b"{") + body.count(b"[") > _MAX_BRACKETS or body.count(b",") > MAX_VALUES - _MAX_BRACKETS

@@ -36,7 +36,7 @@ def check_region(query: Query, info: ServerInfo) -> None:
     To report errors in the same order as Nomad, call this after validating the other parameters and before querying the
     node.
     """
-    if not is_own_region(query, info):
+    if "region" in query and not is_own_region(query, info):
         raise HttpError(500, NO_PATH_TO_REGION)
 
 
@@ -72,13 +72,13 @@ class ReadParams:
 def read_params(query: Query) -> ReadParams:
     """Parse the read parameters. Raises HttpError 400 for the first invalid one, in the order Nomad checks them."""
     stale = _stale(query)
-    per_page = parse_int(query.first("per_page") or "0", bits=32)
+    per_page = parse_int(text, bits=32) if (text := query.first("per_page")) else 0
     if isinstance(per_page, str):
         raise HttpError(400, "Expect a number for `per_page` query string parameter")
-    wait_ns = parse_duration(query.first("wait") or "0")
+    wait_ns = parse_duration(text) if (text := query.first("wait")) else 0
     if wait_ns is None:
         raise HttpError(400, "Invalid wait time")
-    index = parse_uint(query.first("index") or "0")
+    index = parse_uint(text) if (text := query.first("index")) else 0
     if isinstance(index, str):
         raise HttpError(400, "Invalid index")
     return ReadParams(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from itertools import chain
 from typing import Final
 
 from aiohttp import HttpVersion11, hdrs, web
@@ -32,10 +31,10 @@ def unsupported(request: web.BaseRequest, transport: asyncio.Transport) -> HttpR
 
 def check_size(request: web.BaseRequest, max_bytes: int) -> None:
     """Raise HttpError if the request line and headers together exceed `max_bytes`. aiohttp only limits each one."""
-    headers = request.raw_headers
-    line_bytes = len(request.method) + len(request.raw_path) + _LINE_BYTES
-    header_bytes = len(b"".join(chain.from_iterable(headers))) + _HEADER_BYTES * len(headers)
-    if line_bytes + header_bytes > max_bytes:
+    size = len(request.method) + len(request.raw_path) + _LINE_BYTES
+    for name, value in request.raw_headers:
+        size += len(name) + len(value) + _HEADER_BYTES
+    if size > max_bytes:
         raise HttpError(400, f"the request line and headers are larger than {max_bytes} bytes", closes=True)
 
 

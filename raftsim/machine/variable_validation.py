@@ -28,7 +28,7 @@ def check_put(namespace: str, path: str, items: Mapping[str, str]) -> None:
         size += len(key.encode()) + len(value.encode())
     if size > MAX_ITEMS_BYTES:
         raise InvalidRequest("variables are limited to 64KiB in total size")
-    if not _NAMESPACE.fullmatch(namespace):
+    if namespace != "default" and not _NAMESPACE.fullmatch(namespace):
         _check_not_wildcard(namespace)
         raise InvalidRequest(f'invalid namespace "{namespace}"')
     if path.startswith(_RESERVED):
@@ -55,6 +55,8 @@ def check_template(path: str) -> None:
     Only use this for new requests. Version 0.1.0 wrote variables with other paths, and those log entries must remain
     valid.
     """
+    if not path.startswith(_RESERVED):
+        return
     top, *below = path.split("/")
     if top == _RESERVED and below[:1] == [_TEMPLATES] and len(below) != 2:
         raise InvalidRequest(

@@ -46,11 +46,7 @@ class UpgradeGate:
             return None
         raft = self._raft
         known = self._known
-        # Find the servers that must understand the request. The leader checks all members, and other servers check only
-        # the leader.
-        known_leader = (raft.leader,) if raft.leader is not None and raft.leader in known else ()
-        members: tuple[str, ...] = raft.config.members() if raft.role == LEADER else known_leader
-        older = [id for id in members if id not in known or known[id].info.peer_protocol < PEER_PROTOCOL]
+        older = self._possibly_older()
         if not older:
             return None  # the common case, which costs only one loop
         try:
@@ -71,6 +67,23 @@ class UpgradeGate:
         if not names:
             return None
         return Outcome(REFUSED, reason=requests.TOO_OLD, detail={"needed": needed, "servers": names})
+
+    def _possibly_older(self) -> list[str]:
+        """Return the servers that must understand a request, and may run an earlier release.
+
+        The leader checks all members, and other servers check only the leader.
+        """
+        raft = self._raft
+        known = self._known
+        older = []
+        if raft.role == LEADER:
+            for server in raft.config.servers:
+                record = known.get(server.id)
+                if record is None or record.info.peer_protocol < PEER_PROTOCOL:
+                    older.append(server.id)
+        elif raft.leader is not None and raft.leader in known and known[raft.leader].info.peer_protocol < PEER_PROTOCOL:
+            older.append(raft.leader)
+        return older
 
     def allows_removal_records(self, dismissed: Collection[str]) -> bool:
         """Return whether the log already has removal records, or every member is known to be able to decode them.

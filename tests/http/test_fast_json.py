@@ -11,7 +11,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from raftsim.http import fast_json
-from raftsim.http.endpoints.variable_json import decode_variable, variable_response
+from raftsim.http.endpoints.variable_json import decode_with_items, variable_response
 from raftsim.http.errors import HttpError
 from raftsim.http.request_response import make_request
 
@@ -50,7 +50,7 @@ def test_encoding(items: dict[str, str], index: int, lock: dict[str, Any] | None
 @example(items={AWKWARD: AWKWARD}, ensure_ascii=True)
 def test_decoding(items: dict[str, str], ensure_ascii: bool) -> None:
     body = json.dumps({"Items": items}, ensure_ascii=ensure_ascii).encode()
-    assert_same_without_orjson(lambda: decode_variable(make_request("PUT", "/", body=body)))
+    assert_same_without_orjson(lambda: decode_with_items(make_request("PUT", "/", body=body)))
 
 
 @pytest.mark.parametrize(
@@ -73,7 +73,9 @@ def test_decoding(items: dict[str, str], ensure_ascii: bool) -> None:
         b'{"a":"b"},"items":{"c":"d"}}',
         b'{"a":"b"},"Path":3}',
         pytest.param(b"[" * 1000 + b"]" * 1000 + b',"Items":{"a":"b"}}', id="deep duplicate"),
+        pytest.param(b"[" * 242 + b"]" * 242 + b',"Items":{"a":"b"}}', id="deepest uncounted duplicate"),
+        pytest.param(b"[" * 254 + b"]" * 254 + b',"Items":{"a":"b"}}', id="deepest accepted duplicate"),
     ],
 )
 def test_unusual_bodies(rest: bytes) -> None:
-    assert_same_without_orjson(lambda: decode_variable(make_request("PUT", "/", body=b'{"Items":' + rest)))
+    assert_same_without_orjson(lambda: decode_with_items(make_request("PUT", "/", body=b'{"Items":' + rest)))

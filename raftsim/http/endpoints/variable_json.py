@@ -36,8 +36,6 @@ def decode_variable(request: HttpRequest) -> dict[str, Any]:
 
     Raises HttpError 400 with Go's error message if the body is invalid.
     """
-    if (items := fast_json.decode_items(request.body)) is not None:
-        return {"items": items}
     body = decode_body(request, _TYPE)
     if len(body) == 1 and type(body.get("items")) is dict:  # fast path for the common case
         return body
@@ -47,6 +45,14 @@ def decode_variable(request: HttpRequest) -> dict[str, Any]:
         body["lock"] = lock = {name.lower(): value for name, value in lock.items()}
         check_fields(lock, _LOCK_TYPE, **_LOCK_KINDS)
     return body
+
+
+def decode_with_items(request: HttpRequest) -> tuple[dict[str, Any], dict[str, str]]:
+    """Return the results of `decode_variable` and `parse_items`."""
+    if (items := fast_json.decode_items(request.body)) is not None:
+        return {"items": items}, items
+    body = decode_variable(request)
+    return body, parse_items(body)
 
 
 def parse_items(body: Mapping[str, Any]) -> dict[str, str]:
