@@ -43,10 +43,10 @@ class HttpServer:
     origin, set `Access-Control-Allow-Origin` in `extra_headers`. If `names` is None, cross-origin requests are
     accepted.
 
-    With `bursts`, requests that arrive together move through each stage as a batch: reading the request, calling the
-    handler, querying the node, and sending the response. Each stage takes one event loop iteration. Running the same
-    code many times in a row is faster, and the kernel wakes the clients less often. A server with a single connection
-    doesn't wait between the stages. Simulated servers turn bursts off because they change the order of events.
+    With `bursts`, handlers start in the next event loop iteration, so that requests that arrive together move through
+    each step as a batch (see handler_run.py). Running the same code many times in a row is faster, and their writes
+    share a sync. A server with a single connection doesn't wait. Simulated servers turn bursts off because they change
+    the order of events.
 
     With `filter_workers`, regular expressions run in child processes. A live server needs that to keep sending
     heartbeats, and it must call `stop` to end those processes.

@@ -12,6 +12,12 @@ from raftsim.http.client_connection import REQUEST_TIMEOUT, ClientConnection
 from raftsim.http.errors import HttpError, bad_request
 
 
+def received_body(request: web.BaseRequest, max_bytes: int) -> bytes | None:
+    """Return the body if it has fully arrived and isn't too large. Otherwise, return None, and use `RequestBody`."""
+    content = request.content
+    return content.read_nowait() if content.is_eof() and content.total_bytes <= max_bytes else None
+
+
 class RequestBody:
     """A request body of at most `max_bytes` bytes.
 
@@ -30,8 +36,6 @@ class RequestBody:
 
     async def read(self) -> bytes:
         """Read the entire body, which must arrive within `timeout_s`."""
-        if self._content.is_eof() and self._content.total_bytes <= self._max_bytes:
-            return self._content.read_nowait()
         async with self._read_timeout():
             body = bytearray()
             async for chunk in self._content.iter_any():
