@@ -40,14 +40,14 @@ class Boundary:
     def check_command(self, data: bytes) -> int | None:
         try:
             protocol = self._machine.check_command(data)
-        except USER_ERRORS as error:
+        except BaseException as error:  # noqa: BLE001 - `_refusal` passes interrupts on
             raise self._refusal("check_command", error) from None
         return protocol if isinstance(protocol, int) else None
 
     def query(self, query: tuple[Any, ...]) -> Any:
         try:
             return self._machine.query(query)
-        except USER_ERRORS as error:
+        except BaseException as error:  # noqa: BLE001
             raise self._refusal("the query", error) from None
 
     def apply(self, index: int, data: bytes) -> Any:
@@ -82,8 +82,9 @@ class Boundary:
     def replace(self, index: int, state: Iterable[bytes]) -> Slices[None]:
         return _load("replace", partial(self._machine.replace, index), state)
 
-    def _refusal(self, call: str, error: BaseException) -> InvalidRequest:
-        if isinstance(error, InvalidRequest):
+    def _refusal(self, call: str, error: BaseException) -> BaseException:
+        is_cancelled = type(error).__name__ == "CancelledError"  # This layer can't import asyncio.
+        if isinstance(error, InvalidRequest) or not (isinstance(error, USER_ERRORS) or is_cancelled):
             return error
         message = f"{call} raised {describe_error(error)}"
         self._on_error(MachineError(f"refused a request: {message}", error, is_refusal=True))

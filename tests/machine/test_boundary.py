@@ -2,6 +2,7 @@
 
 import json
 import traceback
+from asyncio import CancelledError
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -101,7 +102,7 @@ def test_an_exception_at_every_call(seed, error):
             assert outcomes == ["ok"] * 3
 
 
-@given(error=st.sampled_from([*ERRORS, SystemExit, RecursionError, MemoryError]), stale=st.booleans())
+@given(error=st.sampled_from([*ERRORS, SystemExit, RecursionError, MemoryError, CancelledError]), stale=st.booleans())
 def test_no_exception_in_a_read_of_a_plain_class_stops_a_server(error, stale):
     def enter(place, failing):
         if place == failing:
