@@ -208,12 +208,12 @@ class _Client:
         clients = self._clients
         clients.ended[outcome.kind] += 1
         del clients.in_flight[id(operation)]
-        if outcome.kind != REFUSED:
-            clients.operations.append(operation)
         if outcome.kind == OK:
             self._script.answered(operation, outcome.value, self.world.now)
         else:
             clients.failed_calls.append((operation.called, self.world.now))
+        if outcome.kind != REFUSED:  # This comes last, because a live run reads the list from another thread.
+            clients.operations.append(operation)
         if self.load.open_loop_interval_s is None:
             self.schedule_next()
 

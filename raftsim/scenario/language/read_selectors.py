@@ -10,14 +10,13 @@ from raftsim.scenario.model import selectors
 from raftsim.scenario.model.selectors import Selector
 
 
-def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) -> Selector:
+def read_selector(field: Field, servers: Collection[str], bound: Collection[str]) -> Selector:
     """Parse a selector. Raises FieldError if it's invalid.
 
     `servers` holds the server names, and `bound` holds the names that earlier steps bound with `as`.
     """
     if field.is_mapping:
         return _by_key(field, servers, bound)
-    known = servers | bound
     if field.is_sequence:
         inner = [read_selector(item, servers, bound) for item in field.items("servers")]
         if not inner:
@@ -26,17 +25,17 @@ def read_selector(field: Field, servers: frozenset[str], bound: frozenset[str]) 
     text = field.text()
     word, colon, number = text.partition(":")
     if word == "follower" and colon:
-        highest = max(len(known), 2)  # Property tests name two followers, whatever the cluster's size.
+        highest = max(len(servers) + len(bound), 2)  # Property tests name two followers, whatever the cluster's size.
         if not number.isascii() or not number.isdigit() or not 0 < int(number[:9]) <= highest:
             raise field.problem(f"expected a follower number starting at 1, as in follower:2, got {field.show()}")
         return selectors.numbered_follower(text, int(number))
     if text in selectors.WORDS:
         return selectors.WORDS[text]
-    if text in known:
+    if text in servers or text in bound:
         return selectors.named(text)
     if member := member_of(text, bound):
         return member
-    choices = {*selectors.WORDS, "follower:N", *known}
+    choices = {*selectors.WORDS, "follower:N", *servers, *bound}
     if not text:
         raise field.problem(f"expected a server (choose from: {', '.join(sorted(choices))})")
     if "," in text:
@@ -52,7 +51,7 @@ def member_of(name: str, bound: Collection[str]) -> Selector | None:
     return None
 
 
-def _by_key(field: Field, servers: frozenset[str], bound: frozenset[str]) -> Selector:
+def _by_key(field: Field, servers: Collection[str], bound: Collection[str]) -> Selector:
     """Parse a selector of the form `{others: X}` or `{zone: eu}`."""
     block = field.block("a selector", ("others", "zone"))
     if len(block.entries) != 1:

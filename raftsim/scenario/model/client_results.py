@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left
+from bisect import bisect_left, insort
+from collections import Counter
 from collections.abc import Callable
 from itertools import pairwise
 from math import inf
@@ -24,7 +25,8 @@ class ClientGroupResults:
         self._runs: list[ClientRun] = []
         self._times: list[tuple[float, float]] = []  # (start, end) of each run; end is inf while it's active
         self._suspended = False
-        self._acked_cache: dict[float, tuple[int, int]] = {}  # since -> (operations examined, number acknowledged)
+        self._examined: Counter[int] = Counter()  # how many of each run's operations `acked` has seen
+        self._acked_call_times: list[float] = []  # sorted
         self.start()
 
     def start(self) -> None:
@@ -66,13 +68,14 @@ class ClientGroupResults:
 
     def acked(self, since: float) -> int:
         """Return the number of acknowledged operations that started after `since`."""
-        seen, count = self._acked_cache.get(since, (0, 0))
-        finished = sum(len(run.operations) for run in self._runs)
-        if seen != finished:  # Cache the count: this is called after every event, but few events complete an operation.
-            operations = (operation for run in self._runs for operation in run.operations)
-            count = sum(operation.returned is not None and operation.called >= since for operation in operations)
-            self._acked_cache[since] = finished, count
-        return count
+        # This is called after every event, so it only examines each operation once.
+        for number, run in enumerate(self._runs):
+            finished = run.operations[self._examined[number] :]
+            self._examined[number] += len(finished)
+            for operation in finished:
+                if operation.returned is not None:
+                    insort(self._acked_call_times, operation.called)
+        return len(self._acked_call_times) - bisect_left(self._acked_call_times, since)
 
     def longest_gap(self, since: float) -> float:
         """Return the longest time the clients went without a response while they were active.

@@ -6,6 +6,7 @@ number of elections. A numeric clause without `node` applies to the leader.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Protocol, runtime_checkable
@@ -342,4 +343,4 @@ class Elections:
     def _count(self, view: ObservedState) -> int:
         history = view.server_groups.history
         since = history.since(self.since)
-        return sum(time >= since for time in history.elections)
+        return len(history.elections) - bisect_left(history.elections, since)

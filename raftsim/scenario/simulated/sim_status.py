@@ -10,8 +10,8 @@ from operator import attrgetter, call
 from typing import Any, Final, cast
 
 from raftsim.raft.raft import Raft
+from raftsim.server import raft_status
 from raftsim.server.node_view import NodeParts, NodeView
-from raftsim.server.raft_status import configuration
 from raftsim.server.status_types import ServerStatus
 
 _WithClock = Callable[[Callable[[], Any]], Any]  # calls a function that may read the server's clock
@@ -25,7 +25,7 @@ _KEYS: Final[Mapping[str, Callable[[NodeParts], Any]]] = {
     "index_offset": attrgetter("continuity.offset"),
     "last_log_index": attrgetter("raft.log.last_index"),
     "last_log_term": attrgetter("raft.log.last_term"),
-    "configuration": lambda node: configuration(node.raft),
+    "configuration": lambda node: raft_status.configuration(node.raft),
 }
 
 
@@ -51,6 +51,8 @@ class LazyStatus(Mapping[str, Any]):
     def __getitem__(self, key: str) -> Any:
         if read := _KEYS.get(key):
             return read(self._node)
+        if key == "followers":
+            return raft_status.status(self._node.raft, self._with_clock(self._node.clock.now))["followers"]
         if key == "ready":
             return self._node.raft.ready and self._with_clock(self._node.router.setup.is_over)
         return self._full_status()[key]

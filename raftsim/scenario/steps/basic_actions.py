@@ -14,7 +14,7 @@ from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest, WriteVariable
 from raftsim.scenario.steps.advice import Advisor
-from raftsim.scenario.steps.put_and_get import PATH, Batch, DirectWrites, Reads, describe_writes, numbered_writes
+from raftsim.scenario.steps.put_and_get import PATH, Reads, describe_writes, numbered_writes
 from raftsim.scenario.steps.run_context import Ended, RunContext
 from raftsim.scenario.steps.run_report import INVALID, LIVENESS
 from raftsim.scenario.steps.server_step import ServerStep
@@ -234,11 +234,10 @@ class Put:
 
     async def execute(self, context: RunContext) -> None:
         context.find(self.via)
-        number = 1 + sum(not isinstance(batch, DirectWrites) for batch in context.batches)
+        number = context.batches.put_count + 1
         writes = [self.only] if self.only else numbered_writes(number, self.count, self.keys)
         has_variables = context.target.samples is None
-        batch = Batch(writes, self.clients, _sender(context, self.via), context.batches, has_variables=has_variables)
-        context.batches.append(batch)
+        batch = context.batches.start(writes, self.clients, _sender(context, self.via), has_variables=has_variables)
         if not self.wait:
             if self.only:
                 batch.pump()  # send the write now, because a caption may follow before any time passes

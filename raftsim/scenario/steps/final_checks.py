@@ -310,7 +310,7 @@ def _resume_clients(context: RunContext) -> None:
 
 
 async def _finish_batches(context: RunContext) -> None:
-    if not await context.wait(lambda _: all(batch.done for batch in context.batches), context.default_within_s):
+    if not await context.wait(lambda _: context.batches.done, context.default_within_s):
         for batch in context.batches:
             batch.give_up()
 

@@ -10,7 +10,7 @@ because such a write may still take effect later. Several steps can write to the
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from math import inf
 
@@ -26,6 +26,7 @@ Send = Callable[[WriteVariable], Ticket | None]  # returns None if no server is 
 SendRead = Callable[[ReadVariable], Ticket | None]  # returns None if no server is available
 Outstanding = tuple[WriteVariable, Ticket]
 Expected = dict[str, list[str | None]]  # the possible values of each path, with None for a deleted variable
+Acknowledged = dict[tuple[str, str | None], int]  # numbers each path and value in the order of its first acknowledgment
 
 
 @dataclass(slots=True)
@@ -45,7 +46,7 @@ def numbered_writes(number: int, count: int, keys: int) -> list[WriteVariable]:
 class Batch:
     """The writes of one `put` step, spread across several clients.
 
-    `before` holds the earlier batches. This batch overwrites any of their values that were acknowledged before it
+    A run's batches share `acknowledged`. This batch overwrites the values that were acknowledged before it
     started. `has_variables` is false for a custom state machine, which receives sample commands instead.
     """
 
@@ -54,7 +55,7 @@ class Batch:
         writes: Sequence[WriteVariable],
         clients: int,
         send: Send,
-        before: Iterable[Batch] = (),
+        acknowledged: Acknowledged,
         *,
         has_variables: bool = True,
     ) -> None:
@@ -67,8 +68,8 @@ class Batch:
         for write in writes:
             self._clients[paths[write.path] % clients].queue.append(write)
         self._clients = [client for client in self._clients if client.queue]  # a client is removed after its last write
-        self._replaced: set[tuple[str, str | None]] = set()
-        self._replace(paths, before)
+        self._acknowledged = acknowledged
+        self._acknowledged_before = dict.fromkeys(paths, len(acknowledged))
         self._completed_at_restore: dict[
             str, int
         ] = {}  # path -> number of writes completed at the last snapshot restore
@@ -98,7 +99,7 @@ class Batch:
             if client.outstanding is not None:
                 self._record(client.outstanding[0], Outcome(UNKNOWN, reason="timed out"))
             for write in client.queue:
-                self._results.setdefault(write.path, []).append((write.value, NOT_SENT))
+                self._add_result(write.path, write.value, NOT_SENT)
         self._clients = []
 
     def counts(self) -> Counter[str]:
@@ -125,7 +126,7 @@ class Batch:
             unknown = [value for value, kind in results if kind == UNKNOWN or (path, value) in in_flight]
             previous = values.get(path, [])
             if acked:
-                still_possible = [value for value in previous if (path, value) not in self._replaced]
+                still_possible = [value for value in previous if not self._overwrites(path, value)]
                 values[path] = [acked[-1], *unknown, *still_possible]
             elif previous:
                 values[path] = [*previous, *unknown]
@@ -154,19 +155,17 @@ class Batch:
         outstanding = [client.outstanding[0] for client in self._clients if client.outstanding is not None]
         self._in_flight_at_restore.update((write.path, write.value) for write in outstanding)
 
-    def _replace(self, paths: Iterable[str], before: Iterable[Batch]) -> None:
-        """Record that this batch overwrites the values that earlier batches have written to `paths` so far."""
-        self._replaced.update(
-            (path, value)
-            for batch in before
-            for path in paths
-            for value, kind in batch._results.get(path, ())
-            if kind == OK
-        )
+    def _add_result(self, path: str, value: str | None, kind: str) -> None:
+        self._results.setdefault(path, []).append((value, kind))
+        if kind == OK:
+            self._acknowledged.setdefault((path, value), len(self._acknowledged))
+
+    def _overwrites(self, path: str, value: str | None) -> bool:
+        return self._acknowledged.get((path, value), inf) < self._acknowledged_before[path]
 
     def _record(self, write: WriteVariable, outcome: Outcome) -> None:
         kind = write_outcome(DirectWrite(write.path, write.value), outcome) if self._has_variables else outcome.kind
-        self._results.setdefault(write.path, []).append((write.value, kind))
+        self._add_result(write.path, write.value, kind)
         if kind != OK:
             self.failures["the variable is locked" if outcome.kind == OK else outcome.reason] += 1
 
@@ -174,16 +173,57 @@ class Batch:
 class DirectWrites(Batch):
     """The writes that a scenario sent one at a time between two `put` steps, such as with `operator` steps."""
 
-    def __init__(self, before: Iterable[Batch]) -> None:
-        super().__init__((), 0, lambda _: None)
-        self._before = tuple(before)
+    def __init__(self, acknowledged: Acknowledged) -> None:
+        super().__init__((), 0, lambda _: None, acknowledged)
 
     def add(self, write: DirectWrite, outcome: str) -> None:
         """Record a write that has finished."""
-        self._results.setdefault(write.path, []).append((write.value, outcome))
-        if outcome == OK:
-            self._replace((write.path,), self._before)
-            self._replaced.add((write.path, write.value))  # A restored snapshot may bring this value back.
+        self._add_result(write.path, write.value, outcome)
+        if outcome == OK:  # The count includes this value, because a restored snapshot may bring it back.
+            self._acknowledged_before[write.path] = len(self._acknowledged)
+
+
+class Batches:
+    """All batches of a run, in order. The work for an event or a new batch doesn't depend on the finished ones."""
+
+    def __init__(self) -> None:
+        self.put_count = 0
+        self._all: list[Batch] = []
+        self._active: list[Batch] = []
+        self._acknowledged: Acknowledged = {}
+
+    def __iter__(self) -> Iterator[Batch]:
+        return iter(self._all)
+
+    def __getitem__(self, position: int) -> Batch:
+        return self._all[position]
+
+    def start(self, writes: Sequence[WriteVariable], clients: int, send: Send, *, has_variables: bool) -> Batch:
+        """Add the batch for a `put` step."""
+        batch = Batch(writes, clients, send, self._acknowledged, has_variables=has_variables)
+        self.put_count += 1
+        self._all.append(batch)
+        self._active.append(batch)
+        return batch
+
+    def add_direct(self, write: DirectWrite, outcome: str) -> None:
+        """Record a finished write that isn't part of a `put` step."""
+        batch = self._all[-1] if self._all else None
+        if not isinstance(batch, DirectWrites):
+            batch = DirectWrites(self._acknowledged)
+            self._all.append(batch)
+        batch.add(write, outcome)
+
+    def pump(self) -> None:
+        """Record the outcomes of completed writes, and send the next writes."""
+        for batch in self._active:
+            batch.pump()
+            if batch.done:
+                self._active = [other for other in self._active if other is not batch]
+
+    @property
+    def done(self) -> bool:
+        return all(batch.done for batch in self._active)
 
 
 def describe_writes(counts: Counter[str]) -> str:

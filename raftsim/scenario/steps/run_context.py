@@ -31,7 +31,7 @@ from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import CallTicket, Held, Target, Ticket
 from raftsim.scenario.model.variable_requests import ClientRequest
 from raftsim.scenario.steps.advice import Advisor
-from raftsim.scenario.steps.put_and_get import Batch, DirectWrites, Expected, Reads
+from raftsim.scenario.steps.put_and_get import Batches, Expected, Reads
 from raftsim.scenario.steps.role_lines import RoleLines
 from raftsim.scenario.steps.run_report import EXPECTATION, INVALID, LIVENESS, STOPPED, VIOLATED, Report, with_state
 from raftsim.scenario.steps.step_syntax import Syntax
@@ -68,7 +68,7 @@ class RunContext:
         self._rngs: dict[str, Random] = {}
         self.server_groups = ServerGroups(target.names, self.random_for("scenario"), self.fault_table.rows)
         self.server_groups.zone_of = {name: target.zone_of(name) for name in target.names}
-        self.batches: list[Batch] = []
+        self.batches = Batches()
         self.requests = RequestHistory(target.now)
         self.has_outside_input: Callable[[], bool] = lambda: False  # whether a user or another program has intervened
         self.attempted_changes: list[CallTicket] = []  # the membership requests that may still be pending
@@ -81,7 +81,7 @@ class RunContext:
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
         self.snapshots: dict[str, SavedState] = {}
         self.restored: Expected = {}  # the variables in the most recently restored snapshot
-        self.reads: list[Reads] = []
+        self.reads: list[Reads] = []  # the `get` steps that may have more reads to send
         self.always: tuple[Condition, ...] = ()
         self.product = PRODUCTS[RAFTSIM]
         self.default_within_s = DEFAULT_WITHIN_S
@@ -173,8 +173,7 @@ class RunContext:
         """
 
         def predicate() -> bool:
-            for batch in self.batches:
-                batch.pump()
+            self.batches.pump()
             now = self.target.now()
             for reads in self.reads:
                 reads.pump(now)
@@ -189,6 +188,7 @@ class RunContext:
         deadline = self.target.now() + limit_s
         end = min(deadline, self._until_s)
         while True:
+            self.reads = [reads for reads in self.reads if reads.next_at < inf]
             due = min([self.timed_actions.next_at, *(reads.next_at for reads in self.reads)])
             if await self.target.wait_async(predicate, max(0.0, min(end, due) - self.target.now())):
                 return True
@@ -206,11 +206,7 @@ class RunContext:
 
     def record_write(self, write: DirectWrite, outcome: str) -> None:
         """Record the outcome of a write that isn't part of a `put` step."""
-        batch = self.batches[-1] if self.batches else None
-        if not isinstance(batch, DirectWrites):
-            batch = DirectWrites(self.batches)
-            self.batches.append(batch)
-        batch.add(write, outcome)
+        self.batches.add_direct(write, outcome)
 
     def expected_values(self) -> Expected:
         """Return the possible values of every variable that has an acknowledged write from a step."""
