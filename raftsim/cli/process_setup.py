@@ -29,7 +29,7 @@ def wants_compiled_build(command: str, args: Sequence[str]) -> bool:
         return not (has_python_scenario or _has_option(args, "mutant") or _has_option(args, "live"))
     if command == "mutants":
         return _has_option(args, "search")  # speeds up the control runs
-    return command in ("explore", "plan")
+    return command == "explore"  # `plan` pickles its simulations, which compiled classes don't support
 
 
 def _has_option(args: Sequence[str], name: str) -> bool:

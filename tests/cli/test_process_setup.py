@@ -36,7 +36,7 @@ def test_build_is_selected_before_any_compiled_module_is_imported() -> None:
         ("shrink swarm -seed=1", True),
         ("shrink swarm -mutant=commit-prior-term", False),
         ("explore", True),
-        ("plan mine.yaml", True),
+        ("plan mine.yaml", False),
         ("mutants", False),
         ("mutants -search", True),
         ("agent", False),

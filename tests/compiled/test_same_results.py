@@ -16,9 +16,7 @@ import pytest
 from benchmarks.compiled_form import CompiledForm
 from raftsim.cli.compiled_form import builds_directory
 from raftsim.compiled import build as building
-from raftsim.ops.plan.plan import Plan
 from tests.cli.terminal import environment
-from tests.ops.plan.plans import model
 
 pytestmark = [pytest.mark.compiled, pytest.mark.timeout(1800)]
 
@@ -95,14 +93,6 @@ def test_swarm_results_match(home: Path, tmp_path: Path) -> None:
         return [{key: value for key, value in result.items() if key != "wall_s"} for result in found]
 
     assert results(home, tmp_path / "compiled") == results(tmp_path / "none", tmp_path / "sources")
-
-
-@pytest.mark.parametrize("product", ["raftsim", "nomad", "etcd"])
-def test_plan_results_match(product: str, home: Path, tmp_path: Path) -> None:
-    file = tmp_path / "model.yaml"
-    file.write_text(Plan(model(product, 5), ()).scenario(()))
-    command = ["plan", str(file), "-do=restart n1", "-seeds=1", "-j=1", "-json"]
-    assert raftsim(*command, home=home) == raftsim(*command, home=tmp_path)
 
 
 def test_unreferenced_simulation_is_garbage_collected(home: Path) -> None:

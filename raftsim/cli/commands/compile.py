@@ -28,7 +28,7 @@ from raftsim.local_cluster.state_dir import unwritable
 def compile_(*, pgo: bool, remove: bool) -> int:
     """Compile the simulator to make it several times faster.
 
-    After you compile, 'run', 'sweep', 'shrink', 'explore', 'plan', and 'mutants -search' use the compiled build and
+    After you compile, 'run', 'sweep', 'shrink', 'explore', and 'mutants -search' use the compiled build and
     produce the same results as before. The build is tied to the installed version of raftsim, so recompile after you
     upgrade. It's never used for live servers, runs with a mutant, or scenarios written in Python.
 

@@ -28,6 +28,7 @@ from raftsim.ops.plan.example_scenarios import Example
 from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN
 from raftsim.ops.plan.read_plan import read_plan
 from raftsim.ops.plan.safe_order import suggest as suggest_order
+from raftsim.ops.plan.step_safety import SimulationProgress
 
 EXIT_CODES: Final = {SAFE: 0, AT_RISK: 1, OUTAGE: 1, IMPOSSIBLE: 1, UNKNOWN: 3}
 SEEDS: Final = 3
@@ -118,7 +119,7 @@ def plan(
             assess,
             seeds=range(seeds),
             workers=j,
-            progress=lambda runs: progress.show(f"simulated {runs:,} failures"),
+            progress=partial(_show_progress, progress),
         )
         assessment = assess_plan(loaded)
         is_unsafe = assessment.outcome not in (SAFE, UNKNOWN)
@@ -144,6 +145,11 @@ def plan(
         if not as_json:
             print(f"Report: {report}")
     return plan_rehearsal.exit_code(rehearsal, EXIT_CODES[assessment.outcome])
+
+
+def _show_progress(progress: Progress, status: SimulationProgress) -> None:
+    text = f"checked {status.done:,}/{status.total:,} states, simulated {status.failures:,} failures"
+    progress.show_bar(status.done, status.total, text, always=status.done == status.total)
 
 
 def _write(example: Example, out: str) -> str:

@@ -3,7 +3,8 @@
 - `plan.py` defines the plan, `read_plan.py` reads it from a file or from -do, and `expand_steps.py` splits its steps.
 - `forecast.py` predicts every possible `cluster_state.py`. It applies the product's verified `operations.py` to the
   `server_choices.py` of each step, in `step_effects.py`, and then the `autopilot_rules.py`.
-- `rehearsal.py` simulates the plan with one seed, and tries each of the `further_failures.py` on a replay.
+- `rehearsal.py` simulates one step with one seed, and tries each of the `further_failures.py` on a copy of the
+  `simulation.py`, from its `saved_state.py`. `schedule.py` divides that work among processes.
   `step_safety.py` rates each step from all seeds, and `downtime.py` simulates its leader changes many times.
   `leader_changes.py` finds the steps that may replace the leader, although the simulations didn't.
 - `assessment.py` takes the worse of the two results, and decides on one of the `outcomes.py`. `unknowns.py` finds the

@@ -14,7 +14,7 @@ from raftsim.ops.plan.leader_changes import uncertain_leader_changes
 from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN, Outcome
 from raftsim.ops.plan.plan import Plan
 from raftsim.ops.plan.rehearsal import Members
-from raftsim.ops.plan.step_safety import Pause, Problem, Row, simulate
+from raftsim.ops.plan.step_safety import Pause, Problem, Row, SimulationProgress, simulate
 from raftsim.ops.plan.unknowns import Unknown, missing_facts, unverified_step
 
 
@@ -87,8 +87,10 @@ class Assessment:
         return Downtime(*map(max, zip(*downtimes, strict=True))) if len(downtimes) == len(self.rows) else None
 
 
-def assess(plan: Plan, seeds: Sequence[int], workers: int, progress: Callable[[int], None]) -> Assessment:
-    """Check a plan whose steps are expanded. Calls `progress` with the number of failures simulated so far."""
+def assess(
+    plan: Plan, seeds: Sequence[int], workers: int, progress: Callable[[SimulationProgress], None]
+) -> Assessment:
+    """Check a plan whose steps are expanded. Calls `progress` after each simulated step."""
     cluster = plan.cluster
     forecast = forecast_plan(plan)
     if cluster.alarms:

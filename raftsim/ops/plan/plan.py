@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from functools import lru_cache
 from typing import Any, Final
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Document, Step, flow, verb_of, write
-from raftsim.scenario.model.scenario_model import ScenarioCluster
+from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
 from raftsim.scenario.steps.basic_actions import Run
 
 HEAD: Final = ("name", "vary", "cluster", "settings", "network", "disks", "clock")
@@ -50,13 +51,13 @@ class Plan:
 
     @property
     def cluster(self) -> ScenarioCluster:
-        return parse(self.scenario(()), "").cluster
+        return parse_scenario(self.scenario(())).cluster
 
     @property
     def stages(self) -> list[Stage]:
         """The stage before the first step, followed by one for each step that changes the cluster."""
         stages = [Stage(None)]
-        parsed_steps = parse(self.scenario(self.steps, end=()), "").steps[1::2]
+        parsed_steps = parse_scenario(self.scenario(self.steps)).steps[1:-1:2]
         for step, parsed in zip(self.steps, parsed_steps, strict=True):
             if verb_of(step) in WAITING:
                 last = stages[-1]
@@ -83,6 +84,12 @@ class Plan:
         """Return a scenario that waits for a leader before each of `steps`, and finishes with `end`."""
         paced = [part for step in steps for part in (LEADER, step)] or [LEADER]
         return write({**self.head, "steps": [*paced, *end]})
+
+
+@lru_cache(maxsize=8)
+def parse_scenario(text: str) -> Scenario:
+    """Parse the result of `Plan.scenario`, which the forecast and every simulation need. Raises BadScenario."""
+    return parse(text, "")
 
 
 def plan_of(document: Document) -> Plan:

@@ -1,29 +1,23 @@
-"""Simulates a plan with one seed, and tries every further failure after each step."""
+"""Simulates one stage of a plan with one seed, and tries every further failure after it."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import Final
 
 from raftsim.ops.plan.cluster_state import fault_tolerance
 from raftsim.ops.plan.further_failures import Failure, further_failures, lost_zones
-from raftsim.ops.plan.plan import ELECTIONS, STARTING, WAITING
-from raftsim.scenario.language.load import parse, resolve_vary
+from raftsim.ops.plan.plan import ELECTIONS, WAITING
+from raftsim.ops.plan.simulation import Checkpoint, Simulation
 from raftsim.scenario.language.yaml_output import Step
-from raftsim.scenario.model import scenario_model
 from raftsim.scenario.model.conditions import OneLeader
 from raftsim.scenario.model.observed_state import ObservedState
-from raftsim.scenario.model.scenario_model import Scenario
 from raftsim.scenario.model.target import InvariantBroken
 from raftsim.scenario.model.variable_requests import WriteVariable
 from raftsim.scenario.python_api import Cluster
-from raftsim.scenario.simulated.sim_target import SimTarget
 from raftsim.scenario.steps import run_phases
 from raftsim.scenario.steps.coroutines import run_until_complete
-from raftsim.scenario.steps.run_context import Ended, RunContext
-from raftsim.scenario.steps.run_report import Report
+from raftsim.scenario.steps.run_context import Ended
 from raftsim.server.requests import OK
 
 RETRY_DELAY_S: Final = 0.05  # between write attempts
@@ -79,122 +73,97 @@ class StepResult:
         return any(attempt.failure is None and attempt.pause_s is None for attempt in self.attempts)
 
 
-def rehearse(text: str, seed: int, part: int, parts: int) -> list[StepResult]:
-    """Return the state at the start and after each step that changes the cluster, up to the first that fails.
+@dataclass(frozen=True, slots=True)
+class Branch:
+    """A point in the plan, and the groups of further failures to try there."""
 
-    `text` comes from `Plan.scenario`. The further failures are divided into `parts`, and only `part` is tried.
-    """
-    scenario = resolve_vary(parse(text, ""), seed)
-    simulation = _Simulation(scenario, seed, part, parts)
-    results: list[StepResult] = []
+    checkpoint: Checkpoint
+    groups: tuple[tuple[Failure, ...], ...]
+
+
+@dataclass(frozen=True, slots=True)
+class SimulatedStage:
+    """A stage as planned. `result` lacks the further failures in `branches`. `end` is None if no stage can follow."""
+
+    result: StepResult
+    branches: tuple[Branch, ...] = ()
+    end: Checkpoint | None = None
+
+
+def simulate_stage(start: Checkpoint) -> SimulatedStage:
+    """Simulate the next step that changes the cluster, or else the cluster's start, and the waits that follow it."""
+    simulation = Simulation(start)
+    if simulation.start_failure:
+        return SimulatedStage(_unmet(simulation, simulation.start_failure))
+    term = None
     try:
-        simulation.start()
-    except Ended as end:
-        return [simulation.unmet(end)]
-    with suppress(Ended):  # without quorum there's no leader, which the first state shows
-        simulation.execute(scenario.steps[0])
-    last, waited = simulation.evaluate(), False
-    for step, leader in zip(scenario.steps[1:-1:2], scenario.steps[2::2], strict=True):
-        waits = step.verb in WAITING
-        if not waits:
-            results.append(last.merge(simulation.evaluate()) if waited else last)
-            if results[-1].stops:
-                return results
-        try:
-            simulation.execute(leader)
+        simulation.advance()
+        if start.done:
             term = simulation.term()
-            simulation.execute(step)
+            simulation.advance()
+    except Ended as end:
+        if start.done:  # Otherwise the cluster starts without quorum, which the result shows.
+            return SimulatedStage(StepResult(refused=end.problem))
+    result, branch = _evaluate(simulation)
+    result = replace(result, new_leader=term not in (None, result.members.term))
+    branches: tuple[Branch, ...] = (branch,)
+    if simulation.next_verb in WAITING:
+        try:
+            while simulation.next_verb in WAITING:
+                simulation.advance()  # waits for a leader
+                simulation.advance()
         except Ended as end:
-            return [*results, last.merge(simulation.unmet(end)) if waits else StepResult(refused=end.problem)]
-        if not waits:
-            last = simulation.evaluate()
-            last = replace(last, new_leader=last.members.term != term)
-        waited = waits
-    return [*results, last.merge(simulation.evaluate()) if waited else last]
+            return SimulatedStage(result.merge(_unmet(simulation, end)), branches)
+        later, branch = _evaluate(simulation)
+        result, branches = result.merge(later), (*branches, branch)
+    continues = simulation.next_verb is not None and not result.stops
+    return SimulatedStage(result, branches, branch.checkpoint if continues else None)
 
 
-class _Simulation:
-    """A simulated cluster that follows the plan. Writes and further failures are tried on replays of it."""
+def try_failures(stage: SimulatedStage) -> StepResult:
+    """Return the stage's result with its further failures, up to the first in each group that stops writes."""
+    attempts = list(stage.result.attempts)
+    for branch in stage.branches:
+        for group in branch.groups:
+            for failure in group:
+                attempts.append(_Trial(branch.checkpoint).with_failure(failure))
+                if attempts[-1].pause_s is None:
+                    break
+    return replace(stage.result, attempts=tuple(attempts))
 
-    def __init__(self, scenario: Scenario, seed: int, part: int, parts: int) -> None:
-        self._target = SimTarget(scenario, seed, digested=False)
-        self._context = RunContext(self._target, Report(scenario.name, "", seed), lambda _: None)
-        self._steps: list[scenario_model.Step] = []
-        self._scenario = scenario
-        self._part = part
-        self._parts = parts
-        self._limit_s = ELECTIONS * scenario.cluster.settings.election_timeout_min_s
-        self._rest_s = 2 * scenario.cluster.settings.heartbeat_interval_s
 
-    def start(self) -> None:
-        run_until_complete(run_phases.begin(self._context, self._scenario))
+def _evaluate(simulation: Simulation) -> tuple[StepResult, Branch]:
+    """Describe the current state. No further failure is tried if writes stop without one."""
+    checkpoint = simulation.save()
+    planned, members = _Trial(checkpoint).as_planned()
+    result = StepResult(members, (planned,))
+    if result.stops:
+        return result, Branch(checkpoint, ())
+    view = simulation.context.view()
+    up = [name for name in _members(view) if simulation.target.is_up(name)]
+    # Only raftsim's own servers are known to restart with an empty disk. For others, that's the same as a crash.
+    failures = further_failures(up, view.leader(), with_disks=simulation.context.product.is_simulated)
+    return result, Branch(checkpoint, (tuple(failures), tuple(lost_zones(up, view.server_groups.zone_of))))
 
-    def execute(self, step: scenario_model.Step) -> None:
-        """Run one of the plan's steps. Raises Ended."""
-        follows_start = bool(self._steps) and self._steps[-1].verb in STARTING
-        self._steps.append(step)
-        run_until_complete(run_phases.execute(self._context, step))
-        if follows_start:  # `step` has waited for a leader, and the runbook also waits for the members to catch up
-            self._target.wait(self._members_follow_leader, self._scenario.cluster.settings.election_timeout_max_s)
 
-    def _members_follow_leader(self) -> bool:
-        """Return whether every member that's in service follows the leader and has caught up."""
-        view = self._context.view()
-        expected = set(view.members_in_service()) - {view.leader()}
-        return expected <= {name for name in view.followers() if view.is_caught_up(self._target.ids[name])}
+def _unmet(simulation: Simulation, end: Ended) -> StepResult:
+    """Describe the current state after one of the plan's checks or waits has failed."""
+    planned, members = _Trial(simulation.save()).as_planned()
+    return StepResult(members, (planned,), unmet="" if planned.pause_s is None else end.problem)
 
-    def _replay(self) -> _Simulation:
-        """Return a new simulation in the same state, by repeating every step with the same seed."""
-        copy = _Simulation(self._scenario, self._context.report.seed, self._part, self._parts)
-        with suppress(Ended):
-            copy.start()
-        for step in self._steps:
-            with suppress(Ended):
-                copy.execute(step)
-        if copy._position() != self._position():
-            raise RuntimeError("the replay diverged from the original run")
-        return copy
 
-    def _position(self) -> tuple[int | None, float, str | None]:
-        """Return values that a diverging replay would change. A digest of the events would cost half as much again."""
-        return self._target.events(), self._target.now(), self._target.leader()
+class _Trial:
+    """A copy of the cluster for one write attempt, which must not affect the rest of the plan."""
 
-    def term(self) -> int:
-        """Return the leader's term, or 0 if there's no leader."""
-        view = self._context.view()
-        status = view.statuses.get(view.leader() or "")
-        return int(status["term"]) if status else 0
+    def __init__(self, checkpoint: Checkpoint) -> None:
+        self._simulation = Simulation(checkpoint)
+        self._scenario = self._simulation.scenario
+        self._target = self._simulation.target
+        self._context = self._simulation.context
+        self._limit_s = ELECTIONS * self._scenario.cluster.settings.election_timeout_min_s
+        self._rest_s = 2 * self._scenario.cluster.settings.heartbeat_interval_s
 
-    def evaluate(self) -> StepResult:
-        """Describe the current state. No further failure is tried if writes stop without one."""
-        planned, members = self._replay()._as_planned()
-        if planned.pause_s is None:
-            return StepResult(members, (planned,))
-        view = self._context.view()
-        up = [name for name in _members(view) if self._target.is_up(name)]
-        # Only raftsim's own servers are known to restart with an empty disk. For others, that's the same as a crash.
-        with_disks = self._context.product.is_simulated
-        failures = (
-            further_failures(up, view.leader(), with_disks=with_disks),
-            lost_zones(up, view.server_groups.zone_of),
-        )
-        return StepResult(members, (planned, *(attempt for group in failures for attempt in self._attempts(group))))
-
-    def _attempts(self, failures: Iterable[Failure]) -> Iterator[WriteAttempt]:
-        """Try the failures in this part, up to the first that stops writes."""
-        for failure in failures:
-            if failure.number % self._parts == self._part:
-                attempt = self._replay()._with_failure(failure)
-                yield attempt
-                if attempt.pause_s is None:
-                    return
-
-    def unmet(self, end: Ended) -> StepResult:
-        """Describe the current state after one of the plan's checks or waits has failed."""
-        planned, members = self._replay()._as_planned()
-        return StepResult(members, (planned,), unmet="" if planned.pause_s is None else end.problem)
-
-    def _as_planned(self) -> tuple[WriteAttempt, Members]:
+    def as_planned(self) -> tuple[WriteAttempt, Members]:
         pause_s = self._pause_s([])
         self._target.wait(lambda: False, self._rest_s)  # a server with a broken disk exits at its next write
         view = self._context.view()
@@ -202,9 +171,9 @@ class _Simulation:
         voters = _members(view, voters=True)
         working_voters = tuple(name for name in voters if name in working)
         zones = tuple(self._target.zone_of(name) or "" for name in working_voters)
-        return WriteAttempt(None, pause_s), Members(voters, working_voters, self.term(), zones)
+        return WriteAttempt(None, pause_s), Members(voters, working_voters, self._simulation.term(), zones)
 
-    def _with_failure(self, failure: Failure) -> WriteAttempt:
+    def with_failure(self, failure: Failure) -> WriteAttempt:
         pause_s = self._pause_s(failure.steps)
         recovers = pause_s is None and bool(failure.repair) and self._pause_s(failure.repair) is not None
         return WriteAttempt(failure, pause_s, recovers)

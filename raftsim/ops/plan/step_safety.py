@@ -3,21 +3,28 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Sequence
-from concurrent.futures import as_completed
 from dataclasses import dataclass
-from typing import Final, NamedTuple
+from itertools import groupby
+from typing import NamedTuple
 
 from raftsim.base.worker_pool import processes
 from raftsim.ops.plan.downtime import Cause, Downtime, Failover, predict_downtime
 from raftsim.ops.plan.further_failures import ZONE, Failure
 from raftsim.ops.plan.plan import Plan, format_step
-from raftsim.ops.plan.rehearsal import Members, StepResult, rehearse
+from raftsim.ops.plan.rehearsal import Members, StepResult
+from raftsim.ops.plan.schedule import CheckedStage, check_stages
 from raftsim.products.facts import Product
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step, verb_of
 from raftsim.scenario.model.scenario_model import Scenario, ScenarioCluster
 
-MAX_PARTS: Final = 4  # the number of processes that share the further failures of one seed
+
+class SimulationProgress(NamedTuple):
+    """How many states are checked, counting each seed separately. A problem can end the check before `total`."""
+
+    done: int
+    total: int
+    failures: int
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,24 +108,28 @@ def simulate(
     plan: Plan,
     seeds: Sequence[int],
     workers: int,
-    progress: Callable[[int], None],
+    progress: Callable[[SimulationProgress], None],
     may_replace_leader: Collection[int] = (),
 ) -> tuple[Row, ...]:
     """Simulate the plan with the first seed and, if that finds no problem, with the others.
 
-    Calls `progress` with the number of failures simulated so far. The steps whose numbers are in `may_replace_leader`
-    get the downtime of a leader change, even if none of the runs had one.
+    Calls `progress` after each step. The steps whose numbers are in `may_replace_leader` get the downtime of a leader
+    change, even if none of the runs had one.
     """
-    parts = min(workers, MAX_PARTS)
     text = plan.scenario(plan.steps)
-    runs: list[tuple[int, list[StepResult]]] = []
+    total = len(seeds) * (len(plan.change_positions) + 1)
+    checked: list[CheckedStage] = []
+    failures = 0
     with processes(workers) as pool:
-        for batch in (seeds[:1], seeds[1:]):
-            seed_of = {pool.submit(rehearse, text, seed, part, parts): seed for seed in batch for part in range(parts)}
-            for future in as_completed(seed_of):
-                runs.append((seed_of[future], future.result()))
-                progress(sum(len(result.attempts) for _, results in runs for result in results))
-            rows = _rows(plan, sorted(runs, key=lambda run: run[0]), may_replace_leader)
+        progress(SimulationProgress(0, total, failures))
+        for batch in filter(None, (seeds[:1], seeds[1:])):
+            for stage in check_stages(text, batch, pool, workers):
+                checked.append(stage)
+                failures += sum(attempt.failure is not None for attempt in stage.result.attempts)
+                progress(SimulationProgress(len(checked), total, failures))
+            by_seed = groupby(sorted(checked), key=lambda stage: stage.seed)
+            runs = [(seed, [stage.result for stage in stages]) for seed, stages in by_seed]
+            rows = _rows(plan, runs, may_replace_leader)
             if any(row.problem for row in rows):
                 break
     return rows

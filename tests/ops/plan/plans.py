@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
 from raftsim.ops.plan.expand_steps import expand_steps
 from raftsim.ops.plan.plan import Plan, plan_of
+from raftsim.ops.plan.rehearsal import SimulatedStage, StepResult, simulate_stage, try_failures
+from raftsim.ops.plan.simulation import Checkpoint
 from raftsim.scenario.language.inline_steps import scenario_of
 from raftsim.scenario.language.yaml_output import Document, read
 
@@ -33,6 +36,19 @@ class Known:
 def plan(head: Document, do: str) -> Plan:
     """Return the plan as `raftsim plan -do` reads it."""
     return expand_steps(typed_plan(head, do))
+
+
+def stages(planned: Plan, seed: int = 0) -> Iterator[SimulatedStage]:
+    """Simulate the plan in this process, without any further failure."""
+    start: Checkpoint | None = Checkpoint(planned.scenario(planned.steps), seed)
+    while start is not None:
+        stage = simulate_stage(start)
+        yield stage
+        start = stage.end
+
+
+def rehearse(planned: Plan, seed: int = 0) -> list[StepResult]:
+    return [try_failures(stage) for stage in stages(planned, seed)]
 
 
 def typed_plan(head: Document, do: str) -> Plan:

@@ -8,15 +8,13 @@ from hypothesis import strategies as st
 from raftsim.ops.plan.cluster_state import ClusterState, initial_state
 from raftsim.ops.plan.operations import Rejected
 from raftsim.ops.plan.plan import Plan, plan_of
-from raftsim.ops.plan.rehearsal import rehearse
 from raftsim.ops.plan.step_effects import effects_of
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.yaml_output import Step
-from tests.ops.plan.plans import model, plan
+from tests.ops.plan.plans import model, plan, stages
 
 NAMES = ("n1", "n2", "n3", "n4", "n5", "n6")
 VERBS = ("stop", "start", "remove", "promote", "demote", "transfer")
-NO_FAILURES = (999, 1000)  # of all further failures only number 999, which does not exist
 
 
 def next_steps(now: ClusterState, added: int) -> list[tuple[Step, ClusterState]]:
@@ -49,7 +47,7 @@ def plans(draw: st.DrawFn) -> tuple[Plan, list[ClusterState]]:
 @given(plans())
 def test_forecast_agrees_with_the_simulation(case: tuple[Plan, list[ClusterState]]) -> None:
     plan, forecasts = case
-    results = rehearse(plan.scenario(plan.steps), 0, *NO_FAILURES)
+    results = [stage.result for stage in stages(plan)]
     assert [result.refused for result in results] == [""] * len(forecasts)
     assert [(set(one.members.voters), one.members.tolerance) for one in results] == [
         (set(one.voters), one.tolerance) for one in forecasts
@@ -58,5 +56,5 @@ def test_forecast_agrees_with_the_simulation(case: tuple[Plan, list[ClusterState
 
 def test_leader_can_transfer_to_a_follower_that_just_restarted() -> None:
     planned = plan(model("etcd"), "restart n2 n3; stop n1")
-    as_planned = rehearse(planned.scenario(planned.steps), 0, 0, 100)[-1].attempts[0]
+    as_planned = list(stages(planned))[-1].result.attempts[0]
     assert as_planned.pause_s < planned.cluster.settings.heartbeat_interval_s

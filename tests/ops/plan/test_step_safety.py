@@ -60,7 +60,14 @@ def test_verdict_of_known_plans(name: str) -> None:
 def test_result_is_independent_of_process_count() -> None:
     name = "stop the smaller of two zones"
     found = assess(PLANS[name].plan, range(1), 3, lambda _: None)
-    assert [row.problem for row in found.rows] == [row.problem for row in assessed(name).rows]
+    assert found.rows == assessed(name).rows
+
+
+def test_progress_is_reported_after_every_step_of_every_seed() -> None:
+    reports = []
+    assess(plan({"name": "x", "cluster": {"nodes": 3}}, "add n4"), range(3), 1, reports.append)
+    assert [(report.done, report.total) for report in reports] == [(done, 6) for done in range(7)]
+    assert reports[-1].failures == 3 * (8 + 11)
 
 
 @pytest.mark.integration
@@ -160,7 +167,7 @@ def test_ctrl_c_leaves_no_error_in_the_process_pool(monkeypatch: pytest.MonkeyPa
         kill(process)
         time.sleep(0.2)
 
-    def interrupt_second(_: int) -> None:
+    def interrupt_second(_: object) -> None:
         calls.append(None)
         if len(calls) == 2:
             raise KeyboardInterrupt

@@ -1,0 +1,38 @@
+"""Pickles a running simulation, including its closures.
+
+`copy.deepcopy` can't copy one, because the copy's callbacks would still act on the original.
+"""
+
+from __future__ import annotations
+
+import pickle
+from io import BytesIO
+from random import Random
+from threading import Lock
+from typing import Any, Final
+
+import cloudpickle
+
+_LOCK_TYPE: Final = type(Lock())
+
+
+def dump_state(state: object) -> bytes | None:
+    """Return `state` for `pickle.loads`, or None while it has an unfinished generator, as it does during a snapshot."""
+    file = BytesIO()
+    try:
+        _Pickler(file).dump(state)
+    except (TypeError, pickle.PicklingError):
+        return None
+    return file.getvalue()
+
+
+class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]
+    def reducer_override(self, obj: Any) -> Any:
+        kind = type(obj)
+        if kind is _LOCK_TYPE:  # A simulation has one thread, so no lock is held between events.
+            return Lock, ()
+        if kind is Random:  # By default, each copy would first seed itself from the system, which is slow.
+            return Random, (0,), obj.getstate()
+        if kind.__module__ == "itertools":  # Python 3.12 deprecated pickling these, and 3.14 removed it.
+            raise pickle.PicklingError
+        return super().reducer_override(obj)
