@@ -15,14 +15,13 @@ from raftsim.cli.arguments import scenario_completion
 from raftsim.cli.arguments.file_arguments import check_report_file, check_writable, reject_input_as_output
 from raftsim.cli.arguments.go_style_options import command, jobs_option, number_option, option
 from raftsim.cli.arguments.scenario_arguments import do_option
-from raftsim.cli.commands import plan_rehearsal
 from raftsim.cli.printing import plan_output, plan_rehearsal_output, runbook_output
 from raftsim.cli.printing.progress import Progress
 from raftsim.cli.printing.results import command_line
 from raftsim.cli.printing.tables import show_json
 from raftsim.cli.printing.terminal import show
 from raftsim.local_cluster.state_dir import state_dir
-from raftsim.ops.plan import example_scenarios, plan_report
+from raftsim.ops.plan import example_scenarios
 from raftsim.ops.plan.assessment import assess
 from raftsim.ops.plan.example_scenarios import Example
 from raftsim.ops.plan.outcomes import AT_RISK, IMPOSSIBLE, OUTAGE, SAFE, UNKNOWN
@@ -113,7 +112,11 @@ def plan(
         check_writable("out", out)
     reject_input_as_output([scenario], {"out": out, "report": report})
     loaded = read_plan(scenario, do)
-    programs = plan_rehearsal.programs_for(on, loaded) if on else None
+    programs = None
+    if on:
+        from raftsim.cli.commands import plan_rehearsal  # noqa: PLC0415 - only -on needs local clusters
+
+        programs = plan_rehearsal.programs_for(on, loaded)
     with Progress() as progress:
         assess_plan = partial(
             assess,
@@ -141,10 +144,13 @@ def plan(
             print("\nTo reproduce this failure, run:")
             print(command_line(f"raftsim run {shlex.quote(file)} -seed={seed}"))
     if report is not None:
-        plan_report.write_report(report, assessment, suggestion.order if suggestion else None, failure)
+        from raftsim.ops.plan.plan_report import write_report  # noqa: PLC0415 - only -report needs HTML
+
+        write_report(report, assessment, suggestion.order if suggestion else None, failure)
         if not as_json:
             print(f"Report: {report}")
-    return plan_rehearsal.exit_code(rehearsal, EXIT_CODES[assessment.outcome])
+    code = EXIT_CODES[assessment.outcome]
+    return plan_rehearsal.exit_code(rehearsal, code) if on else code
 
 
 def _show_progress(progress: Progress, status: SimulationProgress) -> None:

@@ -108,6 +108,7 @@ def simulate_stage(start: Checkpoint) -> SimulatedStage:
     result = replace(result, new_leader=term not in (None, result.members.term))
     branches: tuple[Branch, ...] = (branch,)
     if simulation.next_verb in WAITING:
+        simulation = Simulation(branch.checkpoint)
         try:
             while simulation.next_verb in WAITING:
                 simulation.advance()  # waits for a leader
@@ -126,40 +127,39 @@ def try_failures(stage: SimulatedStage) -> StepResult:
     for branch in stage.branches:
         for group in branch.groups:
             for failure in group:
-                attempts.append(_Trial(branch.checkpoint).with_failure(failure))
+                attempts.append(_Trial(Simulation(branch.checkpoint)).with_failure(failure))
                 if attempts[-1].pause_s is None:
                     break
     return replace(stage.result, attempts=tuple(attempts))
 
 
 def _evaluate(simulation: Simulation) -> tuple[StepResult, Branch]:
-    """Describe the current state. No further failure is tried if writes stop without one."""
+    """Describe the current state. This writes to the cluster, so the plan must continue from the checkpoint."""
     checkpoint = simulation.save()
-    planned, members = _Trial(checkpoint).as_planned()
-    result = StepResult(members, (planned,))
-    if result.stops:
-        return result, Branch(checkpoint, ())
     view = simulation.context.view()
     up = [name for name in _members(view) if simulation.target.is_up(name)]
     # Only raftsim's own servers are known to restart with an empty disk. For others, that's the same as a crash.
     failures = further_failures(up, view.leader(), with_disks=simulation.context.product.is_simulated)
-    return result, Branch(checkpoint, (tuple(failures), tuple(lost_zones(up, view.server_groups.zone_of))))
+    groups = tuple(failures), tuple(lost_zones(up, view.server_groups.zone_of))
+    planned, members = _Trial(simulation).as_planned()
+    result = StepResult(members, (planned,))
+    return result, Branch(checkpoint, () if result.stops else groups)
 
 
 def _unmet(simulation: Simulation, end: Ended) -> StepResult:
     """Describe the current state after one of the plan's checks or waits has failed."""
-    planned, members = _Trial(simulation.save()).as_planned()
+    planned, members = _Trial(simulation).as_planned()
     return StepResult(members, (planned,), unmet="" if planned.pause_s is None else end.problem)
 
 
 class _Trial:
-    """A copy of the cluster for one write attempt, which must not affect the rest of the plan."""
+    """One write attempt, after which the simulation no longer follows the plan."""
 
-    def __init__(self, checkpoint: Checkpoint) -> None:
-        self._simulation = Simulation(checkpoint)
-        self._scenario = self._simulation.scenario
-        self._target = self._simulation.target
-        self._context = self._simulation.context
+    def __init__(self, simulation: Simulation) -> None:
+        self._simulation = simulation
+        self._scenario = simulation.scenario
+        self._target = simulation.target
+        self._context = simulation.context
         self._limit_s = ELECTIONS * self._scenario.cluster.settings.election_timeout_min_s
         self._rest_s = 2 * self._scenario.cluster.settings.heartbeat_interval_s
 
