@@ -6,17 +6,20 @@ import os
 import socket
 import ssl
 import stat
+from collections import deque
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException, HTTPResponse, IncompleteRead
 from io import BufferedReader
+from math import inf
 from typing import BinaryIO, Final, cast
 
 from raftsim.api_client.deadline import Deadline, DeadlineReader
 from raftsim.api_client.server_address import ServerAddress
 from raftsim.base import system
+from raftsim.base.host_addresses import FIRST_ATTEMPT_S, system_addresses
 
 _CHUNK_BYTES: Final = 16 << 10  # one TLS record, because `sendall` restarts its timeout for each record
 
@@ -90,15 +93,34 @@ class Connection:
             self._http.sock = server.tls.wrap_socket(self._http.sock, server_hostname=server.tls_server_name)
 
     def _connect_tcp(self) -> None:
-        self._http.timeout = self.deadline.remaining_s()
         try:
-            self._http.connect()
+            self._connect_to_any_address()
         except (OSError, HTTPException) as error:
             proxy = self._server.proxy
             if proxy is None or isinstance(error, TimeoutError):
                 raise
             reason = (error.strerror or str(error)) if isinstance(error, OSError) else repr(error)
             raise OSError(f"can't connect through proxy {proxy.host}:{proxy.port}: {reason}") from error
+
+    def _connect_to_any_address(self) -> None:
+        """Divide the time among the host's addresses. `http.client` would give all of it to each one."""
+        ips = system_addresses((self._server.proxy or self._server).host)
+        attempts = deque((ip, FIRST_ATTEMPT_S if len(ips) > 1 else inf) for ip in ips)
+        while True:
+            self._http.host, limit_s = attempts.popleft()
+            self._http.timeout = min(limit_s, self.deadline.remaining_s() / (len(attempts) + 1))
+            try:
+                self._http.connect()
+            except OSError as error:
+                self._http.close()
+                timed_out = isinstance(error, TimeoutError)
+                if timed_out and limit_s < inf:
+                    attempts.append((self._http.host, inf))
+                is_rejected_by_proxy = error.errno is None and not timed_out
+                if is_rejected_by_proxy or not attempts:
+                    raise
+            else:
+                return
 
     def _request_chunks(self, body: bytes | BinaryIO) -> Iterator[bytes]:
         """Yield a request's body, and set the timeout for sending each chunk."""

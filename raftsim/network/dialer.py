@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from collections import deque
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from raftsim.base.forking import close_in_children, transport_descriptor
+from raftsim.base.host_addresses import FIRST_ATTEMPT_S
 from raftsim.network.addresses import endpoint
 from raftsim.network.resolver import Resolver
 
@@ -23,8 +25,9 @@ class Dialer:
     ) -> AsyncIterator[asyncio.Transport]:
         """Connect `protocol` to the first of the host's addresses that accepts, and yield the transport.
 
-        Each address gets `timeout_s`, which also covers the handshake in the `async with` block. The caller closes the
-        connection. Raises OSError, which is a ConnectionRefusedError only if every address refused.
+        Each address gets `timeout_s`, which also covers the handshake in the `async with` block. Several addresses
+        first get a short attempt each. The caller closes the connection. Raises OSError, which is a
+        ConnectionRefusedError only if every address refused.
         """
         transport, deadline = await self._connect(protocol, host, port, timeout_s)
         async with asyncio.timeout_at(deadline):
@@ -44,13 +47,20 @@ class Dialer:
         """Return the transport and the deadline for its handshake."""
         loop = asyncio.get_running_loop()
         errors = []
-        for ip in await self.resolver.resolve(host):
+        ips = await self.resolver.resolve(host)
+        first_s = min(timeout_s, FIRST_ATTEMPT_S) if len(ips) > 1 else timeout_s
+        attempts = deque((ip, first_s) for ip in ips)
+        while attempts:
+            ip, connect_s = attempts.popleft()
             deadline = loop.time() + timeout_s
             try:
-                async with asyncio.timeout_at(deadline):
+                async with asyncio.timeout(connect_s):
                     transport, _ = await loop.create_connection(lambda: protocol, ip, port)
                 close_in_children(transport, transport_descriptor)
                 return transport, deadline
             except OSError as error:
-                errors.append(error)
+                if isinstance(error, TimeoutError) and connect_s < timeout_s:
+                    attempts.append((ip, timeout_s))
+                else:
+                    errors.append(error)
         raise next((error for error in errors if not isinstance(error, ConnectionRefusedError)), errors[0])

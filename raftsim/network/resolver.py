@@ -11,6 +11,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import Final
 
+from raftsim.base.host_addresses import system_addresses
 from raftsim.network.addresses import has_name, join_address
 from raftsim.network.connection_warnings import ConnectionWarnings
 from raftsim.server.status_types import LookupProblem
@@ -38,7 +39,7 @@ async def system_lookup(host: str) -> Sequence[str]:
     def run() -> None:
         if result.set_running_or_notify_cancel():
             try:
-                result.set_result(_system_addresses(host))
+                result.set_result(system_addresses(host))
             except Exception as error:  # noqa: BLE001 - raised by the awaiting task
                 result.set_exception(error)
 
@@ -47,18 +48,6 @@ async def system_lookup(host: str) -> Sequence[str]:
     except RuntimeError as error:  # the process has too many threads
         raise socket.gaierror(socket.EAI_AGAIN, str(error)) from error
     return await asyncio.wrap_future(result)
-
-
-def _system_addresses(host: str) -> list[str]:
-    try:
-        records = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    except UnicodeError as error:
-        raise socket.gaierror(socket.EAI_NONAME, str(error)) from error
-    addresses = []
-    for *_, sockaddr in records:
-        zone = f"%{sockaddr[3]}" if len(sockaddr) == 4 and sockaddr[3] else ""
-        addresses.append(f"{sockaddr[0]}{zone}")
-    return addresses
 
 
 @dataclass(slots=True)

@@ -8,6 +8,7 @@ import ssl
 import tempfile
 import threading
 from collections.abc import Sequence
+from math import inf
 from pathlib import Path
 
 import pytest
@@ -194,3 +195,24 @@ def test_header_with_a_line_break_is_rejected_without_showing_it(token):
         with pytest.raises(ApiError, match="line break") as raised:
             client.read("/v1/vars")
     assert "secret" not in str(raised.value)
+
+
+@pytest.mark.parametrize("delays_s", [(inf, 0), (inf, inf, 0), (inf, 2), (2, inf)], ids=str)
+def test_dead_addresses_leave_time_for_the_request(delays_s: Sequence[float], monkeypatch: pytest.MonkeyPatch) -> None:
+    delay_of = {f"127.0.0.{number}": delay_s for number, delay_s in enumerate(delays_s, 2)}
+    waits_s = []
+
+    def create_connection(target: tuple[str, int], timeout_s: float, *_: object) -> socket.socket:
+        if delay_of[target[0]] > timeout_s:
+            waits_s.append(timeout_s)
+            raise TimeoutError
+        connection = socket.socket()
+        connection.connect(("127.0.0.1", target[1]))
+        return connection
+
+    with scripted([DONE]) as (address, requests):
+        monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: [(0, 0, 0, "", (ip, 0)) for ip in delay_of])
+        monkeypatch.setattr(socket, "create_connection", create_connection)
+        assert Client(address.replace("127.0.0.1", "servers.test")).read("/v1/a") is True
+    assert b"Host: servers.test:" in requests[0]
+    assert sum(waits_s) <= (1 if 0 in delays_s else 16)

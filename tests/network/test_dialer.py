@@ -7,7 +7,7 @@ import pytest
 from tests.network.fake_dns import FakeDns
 from tests.network.test_clock import use_virtual_time
 
-UP, SILENT, REFUSING = (f"127.0.0.{number}" for number in (1, 2, 3))
+UP, SILENT, REFUSING, NEARBY = (f"127.0.0.{number}" for number in (1, 2, 3, 4))
 
 
 @pytest.fixture(autouse=True)
@@ -15,7 +15,7 @@ async def network(monkeypatch):
     async def create_connection(factory, host, _port):
         if host == REFUSING:
             raise ConnectionRefusedError
-        return await asyncio.sleep(1 if host == UP else 3600, (host, factory()))
+        return await asyncio.sleep({UP: 1, NEARBY: 0.01}.get(host, 3600), (host, factory()))
 
     use_virtual_time(monkeypatch)
     monkeypatch.setattr(asyncio.get_running_loop(), "create_connection", create_connection)
@@ -45,3 +45,8 @@ async def test_unreachable_addresses_are_skipped():
 async def test_connection_is_refused_only_if_every_address_refuses(addresses, error):
     with pytest.raises(error):
         await dial(*addresses)
+
+
+async def test_silent_address_does_not_use_up_a_timeout_around_the_request():
+    async with asyncio.timeout(2):
+        assert await dial(SILENT, NEARBY) == NEARBY
