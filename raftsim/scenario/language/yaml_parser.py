@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from raftsim.agent.formats.document import Unreadable
 from raftsim.agent.formats.yaml import compose_yaml
+from raftsim.base.input.yaml_values import position_beyond
 from raftsim.scenario.language.problems import FieldError, Problem
 
 MAX_DEPTH: Final = 16
@@ -19,6 +20,8 @@ def compose(text: str) -> Any:
 
     Raises FieldError if the YAML is malformed.
     """
+    if len(text) > MAX_VALUES // 2 and (position := position_beyond(text, MAX_VALUES)) is not None:
+        raise FieldError(Problem.after(text[:position], f"more than {MAX_VALUES:,} keys and values"))
     try:
         root = compose_yaml(text, "a scenario", MAX_DEPTH, MAX_VALUES)
     except Unreadable as error:
