@@ -21,6 +21,7 @@ from typing import Final, NamedTuple
 
 from raftsim.base import system
 from raftsim.base.input import LimitExceeded
+from raftsim.base.quoting import quoted
 from raftsim.base.system import SIOCGIFADDR, SIOCGIFFLAGS
 from raftsim.network.addresses import LOOPBACK
 
@@ -66,7 +67,7 @@ def expand_templates(text: str, *, anywhere: bool = False) -> str:
         raise LimitExceeded(f"the template is longer than {MAX_TEMPLATE_CHARS:,} characters")
     expanded = _TEMPLATE.sub(lambda template: _address(template, anywhere), text)
     if "{{" in expanded:
-        raise ValueError(f"malformed template in {text!r}")
+        raise ValueError(f"malformed template in {quoted(text)}")
     return expanded
 
 
@@ -146,7 +147,7 @@ def _matches(pattern: str, text: str) -> bool:
     try:
         return re.search(pattern, text) is not None
     except (re.error, OverflowError, RecursionError) as error:
-        raise ValueError(f"invalid regular expression {pattern!r}: {error}") from None
+        raise ValueError(f"invalid regular expression {quoted(pattern)}: {error}") from None
 
 
 def _is_in_network(interface: Interface, network: str) -> bool:

@@ -15,6 +15,7 @@ from raftsim.agent.formats.document import MAX_FILE_BYTES
 from raftsim.agent.server_files import FAULTS
 from raftsim.base.input.nesting import load_json
 from raftsim.base.input.size import within_size
+from raftsim.base.quoting import quoted
 from raftsim.network.faults import Faults
 from raftsim.raft.settings import Settings
 from raftsim.server.node_settings import NodeSettings
@@ -49,5 +50,5 @@ def _with_overrides(settings: T, overrides: Mapping[str, Any]) -> T:
     changes = {field.name: overrides[field.name] for field in fields(settings) if field.name in overrides}
     for name, value in changes.items():
         if not isinstance(value, int | float):
-            raise ValueError(f"{name} must be a number or a boolean, got {value!r}")
+            raise ValueError(f"{name} must be a number or a boolean, got {quoted(value)}")
     return replace(settings, **changes)

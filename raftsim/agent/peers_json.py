@@ -25,6 +25,7 @@ from raftsim.base import log_markers
 from raftsim.base.input.nesting import load_json
 from raftsim.base.input.registry import reader
 from raftsim.base.input.size import within_size
+from raftsim.base.quoting import quoted
 from raftsim.base.text_files import decode_text
 from raftsim.network.addresses import endpoint
 from raftsim.raft.config import Server
@@ -240,5 +241,5 @@ def _peer(entry: Any) -> Peer:
     try:
         endpoint(id)  # an ID in Raft protocol 2, which may be the server's old address
     except ValueError:
-        raise ValueError(f"id {id!r} isn't a UUID or an address") from None
+        raise ValueError(f"id {quoted(id)} isn't a UUID or an address") from None
     return Peer(address, non_voter=non_voter)

@@ -104,7 +104,7 @@ def parse_address(argument: str, address: object) -> tuple[str, int]:
     try:
         return endpoint(address)
     except ValueError as error:
-        raise ConfigError(f"{argument}: {error!s:.300}") from None
+        raise ConfigError(f"{argument}: {error}") from None
 
 
 def _check_peers(peers: Sequence[str], own_address: str) -> None:

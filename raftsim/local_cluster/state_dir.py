@@ -11,6 +11,7 @@ import re
 from contextlib import suppress
 from pathlib import Path
 
+from raftsim.base.quoting import quoted
 from raftsim.local_cluster.errors import ClusterError, NoCluster
 
 DEFAULT_NAME = "default"
@@ -20,7 +21,7 @@ _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 def cluster_dir(name: str) -> Path:
     """Return the directory for the cluster `name`, which may not exist. Raises ClusterError if the name is invalid."""
     if not _NAME.fullmatch(name):
-        raise ClusterError(f"invalid cluster name {name!r}: use letters, digits, '.', '_', and '-'")
+        raise ClusterError(f"invalid cluster name {quoted(name)}: use letters, digits, '.', '_', and '-'")
     candidates = [parent / name for parent in _cluster_parents()]
     return next((directory for directory in candidates if os.path.isdir(directory)), candidates[0])
 
@@ -32,7 +33,7 @@ def existing_cluster(name: str) -> Path:
     if name in names:
         return directory
     others = f" (existing clusters: {', '.join(names)})" if names else ""
-    raise NoCluster(f"cluster {name!r} not found{others}. To start it, run 'raftsim cluster start -name={name}'")
+    raise NoCluster(f"cluster {quoted(name)} not found{others}. To start it, run 'raftsim cluster start -name={name}'")
 
 
 def cluster_names() -> list[str]:

@@ -22,6 +22,7 @@ from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from raftsim.base.input.registry import reader
+from raftsim.base.quoting import one_line
 from raftsim.machine.base import Slices, run_to_completion
 from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl_in_slices
 
@@ -158,7 +159,7 @@ def read_rules_in_slices(text: str) -> Slices[Rules]:
     seen: set[str] = set()
     for key, block in blocks:
         if key not in _KINDS:
-            raise InvalidRules(f'unknown key "{key}"')
+            raise InvalidRules(f'unknown key "{one_line(key)}"')
         if _KINDS[key].name is None and key in seen:
             raise InvalidRules(f"duplicate {key} block")
         seen.add(key)
@@ -270,8 +271,8 @@ def _read(rules: Rules, key: str, block: Block) -> Slices[None]:
         raise InvalidRules(f"{key} block is missing a name")
     for name, value in block:
         if not kind.name.fullmatch(name):
-            raise InvalidRules(f'invalid {key} "{name}"')
-        where = f'{key} "{name}"'
+            raise InvalidRules(f'invalid {key} "{one_line(name)}"')
+        where = f'{key} "{one_line(name)}"'
         for named in _blocks(where, value):
             _permissions(where, named, kind)
             if key == "namespace":
@@ -290,11 +291,13 @@ def _permissions(where: str, block: Block, kind: _Kind) -> tuple[str, list[str]]
         if name == "policy" and (value in kind.policies or (value == "" and not kind.level)):
             level = value
         elif name == "policy":
-            raise InvalidRules(f"{where}: policy must be one of {', '.join(kind.policies)}, got {json.dumps(value)}")
+            raise InvalidRules(
+                f"{where}: policy must be one of {', '.join(kind.policies)}, got {one_line(json.dumps(value))}"
+            )
         elif name == "capabilities" and kind.capabilities is not None:
             capabilities += _capabilities(where, value, kind.capabilities)
         elif name != "variables" or kind is not _NAMESPACE:
-            raise InvalidRules(f'{where}: unknown key "{name}"')
+            raise InvalidRules(f'{where}: unknown key "{one_line(name)}"')
     if kind.level and not level:
         raise InvalidRules(f"{where}: policy is missing")
     return level, capabilities
@@ -306,11 +309,11 @@ def _variables(namespace: str, block: Block) -> Iterator[tuple[str, list[str]]]:
     A path with no capabilities is valid. Like `deny`, it blocks access to the matching variables, regardless of what a
     broader rule allows.
     """
-    where = f'namespace "{namespace}"'
+    where = f'namespace "{one_line(namespace)}"'
     for variables in _blocks_named("variables", block):
         for kind, _ in variables:
             if kind != "path":
-                raise InvalidRules(f'{where}: variables: unknown key "{kind}"')
+                raise InvalidRules(f'{where}: variables: unknown key "{one_line(kind)}"')
         paths = [inner for _, value in variables for inner in _blocks("path", value)]
         if not all(paths) or not paths:
             raise InvalidRules(f"{where}: variables: missing path")
@@ -325,7 +328,7 @@ def _blocks_named(key: str, block: Block) -> Iterator[Block]:
 
 
 def _path_capabilities(path: str, value: Any) -> list[str]:
-    where = f'path "{path}"'
+    where = f'path "{one_line(path)}"'
     if not 0 < len(path) <= _MAX_PATH_CHARS:
         raise InvalidRules(f"{where}: a path must be 1 to {_MAX_PATH_CHARS} characters long")
     if path.startswith("/"):
@@ -334,7 +337,7 @@ def _path_capabilities(path: str, value: Any) -> list[str]:
     for block in _blocks(where, value):
         for name, listed in block:
             if name != "capabilities":
-                raise InvalidRules(f'{where}: unknown key "{name}"')
+                raise InvalidRules(f'{where}: unknown key "{one_line(name)}"')
             capabilities += _capabilities(where, listed, VARIABLE_CAPABILITIES)
     return capabilities
 
@@ -344,7 +347,7 @@ def _capabilities(where: str, value: Any, known: tuple[str, ...]) -> list[str]:
         raise InvalidRules(f"{where}: capabilities must be a list of strings")
     for capability in value:
         if capability not in known:
-            raise InvalidRules(f'{where}: unknown capability "{capability}"')
+            raise InvalidRules(f'{where}: unknown capability "{one_line(capability)}"')
     return value
 
 

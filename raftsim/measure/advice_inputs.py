@@ -12,6 +12,7 @@ from typing import Any, Final
 
 from raftsim.agent.config_values import parse_duration
 from raftsim.base.input.registry import reader
+from raftsim.base.quoting import quoted
 from raftsim.server.faults.delays import Z99, Delay, LongTail, Uniform
 from raftsim.server.status_types import ServerStatus
 
@@ -68,11 +69,11 @@ def parse_latency(text: str) -> Latency:
     if text.startswith("p50="):
         median, comma, p99 = text.removeprefix("p50=").partition(",p99=")
         if not comma:
-            raise NoAdvice(f"a latency with p50 also needs p99, as in p50=2ms,p99=9ms, got {text!r}")
+            raise NoAdvice(f"a latency with p50 also needs p99, as in p50=2ms,p99=9ms, got {quoted(text)}")
         return long_tail(_duration("latency", median), _duration("latency", p99))
     fast_s, slow_s = parse_span("latency", text)
     if fast_s <= 0:
-        raise NoAdvice(f"the latency must be greater than zero, got {text!r}")
+        raise NoAdvice(f"the latency must be greater than zero, got {quoted(text)}")
     return Latency(Uniform(fast_s, slow_s), (fast_s + slow_s) / 2, fast_s, slow_s)
 
 
@@ -85,7 +86,7 @@ def parse_span(option: str, text: str) -> tuple[float, float]:
     min_s = _duration(option, first)
     max_s = _duration(option, last) if dots else min_s
     if min_s > max_s:
-        raise NoAdvice(f"the -{option} range must have its lower bound first, got {text!r}")
+        raise NoAdvice(f"the -{option} range must have its lower bound first, got {quoted(text)}")
     return min_s, max_s
 
 
@@ -111,7 +112,7 @@ def _duration(option: str, text: str) -> float:
     except ValueError as error:
         raise NoAdvice(f"the -{option} value is {error}") from None
     if seconds > MAX_LATENCY_S:
-        raise NoAdvice(f"the -{option} value can't be more than {MAX_LATENCY_S:g} s, got {text!r}")
+        raise NoAdvice(f"the -{option} value can't be more than {MAX_LATENCY_S:g} s, got {quoted(text)}")
     return seconds
 
 

@@ -6,6 +6,8 @@ import re
 from ipaddress import AddressValueError, IPv4Address, IPv6Address
 from typing import Final
 
+from raftsim.base.quoting import quoted
+
 LOOPBACK = "127.0.0.1"
 HTTP_PORT = 4646  # Nomad's default ports
 RPC_PORT: Final = 4647
@@ -25,7 +27,7 @@ def endpoint(address: str) -> tuple[str, int]:
     is_port = port.isascii() and port.isdigit() and len(port) <= 5 and 0 < int(port) <= MAX_PORT
     brackets_match = (":" in host) == host.startswith("[")  # required for IPv6 addresses, and not allowed otherwise
     if not (is_port and brackets_match and _is_host(host)):
-        raise ValueError(f"invalid address {address!r}: expected host:port")
+        raise ValueError(f"invalid address {quoted(address)}: expected host:port")
     return host.strip("[]"), int(port)
 
 
@@ -43,7 +45,7 @@ def host_of(text: str) -> str:
     Raises ValueError with a one-line message if it's invalid.
     """
     if not _is_host(text):
-        raise ValueError(f"invalid host {text!r}: expected a hostname or IP address")
+        raise ValueError(f"invalid host {quoted(text)}: expected a hostname or IP address")
     return text.strip("[]")
 
 

@@ -2,15 +2,16 @@
 
 from __future__ import annotations
 
-import re
 import xml.etree.ElementTree as ET
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
+from raftsim.base.quoting import MAX_MESSAGE_CHARS, one_line, shortened
+
 FAILURE: Final = "failure"
 ERROR: Final = "error"
 SKIPPED: Final = "skipped"
-_INVALID_XML: Final = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+_BODY_CHARS: Final = 100_000
 
 
 class Case(NamedTuple):
@@ -30,18 +31,22 @@ def document(name: str, cases: Sequence[Case], wall_s: float) -> str:
     totals = {"tests": str(len(cases)), "failures": str(kinds.count(FAILURE)), "errors": str(kinds.count(ERROR))}
     if SKIPPED in kinds:
         totals["skipped"] = str(kinds.count(SKIPPED))
-    suite = ET.Element("testsuite", {"name": name, **totals, "time": f"{wall_s:.3f}"})
+    suite = ET.Element("testsuite", {"name": _attribute(name), **totals, "time": f"{wall_s:.3f}"})
     for case in cases:
-        element = ET.SubElement(suite, "testcase", {"classname": case.group, "name": case.name})
+        element = ET.SubElement(suite, "testcase", {"classname": _attribute(case.group), "name": _attribute(case.name)})
         if case.kind:
-            attributes = {"type": _printable(case.failed_check), "message": _printable(case.message)}
-            ET.SubElement(element, case.kind, attributes).text = _printable(case.text)
+            attributes = {"type": _attribute(case.failed_check), "message": _attribute(case.message)}
+            ET.SubElement(element, case.kind, attributes).text = _body(case.text)
     suites = ET.Element("testsuites")
     suites.append(suite)
     ET.indent(suites)
     return '<?xml version="1.0" encoding="utf-8"?>\n' + ET.tostring(suites, encoding="unicode") + "\n"
 
 
-def _printable(text: str) -> str:
-    """Replace any characters that XML doesn't allow."""
-    return _INVALID_XML.sub("�", text)
+def _attribute(text: str) -> str:
+    return one_line(text, MAX_MESSAGE_CHARS)
+
+
+def _body(text: str) -> str:
+    """Keep the lines of a failure's details. Every character that XML forbids is unprintable, so it's escaped."""
+    return "\n".join(one_line(line, len(line)) for line in shortened(text, _BODY_CHARS).split("\n"))

@@ -28,6 +28,7 @@ from typing import IO, TYPE_CHECKING, Any, Final, NoReturn, cast
 from raftsim.base.input import LimitExceeded
 from raftsim.base.input.nesting import check_json
 from raftsim.base.input.size import SizeBudget
+from raftsim.base.quoting import quoted
 from raftsim.base.text_files import UTF16
 from raftsim.trace.causes import Causes
 from raftsim.trace.digest import Digest
@@ -300,7 +301,7 @@ class TraceReader(AbstractContextManager["TraceReader"]):
         if cause is not None and not (type(cause) is int and 0 < cause < seq):
             self._fail("an event's cause must be an earlier event or null")
         if not _FITS[kind](fields):
-            self._fail(f"invalid fields for event kind {kind!r}")
+            self._fail(f"invalid fields for event kind {quoted(kind)}")
         return Record(float(time), seq, node, kind, cause, fields)
 
     def _document(self) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from ruamel.yaml.reader import Reader
 from raftsim.agent.formats.document import MAX_DEPTH, Document, Unreadable, joined
 from raftsim.agent.formats.yaml_errors import error_at, explain_error, misread_word
 from raftsim.agent.formats.yaml_limits import LimitedParser, LimitedScanner
+from raftsim.base.quoting import quoted
 from raftsim.base.text_files import lookalike, normalize_newlines
 
 MAX_VALUES: Final = 20_000  # The parser is pure Python, and it would need half a minute for the densest file.
@@ -69,7 +70,7 @@ def _mapping(node: Any, key: str, lines: dict[str, int]) -> dict[str, Any]:
         if name.id != "scalar":
             raise Unreadable("a key must be a string", line)
         if name.value in values:
-            raise Unreadable(f"duplicate key {name.value!r}", line)
+            raise Unreadable(f"duplicate key {quoted(name.value)}", line)
         inner = joined(key, name.value)
         lines[inner] = line
         values[name.value] = _plain(value, inner, lines)

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any, Final, TypeAlias
 
+from raftsim.base.quoting import quoted
+
 _LONGEST_S: Final = 3600
 
 
@@ -84,13 +86,13 @@ def check_arguments(
 def require_known(noun: str, word: str, known: Collection[str]) -> None:
     if word not in known:
         hint = f" (choose from: {', '.join(sorted(known))})" if known else ""
-        raise ValueError(f"unknown {noun} {word!r}{hint}")
+        raise ValueError(f"unknown {noun} {quoted(word)}{hint}")
 
 
 def _check_value(key: str, value: Any, values: Values) -> None:
     accepted = _accepted(values)
     if not accepted.test(value):
-        raise ValueError(f"{key} must be {accepted.description}, got {value!r}")
+        raise ValueError(f"{key} must be {accepted.description}, got {quoted(value)}")
     if isinstance(values, Nested):
         check_arguments(key, values.parameters, value)
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final
 
+from raftsim.base.quoting import quoted
 from raftsim.bughunt.plans.actions import Actions
 from raftsim.bughunt.plans.arguments import FLAG, SECONDS, Parameters, check_settings, integers, numbers
 from raftsim.bughunt.plans.run_plan import RunPlan, Step
@@ -93,7 +94,7 @@ def _check_closing_step(step: Step, plan: RunPlan, setup: Setup) -> None:
     if step.action not in PARTIAL_RECOVERY:
         return
     if 2 * len(servers := step.arguments["servers"]) >= setup.servers:
-        raise ValueError(f"servers must list a minority of the {setup.servers} servers, got {servers!r}")
+        raise ValueError(f"servers must list a minority of the {setup.servers} servers, got {quoted(servers)}")
     if setup.autopilot or not setup.founded:
         raise ValueError(f"{step.action} can't be combined with autopilot or 'founded: false'")
     for action in _NEED_ALL_SERVERS:

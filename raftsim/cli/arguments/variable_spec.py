@@ -12,7 +12,7 @@ from raftsim.base.input.nesting import load_json
 from raftsim.base.input.registry import reader
 from raftsim.cli.arguments.file_arguments import read_text
 from raftsim.cli.printing.variable_output import HCL, JSON
-from raftsim.http.go_values import quote
+from raftsim.http.go_values import quote_excerpt
 from raftsim.machine.hcl import Block, SyntaxProblem, parse_hcl
 
 MAX_SPEC_BYTES = 1 << 20  # A variable's items are limited to 64 KiB, but escaping can make them six times longer.
@@ -78,7 +78,7 @@ def _hcl_fields(text: str) -> dict[str, Any]:
         raise ValueError(f"invalid HCL: {problem}") from None
     for (key, _), line in zip(block, block.lines, strict=True):
         if key not in _KEYS:
-            raise ValueError(f"line {line}: invalid key {quote(key)}: use one of {', '.join(_KEYS)}")
+            raise ValueError(f"line {line}: invalid key {quote_excerpt(key)}: use one of {', '.join(_KEYS)}")
     return dict(block)
 
 
@@ -107,4 +107,4 @@ def _items(pairs: Iterable[tuple[str, Any]]) -> Iterable[tuple[str, str]]:
         elif isinstance(value, str | int | float):
             yield key, str(value)
         else:
-            raise ValueError(f"the value of {quote(key)} must be a string")
+            raise ValueError(f"the value of {quote_excerpt(key)} must be a string")

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple, NoReturn
 
 from raftsim.base.input import LimitExceeded
 from raftsim.base.input.registry import reader
+from raftsim.base.quoting import one_line, quoted
 from raftsim.cli.printing.go_fmt import kind, text
 from raftsim.cli.printing.go_structs import Struct
 from raftsim.cli.printing.go_template_budget import TemplateBudget
@@ -307,7 +308,7 @@ class _Parser:
 
     def _call(self, name: _Token, *, piped: bool = False, alone: bool = False) -> Command:
         if name.text not in FUNCTIONS:
-            self.fail(f'function "{name.text}" not defined')
+            self.fail(f'function "{one_line(name.text)}" not defined')
         arguments: list[Value] = []
         while not (alone or self._at_command_end()):
             arguments.append(self._operand())
@@ -371,7 +372,7 @@ class _Parser:
             constant = self._constant(token)
             return lambda _: constant
         if token.text != "(":
-            self.fail(f"unexpected {token.text!r}")
+            self.fail(f"unexpected {quoted(token.text)}")
         self._parentheses += 1
         if self._parentheses > MAX_DEPTH:
             self.fail(f"parentheses are nested more than {MAX_DEPTH} deep")
@@ -412,12 +413,12 @@ class _Parser:
     def _lookup(self, name: str) -> _Variable:
         variable = next((scope[name] for scope in reversed(self._scopes) if name in scope), None)
         if variable is None:
-            self.fail(f'undefined variable "{name}"')
+            self.fail(f'undefined variable "{one_line(name)}"')
         return variable
 
     def _close(self) -> None:
         if (token := self._take()).kind != "close":
-            self.fail(f"unexpected {token.text!r}")
+            self.fail(f"unexpected {quoted(token.text)}")
 
     @property
     def _next(self) -> _Token:

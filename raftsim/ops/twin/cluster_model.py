@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
+from raftsim.base.quoting import quoted
 from raftsim.ops.twin.scenario_names import server_names, zone_names
 from raftsim.products.observed_cluster import Observed, Server, Unreadable
 from raftsim.scenario.language.read_cluster import MAX_NODES, MAX_PRODUCT_TEXT
@@ -62,7 +63,7 @@ def _validate(servers: Sequence[Server], observed: Observed) -> None:
         if server.has_real_id and not server.id:
             raise Unreadable("lists a server with an empty ID")
         if server.id in ids or (server.address and server.address in addresses):
-            raise Unreadable(f"lists the server {server.id!r} or its address twice")
+            raise Unreadable(f"lists the server {quoted(server.id)} or its address twice")
         ids.add(server.id)
         addresses.add(server.address)
     leader_count = sum(server.leader is True for server in servers)

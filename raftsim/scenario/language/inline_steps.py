@@ -18,6 +18,7 @@ import shlex
 from typing import Final
 
 from raftsim.base.input.registry import reader
+from raftsim.base.quoting import quoted
 from raftsim.scenario.language import INLINE_PREFIX
 from raftsim.scenario.language.inline_syntax import parse_step, split, words_of
 from raftsim.scenario.language.load import parse
@@ -74,7 +75,7 @@ def _expand(step: str, translator: Translator, *, planned: bool) -> list[str]:
     words = words_of(step)
     verb = words[0] if words else ""
     if planned and verb not in {"add", *WORDS, *VERBS}:
-        raise FieldError(Problem(1, 1, f"unknown step {verb!r}{safe_hint(verb, VERBS)}"))
+        raise FieldError(Problem(1, 1, f"unknown step {quoted(verb)}{safe_hint(verb, VERBS)}"))
     if not words:
         return [step]
     if verb in VERBS and not planned:

@@ -13,6 +13,7 @@ from typing import Any
 from raftsim.agent.import_state_machine import NamedMachine
 from raftsim.base.errors import BAD_INPUT, Failure, failing
 from raftsim.base.input.registry import reader
+from raftsim.base.quoting import quoted
 from raftsim.base.tiers import Tier
 from raftsim.scenario.language.load import parse
 from raftsim.scenario.language.problems import FieldError
@@ -51,7 +52,7 @@ def _apply(setting: str, text: str) -> str:
     path, equals, value = setting.partition("=")
     keys = path.split(".")
     if not equals or not all(keys):
-        raise Failure(f"-set: expected key=value, such as cluster.nodes=5, got {setting!r}", code=BAD_INPUT)
+        raise Failure(f"-set: expected key=value, such as cluster.nodes=5, got {quoted(setting)}", code=BAD_INPUT)
     if len(keys) > MAX_DEPTH:
         raise Failure(f"-set: the key is nested more than {MAX_DEPTH} levels deep", code=BAD_INPUT)
     with failing(FieldError, f"-set: {setting}", code=BAD_INPUT):

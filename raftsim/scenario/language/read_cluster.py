@@ -7,6 +7,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
 
+from raftsim.base.quoting import quoted
 from raftsim.machine.acl_commands import is_uuid
 from raftsim.machine.autopilot_config import AutopilotConfig
 from raftsim.network.addresses import endpoint
@@ -240,7 +241,7 @@ def _nodes(field: Field, raft_protocol: int) -> tuple[_Node, ...]:
         }
         for key, value in unique_values.items():
             if value and (key, value) in seen:
-                block.entries[key][1].note(f"{value!r} is used by more than one server")
+                block.entries[key][1].note(f"{quoted(value)} is used by more than one server")
             seen.add((key, value))
         nodes.append(node)
     if not any(node.is_voter for node in nodes):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
+from raftsim.base.quoting import quoted
 from raftsim.scenario.language.bound_names import Names
 from raftsim.scenario.language.schema import ALIASES
 from raftsim.scenario.language.yaml_fields import Field
@@ -34,7 +35,7 @@ def number(field: Field, names: Names) -> Comparison | Relative:
     sign, server, name, plus_or_minus, offset = match.groups()
     name = ALIASES.get(name, name)
     if name not in NUMBERS:
-        raise field.problem(f"unknown server field {name!r}{field.hint(name, NUMBERS)}")
+        raise field.problem(f"unknown server field {quoted(name)}{field.hint(name, NUMBERS)}")
     return Relative(
         sign or "==", names.stable_selector_named(field, server), name, int(f"{plus_or_minus or ''}{offset or 0}")
     )

@@ -8,6 +8,7 @@ from dataclasses import replace
 from difflib import get_close_matches
 from typing import Any, Final
 
+from raftsim.base.quoting import quoted
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.problems import did_you_mean
 from raftsim.scenario.language.read_cluster import ZONE
@@ -56,9 +57,9 @@ def _matrix(field: Field, zones: Collection[str], model: NetworkModel) -> dict[t
         src, _, dst = pair.partition("-")
         is_typo = not {src, dst} <= set(zones) and get_close_matches(pair, unconfigured, 1, _TYPO_SIMILARITY)
         if planned.issuperset((src, dst)) and not is_typo:
-            models[src, dst] = replace(model, **changes(value.block(f"{pair!r}", LINK)))
+            models[src, dst] = replace(model, **changes(value.block(quoted(pair), LINK)))
         else:
-            key.note(f"unknown zone pair {pair!r}{key.hint(pair, known)}")
+            key.note(f"unknown zone pair {quoted(pair)}{key.hint(pair, known)}")
     return models
 
 

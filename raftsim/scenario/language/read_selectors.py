@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection
 
+from raftsim.base.quoting import quoted
 from raftsim.scenario.language.yaml_fields import Field
 from raftsim.scenario.model import selectors
 from raftsim.scenario.model.selectors import Selector
@@ -40,7 +41,7 @@ def read_selector(field: Field, servers: Collection[str], bound: Collection[str]
         raise field.problem(f"expected a server (choose from: {', '.join(sorted(choices))})")
     if "," in text:
         raise field.problem(f"use a list to select multiple servers: [{text:.40}]")
-    raise field.problem(f"unknown server {text!r}{field.hint(text, choices)}")
+    raise field.problem(f"unknown server {quoted(text)}{field.hint(text, choices)}")
 
 
 def member_of(name: str, bound: Collection[str]) -> Selector | None:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from raftsim.base.input.error_list import is_full
+from raftsim.base.quoting import quoted
 from raftsim.scenario.language import python_values
 from raftsim.scenario.language import schema as schemas
 from raftsim.scenario.language.attempt_steps import AttemptSteps
@@ -67,7 +68,7 @@ def read_step(field: Field, names: Names) -> Step:
     verbs = [key for key in keys if key.word in VERBS]
     if not verbs:
         word = keys[0].word
-        raise keys[0].problem(f"unknown step {word!r}{_hint(keys[0])}")
+        raise keys[0].problem(f"unknown step {quoted(word)}{_hint(keys[0])}")
     name = verbs[0].word
     verb = VERBS[name]
     for other in verbs[1:]:

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any, Final
 
+from raftsim.base.quoting import quoted
 from raftsim.scenario.language.bound_names import NAME
 from raftsim.scenario.language.read_scenario import CHOICE_KEYS
 from raftsim.scenario.language.yaml_fields import Field
@@ -143,7 +144,7 @@ def _substitute(node: Any, values: Values, root: Field, *, fixed: bool) -> Any:
         return node
     field = Field(node, root.problems)
     if fixed or reference[1] not in values:
-        unknown = f"{reference[1]!r} isn't defined in 'vary'{field.hint(reference[1], values)}"
+        unknown = f"{quoted(reference[1])} isn't defined in 'vary'{field.hint(reference[1], values)}"
         root.problems.append(
             field.problem("variables can't be used in 'nodes' or 'vary'" if fixed else unknown).problem
         )

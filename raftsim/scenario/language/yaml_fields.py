@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 
 from raftsim.agent.formats.yaml import yaml_scalar
 from raftsim.base.input.error_list import is_full
+from raftsim.base.quoting import MAX_MESSAGE_CHARS, one_line, quoted
 from raftsim.scenario.language.durations import ELECTION_TIMEOUTS, parse_seconds
 from raftsim.scenario.language.problems import FieldError, Problem, did_you_mean
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
@@ -55,7 +56,7 @@ class Field:
 
     def problem(self, text: str) -> FieldError:
         mark = self.node.start_mark
-        return FieldError(Problem(mark.line + 1, mark.column + 1, text))
+        return FieldError(Problem(mark.line + 1, mark.column + 1, one_line(text, MAX_MESSAGE_CHARS)))
 
     def note(self, text: str) -> None:
         """Record a problem without aborting the parsing of this field."""
@@ -103,9 +104,9 @@ class Field:
             key = Field(key_node, self.problems)
             name = (aliases or {}).get(key.word, key.word)
             if name not in known:
-                key.note(f"unknown key {name!r} in {what}{self.hint(name, known, self.elsewhere)}")
+                key.note(f"unknown key {quoted(name)} in {what}{self.hint(name, known, self.elsewhere)}")
             elif name in entries:
-                key.note(f"duplicate key {name!r}")
+                key.note(f"duplicate key {quoted(name)}")
             else:
                 entries[name] = key, Field(value_node, self.problems)
         return Block(self, entries)
@@ -118,7 +119,7 @@ class Field:
         seen: set[str] = set()
         for key, _ in fields:
             if key.word in seen:
-                key.note(f"duplicate key {key.word!r}")
+                key.note(f"duplicate key {quoted(key.word)}")
             seen.add(key.word)
         return fields
 
@@ -150,7 +151,7 @@ class Field:
     def choice(self, options: Collection[str]) -> str:
         word = self.text()
         if word not in options:
-            raise self.problem(f"unknown value {word!r}{self.hint(word, options)}")
+            raise self.problem(f"unknown value {quoted(word)}{self.hint(word, options)}")
         return word
 
     def duration_s(self) -> float:
@@ -234,10 +235,10 @@ class Field:
     def show(self) -> str:
         """Format the value for an error message, truncated and on one line."""
         if self.node.id == "scalar" and self._kind == "str":
-            quoted = f'"{self.node.value}"'
+            shown = f'"{self.node.value}"'
         else:
-            quoted = self.render() or "nothing"
-        return quoted if len(quoted) <= MAX_SHOWN else quoted[:MAX_SHOWN] + "..."
+            shown = self.render() or "nothing"
+        return one_line(shown[:MAX_SHOWN]) + ("..." if len(shown) > MAX_SHOWN else "")
 
     def render(self) -> str:
         """Format the value as single-line YAML."""
@@ -275,5 +276,5 @@ class Block:
     def require(self, name: str, read: Callable[[Field], T], default: D) -> T | D:
         """Like `get`, but also report a problem if the key is missing."""
         if name not in self.entries:
-            self.field.note(f"missing required key {name!r}")
+            self.field.note(f"missing required key {quoted(name)}")
         return self.get(name, read, default)

@@ -120,3 +120,14 @@ def test_size_limit(monkeypatch, capsys):
     monkeypatch.setattr(swarm_plans, "MAX_PLAN_BYTES", 50)
     assert main(["run", "plan.yaml"]) == 2
     assert "the plan is larger than" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("word", ["clients", "leader", "crash", "server", "seed", "2.5"])
+def test_error_shortens_and_escapes_a_value(word, capsys):
+    value = '"a\\nFORGED' + "q" * 900 + '"'
+    Path("plan.yaml").write_text(PLAN.replace(word, value))
+    assert main(["check", "plan.yaml"]) == 2
+    output = "".join(capsys.readouterr())
+    assert "\\nFORGED" in output
+    assert "\nFORGED" not in output
+    assert "q" * 200 not in output

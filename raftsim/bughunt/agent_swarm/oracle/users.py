@@ -7,6 +7,7 @@ from dataclasses import asdict
 from random import Random
 from typing import Any, Final
 
+from raftsim.base.quoting import quoted
 from raftsim.bughunt.agent_swarm.oracle.http_api import Shared
 from raftsim.bughunt.agent_swarm.oracle.lock_user import LockUser
 from raftsim.bughunt.agent_swarm.oracle.operator_users import Guest, Monitor
@@ -74,18 +75,20 @@ def _draw(rng: Random, kind: str, interval_s: float) -> dict[str, Any]:
 def validate_user(description: object) -> None:
     """Raise ValueError unless `description` describes a user. Only `kind` is required."""
     if not isinstance(description, Mapping) or description.get("kind") not in list(_PROGRAMS):
-        raise ValueError(f"a user must be an object whose kind is one of {', '.join(_PROGRAMS)}, got {description!r}")
+        raise ValueError(
+            f"a user must be an object whose kind is one of {', '.join(_PROGRAMS)}, got {quoted(description)}"
+        )
     for key, value in description.items():
         if key in _RANGES:
             low, high = _RANGES[key]
             if type(value) not in (int, type(low)) or not low <= value <= high:
                 expected = "an integer" if isinstance(low, int) else "a number"
-                raise ValueError(f"a user's {key} must be {expected} from {low} to {high}, got {value!r}")
+                raise ValueError(f"a user's {key} must be {expected} from {low} to {high}, got {quoted(value)}")
         elif key == "session":
             if not isinstance(value, bool):
-                raise ValueError(f"a user's session must be true or false, got {value!r}")
+                raise ValueError(f"a user's session must be true or false, got {quoted(value)}")
         elif key != "kind":
-            raise ValueError(f"unknown key for a user: {key!r}")
+            raise ValueError(f"unknown key for a user: {quoted(key)}")
 
 
 def create_user(name: str, description: Mapping[str, Any], shared: Shared) -> User:
