@@ -17,7 +17,7 @@ from typing import Any, Final, NamedTuple
 
 from raftsim.base.input.registry import reader
 from raftsim.http.filters.patterns import Search, compile_search
-from raftsim.http.go_values import parse_bool, parse_uint, quote
+from raftsim.http.go_values import parse_bool, parse_uint, quote_excerpt
 
 MAX_CHARS: Final = 2048
 MAX_DEPTH: Final = 32  # maximum nesting depth of parentheses and `not`
@@ -82,7 +82,7 @@ class _Parser:
         self._advance()
 
     def unexpected(self, expected: str) -> ValueError:
-        actual = "the end of the expression" if self.next == _END else quote(self.next[0])
+        actual = "the end of the expression" if self.next == _END else quote_excerpt(self.next[0])
         return ValueError(f"expected {expected}, found {actual}")
 
     def parse_or(self, depth: int) -> Predicate:
@@ -153,7 +153,7 @@ class _Parser:
             group = token.lastindex or 1
             self.next = (token[group], _KIND_OF_GROUP[group])
         elif rest := self._text[self._position :].strip():
-            raise ValueError(f"invalid syntax at {quote(rest[:20])}")
+            raise ValueError(f"invalid syntax at {quote_excerpt(rest[:20])}")
         else:
             self.next = _END
 
@@ -163,13 +163,13 @@ class _Parser:
         if field in self._fields.booleans:
             flag = parse_bool(value)
             if flag is None:
-                raise ValueError(f"{field} must be true or false, got {quote(value)}")
+                raise ValueError(f"{field} must be true or false, got {quote_excerpt(value)}")
             return lambda record: record[field] is flag
         if field not in self._fields.numbers:
             raise self._unknown_field(field)
         number = parse_uint(value)
         if isinstance(number, str):
-            raise ValueError(f"{field} must be a number, got {quote(value)}")
+            raise ValueError(f"{field} must be a number, got {quote_excerpt(value)}")
         return lambda record: bool(record[field] == number)
 
     def _contains(self, field: str, value: str) -> Predicate:
@@ -194,7 +194,7 @@ class _Parser:
             raise self._unknown_field(field)
 
     def _unknown_field(self, field: str) -> ValueError:
-        return ValueError(f"unknown field {quote(field)} (expected one of {', '.join(self._fields.names)})")
+        return ValueError(f"unknown field {quote_excerpt(field)} (expected one of {', '.join(self._fields.names)})")
 
 
 def _text_or_list(record: Record, field: str) -> str | list[str]:

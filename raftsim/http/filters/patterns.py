@@ -1,7 +1,7 @@
 """Match a filter's regular expression with RE2, which takes linear time, or else with `re`, which backtracks.
 
-A pattern that's valid in Python has Python's meaning. Only patterns with few operators may backtrack. That rule can't
-become stricter, because earlier releases accepted every such pattern.
+A pattern that's valid in Python has Python's meaning, unless it has a POSIX class. Only patterns with few operators may
+backtrack. That rule can't become stricter, because earlier releases accepted every such pattern.
 """
 
 from __future__ import annotations
@@ -12,8 +12,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Final
 
+from raftsim.base.quoting import one_line
+from raftsim.http.filters.posix_classes import expand_posix_classes
 from raftsim.http.filters.re2_translation import Unsupported, anchors_agree, translate_pattern, translate_value
-from raftsim.http.go_values import quote
+from raftsim.http.go_values import quote_excerpt
 
 MAX_BRANCHES: Final = 3  # repetitions and alternatives in a pattern that needs backtracking
 MAX_RE2_BYTES: Final = 2 << 20
@@ -26,19 +28,24 @@ def compile_search(pattern: str) -> Search:
 
     Both functions raise ValueError if no engine can run the pattern.
     """
+    expanded = expand_posix_classes(pattern)
+    if expanded != pattern:
+        with suppress(Unsupported):
+            return _compile_re2(pattern)
     try:
         with warnings.catch_warnings(action="ignore"):  # `re` warns about ambiguous sets, such as `[[a]`.
-            compiled = re.compile(pattern)
+            compiled = re.compile(expanded)
     except (re.error, OverflowError, RecursionError) as error:
         if isinstance(error, re.error):
             with suppress(Unsupported):
                 return _compile_re2(pattern)  # Nomad accepts syntax that Python lacks, such as `\pL`.
-        raise ValueError(f"invalid regular expression {quote(pattern)}: {error}") from None
-    return _PythonPattern(compiled).search
+        raise ValueError(f"invalid regular expression {quote_excerpt(pattern)}: {one_line(str(error))}") from None
+    return _PythonPattern(compiled, pattern).search
 
 
 class _PythonPattern:
-    def __init__(self, compiled: re.Pattern[str]) -> None:
+    def __init__(self, compiled: re.Pattern[str], original: str) -> None:
+        self._original = original
         self._compiled = compiled
         self._text = compiled.pattern
         repeats_group = re.search(r"\)[*+?{]", self._text)
@@ -62,7 +69,8 @@ class _PythonPattern:
         if self._may_backtrack:
             return None
         advice = f"use at most {MAX_BRANCHES} of the operators * + ? {{ |, and don't repeat a group"
-        raise ValueError(f"the regular expression {quote(self._text)} could be too slow: RE2 can't run it, so {advice}")
+        shown = quote_excerpt(self._original)
+        raise ValueError(f"the regular expression {shown} could be too slow: RE2 can't run it, so {advice}")
 
 
 def _compile_re2(pattern: str) -> Search:

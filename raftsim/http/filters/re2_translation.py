@@ -1,6 +1,6 @@
 r"""Rewrite a valid Python regular expression so that RE2 gives the same result.
 
-The engines disagree about single characters, for example in `\w`, `[[:alpha:]]`, and case folding. The translation
+The engines disagree about single characters, for example in `\w`, `\s`, and case folding. The translation
 therefore uses `re` to list the characters that each such *atom* matches, and leaves only the structure to RE2.
 """
 

@@ -82,6 +82,20 @@ def test_every_extreme_value_in_every_position(reader: Reader, directory: Path) 
                 read(reader, example[: match.start()] + value + example[match.end() :], directory)
 
 
+@pytest.mark.integration
+@each_reader
+def test_errors_shorten_and_escape_values(reader: Reader, directory: Path) -> None:
+    example = reader.example.encode()
+    messages = []
+    for match in VALUE.finditer(example):
+        for value in (b"q" * 1500, b'"%s"' % (b"q" * 1500), b'"a\\nFORGED"', b'"a\nFORGED"'):
+            try:
+                read(reader, example[: match.start()] + value + example[match.end() :], directory)
+            except reader.errors as error:
+                messages.append(str(error))
+    assert [message[:200] for message in messages if "q" * 1100 in message or "\nFORGED" in message] == []
+
+
 def test_argument_and_format_parsers_do_not_bypass_the_limits() -> None:
     unbounded = re.compile(r"\.read_(?:text|bytes)\(|\.read\(\)|json\.loads?\(|stdin\.(?:buffer|read)")
     packages = ("agent/formats", "cli/arguments", "judge", "scenario/language")

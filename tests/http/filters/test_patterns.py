@@ -7,6 +7,7 @@ from itertools import product
 from random import Random
 
 import pytest
+import re2
 
 from raftsim.http.filters.patterns import compile_search
 
@@ -20,7 +21,7 @@ FLAGS = ["", "", "", "(?i)", "(?m)", "(?s)", "(?a)"]
 FRAGMENTS = [
     *"aabkK\u212a\xe9\u0663 \n-,02:[]{}()^$.|*+?\\",
     *(rf"\{escape}" for escape in (*"wWdsSbBZ10v]", "141", "x61", "u00e9", "N{SPACE}")),
-    *("[^", "[[:alpha:]]", "{,2}", "{,}", "{02}", "{1001}"),
+    *("[^", "[[:other:]]", "{,2}", "{,}", "{02}", "{1001}"),
     *("(?i)", "(?m)", "(?x)", "(?u)", "(?i:", "(?P<x>", "(?P=x)", "(?#"),
 ]
 PATH = "nomad/jobs/payments-api/production/eu-west-1/database/credentials/primary/readonly-user/current"
@@ -148,3 +149,42 @@ def test_simple_patterns_work_without_re2(monkeypatch):
 def test_ambiguous_set_causes_no_warning(recwarn):
     assert matches("[[a]", "[")
     assert not recwarn
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        "alnum",
+        "alpha",
+        "ascii",
+        "blank",
+        "cntrl",
+        "digit",
+        "graph",
+        "lower",
+        "print",
+        "punct",
+        "space",
+        "upper",
+        "word",
+        "xdigit",
+    ],
+)
+@pytest.mark.parametrize("template", ["[[:{}:]]", "[[:^{}:]]", "[^x[:{}:]-]", "[][:{}:][:digit:]]"])
+def test_posix_classes_agree_with_re2(name, template):
+    pattern = template.format(name)
+    characters = [*map(chr, range(130)), "\xe9", "\u0663", "\U0010ffff"]
+    expected = list(filter(re2.compile(pattern).search, characters))
+    for variant in (pattern, f"(?={pattern})"):  # RE2 has no lookahead.
+        assert list(filter(compile_search(variant), characters)) == expected
+
+
+def test_negated_posix_class_ignores_case_as_in_nomad():
+    assert list(filter(compile_search("(?i)[[:^lower:]]"), "aA1")) == ["1"]
+
+
+@pytest.mark.parametrize(
+    "pattern", ["[:digit:]", r"\[[:digit:]]", r"[\[:digit:]]", "[[:digit:]", "(?#[[:digit:]])d", "(?x)d #[[:digit:]]"]
+)
+def test_lookalikes_of_posix_classes_agree_with_re(pattern):
+    check_agreement(pattern, ["d", "1", "d]", "[d]", "[1]", "["])

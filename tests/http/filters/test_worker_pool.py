@@ -8,9 +8,14 @@ import sys
 import pytest
 import uvloop
 
+from raftsim.http.endpoints.variable_pages import ListOptions, variable_page
 from raftsim.http.errors import HttpError
 from raftsim.http.filters import patterns, worker_pool
 from raftsim.http.filters.request_filter import RequestFilter
+from raftsim.http.params import read_params
+from raftsim.http.query import parse_query
+from raftsim.machine.acl_permissions import EVERYTHING, Access
+from raftsim.machine.acl_policy import read_rules
 from raftsim.network.time_slices import TimeSlices
 
 ENDLESS = "(?x)(a+) +b"  # The space hides the repeated group.
@@ -141,3 +146,38 @@ async def test_half_closed_client_has_limited_time(pool, monkeypatch):
     monkeypatch.setattr(worker_pool, "MAX_HALF_CLOSED_S", 0.01)
     with pytest.raises(HttpError, match="408 the filter was canceled"):
         await run(ENDLESS)
+
+
+async def list_variables(pool, access, pattern, paths):
+    variables = [{"Namespace": "default", "Path": path} for path in paths]
+    options = ListOptions(access, RequestFilter(f"Path matches `{pattern}`"), pretty=False)
+    return b"".join(await pool.run(variable_page(variables, options, read_params(parse_query("")), {}).body))
+
+
+def listing_access(accessor=""):
+    rules = read_rules('namespace "default" { variables { path "*" { capabilities = ["list"] } } }')
+    return Access(accessor=accessor, policies={"list": rules})
+
+
+@pytest.mark.parametrize(
+    ("pattern", "paths"),
+    [
+        ("(?i)" + "".join(f"[{chr(0x100 + number)}-\uffee]" for number in range(380)), []),
+        (ENDLESS, [LONG]),
+        (ENDLESS, ["a" * 16] * 2000),
+    ],
+    ids=["slow to compile", "one slow record", "slow in total"],
+)
+async def test_slow_filter_is_rejected_without_a_token(pool, pattern, paths):
+    with pytest.raises(HttpError, match=r"400 .* without a token"):
+        await list_variables(pool, listing_access(), pattern, paths)
+
+
+async def test_ordinary_filter_works_without_a_token(pool):
+    assert await list_variables(pool, listing_access(), "b$", [LONG] * 5000) == b"[]"
+
+
+@pytest.mark.parametrize("access", [EVERYTHING, listing_access("accessor")], ids=["no ACLs", "token"])
+async def test_other_requests_have_no_budget(pool, access, monkeypatch):
+    monkeypatch.setattr("raftsim.http.filters.request_filter.MAX_ANONYMOUS_CPU_S", 0)
+    assert await list_variables(pool, access, "b$", [LONG]) == b"[]"
