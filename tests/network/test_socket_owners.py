@@ -11,12 +11,12 @@ PACKAGES = ("agent", "client", "embed", "http", "network", "server")
 BANNED = re.compile(
     r"(create|open)_(unix_)?connection|(create|start)_(unix_)?server|create_datagram_endpoint|sock_(connect|accept)"
     r"|connect_accepted_socket|get(addr|name)info|gethostby\w+|getfqdn|socket|urlopen|HTTPS?Connection"
-    r"|TCPConnector|TCPSite|run_app"
+    r"|TCPConnector|TCPSite|run_app|system_addresses"
 )
 ALLOWED = {
     "network/acceptor.py": {"connect_accepted_socket", "create_server", "getaddrinfo", "socket"},
     "network/dialer.py": {"create_connection"},
-    "network/resolver.py": {"getaddrinfo"},
+    "network/resolver.py": {"system_addresses"},
     "network/tcp_options.py": {"socket"},  # only as a type
     "http/region_client.py": {"ClientSession", "TCPConnector"},  # with the server's resolver and file budget
     "agent/address_templates.py": {"socket"},  # inspects local interfaces

@@ -113,8 +113,7 @@ async def _exchange(worker: Process, batch: Batch) -> list[bool]:
     line = await worker.stdout.readline()
     if not line.endswith(b"\n"):
         raise HttpError(500, f"the filter's process exited with code {await worker.wait()}")
-    response: list[bool] | str
-    response, cpu_s = json.loads(line)
+    response, cpu_s = cast("tuple[list[bool] | str, float]", json.loads(line))
     batch.budget_s -= cpu_s
     if isinstance(response, str):
         raise invalid_filter(response)

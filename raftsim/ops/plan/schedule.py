@@ -6,13 +6,19 @@ run in parallel with the later stages.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+import pickle
+from collections.abc import Iterator, Sequence
 from concurrent.futures import FIRST_COMPLETED, Executor, Future, wait
 from itertools import islice
-from typing import NamedTuple
+from pathlib import Path
+from typing import Any, Final, NamedTuple
 
-from raftsim.ops.plan.rehearsal import SimulatedStage, StepResult, simulate_stage, try_failures
+from raftsim.base.errors import BAD_INPUT, failing
+from raftsim.ops.plan.rehearsal import StepResult, simulate_stage, try_failures
 from raftsim.ops.plan.simulation import Checkpoint
+
+_START: Final = "start"
+_SIMULATED: Final = "simulated"
 
 
 class CheckedStage(NamedTuple):
@@ -21,26 +27,66 @@ class CheckedStage(NamedTuple):
     result: StepResult
 
 
-def check_stages(text: str, seeds: Iterable[int], executor: Executor, workers: int) -> Iterator[CheckedStage]:
+def check_stages(
+    text: str, seeds: Sequence[int], pool: Executor, workers: int, directory: Path
+) -> Iterator[CheckedStage]:
     """Yield each seed's stages as they finish, up to the first that fails. `text` comes from `Plan.scenario`."""
-    starts = (Checkpoint(text, seed) for seed in seeds)
-    pending: dict[Future[SimulatedStage | StepResult], tuple[int, int]] = {}
+    remaining = iter(seeds)
+    pending: dict[Future[bool | StepResult], _Job] = {}
 
     def start_seeds(count: int) -> None:
-        for start in islice(starts, count):
-            pending[executor.submit(simulate_stage, start)] = start.seed, 0
+        for seed in islice(remaining, count):
+            job = _Job(directory, seed, 0)
+            job.put(_START, Checkpoint(text, seed))
+            pending[pool.submit(job.simulate)] = job
 
     start_seeds(workers)
     while pending:
         for future in wait(pending, return_when=FIRST_COMPLETED).done:
-            seed, number = pending.pop(future)
-            result = future.result()
+            job, result = pending.pop(future), future.result()
             if isinstance(result, StepResult):
-                yield CheckedStage(seed, number, result)
+                yield CheckedStage(job.seed, job.number, result)
                 continue
-            # The failures are queued first, so that checkpoints can't pile up.
-            pending[executor.submit(try_failures, result)] = seed, number
-            if result.end is None:
-                start_seeds(1)
+            pending[pool.submit(job.check)] = job  # This is queued first, so that checkpoints can't pile up.
+            if result:
+                pending[pool.submit(job.following.simulate)] = job.following
             else:
-                pending[executor.submit(simulate_stage, result.end)] = seed, number + 1
+                start_seeds(1)
+
+
+class _Job(NamedTuple):
+    """The work for one stage of one seed.
+
+    Checkpoints go through files, because a process pool hangs if a worker is killed during a large message.
+    """
+
+    directory: Path
+    seed: int
+    number: int
+
+    @property
+    def following(self) -> _Job:
+        return self._replace(number=self.number + 1)
+
+    def simulate(self) -> bool:
+        """Simulate the stage as planned, and return whether another stage follows."""
+        stage = simulate_stage(self._take(_START))
+        self.put(_SIMULATED, stage)
+        if stage.end is not None:
+            self.following.put(_START, stage.end)
+        return stage.end is not None
+
+    def check(self) -> StepResult:
+        return try_failures(self._take(_SIMULATED))
+
+    def put(self, name: str, value: object) -> None:
+        with failing(OSError, f"can't save a checkpoint in {self.directory}", code=BAD_INPUT):
+            self._file(name).write_bytes(pickle.dumps(value))
+
+    def _take(self, name: str) -> Any:
+        data = self._file(name).read_bytes()
+        self._file(name).unlink()
+        return pickle.loads(data)
+
+    def _file(self, name: str) -> Path:
+        return self.directory / f"{self.seed}-{self.number}.{name}"

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import groupby
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from raftsim.base.worker_pool import processes
@@ -120,10 +122,10 @@ def simulate(
     total = len(seeds) * (len(plan.change_positions) + 1)
     checked: list[CheckedStage] = []
     failures = 0
-    with processes(workers) as pool:
-        progress(SimulationProgress(0, total, failures))
+    progress(SimulationProgress(0, total, failures))
+    with TemporaryDirectory(prefix="raftsim-plan-") as directory, processes(workers) as pool:
         for batch in filter(None, (seeds[:1], seeds[1:])):
-            for stage in check_stages(text, batch, pool, workers):
+            for stage in check_stages(text, batch, pool, workers, Path(directory)):
                 checked.append(stage)
                 failures += sum(attempt.failure is not None for attempt in stage.result.attempts)
                 progress(SimulationProgress(len(checked), total, failures))
