@@ -128,8 +128,22 @@ def test_list_of_new_addresses_with_configured_ids(world):
 
 def test_lost_log(world):
     world.disk("n1").files.remove_tree(SERVER_DIR / "raft" / "wal")
-    advice(world, "Move its data directory aside and restart it")
+    advice(world, "have a leader, move its data directory aside and restart it")
     world.detach_disk("n1")
+    assert_repaired(world)
+
+
+def test_lost_log_without_a_quorum(world):
+    world.crash("n2")
+    for name in ("n1", "n2"):
+        world.disk(name).files.remove_tree(SERVER_DIR / "raft" / "wal")
+        advice(world, "Otherwise, keep the directory, and restore their quorum first.*guide lost-quorum", name)
+    world.crash("n3")
+    write_peers(world, ["n3"])
+    world.restart("n3")
+    wait_for(world, lambda: world.leader() == "n3", 30)
+    for name in ("n1", "n2"):
+        world.detach_disk(name)
     assert_repaired(world)
 
 

@@ -21,7 +21,7 @@ from raftsim.raft.output import StoredChunk, Write
 from raftsim.server.history import History
 from raftsim.server.initial_disks import InitialDisks, with_disk
 from raftsim.server.storage import errors, peer_protocols
-from raftsim.server.storage.errors import StorageError, as_storage_error
+from raftsim.server.storage.errors import DataLost, StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem, HeldLock
 from raftsim.server.storage.files import Directory
 from raftsim.server.storage.identity import Identity, check_identity, read_identity, write_identity
@@ -182,7 +182,7 @@ def open_wal(
     if stored is not None:
         check_identity(raft, stored, identity)
         if not segment_numbers(wal):
-            raise StorageError(f"{wal.path}: the log is missing, along with the votes recorded in it. {errors.REMEDY}")
+            raise DataLost(f"{wal.path}: the log is missing, along with the votes recorded in it. {errors.REMEDY}")
     log = Wal.open(wal, Snapshots(snapshots, block_bytes), settings)
     if stored is None:
         try:

@@ -8,8 +8,9 @@ from contextlib import contextmanager
 from typing import Final
 
 REMEDY: Final = (
-    "This server has lost data that it promised to keep, so it can't safely continue. Move its data directory aside "
-    "and restart it. It will rejoin as a non-voter and regain its vote once it has caught up"
+    "This server has lost data that it promised to keep, so it can't safely continue. If the other servers have a "
+    "leader, move its data directory aside and restart it. It will rejoin as a non-voter and regain its vote once it "
+    "has caught up. Otherwise, keep the directory, and restore their quorum first (see 'raftsim guide lost-quorum')"
 )
 
 
@@ -27,7 +28,11 @@ class NoSpace(StorageError):
     """The disk is full, or a quota has been exceeded."""
 
 
-class LogRefused(StorageError):
+class DataLost(StorageError):
+    """The log is corrupt or incomplete. After any other error, it may still be intact."""
+
+
+class LogRefused(DataLost):
     """The log has been marked as unusable, so no server may start from it."""
 
     def __init__(self, path: str, reason: str) -> None:

@@ -36,7 +36,7 @@ from dataclasses import dataclass, field, replace
 from raftsim.raft.log import Restored
 from raftsim.server.storage import commit_marker, durable_end, peer_protocols
 from raftsim.server.storage.durable_end import End
-from raftsim.server.storage.errors import REMEDY, LogRefused, StorageError
+from raftsim.server.storage.errors import REMEDY, DataLost, LogRefused, StorageError
 from raftsim.server.storage.files import TEMPORARY, Directory
 from raftsim.server.storage.log_records import BadRecord, NotCovered, Position, replay, restart_log
 from raftsim.server.storage.segment import SEGMENT_BYTES, Image, Segment, name_of, number_of
@@ -76,7 +76,7 @@ def read_log(directory: Directory, snapshots: Snapshots, segment_bytes: int = SE
                 raise NotCovered(f"the log doesn't contain everything that {snapshot_name(term, index)} covered")
     except NotCovered as error:
         reasons = [str(corruption) for _, corruption in snapshots.damaged] + [str(error)]
-        raise StorageError(f"{'; '.join(reasons)}. {REMEDY}") from None
+        raise DataLost(f"{'; '.join(reasons)}. {REMEDY}") from None
     for _, corruption in snapshots.damaged:
         content.notes.append(f"{corruption}; recovering from older data and the log instead")
     _reconcile_with_snapshot(restored)
@@ -150,7 +150,7 @@ def _check_end(directory: Directory, last: Image | None, end: End, segment_bytes
     if end.refusal:
         raise LogRefused(directory.path, end.refusal)
     if end.number > (last.number if last else 0):
-        raise StorageError(
+        raise DataLost(
             f"{directory.path}/{name_of(end.number)}: missing, although the log continued in this file. {REMEDY}"
         )
     if last is None:

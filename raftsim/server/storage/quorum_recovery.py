@@ -152,6 +152,11 @@ def complete_replacement(path: Path, peers_file: str, files: FileSystem) -> Path
         return _swap_state(path, peers_file, files)
 
 
+def is_replacing(path: Path, files: FileSystem) -> bool:
+    """Return whether a replacement is unfinished, so that the directory may mix the old state with the new one."""
+    return files.is_dir(path / "raft" / _READY)
+
+
 def _check_layout(path: Path, peers_file: str, files: FileSystem) -> None:
     """Raise StorageError if the swap would fail halfway."""
     for file in (path / "raft" / peers_file, path / "raft" / IDENTITY_FILE):

@@ -21,7 +21,7 @@ from raftsim.raft.entry_serialization import hard_from_plain, hard_to_plain
 from raftsim.raft.errors import ProtocolViolation
 from raftsim.server.storage import frames
 from raftsim.server.storage.durable_end import End
-from raftsim.server.storage.errors import REMEDY, StorageError
+from raftsim.server.storage.errors import REMEDY, DataLost, StorageError
 from raftsim.server.storage.files import Directory, File, publish, read_file
 from raftsim.server.storage.log_records import Position
 
@@ -131,7 +131,7 @@ class Image:
     def damaged(self, reason: str, offset: int | None = None) -> StorageError:
         """Return the error for data that was once durable but is now corrupt."""
         error_offset = self.offset if offset is None else offset
-        return StorageError(f"{self.path}: corrupt at offset {error_offset}: {reason}. {REMEDY}")
+        return DataLost(f"{self.path}: corrupt at offset {error_offset}: {reason}. {REMEDY}")
 
 
 def _parse_header(payload: memoryview, number: int) -> Position:
@@ -143,6 +143,6 @@ def _parse_header(payload: memoryview, number: int) -> Position:
 
 def _check_prefix(data: bytes, path: str) -> None:
     if data[: len(_MAGIC)] != _MAGIC or len(data) < len(_PREFIX):
-        raise StorageError(f"{path}: not a raftsim log segment; move it elsewhere if it doesn't belong here")
+        raise DataLost(f"{path}: not a raftsim log segment; move it elsewhere if it doesn't belong here")
     if data[len(_MAGIC)] != FORMAT:
         raise StorageError(f"{path}: unsupported format {data[len(_MAGIC)]}; this release reads only format {FORMAT}")

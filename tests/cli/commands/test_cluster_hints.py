@@ -165,7 +165,7 @@ def test_added_server_with_a_lost_log(tmp_path):
     ok("node", "kill", "n2")
     data = cluster_dir("default") / "n2" / "data"
     shutil.rmtree(data / "server" / "raft" / "wal")
-    assert "Move its data directory aside and restart it" in error_of("node", "start", "n2")
+    assert "move its data directory aside and restart it" in error_of("node", "start", "n2")
     data.rename(tmp_path / "aside")
     ok("node", "restart", "n2")
     wait_until(lambda: nodes()[1]["applied_index"])
