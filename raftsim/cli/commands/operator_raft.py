@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable
 from http import HTTPStatus
 
@@ -26,6 +27,8 @@ _PEER_HINT = (
     "specify the server's ID or RPC address, not its name or HTTP address. To list them, run:\n"
     "    raftsim operator raft list-peers"
 )
+_PROMOTION_WAIT_S = 60
+_RETRY_S = 0.5
 _KEYS = {  # option name -> API key
     "threshold_entries": "snapshot_threshold_entries",
     "threshold_bytes": "snapshot_threshold_bytes",
@@ -184,14 +187,44 @@ def add_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
 
 @raft.command("promote-peer", ("Promote a non-voter", "raftsim operator raft promote-peer -peer-id=127.0.0.1:4677"))
 @_peer_options("Promote")
+@option(
+    "wait",
+    help=f"Keep trying for up to {_PROMOTION_WAIT_S} seconds while the server catches up. It may already be a voter.",
+)
 @with_client(writes=True)
-def promote_peer(client: Client, *, peer_id: str, peer_address: str) -> None:
+def promote_peer(client: Client, *, peer_id: str, peer_address: str, wait: bool) -> None:
     """Promote a non-voter to a voter.
 
     Until the server has caught up, the leader rejects the promotion and reports how far behind it is. A lagging voter
     could prevent the cluster from committing anything.
     """
-    _change_peer(client, "voter", peer_id, peer_address, error_prefix="Error promoting peer", verb="Promoted")
+    if wait:
+        key, value = _peer_selector(peer_id, peer_address, "Error promoting peer", "the peer")
+        with reported("Error promoting peer"):
+            _promote_when_ready(client, peer_id, peer_address)
+        print(f"Promoted peer with {key} {quote(value)}")
+    else:
+        _change_peer(client, "voter", peer_id, peer_address, error_prefix="Error promoting peer", verb="Promoted")
+
+
+def _promote_when_ready(client: Client, id: str, address: str) -> None:
+    deadline = time.monotonic() + _PROMOTION_WAIT_S
+    while True:
+        try:
+            client.write("PUT", _MEMBERS, {"changes": [_member_change("voter", id, address)]})
+        except ApiError as error:
+            if error.status == HTTPStatus.BAD_REQUEST and _is_voter(client, id, address):
+                return  # Autopilot or an earlier attempt has promoted it.
+            if error.status != HTTPStatus.INTERNAL_SERVER_ERROR or time.monotonic() >= deadline:
+                raise
+            time.sleep(_RETRY_S)
+        else:
+            return
+
+
+def _is_voter(client: Client, id: str, address: str) -> bool:
+    members = parse_members(client.read(_MEMBERS))
+    return [member["voter"] for member in members if member["id"] == id or member["address"] == address] == [True]
 
 
 @raft.command("demote-peer", ("Demote a voter", "raftsim operator raft demote-peer -peer-id=127.0.0.1:4677"))

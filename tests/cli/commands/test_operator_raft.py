@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from raftsim.cli.main import main
 from tests.cli.scripted_server import scripted
 from tests.cli.stub import Stub
 from tests.cli.terminal import run, run_on_terminal
@@ -285,6 +286,17 @@ def test_add_promote_and_demote_peer(
     stub.on("PUT", MEMBERS_PATH)
     assert run(*PREFIX, *words, NOMAD_ADDR=stub.address) == (0, expected_output, "")
     assert json.loads(stub.requests[-1].body) == {"changes": [change]}
+
+
+@pytest.mark.parametrize("is_voter", [False, True])
+def test_promotion_with_wait_retries_until_the_outcome_is_final(
+    stub: Stub, monkeypatch: pytest.MonkeyPatch, *, is_voter: bool
+) -> None:
+    stub.on("PUT", MEMBERS_PATH, "it's behind", 500)
+    stub.on("GET", MEMBERS_PATH, {"servers": [{"id": "x", "address": ADDRESS, "voter": is_voter}]})
+    monkeypatch.setattr("time.sleep", lambda _: stub.on("PUT", MEMBERS_PATH, "nothing was changed", 400))
+    assert main([*PREFIX, "promote-peer", f"-address={stub.address}", "-wait", "-peer-id=x"]) == (0 if is_voter else 1)
+    assert [method for method, _ in stub.asked] == ["PUT", "PUT", "GET"]
 
 
 def test_replace_peers_sends_one_request(stub: Stub) -> None:
