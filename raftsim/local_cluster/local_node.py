@@ -18,7 +18,7 @@ from http.client import HTTPException, HTTPMessage, IncompleteRead
 from pathlib import Path
 from typing import Any, ClassVar, Final
 
-from raftsim.agent.process import DEAD, ProcessId
+from raftsim.agent.process import DEAD, ProcessId, poll_until
 from raftsim.agent.server_files import FAULTS, NODE_ID
 from raftsim.base import system
 from raftsim.base.log_markers import ERROR_PREFIX, OLD_STOPPING_PREFIX, STARTING, STOPPING_PREFIX
@@ -32,6 +32,7 @@ from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.layout import IDENTITY_FILE, INCARNATION_FILE, SNAPSHOTS, WAL, check_links
 
 KILL_WAIT_S = 10.0
+_ORPHAN_WAIT_S: Final = 30.0
 _MAX_LOG_BYTES = 10 << 20  # size above which the log is rotated to agent.log.1 on the next start
 _TAIL_BYTES = 4096
 _TAIL_LINES = 5
@@ -171,6 +172,7 @@ class ClusterNode:
         The server rejects cross-origin requests unless its configuration sets `same_origin` explicitly.
         """
         config = (self.directory / "agent.json").read_text(errors="replace")
+        self.await_orphan()
         log_path = self.log_path
         if log_path.exists() and log_path.stat().st_size > _MAX_LOG_BYTES:
             log_path.replace(log_path.with_suffix(".log.1"))
@@ -183,14 +185,27 @@ class ClusterNode:
         try:
             with log_path.open("ab") as log:
                 self._log_start = log.tell()
+                system.fcntl.flock(log, system.fcntl.LOCK_SH)  # See `await_orphan`.
                 self._child = start_agent(arguments, log.fileno(), child_fd)
+                (self.directory / "pid").write_text(f"{ProcessId.of(self._child.pid)}\n")
+                system.fcntl.flock(log, system.fcntl.LOCK_UN)
         except OSError:
             os.close(ready)
             raise
         finally:
             os.close(child_fd)
         self._ready = ready
-        (self.directory / "pid").write_text(f"{ProcessId.of(self._child.pid)}\n")
+
+    def await_orphan(self) -> None:
+        """Wait for a server whose launcher was killed before it wrote the PID file. Raises ClusterError or OSError.
+
+        That server has inherited the launcher's lock on its log. It exits when it fails to report that it's ready.
+        """
+        if not poll_until(lambda: self.state() != DEAD or not _is_locked(self.log_path), _ORPHAN_WAIT_S, 0.05):
+            raise ClusterError(
+                f"{self.plan.name} is still running from an interrupted start. Kill the process whose command line has "
+                f"{self.directory / 'agent.json'}, and try again"
+            )
 
     def await_ready(self, deadline: float) -> None:
         """Wait until the server accepts requests. Raises ClusterError if it isn't ready by `deadline`."""
@@ -343,6 +358,16 @@ def start_agent(arguments: list[str], log_fd: int, ready_fd: int) -> subprocess.
         pass_fds=(ready_fd,),
         start_new_session=True,  # Ctrl-C in the terminal must not stop the nodes
     )
+
+
+def _is_locked(path: Path) -> bool:
+    try:
+        with suppress(FileNotFoundError), path.open("r+b") as file:
+            system.fcntl.flock(file, system.fcntl.LOCK_EX | system.fcntl.LOCK_NB)
+            system.fcntl.flock(file, system.fcntl.LOCK_UN)  # Another thread may have forked.
+    except BlockingIOError:
+        return True
+    return False
 
 
 def _read_line(fd: int, deadline: float) -> bytes | None:

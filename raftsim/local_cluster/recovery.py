@@ -45,6 +45,9 @@ class Operator(Protocol):
 
     def confirm_loss(self, plan: RecoveryPlan, disks: Disks) -> None: ...
 
+    def confirm_abandon(self, plan: RecoveryPlan) -> None:
+        """The outdated servers have a quorum of their own, so they may have writes that the survivor lacks."""
+
     def confirm_wipe(self, names: Sequence[str]) -> None:
         """These servers regained the old history's quorum during an interruption, so they may have new writes."""
 
@@ -85,9 +88,12 @@ class Recovery:
             return
         self._reject_pending_peers()
         plan, disks = self._inspect()
+        if _old_history_has_quorum(plan, disks):
+            self._operator.confirm_abandon(plan)
         for step in self._restart_steps(plan):
             self._operator.show_step(step)
         if plan.is_forced:
+            _require_access(disks, self._nodes)
             self._operator.confirm_loss(plan, disks)
             others = self._others_with_data(plan)
             for step in (
@@ -111,14 +117,19 @@ class Recovery:
             raise ClusterError(str(error)) from None
 
     def _run(self) -> Recovered:
+        for node in self._nodes.values():
+            node.await_orphan()  # It may still be applying a peers.json.
         journal = self._unfinished_recovery()
         self._reject_pending_peers()
-        plan, _ = self._inspect()
+        plan, disks = self._inspect()
+        if not journal and _old_history_has_quorum(plan, disks):
+            self._operator.confirm_abandon(plan)
         self._restart(plan)
         if not plan.survivor.last_term:  # A bootstrap is in progress, and empty servers may still complete it.
             poll_until(lambda: self._quorum(plan) is not None, READY_TIMEOUT_S, POLL_S)
         plan, disks = self._inspect()
         if plan.is_forced and not self._has_quorum_elsewhere(plan):
+            _require_access(disks, self._nodes)
             self._operator.confirm_loss(plan, disks)
             journal = self._force(plan, journal)
         quorum = self._await_quorum()
@@ -138,8 +149,10 @@ class Recovery:
         self._operator.show_unfinished(journal)
         if peers_path(self._nodes[journal.survivor]).exists():
             self._do([Step(Action.WITHDRAW_PEERS, journal.survivor)])
-        if any(log.history.recoveries > journal.recoveries for log in read_disks(self._nodes.values()).logs):
+        disks = read_disks(self._nodes.values())
+        if any(log.history.recoveries > journal.recoveries for log in disks.logs):
             return journal
+        _require_access(disks, [journal.survivor])
         delete_journal(self._cluster.directory)
         return None
 
@@ -198,7 +211,7 @@ class Recovery:
 
     def _wipe_old_data(self) -> None:
         plan, disks = self._inspect()
-        if not self._backed_up and electable([log for log in disks.logs if log.name in plan.outdated]):
+        if not self._backed_up and _old_history_has_quorum(plan, disks):
             self._operator.confirm_wipe(plan.outdated)
         current = {log.name for log in disks.logs if log.name not in plan.outdated}
         for name, node in self._nodes.items():
@@ -254,7 +267,7 @@ class Recovery:
         require_cluster(self._cluster)
         disks = read_disks(self._nodes.values())
         if disks.errors and not disks.logs:
-            raise ClusterError(f"no server has a readable log: {'; '.join(disks.errors.values())}")
+            raise ClusterError(f"no server has a readable log: {'; '.join(map(str, disks.errors.values()))}")
         return plan_recovery(disks.logs, self._ids), disks
 
     def _others_with_data(self, plan: RecoveryPlan) -> list[str]:
@@ -267,6 +280,19 @@ class Recovery:
         for step in steps:
             self._operator.show_step(step)
             perform(self._cluster, step)
+
+
+def _require_access(disks: Disks, names: Iterable[str]) -> None:
+    for name in names:
+        if name in disks.inaccessible:
+            raise ClusterError(
+                f"can't read {name}'s log, which may be intact: {disks.errors[name]}. Fix this and try again. If the "
+                f"data is permanently lost, move {name}'s data directory aside instead"
+            )
+
+
+def _old_history_has_quorum(plan: RecoveryPlan, disks: Disks) -> bool:
+    return bool(electable([log for log in disks.logs if log.name in plan.outdated]))
 
 
 def _peers_steps(plan: RecoveryPlan) -> list[Step]:

@@ -166,23 +166,29 @@ def _back_up(raft_dir: Path, backup: Path) -> None:
 def _change_member(cluster: LocalCluster, name: str, role: str) -> None:
     """Retry the change, because the leader rejects a promotion until the server has caught up."""
     plan = cluster.nodes[name].plan
-    body = json.dumps({"changes": [{"op": role, "id": plan.id, "address": plan.rpc_address}]})
     deadline = time.monotonic() + READY_TIMEOUT_S
-    while problem := _try_change(cluster, body):
+    while problem := _try_change(cluster, Server(plan.id, plan.rpc_address), role):
         require_cluster(cluster)
         if time.monotonic() > deadline:
             raise ClusterError(f"can't make {name} a {role}: {problem}")
         time.sleep(POLL_S)
 
 
-def _try_change(cluster: LocalCluster, body: str) -> str:
+def _try_change(cluster: LocalCluster, server: Server, role: str) -> str:
     """Return "" if the change is committed, or else the problem."""
     leader = leader_of(cluster.status())
     if leader is None:
         return "there's no leader"
     node = cluster.nodes[leader.name]
+    body = json.dumps({"changes": [{"op": role, "id": server.id, "address": server.address}]})
     try:
+        # Autopilot, retry_join, or an attempt that timed out may have made the change already.
+        members = node.exchange(MEMBERS, None, cluster.credentials)["servers"]
+        if any(member["id"] == server.id and (member["voter"] or role != "voter") for member in members):
+            return ""
         status, content, _ = node.send("PUT", MEMBERS, body, cluster.credentials, _REQUEST_TIMEOUT_S)
+    except ClusterError as error:
+        return str(error)
     except (OSError, HTTPException) as error:
         return f"no response from {leader.name}: {error}"
     return "" if status == HTTPStatus.OK else f"{status} ({content.decode(errors='replace')})"

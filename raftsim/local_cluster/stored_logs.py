@@ -10,12 +10,13 @@ from raftsim.agent.stored_state import stored_identity
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.raft.config import Config
 from raftsim.server.history import History
-from raftsim.server.storage.errors import StorageError, as_storage_error
+from raftsim.server.storage.errors import DataLost, StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem
 from raftsim.server.storage.inspection import inspect
 from raftsim.server.storage.layout import IDENTITY_FILE, WAL, check_links
 from raftsim.server.storage.log_records import Position
 from raftsim.server.storage.log_recovery import segment_numbers
+from raftsim.server.storage.quorum_recovery import is_replacing
 from raftsim.server.storage.segment import SEGMENT_BYTES
 
 
@@ -40,7 +41,12 @@ class Disks:
     """The servers' logs, and the error for each server whose log can't be read. The other servers are empty."""
 
     logs: list[StoredLog]
-    errors: dict[str, str]
+    errors: dict[str, StorageError]
+
+    @property
+    def inaccessible(self) -> list[str]:
+        """The servers whose logs can't be read now, but may be intact."""
+        return [name for name, error in self.errors.items() if not isinstance(error, DataLost)]
 
 
 def read_disks(nodes: Iterable[ClusterNode]) -> Disks:
@@ -50,23 +56,27 @@ def read_disks(nodes: Iterable[ClusterNode]) -> Disks:
             if log := read_stored_log(node.plan.name, node.raft_dir.parent):
                 disks.logs.append(log)
         except StorageError as error:
-            disks.errors[node.plan.name] = str(error)
+            disks.errors[node.plan.name] = error
     return disks
 
 
 def read_stored_log(
     name: str, server_dir: Path, files: FileSystem = OS_FILES, segment_bytes: int = SEGMENT_BYTES
 ) -> StoredLog | None:
-    """Return None if the server has no data. Raises StorageError if its data is corrupt or can't be read."""
+    """Return None if the server has no data. Raises DataLost, or another StorageError if it can't be read."""
     wal = server_dir / "raft" / WAL
     with as_storage_error(str(server_dir)):
         check_links(server_dir, files)
+        if is_replacing(server_dir, files):
+            raise StorageError(f"{wal.parent}: a peers.json recovery is unfinished; start {name} to complete it")
         has_log = files.is_dir(wal) and segment_numbers(files.directory(wal, make=False))
         if not has_log and stored_identity(server_dir, files) is None:
             return None
+    if not has_log:
+        raise DataLost(f"{wal.parent}: the log is missing")
     data = inspect(server_dir, files, segment_bytes)
-    if data.identity is None or not has_log:
-        raise StorageError(f"{wal.parent}: {IDENTITY_FILE if has_log else 'the log'} is missing")
+    if data.identity is None:
+        raise StorageError(f"{wal.parent}: {IDENTITY_FILE} is missing")
     last = Position.after(data.restored)
     incarnation = 0 if data.restored.hard.founder else data.identity.incarnation
     history = data.identity.known_history

@@ -5,17 +5,19 @@ import shutil
 import socket
 from dataclasses import replace
 from itertools import count
+from unittest.mock import Mock
 
 import pytest
 
 from raftsim.agent.peers_json import recover as apply_peers_json
 from raftsim.agent.process import DEAD
+from raftsim.local_cluster import local_node
 from raftsim.local_cluster.cluster import LocalCluster
 from raftsim.local_cluster.cluster_spec import ClusterSpec
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.recovery import Recovery
 from raftsim.local_cluster.recovery_journal import is_unfinished
-from raftsim.local_cluster.recovery_steps import MEMBERS, Action, peers_path, sole_peer
+from raftsim.local_cluster.recovery_steps import MEMBERS, Action, Step, peers_path, perform, sole_peer
 from raftsim.local_cluster.state_dir import cluster_dir
 from raftsim.local_cluster.stored_logs import read_disks, read_stored_log
 from raftsim.server.storage import quorum_recovery
@@ -46,6 +48,10 @@ class Operator:
 
     def confirm_loss(self, plan, _disks):
         self.questions.append(plan.survivor.name)
+        self._on_confirm()
+
+    def confirm_abandon(self, plan):
+        self.questions.append(plan.outdated)
         self._on_confirm()
 
     def confirm_wipe(self, names):
@@ -280,3 +286,69 @@ def test_nothing_is_forced_while_that_is_needless_or_unsafe(start):
         refuses(f"{path.name}.*Delete")
         path.unlink()
     assert recover(cluster).questions == ["n1"]
+
+
+def test_log_that_is_only_inaccessible_is_not_given_up(start):
+    cluster = start()
+    cluster.kill("n1")
+    write(cluster, "late")
+    cluster.kill("n2")
+    cluster.wipe("n3")
+    stray = cluster.nodes["n2"].raft_dir / "wal" / "notes.wal"
+    stray.touch()
+    with pytest.raises(ClusterError, match=r"n2's log, which may be intact.*notes\.wal"):
+        Recovery(cluster, Operator()).run()
+    stray.unlink()
+    assert recover(cluster, "late").questions == []
+
+
+@pytest.mark.integration
+def test_inaccessible_survivor_does_not_cause_a_second_recovery(start):
+    cluster = with_lagging_survivor(start)
+    interrupt(cluster, Action.WIPE, "n1")
+    cluster.kill_all()
+    stray = cluster.nodes["n2"].raft_dir / "wal" / "notes.wal"
+    stray.touch()
+    with pytest.raises(ClusterError, match="n2's log, which may be intact"):
+        Recovery(cluster, Operator()).run()
+    stray.unlink()
+    assert recover(cluster, "late").questions == []
+
+
+@pytest.mark.integration
+def test_working_cluster_is_only_abandoned_after_confirmation(start):
+    cluster = start()
+    peers_path(cluster.nodes["n3"]).write_text(sole_peer(cluster, "n3"))
+    cluster.restart("n3")
+    declining = Operator(on_confirm=Mock(side_effect=Killed))
+    with pytest.raises(Killed):
+        Recovery(cluster, declining).run()
+    assert (declining.questions, declining.steps) == ([("n1", "n2")], [])
+    assert Recovery(cluster, Operator()).run().quorum.leader == "n3"
+
+
+@pytest.mark.integration
+@pytest.mark.unforked
+def test_server_without_a_pid_file_finishes_before_the_next_attempt_decides(start, monkeypatch):
+    cluster = start(nodes=2)
+    cluster.wipe("n2")
+    interrupt(cluster, Action.APPLY_PEERS, "n1")
+    start_agent, orphans = local_node.start_agent, []
+
+    def start_and_fail(*arguments):
+        orphans.append(start_agent(*arguments))
+        raise OSError  # This closes the launcher's files, as a kill would.
+
+    with monkeypatch.context() as patch:
+        patch.setattr(local_node, "start_agent", start_and_fail)
+        with pytest.raises(ClusterError):
+            cluster.restart("n1")
+    with orphans[0]:
+        assert recover(cluster).questions == []
+
+
+@pytest.mark.integration
+def test_promotion_that_autopilot_has_already_made(start):
+    cluster = start(nodes=2)
+    perform(cluster, Step(Action.PROMOTE, "n2"))
+    assert recover(cluster).steps == [(Action.HEAL, "")]

@@ -82,6 +82,12 @@ class RecoveryDialog:
             )
         self._confirm(f"Recover from {survivor.name}?")
 
+    def confirm_abandon(self, plan: RecoveryPlan) -> None:
+        old, survivor = listed(plan.outdated), plan.survivor.name
+        announce(f"The cluster from before {survivor}'s recovery still has a quorum on {old}", style=Style.WARNING)
+        show(f"Clients will no longer see the writes that only the old cluster has. Its data stays on {old}.")
+        self._confirm(f"Continue with {survivor}'s cluster, without {old}?")
+
     def confirm_wipe(self, names: Sequence[str]) -> None:
         message = f"The old cluster has a quorum on {listed(names)} again. Its later writes will only be in the backup"
         announce(message, style=Style.WARNING)
@@ -131,7 +137,7 @@ class RecoveryDialog:
                 point_shell = f'eval "$({cluster_command(directory, "env")})"'
                 return [point_shell, f"raftsim operator raft add-peer {peer_options(node.plan)}"]
             case Action.PROMOTE:
-                return [f"raftsim operator raft promote-peer -peer-id={node.plan.id}"]
+                return [f"raftsim operator raft promote-peer -wait -peer-id={node.plan.id}"]
         return [cluster_command(directory, f"node {_NODE_VERBS[step.action]}", step.server)]
 
 

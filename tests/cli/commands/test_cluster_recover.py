@@ -59,8 +59,7 @@ def test_dry_run_changes_nothing_and_prints_commands_that_work(home):
     commands = [line.strip() for line in ok("recover", "-dry-run").splitlines() if line.startswith("      ")]
     assert files() == before
     program = f'raftsim() {{ {shlex.join(forked.command())} "$@"; }}'
-    promotion = f"until {commands.pop()}; do :; done"
-    result = run_to_exit(["sh", "-ec", "\n".join([program, *commands, promotion])])
+    result = run_to_exit(["sh", "-ec", "\n".join([program, *commands])])
     assert result.returncode == 0, result.stderr
     assert_recovered()
 
