@@ -102,7 +102,10 @@ class FailureDetector:
 
     def rejected(self, now: float) -> dict[str, str]:
         """Return the members whose connections were rejected within the last REJECTION_S, with the reasons."""
-        return {id: reason for id, (reason, last) in self._rejected.items() if now - last <= REJECTION_S}
+        members = self._raft.config.members()
+        return {
+            id: reason for id, (reason, last) in self._rejected.items() if id in members and now - last <= REJECTION_S
+        }
 
     def ping(self, network: Network, peers: Mapping[str, str], now: float) -> None:
         """Ping `peers`, which maps IDs to addresses, and forget contacts older than SILENCE_S."""

@@ -23,7 +23,7 @@ from raftsim.server.initial_config import InitialConfig
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
-from raftsim.server.raft_status import reasons, status
+from raftsim.server.raft_status import has_no_writes, reasons, removals, status, votes
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.status_types import (
     LookupProblem,
@@ -52,6 +52,7 @@ class NodeView:
         self.unresolved: dict[str, str] = {}
         self.lookup_problems: Callable[[], list[LookupProblem]] | None = None  # also set by the agent
         self.disk_problem: Callable[[], SlowDiskStatus | None] | None = None  # also set by the agent
+        self.recoveries = 0  # also set by the agent
         self._transfers = TransferMeter()
 
     @property
@@ -143,6 +144,14 @@ class NodeView:
             why["transfers"] = transfers
         if self.disk_problem is not None and (slow_disk := self.disk_problem()):
             why["slow_disk"] = slow_disk
+        if removed := removals(node.raft.config):
+            why["removed"] = removed
+        if servers and node.raft.leader is None:
+            why["votes"] = votes(node.raft)
+        if servers and has_no_writes(node.raft.log):
+            why["has_no_writes"] = True
+        if self.recoveries:
+            why["recoveries"] = self.recoveries
         server_status: ServerStatus = {
             **raft_status,  # type: ignore[typeddict-item]  # mypy expects the optional keys to come from here
             "why": why,

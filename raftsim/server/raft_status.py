@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from math import isfinite
 
+from raftsim.raft.config import Config
+from raftsim.raft.log import CONFIG, NOOP, Log
 from raftsim.raft.progress import voting_followers
 from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
@@ -15,6 +17,7 @@ from raftsim.server.status_types import (
     RaftReasons,
     RaftStatus,
     UncommittedStatus,
+    VotesStatus,
 )
 
 
@@ -62,6 +65,27 @@ def configuration(raft: RaftState) -> ConfigurationStatus:
         for server in raft.config.servers
     ]
     return {"index": raft.config_index, "committed": raft.config_index <= raft.commit, "servers": servers}
+
+
+def removals(config: Config) -> dict[str, str]:
+    """Return the recorded cause of each removal, except for the servers that have returned."""
+    return {removal.id: removal.cause for removal in config.removed if config.address(removal.id) is None}
+
+
+def has_no_writes(log: Log) -> bool:
+    """Return whether the log proves that no client has written anything. A snapshot could hide a write."""
+    if log.base_index:
+        return False
+    return all(log.slice(index, index + 1)[0].kind in (NOOP, CONFIG) for index in range(log.last_index))
+
+
+def quorums(config: Config) -> list[dict[str, str]]:
+    halves = [config.voters, config.outgoing] if config.joint else [config.voters]
+    return [{id: str(config.incarnation(id)) for id in half} for half in halves]
+
+
+def votes(raft: RaftState) -> VotesStatus:
+    return {"incarnation": str(raft.bootstrap.incarnation), "quorums": quorums(raft.config)}
 
 
 def reasons(raft: RaftState, now: float) -> RaftReasons:

@@ -105,6 +105,13 @@ class TransferStatus(TypedDict):
     stalled: bool  # the follower is running, but hasn't acknowledged data for several seconds
 
 
+class VotesStatus(TypedDict):
+    """Which disks hold the votes. Incarnations are strings, because JSON parsers may round large numbers."""
+
+    incarnation: str  # the one that this server votes with
+    quorums: list[dict[str, str]]  # each voter's incarnation, for each half of the configuration
+
+
 class WhyStatus(RaftReasons):
     """Explanations of the current state. Servers of earlier releases omit the optional keys."""
 
@@ -117,6 +124,10 @@ class WhyStatus(RaftReasons):
     lookups: NotRequired[list[LookupProblem]]  # omitted if there are none
     transfers: NotRequired[list[TransferStatus]]  # omitted if there are none
     slow_disk: NotRequired[SlowDiskStatus]  # omitted unless the disk is slow
+    removed: NotRequired[dict[str, str]]  # the cause of each former member's removal; omitted if there are none
+    votes: NotRequired[VotesStatus]  # omitted if this server has a leader or no cluster
+    has_no_writes: NotRequired[bool]  # omitted once the log has a client's write, or has been compacted
+    recoveries: NotRequired[int]  # the forced recoveries that led to this history; omitted if there were none
 
 
 class LatencySummary(TypedDict):

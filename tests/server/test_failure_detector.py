@@ -360,6 +360,13 @@ def test_rejected_member_is_reported_for_a_minute_or_until_it_connects() -> None
     assert detector.rejected(START + 60.5) == {}
 
 
+def test_rejection_ends_with_the_membership() -> None:
+    detector = detector_of_b("")
+    detector.link_rejected("a", "wrong port", START)
+    detector._raft.configs.append((2, of("b", "c")))
+    assert detector.rejected(START) == {}
+
+
 def test_server_leaves_only_by_its_own_announcement() -> None:
     detector = detector_of_b("ac")
     for id in "abc":
