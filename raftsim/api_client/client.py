@@ -13,6 +13,7 @@ import hashlib
 import json
 import os
 import re
+import shlex
 import ssl
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import closing, contextmanager
@@ -43,10 +44,8 @@ _NOT_RUNNING = (
     ' To use another server in that cluster, pass -address or run: eval "$(raftsim cluster env)"'
 )
 _NO_LEADER = (
-    "this request requires a leader, and electing one requires a majority of the voters. To query a single server, run:"
-    "\n    raftsim operator raft list-peers -stale"
-    "\nFor recovery steps, run:"
-    "\n    raftsim guide lost-quorum"
+    "this request requires a leader, and this server doesn't have one. To find the cause and the repair, run:"
+    "\n    raftsim why -address={address}"
 )
 # Matches the header of an error list that has only one error. The header is stripped so that the reason appears on the
 # first line.
@@ -209,7 +208,7 @@ class Client:
     def _start_get(self, connection: Connection, path: str, query: Mapping[str, str]) -> HTTPResponse:
         response = self._request(connection, "GET", path, query)
         if response.status != HTTPStatus.OK:
-            raise _unexpected(response.status, _body(response))
+            raise _unexpected(response.status, _body(response), self.address)
         return response
 
     def write(self, method: str, path: str, document: object = None, **query: str | list[str]) -> Any:
@@ -292,7 +291,7 @@ class Client:
         """Return the response body. Raises ApiError unless the status is 2xx."""
         text = _body(response)
         if response.status // 100 != HTTPStatus.OK // 100:
-            raise _unexpected(response.status, text)
+            raise _unexpected(response.status, text, self.address)
         return text
 
     def _decoded(self, response: HTTPResponse) -> Any:
@@ -380,9 +379,9 @@ def _body(response: HTTPResponse) -> str:
     return body.decode("utf-8", "replace")
 
 
-def _unexpected(status: int, text: str) -> ApiError:
+def _unexpected(status: int, text: str, address: str) -> ApiError:
     trimmed = text.strip()
     reason = _ONE_ERROR.sub("", trimmed)
     message = f"Unexpected response code: {status}" + (f" ({reason})" if reason else "")
     hint = next((hint for suffix, hint in _HINTS.items() if trimmed.endswith(suffix)), "")
-    return ApiError(message, status=status, body=trimmed, hint=hint)
+    return ApiError(message, status=status, body=trimmed, hint=hint.format(address=shlex.quote(address)))

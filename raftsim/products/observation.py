@@ -169,6 +169,26 @@ class Observation:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class LogSummary:
+    """What a raftsim server's log says about elections and membership. See also `VotesStatus`."""
+
+    cluster_id: str
+    history_id: str
+    recoveries: int
+    last_term: int
+    last_index: int
+    members: tuple[Member, ...]
+    has_no_writes: bool  # False if it's unknown
+    removals: dict[str, str]  # the cause of each former member's removal, by ID
+    quorums: tuple[dict[str, str], ...]
+    incarnation: str | None  # "" if it's unknown, as in `quorums`, or None if the server reports that it has no vote
+
+    @property
+    def end(self) -> tuple[int, int]:
+        return self.last_term, self.last_index
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class LocalProcess:
     """A server of a local cluster, whose process raftsim can inspect."""
 
@@ -179,6 +199,13 @@ class LocalProcess:
     paused: bool = False
     stop_reason: str = ""  # why it exited, if its log says so
     api_address: str = ""
+    raft_address: str = ""
+    # These are only read if there's something to repair.
+    is_recovering: bool = False  # `raftsim cluster recover` hasn't finished
+    has_link_faults: bool = False
+    log: LogSummary | None = None
+    is_empty: bool = False
+    is_corrupt: bool = False
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -196,6 +223,7 @@ class Survey:
     product: str  # a key of the registry
     rounds: tuple[Round, ...]
     processes: tuple[LocalProcess, ...] = ()
+    client_flags: tuple[str, ...] = ()  # the options that other commands also need to reach these servers
 
 
 def host_in(address: str) -> str:

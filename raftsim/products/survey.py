@@ -97,6 +97,8 @@ class Surveyor:
         def observe_and_discover(key: str) -> None:
             observation = observations[key] = self._observe(*self._targets[key])
             members = [*observation.known_members, *(peer.member for peer in observation.neighbors if peer.alive)]
+            if observation.status and not members:  # A new raftsim server may advertise a wrong address.
+                members.append(Member(address=observation.raft_address))
             for member in members if discover else ():
                 if not lists_remote_loopback(observation, member):
                     observe(self.add(member.api_address, Source.LISTED))

@@ -84,4 +84,6 @@ def test_cause_is_diagnosed_from_api_alone(new_cluster: Callable[..., LocalClust
     api = {"NOMAD_ADDR": f"http://{cluster.nodes[asked].plan.http_address}"}
     assert raftsim("operator", "raft", "remove-peer", f"-peer-address={address}", env=api).returncode == 0
     cluster.restart(removed)
-    assert f"{removed} is running but isn't a member" in summaries(why(cluster, removed))
+    diagnosis = why(cluster, removed)
+    assert not diagnosis.findings
+    assert f"{removed} was removed on request" in diagnosis.advice[0].description

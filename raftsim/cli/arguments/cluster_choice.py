@@ -30,5 +30,20 @@ def given_options() -> GivenOptions:
     )
 
 
+def connection_flags() -> tuple[str, ...]:
+    """Return the region and TLS options on the command line, for suggested commands. The token is never repeated."""
+    context = click.get_current_context()
+    names = ("region", *TlsOptions._fields)
+    given = {
+        name: context.params[name]
+        for name in names
+        if context.get_parameter_source(name) is ParameterSource.COMMANDLINE
+    }
+    return tuple(
+        f"-{name.replace('_', '-')}={str(value).lower() if isinstance(value, bool) else value}"
+        for name, value in given.items()
+    )
+
+
 def _print_notice(message: str) -> None:
     show(message, stream=sys.stderr)

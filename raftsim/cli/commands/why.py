@@ -12,7 +12,7 @@ import click
 from raftsim.api_client.client import Client
 from raftsim.base.errors import Failure
 from raftsim.cli.arguments.client_options import with_client
-from raftsim.cli.arguments.cluster_choice import chosen_cluster, given_options
+from raftsim.cli.arguments.cluster_choice import chosen_cluster, connection_flags, given_options
 from raftsim.cli.arguments.go_style_options import command, option
 from raftsim.cli.arguments.log_files import reject_log
 from raftsim.cli.arguments.output_options import document_options
@@ -65,12 +65,12 @@ def why(clients: Sequence[Client], *, subject: str, check: bool, form: OutputFor
     """Diagnose a cluster and suggest a fix.
 
     The first line is the verdict. "Healthy" means there's evidence that writes commit and that every member keeps
-    up with the leader. Otherwise, each finding follows with its evidence and repair steps. If the evidence isn't
+    up with the leader. Otherwise, the findings follow, and then the steps that repair them. If the evidence isn't
     enough, the verdict is "Unknown", followed by the access that would settle it.
 
     raftsim queries every address in -address, which can be a comma-separated list, and every other server that it can
     discover. All requests are read-only. It watches for up to 15 seconds, to let an election finish or a lagging server
-    catch up. For a local cluster, it also checks the processes.
+    catch up. For a local cluster, it also checks the processes and disks.
 
     To focus on one subject, pass "leader", "commit" (uncommitted entries), "change" (a pending membership change),
     "autopilot" (its next actions and what's blocking them), or a server's name, ID, or address.
@@ -103,7 +103,7 @@ def _explain(clients: Sequence[Client], subject: str, form: OutputFormat | None)
         show_response(explanation, form, format_lines(explanation["Reasons"]))
         return None
 
-    diagnosis = watch(servers)
+    diagnosis = watch(servers, connection_flags())
     is_local = any(server.process for server in diagnosis.case.cluster.servers)
     if not diagnosis.seen_from and not form and not is_local:
         raise unreachable_error(diagnosis.observations)

@@ -52,6 +52,8 @@ def _server_down_hint(cluster: LocalCluster, node: ClusterNode, *, has_flag: boo
     if not state:
         return f"{problem} To check its servers, run:\n    raftsim cluster status -name={name}"
     repair = f"To {verb} {server}, run:\n    raftsim cluster node {verb} -name={name} {server}"
+    if all(other.state() != RUNNING for other in cluster.nodes.values()):
+        return f"{problem} {repair}"
     return f"{problem} {_how_to_reach(cluster, has_flag=has_flag)}\n{repair}"
 
 
@@ -93,7 +95,8 @@ def _local_clusters() -> list[LocalCluster]:
 
 
 def _is_running(cluster: LocalCluster) -> bool:
-    return any(node.state() == RUNNING for node in cluster.nodes.values())
+    """Paused servers count, because `cluster start` doesn't resume them."""
+    return any(node.state() != DEAD for node in cluster.nodes.values())
 
 
 def _node_at(cluster: LocalCluster, address: str) -> ClusterNode | None:

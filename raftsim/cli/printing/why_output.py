@@ -1,8 +1,8 @@
-"""Formats a diagnosis for the terminal: the verdict first, then each finding with its commands on separate lines."""
+"""Formats a diagnosis for the terminal: the verdict first, then the findings, and then the repair."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from raftsim.cli.printing.results import INDENT, command_line, verdict_line
@@ -12,6 +12,7 @@ from raftsim.ops.why import status_reasons
 from raftsim.ops.why.diagnosis import Diagnosis, Health
 from raftsim.ops.why.findings import Finding, Step
 from raftsim.ops.why.gaps import notes
+from raftsim.ops.why.repair.plan import Repair
 from raftsim.ops.why.report import headline, reasons, remarks, reporting_status
 
 _HEALTH_STYLES: Final = {Health.HEALTHY: Style.GOOD, Health.OUTAGE: Style.BAD}
@@ -19,12 +20,15 @@ _HEALTH_STYLES: Final = {Health.HEALTHY: Style.GOOD, Health.OUTAGE: Style.BAD}
 
 def format_diagnosis(diagnosis: Diagnosis) -> str:
     verdict = verdict_line(escaped(headline(diagnosis)), _HEALTH_STYLES.get(diagnosis.health, Style.WARNING))
-    paragraphs = [verdict, *map(_finding_text, diagnosis.findings), "\n".join(map(_step_text, remarks(diagnosis)))]
-    paragraphs.append(format_lines(notes(diagnosis)))
+    repair = diagnosis.repair
+    paragraphs = [verdict, *(_finding_text(finding, with_steps=repair is None) for finding in diagnosis.findings)]
     status, details = reporting_status(diagnosis), reasons(diagnosis)
     if status and details:
         title = f"As reported by {status_reasons.label(status, status['id'])}:"
         paragraphs.append(format_lines([title, *(INDENT + sentence for sentence in details)]))
+    if repair:
+        paragraphs += _repair_paragraphs(repair)
+    paragraphs += ("\n".join(map(_step_text, remarks(diagnosis))), format_lines(notes(diagnosis)))
     return "\n\n".join(filter(None, paragraphs))
 
 
@@ -33,13 +37,22 @@ def format_lines(lines: Iterable[str]) -> str:
     return wrapped("\n".join(map(escaped, lines)))
 
 
-def _finding_text(finding: Finding) -> str:
+def _finding_text(finding: Finding, *, with_steps: bool) -> str:
     summary = wrapped(styled(escaped(finding.summary), Style.BOLD))
     evidence = [format_lines([f"  - {sentence}"]) for sentence in finding.evidence]
-    return "\n".join([summary, *evidence, *map(_step_text, finding.steps)])
+    return "\n".join([summary, *evidence, *map(_step_text, finding.steps if with_steps else ())])
 
 
-def _step_text(step: Step) -> str:
-    if not step.command:
-        return format_lines([step.as_line()])
-    return f"{format_lines([f'{step.instruction}:'])}\n{command_line(escaped(step.command))}"
+def _repair_paragraphs(repair: Repair) -> Iterator[str]:
+    if repair.steps:
+        title = wrapped(styled("To repair the cluster, follow these steps, and then check again:", Style.BOLD))
+        yield "\n".join([title, *(_step_text(step, f"{number}. ") for number, step in enumerate(repair.steps, 1))])
+    if repair.fallbacks:
+        title = styled("If that isn't possible:", Style.BOLD)
+        yield "\n".join([title, *(_step_text(step, "- ") for step in repair.fallbacks)])
+
+
+def _step_text(step: Step, marker: str = "") -> str:
+    sentence = f"{step.instruction}:" if step.command else step.as_line()
+    text = wrapped(marker + escaped(sentence), hanging=" " * len(marker))
+    return f"{text}\n{command_line(escaped(step.command))}" if step.command else text

@@ -7,7 +7,9 @@ from dataclasses import dataclass
 
 from raftsim.base.phrases import listed
 from raftsim.ops.why.cluster_state import ClusterState
+from raftsim.ops.why.commands import api_command
 from raftsim.ops.why.roster import Server
+from raftsim.ops.why.server_state import State
 from raftsim.products.facts import Product
 from raftsim.products.observer import Repairs
 
@@ -18,6 +20,18 @@ class Case:
     product: Product
     repairs: Repairs
     display_names: dict[str, str]  # by server key
+    client_flags: tuple[str, ...] = ()
+
+    @property
+    def working_address(self) -> str:
+        """The API address of the leader or one of its followers, or "" if none of them responded."""
+        working = [*self.cluster.in_state([State.LEADER]), *self.cluster.in_state([State.FOLLOWER])]
+        return next((server.api_address for server in working if server.response), "")
+
+    def command(self, name: str, *arguments: str) -> str:
+        """Return a raftsim command for a server that works, or else for one that responded."""
+        address = self.working_address or next(seen.address for seen in self.cluster.observations if seen.responded)
+        return api_command(name, address, *self.client_flags, *arguments)
 
     def name(self, server: Server) -> str:
         return self.display_names[server.key]

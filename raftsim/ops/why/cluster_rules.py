@@ -79,7 +79,7 @@ def _no_leader(case: Case) -> Iterator[Finding]:
         summary=summary,
         evidence=tuple(evidence),
         confidence=Confidence.PROVEN if is_proven else Confidence.SYMPTOM,
-        steps=(retry, repair_steps.check_network("the servers", case), repair_steps.inspect(case)),
+        steps=(retry, repair_steps.check_network("the servers"), repair_steps.inspect(case)),
     )
 
 

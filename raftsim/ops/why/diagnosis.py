@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 from typing import Final
 
@@ -16,12 +16,15 @@ from raftsim.ops.why.findings import Cause, Confidence, Finding, Step, gravest_f
 from raftsim.ops.why.gossip_pool import is_in_pool
 from raftsim.ops.why.grouping import Group, group_by_cluster
 from raftsim.ops.why.names import display_names
+from raftsim.ops.why.removal_rules import removal_advice, removed_servers
+from raftsim.ops.why.repair.plan import Repair
+from raftsim.ops.why.repair.planner import plan_repair
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_rules import server_findings
 from raftsim.ops.why.server_state import WORKING, State
 from raftsim.ops.why.status_rules import lookup_advice, promotion_advice, status_findings
 from raftsim.ops.why.transfer_rules import transfer_blocks_writes, transfer_findings
-from raftsim.products.facts import release
+from raftsim.products.facts import RAFTSIM, release
 from raftsim.products.observation import Observation, Source, Survey
 from raftsim.products.observer import observer_of
 from raftsim.products.registry import PRODUCTS
@@ -47,6 +50,7 @@ class Diagnosis:
     writable: bool | None
     findings: tuple[Finding, ...]
     advice: tuple[Step, ...]  # optional improvements, which don't affect the health
+    repair: Repair | None = None  # None for other products, whose findings have independent steps
 
     @property
     def health(self) -> Health:
@@ -89,21 +93,27 @@ def diagnose(survey: Survey) -> Diagnosis:
     main_group, *other_groups = group_by_cluster(observations)
     case = _case(survey, main_group)
     replacements = [server.foreign for server in case.cluster.in_state([State.FOREIGN])]
+    local = {process.api_address for process in survey.processes if process.running}
     other_cases = tuple(
         _case(survey, group)
         for group in other_groups
         if any(seen.source is Source.GIVEN or seen in replacements or is_in_pool(seen, main_group) for seen in group)
+        or any(seen.address in local for seen in group)
     )
     findings = [*_several_clusters(case, other_cases), *_findings(case)]
     for other in other_cases:
         findings += (finding for finding in _findings(other) if _still_applies(finding, other, case))
+    repair = plan_repair((case, *other_cases), findings, survey) if survey.product == RAFTSIM else None
+    if repair:
+        findings = [replace(finding, steps=repair.steps_for(finding)) for finding in findings]
     return Diagnosis(
         case=case,
         other_cases=other_cases,
         observations=observations,
         writable=_writable(case, other_cases),
         findings=gravest_first(findings),
-        advice=(*lookup_advice(case), *promotion_advice(case), *membership_advice(case)),
+        repair=repair,
+        advice=(*removal_advice(case), *lookup_advice(case), *promotion_advice(case), *membership_advice(case)),
     )
 
 
@@ -119,6 +129,7 @@ def _case(survey: Survey, group: Group) -> Case:
         product=PRODUCTS[survey.product].at(oldest_version),
         repairs=observer.repairs,
         display_names=display_names(cluster.servers),
+        client_flags=survey.client_flags,
     )
 
 
@@ -142,7 +153,8 @@ def _writable(case: Case, other_cases: Sequence[Case]) -> bool | None:
     if cluster.has_quorum and transfer_blocks_writes(case):
         return False
     # Unless most of the servers are in this cluster, it may not be the one that the user means.
-    outsiders = [server for server in cluster.servers if not server.listed]
+    removed = removed_servers(case)
+    outsiders = [server for server in cluster.servers if not server.listed and server not in removed]
     unidentified = len(cluster.in_state(_UNIDENTIFIED, outsiders))
     if not cluster.members:  # a removed server doesn't show which cluster it was removed from
         unidentified += len(cluster.in_state([State.NOT_A_MEMBER], outsiders))

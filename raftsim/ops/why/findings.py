@@ -61,6 +61,7 @@ class Step:
     command: str = ""
     destructive: bool = False
     condition: str = ""
+    servers: frozenset[str] = frozenset()  # the servers that a planned step acts on, as in `Finding`
 
     def __post_init__(self) -> None:
         if self.destructive and not self.condition:
@@ -72,6 +73,9 @@ class Step:
         if not self.condition:
             return self.description
         return f"Only if {self.condition}, {self.description[0].lower()}{self.description[1:]}"
+
+    def concerns(self, finding: Finding) -> bool:
+        return not self.servers.isdisjoint(finding.servers)
 
     def as_line(self) -> str:
         return f"{self.instruction}: {self.command}" if self.command else f"{self.instruction}."
@@ -102,13 +106,14 @@ def finding_json(finding: Finding) -> dict[str, Any]:
         "Summary": finding.summary,
         "Evidence": list(finding.evidence),
         "Confidence": finding.confidence.value,
-        "Steps": [
-            {
-                "Description": step.description,
-                "Command": step.command,
-                "Destructive": step.destructive,
-                "Condition": step.condition,
-            }
-            for step in finding.steps
-        ],
+        "Steps": [step_json(step) for step in finding.steps],
+    }
+
+
+def step_json(step: Step) -> dict[str, Any]:
+    return {
+        "Description": step.description,
+        "Command": step.command,
+        "Destructive": step.destructive,
+        "Condition": step.condition,
     }

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from pathlib import Path
 from urllib.parse import urlsplit
 
 from raftsim.agent.process import DEAD, PAUSED
-from raftsim.local_cluster.cluster_spec import load_plan
+from raftsim.local_cluster.cluster_spec import Plan, load_plan
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.local_cluster.state_dir import cluster_dir, cluster_names
@@ -15,17 +16,30 @@ from raftsim.products.observation import LocalProcess
 
 
 def local_processes(addresses: Sequence[str]) -> tuple[LocalProcess, ...]:
-    """Return the processes of the first local cluster that has one of these API addresses, or () if there is none."""
+    """Return the processes of the local cluster that has one of these API addresses, or () if there is none."""
+    found = local_cluster_at(addresses)
+    if found is None:
+        return ()
+    directory, plan = found
+    scheme = "https" if plan.spec.tls else "http"
+    name = directory.name if cluster_names()[1:] else ""
+    return tuple(_process(node, scheme, name) for node in _nodes(directory, plan))
+
+
+def local_cluster_at(addresses: Sequence[str]) -> tuple[Path, Plan] | None:
+    """Prefer a running cluster, because a stopped one may have the same ports."""
     hosts = {urlsplit(address).netloc for address in addresses}
-    names = cluster_names()
-    for name in names:
+    matches = []
+    for name in cluster_names():
         with suppress(ClusterError):
             plan = load_plan(cluster_dir(name))
             if not plan.spec.program and any(node.http_address in hosts for node in plan.nodes):
-                nodes = (ClusterNode(node, cluster_dir(name) / node.name, tied=False) for node in plan.nodes)
-                scheme = "https" if plan.spec.tls else "http"
-                return tuple(_process(node, scheme, name if names[1:] else "") for node in nodes)
-    return ()
+                matches.append((cluster_dir(name), plan))
+    return max(matches, key=lambda match: any(node.state() != DEAD for node in _nodes(*match)), default=None)
+
+
+def _nodes(directory: Path, plan: Plan) -> list[ClusterNode]:
+    return [ClusterNode(node, directory / node.name, tied=False) for node in plan.nodes]
 
 
 def _process(node: ClusterNode, scheme: str, cluster_name: str) -> LocalProcess:
@@ -38,4 +52,5 @@ def _process(node: ClusterNode, scheme: str, cluster_name: str) -> LocalProcess:
         paused=state == PAUSED,
         stop_reason=node.stop_reason() if state == DEAD else "",
         api_address=f"{scheme}://{node.plan.http_address}",
+        raft_address=node.plan.rpc_address,
     )

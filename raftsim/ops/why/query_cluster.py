@@ -55,7 +55,7 @@ def _explanation(diagnosis: Diagnosis) -> list[str]:
     for finding in diagnosis.findings:
         sentences += (finding.summary, *finding.evidence)
         sentences += (step.as_line() for step in finding.steps)
-    return sentences + [step.as_line() for step in missing_evidence(diagnosis)]
+    return list(dict.fromkeys(sentences)) + [step.as_line() for step in missing_evidence(diagnosis)]
 
 
 def _may_be_split(diagnosis: Diagnosis) -> bool:

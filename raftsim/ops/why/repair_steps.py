@@ -8,13 +8,11 @@ from raftsim.ops.why.case import Case
 from raftsim.ops.why.findings import Step
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import WORKING, State
-from raftsim.products.observation import LocalProcess, Reachability
+from raftsim.products.observation import Reachability
 
 
 def start(server: Server, case: Case) -> Step:
     """Return the step that brings a stopped server back. Its membership decides whether its data can rejoin."""
-    if server.process:
-        return Step(f"Start {case.name(server)}", _node_command("restart", server.process))
     name = case.name(server)
     if never_started(server, case):
         return Step(f"Start {name} with a new, empty data directory. Use {case.repairs.join_settings}")
@@ -31,16 +29,11 @@ def never_started(server: Server, case: Case) -> bool:
 
 
 def resume(server: Server, case: Case) -> Step:
-    if server.process:
-        return Step(f"Resume {case.name(server)}", _node_command("resume", server.process))
     return Step(f"Resume or restart {case.name(server)}'s process")
 
 
-def check_network(between: str, case: Case) -> Step:
+def check_network(between: str) -> Step:
     """Return the step that restores the links between servers. `between` lists their names."""
-    process = next((server.process for server in case.cluster.servers if server.process), None)
-    if process:
-        return Step(f"Heal the network between {between}", f"raftsim cluster heal{_cluster_flag(process)}")
     return Step(f"Check the network and firewalls between {between}, in both directions")
 
 
@@ -113,11 +106,3 @@ def recover_quorum(case: Case) -> Step:
     if not case.repairs.recovery_guide:
         return Step(f"Rebuild the cluster: {case.product.restore}", destructive=True, condition=condition)
     return Step("Follow the recovery guide", case.repairs.recovery_guide, destructive=True, condition=condition)
-
-
-def _node_command(verb: str, process: LocalProcess) -> str:
-    return f"raftsim cluster node {verb} {quote(process.name)}{_cluster_flag(process)}"
-
-
-def _cluster_flag(process: LocalProcess) -> str:
-    return f" -name={quote(process.cluster)}" if process.cluster else ""

@@ -10,7 +10,7 @@ from raftsim.base.phrases import listed
 from raftsim.ops.why import status_reasons
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.diagnosis import Diagnosis, Health
-from raftsim.ops.why.findings import Step, finding_json
+from raftsim.ops.why.findings import Step, finding_json, step_json
 from raftsim.ops.why.gaps import missing_evidence, notes
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import WORKING, State, transfer_to
@@ -73,7 +73,7 @@ def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str
         outsiders = [server for server in other.cluster.servers if server.api_address not in known_addresses]
         servers += (_server_json(server, State.FOREIGN) | {"Voter": None} for server in outsiders if server.response)
     is_ambiguous = diagnosis.writable is None and bool(diagnosis.case.cluster.writable or diagnosis.other_cases)
-    document = {
+    document: dict[str, Any] = {
         "Server": status_reasons.label(status, status["id"]) if status else address,
         "Subject": subject,
         "Verdict": " ".join([f"{headline(diagnosis)}.", *summaries]),
@@ -88,6 +88,11 @@ def diagnosis_json(diagnosis: Diagnosis, address: str, subject: str) -> dict[str
         "Servers": servers,
         "Findings": [finding_json(finding) for finding in diagnosis.findings],
     }
+    if repair := diagnosis.repair:
+        document["Repair"] = {
+            "Steps": [step_json(step) for step in repair.steps],
+            "Fallbacks": [step_json(step) for step in repair.fallbacks],
+        }
     transfers = _transfers_json(diagnosis.case)
     return {**document, "Transfers": transfers} if transfers else document
 

@@ -66,7 +66,7 @@ def build_roster(
     survey: Survey, own: Sequence[Observation], others: Sequence[Observation], configuration: Sequence[Member]
 ) -> list[Server]:
     """Return the members, followed by the other servers in `own`. `others` are the observations of other clusters."""
-    members = [_with_details(member, own) for member in configuration]
+    members = [_with_details(_with_local_address(member, survey.processes), own) for member in configuration]
     observed: dict[Member, Observation] = {}
     outsiders: dict[str, Observation] = {}
     balancers = _balancers(survey)
@@ -82,7 +82,7 @@ def build_roster(
                 outsiders.setdefault(observation.id or observation.raft_address or observation.address, observation)
         elif observation.source is Source.GIVEN or (not members and observation.source is Source.LISTED):
             outsiders.setdefault(observation.raft_address or observation.address, observation)
-    foreign = {_match(observation, members): observation for observation in others}
+    foreign = {_match(observation, members): observation for observation in others if observation.responded}
     servers = [
         Server(
             member=member,
@@ -207,6 +207,12 @@ def _with_details(member: Member, observations: Sequence[Observation]) -> Member
         api_address=member.api_address or next((other.api_address for other in same if other.api_address), ""),
         version=member.version or next((other.version for other in same if other.version), ""),
     )
+
+
+def _with_local_address(member: Member, processes: Sequence[LocalProcess]) -> Member:
+    """Fill in a local server's API address, which is the only way to recognize it while it doesn't respond."""
+    address = next((process.api_address for process in processes if process.id == member.id), "")
+    return replace(member, api_address=member.api_address or address)
 
 
 def _with_raft_address(observation: Observation, observations: Sequence[Observation]) -> Observation:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from shlex import quote
 from typing import Final, NamedTuple
 
 from raftsim.ops.why import repair_steps, status_rules
@@ -11,6 +10,7 @@ from raftsim.ops.why.broken_links import cut_off_servers, has_blocked_port, is_d
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.evidence import evidence_about
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
+from raftsim.ops.why.removal_rules import removed_servers
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import MISCONFIGURED, State, transfer_to
 from raftsim.products.observation import Reachability, Source
@@ -24,7 +24,10 @@ class _Problem(NamedTuple):
 
 
 def server_findings(case: Case) -> Iterator[Finding]:
+    removed = removed_servers(case)
     for server in case.cluster.servers:
+        if server in removed:
+            continue
         rule = _RULES.get(case.cluster.state(server), _other_problem)
         problem = rule(server, case)
         if problem:
@@ -80,7 +83,7 @@ def _disconnected(server: Server, case: Case) -> _Problem:
         is_identified = server.member.id or server.member.address
         predicate += ", and is no longer a member" if is_identified else _membership_remark(server, case)
     confidence = Confidence.LIKELY if server.response else Confidence.SYMPTOM
-    return _Problem(Cause.NETWORK, confidence, predicate, (repair_steps.check_network(between, case),))
+    return _Problem(Cause.NETWORK, confidence, predicate, (repair_steps.check_network(between),))
 
 
 def _stalled(server: Server, case: Case) -> _Problem:
@@ -98,7 +101,7 @@ def _lagging(server: Server, case: Case) -> _Problem | None:
 def _show_details(server: Server, case: Case) -> Step:
     description = f"Check {case.name(server)}'s disk and network"
     has_details = any(observation.status for observation in case.cluster.observations)
-    return Step(description, f"raftsim why {quote(server.key)}" if has_details else "")
+    return Step(description, case.command("why", server.key) if has_details else "")
 
 
 def _moved(server: Server, case: Case) -> _Problem:
@@ -107,20 +110,14 @@ def _moved(server: Server, case: Case) -> _Problem:
         predicate = f"is running, but not at its configured Raft address {server.member.address}"
     else:
         predicate = f"uses the Raft address {server.member.address}, which isn't in the configuration"
-    steps = [Step(f"Move {name} back to its old address, or update its address in the cluster")]
-    contact = next((other for other in case.cluster.servers if other.response and other is not server), None)
-    if own and own.status and contact and contact.response:
-        command = f"raftsim server join -address={quote(own.address)} {quote(contact.response.raft_address)}"
-        steps = [Step(f"Tell {name} where to find {case.name(contact)}", command)]
+    step = Step(f"Move {name} back to its old address, or update its address in the cluster")
     confidence = Confidence.PROVEN if own and own.raft_address else Confidence.LIKELY
-    return _Problem(Cause.ADDRESS, confidence, predicate, tuple(steps))
+    return _Problem(Cause.ADDRESS, confidence, predicate, (step,))
 
 
 def _not_a_member(server: Server, case: Case) -> _Problem:
-    own = server.response
-    if own and own.status:
-        steps: tuple[Step, ...] = (status_rules.add_peer_step(server, own.status, case),)
-    elif case.product.readds_running_servers:
+    steps: tuple[Step, ...]
+    if case.product.readds_running_servers:
         steps = (Step(f"Wait a minute for the leader to add {case.name(server)} again, or stop it if it should leave"),)
     else:
         steps = repair_steps.rejoin_empty(server, case)
@@ -133,7 +130,9 @@ def _wiped(server: Server, case: Case) -> _Problem:
     return _Problem(Cause.DATA, Confidence.LIKELY, "has a new ID, so it has probably lost its data", steps)
 
 
-def _uninitialized(server: Server, case: Case) -> _Problem:
+def _uninitialized(server: Server, case: Case) -> _Problem | None:
+    if server in status_rules.wiped_voters(case):
+        return None  # status_rules.py reports them together
     own = server.response
     predicate, step = "doesn't belong to a cluster yet", repair_steps.join(server, case)
     if own and own.status:
@@ -177,7 +176,7 @@ def _network_problem(server: Server, case: Case) -> _Problem | None:
     cluster = case.cluster
     if cluster.has_quorum:
         return None
-    steps = (repair_steps.check_network(f"{case.name(server)} and the other servers", case),)
+    steps = (repair_steps.check_network(f"{case.name(server)} and the other servers"),)
     if has_blocked_port(server, cluster):
         return _Problem(Cause.NETWORK, Confidence.SYMPTOM, "is running, but its Raft port isn't reachable", steps)
     if server in cut_off_servers(cluster):

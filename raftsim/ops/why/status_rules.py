@@ -8,16 +8,17 @@ from typing import Final
 
 from raftsim.ops.why import repair_steps
 from raftsim.ops.why.case import Case, keys_of
+from raftsim.ops.why.commands import peer_flag
 from raftsim.ops.why.findings import Cause, Confidence, Finding, Step
 from raftsim.ops.why.roster import Server
 from raftsim.ops.why.server_state import CANNOT_VOTE, WORKING, State
 from raftsim.ops.why.transfer_rules import awaited_voters
 from raftsim.raft.vote_refusals import HAS_NEWER_LOG, HEARS_LEADER, LOST_DISK
+from raftsim.server.membership_planner import REQUESTED
 from raftsim.server.status_types import ServerStatus
 
 # Servers that don't report `waits_for_join` start `waits_for` with this text. It's frozen, because they're released.
 _OLD_WAITS_FOR_JOIN: Final = "waiting for 'raftsim server join'"
-_CHECK_AGAIN: Final = Step("Fix that, then check again", "raftsim why")
 
 
 def status_findings(case: Case) -> Iterator[Finding]:
@@ -52,14 +53,17 @@ def reason_for_waiting(status: ServerStatus) -> tuple[str, Step]:
     """Return why a server has no cluster, or "" if it only needs to be joined, and the next step."""
     reason = status["why"].get("waits_for")
     if reason and not status["why"].get("waits_for_join", reason.startswith(_OLD_WAITS_FOR_JOIN)):
-        return reason, _CHECK_AGAIN
+        return reason, Step(
+            "Check again with every server's address in -address, or fix what this server is waiting for"
+        )
     return "", Step("Join it by running this against a member", f"raftsim server join {quote(status['address'])}")
 
 
-def add_peer_step(server: Server, status: ServerStatus, case: Case) -> Step:
-    id_flag = f"-peer-id={quote(status['id'])} " if status["raft_protocol"] == 3 else ""
-    command = f"raftsim operator raft add-peer {id_flag}-peer-address={quote(status['address'])}"
-    return Step(f"Add {case.name(server)} by running this against a member", command)
+def removed_ids(case: Case) -> set[str]:
+    """Return the servers that were removed on request, according to the leader or else the newest log."""
+    newest = max(statuses(case), key=lambda one: (one["last_log_term"], one["last_log_index"]), default=None)
+    status = leader_status(case) or newest
+    return {id for id, cause in status["why"].get("removed", {}).items() if cause == REQUESTED} if status else set()
 
 
 def promotion_advice(case: Case) -> Iterator[Step]:
@@ -74,8 +78,7 @@ def promotion_advice(case: Case) -> Iterator[Step]:
         if member.voter or server.key in _returning(status):
             continue
         if not autopilot["acts"]:
-            flag = "-peer-id" if status["raft_protocol"] == 3 else "-peer-address"
-            command = f"raftsim operator raft promote-peer {flag}={quote(member.id)}"
+            command = case.command("operator raft promote-peer", peer_flag(member.id, member.address))
             yield Step(f"{name} is a non-voter. To promote it, run", command)
         elif member.id in delays:
             delay = f" later: {delays[member.id]}" if delays[member.id] else ""
@@ -95,9 +98,11 @@ def lookup_advice(case: Case) -> Iterator[Step]:
 
 def _rejected_connections(case: Case) -> Iterator[Finding]:
     reporters: dict[tuple[str, str], str] = {}
+    removed = removed_ids(case)
     for status in statuses(case):
         for id, reason in status["why"].get("rejected", {}).items():  # earlier releases don't report this
-            reporters.setdefault((id, reason), status["id"])
+            if removed.isdisjoint((id, status["id"])):
+                reporters.setdefault((id, reason), status["id"])
     for (id, reason), reporter in sorted(reporters.items()):
         ends = _servers(case, [id, reporter])
         yield Finding(
@@ -105,11 +110,11 @@ def _rejected_connections(case: Case) -> Iterator[Finding]:
             servers=keys_of([server for server in ends if case.cluster.state(server) not in WORKING][:1]),
             summary=f"{case.name_of(reporter)} rejects connections with {case.name_of(id)}: {reason}.",
             confidence=Confidence.PROVEN,
-            steps=(_CHECK_AGAIN,),
+            steps=(Step(f"Fix the reason that {case.name_of(reporter)} rejects {case.name_of(id)}"),),
         )
 
 
-def _lost_data(case: Case) -> Iterator[Finding]:
+def wiped_voters(case: Case) -> list[Server]:
     cluster = case.cluster
     ids = set()
     for status in statuses(case):
@@ -122,24 +127,19 @@ def _lost_data(case: Case) -> Iterator[Finding]:
             ids.update(follower["id"] for follower in status["followers"] if follower.get("lost_data"))
         elif not cluster.has_quorum:
             ids.update(_rejecting(status, LOST_DISK))
-    servers = _servers(case, sorted(ids))
+    return _servers(case, sorted(ids - removed_ids(case)))
+
+
+def _lost_data(case: Case) -> Iterator[Finding]:
+    servers = wiped_voters(case)
     if not servers:
         return
-    steps = [Step("Wait for a leader to bring them up to date" if servers[1:] else "Wait for it to catch up")]
-    if not cluster.has_quorum:
-        intact = [server for server in cluster.voters if server not in servers]
-        stopped = cluster.in_state(CANNOT_VOTE, intact)
-        if stopped:
-            steps = [Step(f"Bring back {case.names(stopped)}")]
-        guide = case.repairs.recovery_guide
-        condition = "a majority of the voters have lost their data"
-        steps.append(Step("Recover with peers.json", guide, destructive=True, condition=condition))
     yield Finding(
         cause=Cause.DATA,
         servers=keys_of(servers),
         summary=f"{case.names(servers)} came back without data and can't vote until caught up.",
         confidence=Confidence.PROVEN,
-        steps=tuple(steps),
+        steps=(Step(f"Wait for {case.names(servers)} to catch up"),),
     )
 
 
@@ -173,14 +173,14 @@ def _failed_elections(case: Case) -> Iterator[Finding]:
                 servers=(status["id"],),
                 summary=f"{name} isn't in contact with the leader, unlike {case.names(in_contact)}.",
                 confidence=Confidence.SYMPTOM,
-                steps=(repair_steps.check_network(f"{name} and the leader", case),),
+                steps=(repair_steps.check_network(f"{name} and the leader"),),
             )
         elif ahead and len(ahead) == len(election["refused"]) and len(_alive(status)) >= case.cluster.quorum:
             yield Finding(
                 cause=Cause.NO_LEADER,
                 summary=f"{name} can't win an election, because it's missing entries from {case.names(ahead)}.",
                 confidence=Confidence.SYMPTOM,
-                steps=(repair_steps.check_network(f"{case.names(ahead)} and the other servers", case),),
+                steps=(repair_steps.check_network(f"{case.names(ahead)} and the other servers"),),
             )
 
 
@@ -221,7 +221,12 @@ def _unanswered_votes(case: Case) -> Iterator[Finding]:
                 cause=Cause.DISK,
                 summary=f"{name}'s vote requests to {case.names(silent)} got no response. A disk may be stuck.",
                 confidence=Confidence.SYMPTOM,
-                steps=(Step("Show the last election", "raftsim why leader"),),
+                steps=(
+                    Step(
+                        f"Check the disks of {case.names([*silent, *_servers(case, [status['id']])])}",
+                        case.command("why", "leader"),
+                    ),
+                ),
             )
             return
 
@@ -237,7 +242,7 @@ def _stuck_commit(case: Case) -> Iterator[Finding]:
         servers=keys_of(servers),
         summary=f"Writes are waiting for the disk or network of {case.names(servers)}.",
         confidence=Confidence.SYMPTOM,
-        steps=(Step("Show the uncommitted entries", "raftsim why commit"),),
+        steps=(Step(f"Check the disk and network of {case.names(servers)}", case.command("why", "commit")),),
     )
 
 

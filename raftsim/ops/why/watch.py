@@ -15,11 +15,11 @@ from raftsim.api_client.client import ApiError
 from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.leadership import LEASE_S
-from raftsim.ops.why.local_processes import local_processes
+from raftsim.ops.why.local_processes import local_cluster_at, local_processes
 from raftsim.ops.why.reliability import Risk
 from raftsim.ops.why.server_state import State
 from raftsim.products.facts import RAFTSIM
-from raftsim.products.observation import LocalProcess, Source, Survey
+from raftsim.products.observation import LocalProcess, Round, Source, Survey
 from raftsim.products.servers import Servers
 from raftsim.products.survey import MALFORMED, Surveyor
 
@@ -31,9 +31,9 @@ _FIRST_INTERVAL_S: Final = 0.15  # usually long enough for a heartbeat
 _MAY_PASS: Final = (Cause.NO_LEADER, Cause.NETWORK, Cause.UNREACHABLE, Cause.LAGGING, Cause.DISK, Cause.ADDRESS)
 
 
-def watch(servers: Servers) -> Diagnosis:
+def watch(servers: Servers, client_flags: tuple[str, ...] = ()) -> Diagnosis:
     """Collect rounds of observations and return the last diagnosis. Raises ApiError for a malformed status."""
-    survey = Survey(product=servers.product or RAFTSIM, rounds=())
+    survey = Survey(product=servers.product or RAFTSIM, rounds=(), client_flags=client_flags)
     surveyor = Surveyor(servers, survey.product)
     patience_s = max(PATIENCE_S, surveyor.observer.silence_s * PATIENCE_S / LEASE_S)
     discover = not surveyor.observer.has_detailed_status
@@ -45,6 +45,8 @@ def watch(servers: Servers) -> Diagnosis:
         if previous and not is_complete:  # requests that were cut short would look like failures
             diagnosis = previous
             break
+        if not any(process.running for process in processes) and _given_server_responded(latest):
+            processes = ()  # Other servers are using a stopped cluster's ports.
         survey = replace(survey, rounds=(*survey.rounds, latest), processes=processes)
         with reading_statuses(survey.product):
             diagnosis = diagnose(survey)
@@ -57,8 +59,23 @@ def watch(servers: Servers) -> Diagnosis:
         discover = discover or has_unqueried_members or bool(diagnosis.findings) or diagnosis.case.cluster.claim is None
         time.sleep(_INTERVAL_S if previous else _FIRST_INTERVAL_S)
         previous = diagnosis
+    if diagnosis.findings and survey.processes:
+        survey = _with_local_disks(survey, servers)
+        with reading_statuses(survey.product):
+            diagnosis = diagnose(survey)
     _record(survey)
     return diagnosis
+
+
+def _with_local_disks(survey: Survey, servers: Servers) -> Survey:
+    from raftsim.ops.why.local_disks import with_disks_and_links  # noqa: PLC0415 - it's slow to import
+
+    found = local_cluster_at([client.address for client in servers.clients])
+    return replace(survey, processes=with_disks_and_links(survey.processes, found[0])) if found else survey
+
+
+def _given_server_responded(latest: Round) -> bool:
+    return any(seen.responded and seen.source is Source.GIVEN for seen in latest.observations)
 
 
 def add_local_servers(surveyor: Surveyor, servers: Servers) -> tuple[LocalProcess, ...]:

@@ -75,7 +75,7 @@ def observation_of(address: str, status: ServerStatus, leader_status: ServerStat
     """
     is_leader = status["role"] == "leader"
     leader_status = status if is_leader else leader_status
-    members = _members(status)
+    members = members_in(status)
     return Observation(
         address=address,
         id=text_of(status["id"]),
@@ -94,7 +94,7 @@ def observation_of(address: str, status: ServerStatus, leader_status: ServerStat
     )
 
 
-def _members(status: ServerStatus) -> tuple[Member, ...]:
+def members_in(status: ServerStatus) -> tuple[Member, ...]:
     return tuple(
         Member(
             id=text_of(server["id"]),
@@ -123,7 +123,7 @@ def _report(status: ServerStatus) -> LeaderReport:
     )
     return LeaderReport(
         leader=text_of(status["id"]),
-        members=_members(status),
+        members=members_in(status),
         followers=followers,
         term=int(status["term"]),
         commit_index=int(status["commit_index"]),

@@ -75,7 +75,7 @@ def test_degraded_cluster_output(stub: Stub, why: Why) -> None:
     code, out = why()
     assert code == 0
     assert out.startswith(f"{verdict}\n\nn2 isn't responding.\n")
-    assert out.endswith(f"As reported by n1.global:\n    {reason}\n")
+    assert f"As reported by n1.global:\n    {reason}\n" in out
 
     code, out = why("-json", "-check")
     document = json.loads(out)
@@ -87,6 +87,7 @@ def test_degraded_cluster_output(stub: Stub, why: Why) -> None:
         (True, True),
     ]
     assert document == {
+        "Repair": {"Steps": finding["Steps"][:1], "Fallbacks": finding["Steps"][1:]},
         "Server": "n1.global",
         "Subject": "",
         "Verdict": f"{verdict}. n2 isn't responding.",
@@ -99,6 +100,17 @@ def test_degraded_cluster_output(stub: Stub, why: Why) -> None:
         "Notes": [],
         "SeenFrom": [stub.address],
     }
+
+
+def test_printed_commands_repeat_connection_options_but_not_the_token(stub: Stub, why: Why) -> None:
+    serve(stub, leader_status(9.0))
+    stub.on("DELETE", "/v1/operator/raft/peer", "")
+    _, out = why("-region=global", "-tls-skip-verify", "-token=secret")
+    _, *command = out.splitlines()[-1].split()
+    assert "secret" not in out
+    assert "-tls-skip-verify=true" in command
+    assert main(command) == 0
+    assert "region=global" in stub.requests[-1].target
 
 
 def test_health_is_unknown_from_a_follower_alone(stub: Stub, why: Why) -> None:

@@ -17,7 +17,7 @@ from raftsim.ops.why.diagnosis import Diagnosis, Health, diagnose
 from raftsim.ops.why.findings import Cause
 from raftsim.ops.why.report import headline
 from raftsim.ops.why.watch import dump_survey
-from raftsim.products.observation import Round, Survey
+from raftsim.products.observation import Observation, Round, Survey, host_in
 from raftsim.products.raftsim.observe import observation_of
 from raftsim.raft.log import Restored
 from raftsim.raft.roles import LEARNER
@@ -29,7 +29,7 @@ from tests.ops.why.situations import SITUATIONS, situation
 from tests.products.survey_json import load_survey
 from tests.sim.scenes import change
 
-REMOVE = "raftsim operator raft remove-peer -peer-address=127.0.0.1:46"
+REMOVE = "raftsim operator raft remove-peer -address=http://n1 -peer-address=127.0.0.1:46"
 GUIDE = "raftsim guide lost-quorum"
 
 
@@ -103,7 +103,7 @@ def outline(diagnosis: Diagnosis) -> list[str]:
 
 
 def commands(diagnosis: Diagnosis) -> list[str]:
-    steps = [*(step for finding in diagnosis.findings for step in finding.steps), *diagnosis.advice]
+    steps = [*diagnosis.repair.steps, *diagnosis.repair.fallbacks, *diagnosis.advice]
     return [step.command for step in steps if step.command]
 
 
@@ -124,23 +124,24 @@ OUTAGES: dict[str, tuple[int, Callable[[World], object], str, str, list[str], st
         5, crash("n2", "n3"), "n1", "Degraded: leader n1, 3/5 servers up, no fault tolerance",
         ["down n2", "down n3"], f"{REMOVE}67",
     ),
-    "two of three": (3, crash("n2", "n3"), "n1", ONE_LEFT, ["no-quorum n2 n3", "down n2", "down n3"], "back n2 or n3"),
+    "two of three": (3, crash("n2", "n3"), "n1", ONE_LEFT, ["no-quorum n2 n3", "down n2", "down n3"], "2. Start n3"),
     "three of five": (
         5, crash("n2", "n3", "n4"), "n1", "No leader: quorum lost (2/5 servers up, 3 required)",
-        ["no-quorum n2 n3 n4", "down n2", "down n3", "down n4"], "back n2, n3, or n4",
+        ["no-quorum n2 n3 n4", "down n2", "down n3", "down n4"], "3. Start n4",
     ),
     "four of five": (
         5, crash("n2", "n3", "n4", "n5"), "n1", "No leader: quorum lost (1/5 servers up, 3 required)",
-        ["no-quorum n2 n3 n4 n5", "down n2", "down n3", "down n4", "down n5"], "back 2 of n2, n3, n4, and n5",
+        ["no-quorum n2 n3 n4 n5", "down n2", "down n3", "down n4", "down n5"], "4. Start n5",
     ),
     "one of two": (
         2, crash("n2"), "n1", "No leader: quorum lost (1/2 servers up, 2 required)", ["no-quorum n2", "down n2"], GUIDE,
     ),
     "the leader": (
-        3, crash("n1"), "n2", "Degraded: leader n2, 2/3 servers up, no fault tolerance", ["down n1"], f"{REMOVE}47",
+        3, crash("n1"), "n2", "Degraded: leader n2, 2/3 servers up, no fault tolerance", ["down n1"],
+        f"{REMOVE}47".replace("n1", "n2"),
     ),
     "the leader is isolated": (
-        3, lambda world: world.isolate("n1"), "n1", ONE_MISSING.replace("n1", "n2"), ["network n1"], "n1 and n2",
+        3, lambda world: world.isolate("n1"), "n1", ONE_MISSING.replace("n1", "n2"), ["network n1"], "between n1",
     ),
     "even halves": (
         4, lambda world: world.partition([["n1", "n2"], ["n3", "n4"]]), "n1",
@@ -148,27 +149,26 @@ OUTAGES: dict[str, tuple[int, Callable[[World], object], str, str, list[str], st
     ),
     "paused": (3, lambda world: world.pause("n2"), "n1", ONE_MISSING, ["paused n2"], "Resume or restart n2"),
     "a majority without data": (3, wipe("n2", "n3"), "n1", LEADERLESS, ["data n2 n3", "no-leader"], "peers.json"),
-    "one of that majority": (3, wipe("n2", "n3"), "n2", LEADERLESS, ["data n2 n3", "no-leader"], GUIDE),
+    "one of that majority": (3, wipe("n2", "n3"), "n2", LEADERLESS, ["data n2 n3", "no-leader"], "only n1"),
     "one without data, one down": (
         3, wipe_one_and_lose_one, "n1", "No leader: 2/3 servers up, but writes are failing",
-        ["data n2", "down n3", "no-leader"], "Bring back n3",
+        ["data n2", "down n3", "no-leader"], "1. Start n3",
     ),
-    "a follower without its leader": (3, cut_from_the_leader, "n2", ONE_MISSING, ["network n2"], "between n2 and n1"),
+    "a follower without its leader": (3, cut_from_the_leader, "n2", ONE_MISSING, ["network n2"], "between n1 and n2"),
     "a disk hangs": (
         3, hang("n2"), "n1", "Degraded: leader n1, 3/3 servers up, no fault tolerance", ["disk n2"], "may be stuck",
     ),
-    "two disks hang": (3, hang("n2", "n3"), "n1", LEADERLESS, ["disk", "no-leader"], "raftsim why leader"),
+    "two disks hang": (3, hang("n2", "n3"), "n1", LEADERLESS, ["disk", "no-leader"], "why -address=http://n1 leader"),
     "removed": (
-        3, remove, "n2", "Degraded: leader n1, 2/2 servers up, no fault tolerance", ["not-a-member n2"],
-        "raftsim operator raft add-peer -peer-address=127.0.0.1:4657",
+        3, remove, "n2", "Healthy: leader n1, 2/2 servers up, no fault tolerance", [], "export NOMAD_ADDR=http://n1",
     ),
     "not added yet": (
         3, add, "n4", "Degraded: leader n1, 3/3 servers up, tolerates 1 failure", ["uninitialized n4"],
-        "raftsim server join 127.0.0.1:4677",
+        "raftsim server join -address=http://n1 127.0.0.1:4677",
     ),
     "a non-voter": (
         3, add_without_vote, "n4", "Healthy: leader n1, 3/3 voters up, tolerates 1 failure", [],
-        "raftsim operator raft promote-peer -peer-address=127.0.0.1:4677",
+        "raftsim operator raft promote-peer -address=http://n1 -peer-address=127.0.0.1:4677",
     ),
 }  # fmt: skip
 
@@ -219,16 +219,18 @@ def test_new_cluster_waits_for_its_initial_servers() -> None:
     world = World(3, seed=1, founded=False)
     world.start_pings()
     world.crash("n3")
-    assert "found 2 of 3 servers; n3 is missing.\nStart n3." in format_diagnosis(diagnosed(world, "n1", "given"))
+    text = format_diagnosis(diagnosed(world, "n1", "given"))
+    assert "found 2 of 3 servers; n3 is missing." in text
+    assert "1. Check that n3 is running" in text
     world.crash("n2")
-    assert "n2 and n3 are missing.\nStart n2 and n3." in format_diagnosis(diagnosed(world, "n1", "given"))
+    assert "n2 and n3 are missing." in format_diagnosis(diagnosed(world, "n1", "given"))
 
 
 @pytest.mark.parametrize(
     ("faults", "expected"),
     [
-        (("crash", "crash"), [GUIDE, "node restart n2", "node restart n3"]),
-        (("pause", "crash"), ["node restart n3", "node resume n2"]),
+        (("crash", "crash"), ["node restart n2", "node restart n3", GUIDE]),
+        (("pause", "crash"), ["node resume n2", "node restart n3"]),
         (("pause", "pause"), ["node resume n2", "node resume n3"]),
         (("isolate", "isolate"), ["heal"]),
     ],
@@ -237,7 +239,7 @@ def test_local_cluster_advice_uses_cluster_commands(faults: tuple[str, str], exp
     world = running_cluster(3)
     for fault, name in zip(faults, ("n2", "n3"), strict=True):
         getattr(world, fault)(name)
-    printed = [command for command in commands(diagnosed(world, "n1", "local")) if command != "raftsim server members"]
+    printed = commands(diagnosed(world, "n1", "local"))
     assert printed == [command if command == GUIDE else f"raftsim cluster {command} -name=x" for command in expected]
 
 
@@ -311,7 +313,11 @@ def test_uncommitted_entries_are_only_a_problem_after_a_second() -> None:
     }
     assert from_statuses(status, waiting).health is Health.HEALTHY
     stuck = from_statuses(waiting, waiting)
-    assert (stuck.health, outline(stuck), commands(stuck)) == (Health.OUTAGE, ["disk n2 n3"], ["raftsim why commit"])
+    assert (stuck.health, outline(stuck), commands(stuck)) == (
+        Health.OUTAGE,
+        ["disk n2 n3"],
+        ["raftsim why -address=http://n1 commit"],
+    )
 
 
 def test_lagging_followers_are_reported() -> None:
@@ -349,9 +355,25 @@ def test_protocol_3_removes_servers_by_id() -> None:
     world.crash("n2")
     diagnosis = diagnosed(world, "n1")
     assert diagnosis.findings[0].cause is Cause.DOWN
-    assert commands(diagnosis) == [f"raftsim operator raft remove-peer -peer-id={world.ids['n2']}"]
+    assert commands(diagnosis) == [f"raftsim operator raft remove-peer -address=http://n1 -peer-id={world.ids['n2']}"]
 
 
 @pytest.mark.parametrize("row", SITUATIONS, ids=lambda row: row["web_ui"])
 def test_headline_for_situations_shared_with_web_ui(row: dict[str, Any]) -> None:
     assert headline(diagnosed(situation(row["servers"], row["steps"]), "n1", "local")) == row["says"]
+
+
+def test_two_histories_without_a_quorum_first_need_the_stopped_server() -> None:
+    world = running_cluster(3)
+    world.crash("n3")
+    world.isolate("n1")
+    survey = survey_of(world, "n1")
+
+    def in_own_history(seen: Observation) -> Observation:
+        status = seen.status and seen.status | {"history_id": seen.name}
+        return replace(seen, cluster_id=seen.name, status=status, raft_address=world.ids[host_in(seen.address)])
+
+    rounds = (replace(one, observations=tuple(map(in_own_history, one.observations))) for one in survey.rounds)
+    diagnosis = diagnose(replace(survey, rounds=tuple(rounds)))
+    assert "foreign n3" not in outline(diagnosis)
+    assert [step.description.split()[0] for step in diagnosis.repair.steps] == ["Start", "Check"]

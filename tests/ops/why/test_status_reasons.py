@@ -36,6 +36,7 @@ def status(role: str = "leader", leader: str | None = N1, **reasons: Any) -> dic
         "leader": leader,
         "commit_index": 7,
         "last_log_index": 7,
+        "last_log_term": 3,
         "followers": [],
         "last_contact_s": 0.04,
         "configuration": {"servers": servers},

@@ -1,0 +1,63 @@
+"""Reads what only a repair needs from a local cluster: its link faults, and the logs of servers that can't respond."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from raftsim.agent.peers_json import PEERS_JSON
+from raftsim.local_cluster.cluster import LocalCluster
+from raftsim.local_cluster.cluster_faults import link_faults
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.recovery_journal import is_unfinished
+from raftsim.local_cluster.stored_logs import StoredLog, read_stored_log
+from raftsim.products.observation import LocalProcess, LogSummary, Member
+from raftsim.server.raft_status import quorums, removals
+from raftsim.server.storage.errors import DataLost, StorageError
+
+
+def with_disks_and_links(processes: Sequence[LocalProcess], directory: Path) -> tuple[LocalProcess, ...]:
+    with suppress(ClusterError):  # The cluster may have been destroyed in the meantime.
+        cluster = LocalCluster.open(directory)
+        impaired = {name for link in link_faults(cluster) for name in link}
+        is_recovering = is_unfinished(directory)
+        return tuple(
+            replace(_with_disk(process, cluster), has_link_faults=process.name in impaired, is_recovering=is_recovering)
+            for process in processes
+            if process.name in cluster.nodes
+        )
+    return tuple(processes)
+
+
+def _with_disk(process: LocalProcess, cluster: LocalCluster) -> LocalProcess:
+    node = cluster.nodes[process.name]
+    if process.running and not process.paused:
+        return process
+    try:
+        if (node.raft_dir / PEERS_JSON).exists():  # Its next start replaces the configuration.
+            return process
+        log = read_stored_log(process.name, node.raft_dir.parent)
+    except (StorageError, OSError) as error:
+        # Other errors, such as an unmounted disk, don't show that the data is lost. Nor does a paused write.
+        return replace(process, is_corrupt=isinstance(error, DataLost) and not process.paused)
+    if log is None or not log.config.servers:
+        return replace(process, is_empty=True)
+    return replace(process, log=_summarize(log, cluster.plan.cluster_id))
+
+
+def _summarize(log: StoredLog, cluster_id: str) -> LogSummary:
+    config, history = log.config, log.history
+    return LogSummary(
+        cluster_id=cluster_id,
+        history_id=history.id,
+        recoveries=history.recoveries,
+        last_term=log.last_term,
+        last_index=log.last_index,
+        members=tuple(Member(id=one.id, address=one.address, voter=one.id in config.voters) for one in config.servers),
+        has_no_writes=False,
+        removals=removals(config),
+        quorums=tuple(quorums(config)),
+        incarnation=str(log.incarnation),
+    )

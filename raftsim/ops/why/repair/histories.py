@@ -1,0 +1,92 @@
+"""Compares the servers' logs, to choose the history to keep and to decide whether it can elect a leader."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+from raftsim.ops.why.case import Case
+from raftsim.ops.why.repair.inventory import Replica
+from raftsim.ops.why.status_rules import leader_status
+from raftsim.products.observation import LogSummary, Member
+from raftsim.products.raftsim.log_summary import summarize_status
+
+
+@dataclass(frozen=True, slots=True, eq=False)
+class History:
+    """`holders` have this history's data, newest first. `log` is the leader's, or else the newest one."""
+
+    holders: Sequence[Replica]
+    log: LogSummary
+    leader: str | None = None  # the ID of a server that acts as the leader
+
+    @property
+    def has_had_leader(self) -> bool:
+        return self.leader is not None or self.log.last_term > 0
+
+    @property
+    def can_elect(self) -> bool:
+        return self.leader is not None or can_elect(self.holders)
+
+    @property
+    def contact(self) -> Replica:
+        """The best server to send requests to."""
+
+        def suitability(holder: Replica) -> tuple[bool, ...]:
+            follows = bool(holder.status and holder.status["leader"])
+            return holder.id == self.leader, self.member(holder) is not None, follows, holder.status is not None
+
+        return max(self.holders, key=suitability)
+
+    def member(self, replica: Replica) -> Member | None:
+        return next((member for member in self.log.members if member.id == replica.id), None)
+
+    def supersedes(self, other: History) -> bool:
+        return self.log.cluster_id == other.log.cluster_id and self.log.recoveries > other.log.recoveries
+
+
+def find_histories(replicas: Sequence[Replica], cases: Sequence[Case]) -> list[History]:
+    """Return the histories, starting with the one to keep."""
+    logs = sorted(((one, one.log) for one in replicas if one.log), key=lambda pair: pair[1].end, reverse=True)
+    by_id: dict[str, History] = {}
+    for replica, log in logs:
+        history = by_id.get(log.history_id, History((), log))
+        by_id[log.history_id] = replace(history, holders=(*history.holders, replica))
+    for case in cases:
+        status, claim = leader_status(case), case.cluster.claim
+        if status and claim and case.cluster.has_quorum is not False and (id := claim.current[0].cluster_id) in by_id:
+            # A forwarded status has no IDs for its cluster and history.
+            log = replace(summarize_status(status), history_id=id, cluster_id=by_id[id].log.cluster_id)
+            by_id[id] = replace(by_id[id], log=log, leader=status["id"])
+    histories = list(by_id.values())
+    return sorted(histories, key=lambda history: _worth(history, histories, replicas), reverse=True)
+
+
+def _worth(history: History, histories: Sequence[History], replicas: Sequence[Replica]) -> tuple[int, ...]:
+    """Rank a history. A leader alone doesn't count, because one wiped server can bootstrap an empty cluster."""
+    # A member that's only down probably still has the data.
+    absent = [one for one in replicas if one.is_unknown and (one.is_given or one.process) and history.member(one)]
+    size = len(history.holders) + len(absent)
+    is_leftover = not history.can_elect and any(len(other.holders) > size for other in histories)
+    is_abandoned = any(other.supersedes(history) for other in histories)
+    log = history.log
+    may_have_data = history.has_had_leader, not log.has_no_writes
+    return *may_have_data, not is_leftover, not is_abandoned, size, len(log.members), log.last_index
+
+
+def can_elect(replicas: Sequence[Replica]) -> bool:
+    """Return whether one of these servers of a history would win an election under its own configuration."""
+    logs = {replica.id: replica.log for replica in replicas if replica.log}
+
+    def wins(candidate: LogSummary, voters: dict[str, str]) -> bool:
+        granted = [
+            id for id, log in logs.items() if id in voters and log.end <= candidate.end and _owns(log, voters[id])
+        ]
+        return 2 * len(granted) > len(voters)
+
+    return any(all(wins(candidate, voters) for voters in candidate.quorums) for candidate in logs.values())
+
+
+def _owns(log: LogSummary, vote: str) -> bool:
+    """Return whether a vote may belong to this disk. If that's unknown, it mustn't justify a forced recovery."""
+    return log.incarnation is not None and (log.incarnation == vote or "" in (log.incarnation, vote))

@@ -1,0 +1,135 @@
+"""The steps that act on processes and disks. Only a local cluster's steps have commands."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator, Sequence
+
+from raftsim.base.phrases import listed
+from raftsim.ops.why.commands import cluster_command
+from raftsim.ops.why.findings import Step
+from raftsim.ops.why.repair.inventory import Presence, Replica
+from raftsim.products.observation import LocalProcess
+
+
+def names(replicas: Sequence[Replica], conjunction: str = "and") -> str:
+    return listed(sorted(replica.name for replica in replicas), conjunction)
+
+
+def bring_back(replica: Replica, condition: str = "") -> Step:
+    name, process = replica.name, replica.process
+    if replica.presence is Presence.PAUSED:
+        return _node_step(f"Resume {name}" if process else f"Resume or restart {name}'s process", "resume", replica)
+    if process:
+        description = f"Fix the error that stopped {name}, and start it" if process.stop_reason else f"Start {name}"
+    elif replica.presence is Presence.DOWN:
+        description = f"Start {name} with its existing data. If it exits again, check its log"
+    else:
+        description = f"Check that {name} is running and that its network works"
+    return _node_step(description, "restart", replica, condition)
+
+
+def restore_links(replicas: Sequence[Replica]) -> Step:
+    process = next((replica.process for replica in replicas if replica.process), None)
+    if process:
+        return _step("Heal the network", replicas, cluster_command(process, "heal"))
+    between = names(replicas) if replicas[1:] else f"{names(replicas)} and the other servers"
+    return _step(f"Check the network, firewalls, and DNS between {between}, in both directions", replicas)
+
+
+def check_disks(replicas: Sequence[Replica]) -> Iterator[Step]:
+    """Check the servers that will have the only copies. An idle server doesn't notice that its disk has failed."""
+    if remote := [replica for replica in replicas if not replica.process]:
+        yield _step(f"Check that {names(remote)} can write to disk", remote)
+
+
+def discard(replicas: Sequence[Replica], condition: str) -> Iterator[Step]:
+    """Yield the steps that leave these servers stopped and empty."""
+    for replica in replicas:
+        if replica.process:
+            command = cluster_command(replica.process, "node", "wipe", replica.name)
+            yield _destructive(f"Delete {replica.name}'s data", [replica], condition, command)
+    if remote := [replica for replica in replicas if not replica.process]:
+        directories = "their data directories" if remote[1:] else "its data directory"
+        yield _destructive(f"Stop {names(remote)}, and move {directories} aside", remote, condition)
+
+
+def start_empty(replicas: Sequence[Replica], contact: Replica) -> Iterator[Step]:
+    """Yield the steps that start or restart empty servers, without letting them bootstrap another cluster."""
+    yield from (_node_step(f"Restart {replica.name}", "restart", replica) for replica in replicas if replica.process)
+    if remote := [replica for replica in replicas if not replica.process]:
+        yield _step(f"Restart {names(remote)} {_join_settings(contact)}", remote)
+
+
+def replace_rejected_data(replicas: Sequence[Replica], contact: Replica) -> Step:
+    condition = (
+        f"{names(replicas, 'or')} exits because its data is corrupt or isn't its own, and you accept losing any writes"
+        " that only this data has"
+    )
+    return _destructive(
+        f"Move that server's data directory aside, and start it {_join_settings(contact)}", replicas, condition
+    )
+
+
+def correct_address(replica: Replica, contact: Replica, condition: str) -> Step:
+    description = f"Correct {replica.name}'s advertise.rpc, and start it {_join_settings(contact)}"
+    return Step(description, condition=condition, servers=replica.keys)
+
+
+def _join_settings(contact: Replica) -> str:
+    return f"with {contact.address} in retry_join, and without bootstrap_expect, raftsim.servers, or raftsim.join"
+
+
+def recover_locally(process: LocalProcess, replicas: Sequence[Replica], condition: str) -> Step:
+    command = cluster_command(process, "recover", "-yes")
+    return _destructive("Recover the cluster with peers.json", replicas, condition, command)
+
+
+def recover_by_hand(survivor: Replica, replicas: Sequence[Replica], condition: str) -> Iterator[Step]:
+    """Yield the steps that leave the survivor as the only member, and the other servers stopped and empty."""
+    peer = survivor.address if survivor.id == survivor.address else {"id": survivor.id, "address": survivor.address}
+    content = json.dumps([peer], separators=(",", ":"))  # without spaces, so that it's never wrapped
+    description = (
+        f"Stop every server, write {content} to server/raft/peers.json in {survivor.name}'s data directory, and start"
+        f" only {survivor.name}"
+    )
+    yield _destructive(description, replicas, condition)
+    others = [replica for replica in replicas if replica is not survivor]
+    yield from discard(others, f"you've recovered from {survivor.name}")
+
+
+def recover_with_guide(survivor: Replica, missing: Sequence[Replica], condition: str, guide: str) -> Step:
+    return _destructive(f"Recover from {survivor.name} with peers.json", missing, condition, guide)
+
+
+def bootstrap_locally(replicas: Sequence[Replica], condition: str) -> Iterator[Step]:
+    """Stop every server first, because an empty server keeps waiting for any cluster that it has found."""
+    yield from discard([replica for replica in replicas if not replica.is_empty], condition)
+    running = [replica for replica in replicas if replica.is_empty and replica.presence is not Presence.DOWN]
+    yield from (_node_step(f"Stop {replica.name}", "stop", replica) for replica in running)
+    yield from (_node_step(f"Start {replica.name}", "restart", replica, condition) for replica in replicas)
+
+
+def bootstrap_by_hand(replicas: Sequence[Replica], condition: str) -> Step:
+    description = (
+        "Stop every server, and move the data directories aside. Start them with the same bootstrap_expect, and with"
+        " every address in retry_join"
+    )
+    return _destructive(description, replicas, condition)
+
+
+def _node_step(description: str, verb: str, replica: Replica, condition: str = "") -> Step:
+    command = cluster_command(replica.process, "node", verb, replica.name) if replica.process else ""
+    return Step(description, command, condition=condition, servers=replica.keys)
+
+
+def _step(description: str, replicas: Sequence[Replica], command: str = "") -> Step:
+    return Step(description, command, servers=_keys(replicas))
+
+
+def _destructive(description: str, replicas: Sequence[Replica], condition: str, command: str = "") -> Step:
+    return Step(description, command, destructive=True, condition=condition, servers=_keys(replicas))
+
+
+def _keys(replicas: Sequence[Replica]) -> frozenset[str]:
+    return frozenset(key for replica in replicas for key in replica.keys)
