@@ -1,0 +1,212 @@
+"""Applies a swarm plan to a local cluster, and repairs it with nothing but the printed commands.
+
+A local cluster has fewer faults than a simulated one, so each action becomes the closest command, or is skipped.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+from contextlib import suppress
+from pathlib import Path
+from random import Random
+
+from raftsim.agent.process import DEAD, RUNNING, poll_until
+from raftsim.bughunt.agent_swarm.cluster_setup import Setup
+from raftsim.bughunt.plans.run_plan import RunPlan, Step
+from raftsim.local_cluster.cluster import LocalCluster, leader_of
+from raftsim.local_cluster.cluster_status import Membership
+from raftsim.local_cluster.errors import ClusterError
+from raftsim.local_cluster.recovery_plan import electable
+from raftsim.local_cluster.stored_logs import read_disks
+from tests.cli.terminal import Ended, run
+from tests.ops.why.following.rounds import Document, StepFailed
+
+_SETTLE_S = 30
+_SELF_HEALING_S = 8
+_VERBS = {
+    **dict.fromkeys(("crash", "power_off", "cut_power", "interrupt_file", "fail_disk", "fill_disk"), "kill"),
+    **dict.fromkeys(("cut", "cut_link", "drop_messages", "partition", "reject_connections"), "isolate"),
+    **dict.fromkeys(("pause", "stall_disk"), "pause"),
+    **dict.fromkeys(("move", "reuse_address"), "readdress"),
+    "stop": "stop",
+    "wipe": "wipe",
+}
+
+
+def break_local_cluster(plan: RunPlan, site: LiveSite) -> bool:
+    """Return whether the cluster needs a repair, judging without `why`."""
+    setup = Setup(**plan.setup)
+    site.start(setup.servers, setup.raft_protocol)
+    for step in plan.steps:
+        site.apply(
+            step, plan.random_for(step), ends=step.at_s + step.arguments.get("for_s", plan.storm_s) < plan.storm_s
+        )
+    return bool(site.settle(_SELF_HEALING_S))
+
+
+class LiveSite:
+    """NOMAD_ADDR stays at n1, whatever happens to that server."""
+
+    def __init__(self, home: Path) -> None:
+        self.transcript: list[str] = []
+        self.variables = {"RAFTSIM_HOME": os.fspath(home)}
+        self._directory = home / "clusters" / "default"
+        self._writes: dict[str, int] = {}  # the index of each acknowledged write, by path
+        self._removed: set[str] = set()
+
+    @property
+    def cluster(self) -> LocalCluster:
+        return LocalCluster.open(self._directory)
+
+    def raftsim(self, arguments: str) -> Ended:
+        ended = run(*shlex.split(arguments), **self.variables)
+        self.transcript.append(f"$ raftsim {arguments}\n{ended.err}".strip())
+        return ended
+
+    # Breaking the cluster
+
+    def start(self, servers: int = 3, raft_protocol: int = 2) -> None:
+        ended = self.raftsim(f"cluster start -nodes={servers} -raft-protocol={raft_protocol} -http-port=0 -rpc-port=0")
+        assert ended.code == 0, ended.err
+        self.variables["NOMAD_ADDR"] = f"http://{self.cluster.plan.nodes[0].http_address}"
+        assert not self.settle()
+
+    def node(self, verb: str, *names: str) -> None:
+        for name in names:
+            self.raftsim(f"cluster node {verb} {name}")
+
+    def remove(self, name: str) -> None:
+        ended = self._on_leader("operator raft remove-peer", f"-peer-id={self.cluster.nodes[name].plan.id}")
+        if ended and ended.code == 0:
+            self._removed.add(name)
+
+    def recover_alone(self, name: str) -> None:
+        """Recover one server with peers.json, and make the mistake of leaving the others as they are."""
+        node = self.cluster.nodes[name]
+        id, address = node.plan.id, node.plan.rpc_address
+        if read_disks([node]).logs:
+            peers = [address if id == address else {"id": id, "address": address}]
+            (node.raft_dir / "peers.json").write_text(json.dumps(peers))
+            self._removed.clear()
+            self.node("restart", name)
+
+    def apply(self, step: Step, rng: Random, *, ends: bool) -> None:
+        if verb := _VERBS.get(step.action):
+            self._write()
+            names = self._select(step, rng)
+            self.node(verb, *names)
+            if ends:
+                self.node("restart", *names)
+        elif step.action in ("remove", "remove_wrong_peer", "make_spare"):
+            for name in self._select(step, rng):
+                if step.arguments.get("how", "running") != "running":
+                    self.node("kill", name)
+                self.remove(name)
+        elif step.action in ("grow", "replace"):
+            self.raftsim("cluster node add")
+        elif step.action == "recover":  # Only cause the loss, because recovering is up to `why`.
+            lost = list(self.cluster.nodes)[step.arguments["survivors"] :]
+            self.node("wipe", *lost)
+            self.node("restart", *lost)
+        elif step.action == "recover_without_wiping":
+            self.recover_alone(rng.choice(list(self.cluster.nodes)))
+
+    def _select(self, step: Step, rng: Random) -> list[str]:
+        group = step.arguments.get("servers") or step.arguments["server"]
+        if group in ("leader", "follower"):
+            with suppress(ClusterError):
+                return [self.cluster.select(group).plan.name]
+        names = list(self.cluster.nodes)
+        size = len(names)
+        return rng.sample(
+            names, {"minority": (size - 1) // 2, "majority": size // 2 + 1, "all": size, "founders": size}.get(group, 1)
+        )
+
+    def _on_leader(self, command: str, arguments: str) -> Ended | None:
+        leader = leader_of(self.cluster.status())
+        return leader and self.raftsim(f"{command} -address=http://{leader.http_address} {arguments}")
+
+    def _write(self) -> int:
+        """Return the write's index, or 0 if it wasn't acknowledged."""
+        path = f"write/{len(self.transcript)}"
+        ended = self._on_leader("var put", f"-out=json {path} key=value")
+        if ended and ended.code == 0:
+            self._writes[path] = json.loads(ended.out)["ModifyIndex"]
+        return self._writes.get(path, 0)
+
+    # Repairing it
+
+    def why(self) -> Document:
+        document = json.loads(self.raftsim("why -json").out)
+        self.transcript.append(document["Verdict"])
+        return document
+
+    def follow(self, step: Document) -> None:
+        condition, command = step["Condition"], step["Command"]
+        self.transcript.append(f"> {step['Description']} [{condition}]")
+        if not command or re.search("is permanently lost|you can't bring back", condition):
+            return
+        self._accept_loss(condition, command)
+        if (ended := self.raftsim(command.removeprefix("raftsim "))).code:
+            raise StepFailed(f"{command}: {ended.err}")
+
+    def _accept_loss(self, condition: str, command: str) -> None:
+        logs = {log.name: log for log in read_disks(self.cluster.nodes.values()).logs}
+        if match := re.search(r"writes that (\w+) doesn't have \(its log ends at index (\d+)", condition):
+            survivor = logs[match[1]]
+            same_history = [log for log in logs.values() if log.history == survivor.history]
+            assert not electable(same_history), "a needless recovery"
+            assert max(log.end for log in same_history) == (survivor.last_term, int(match[2])), "not the newest log"
+            self._give_up_after(int(match[2]))
+            self._removed.discard(match[1])
+        elif "an empty cluster" in condition and self._writes:
+            assert not any(log.last_term for log in logs.values()), "a server has data"
+            self._writes.clear()
+            self._removed.clear()
+        elif match := re.search(r"keep (\w+)'s cluster", condition):
+            assert logs[command.rsplit(maxsplit=1)[-1]].history != logs[match[1]].history, "the history isn't separate"
+            stored = self.raftsim(f"operator raft state {self.cluster.nodes[match[1]].plan.data_dir}")
+            assert stored.code == 0, stored.err
+            self._writes = {path: index for path, index in self._writes.items() if f'"{path}"' in stored.out}
+            self._removed.clear()
+
+    def _give_up_after(self, last_index: int) -> None:
+        self._writes = {path: index for path, index in self._writes.items() if index <= last_index}
+
+    def settle(self, timeout_s: float = _SETTLE_S) -> str:
+        poll_until(lambda: not self._find_problem(0), timeout_s, 0.2)
+        if problem := self._find_problem(0):
+            return problem
+        index = self._write()
+        poll_until(lambda: not self._find_problem(index), timeout_s, 0.2)
+        return self._find_problem(index) if index else "a write failed"
+
+    def _find_problem(self, index: int) -> str:
+        statuses = self.cluster.status()
+        leader = leader_of(statuses)
+        if leader is None or leader.membership is Membership.UNKNOWN:
+            return "there's no leader"
+        for status in statuses:
+            if not status.membership.is_member:
+                if (
+                    status.process != DEAD
+                    and status.membership is not Membership.REMOVED
+                    and status.name not in self._removed
+                ):
+                    return f"{status.name} isn't a member"
+                continue
+            assert status.name not in self._removed, f"{status.name}'s removal was undone"
+            raft = status.raft
+            if status.process != RUNNING or not raft or raft["leader"] != leader.raft["id"]:
+                return f"{status.name} doesn't follow the leader"
+            if raft["applied_index"] < index or raft["why"]["memory"]:
+                return f"{status.name} hasn't caught up"
+        return ""
+
+    def check_writes(self) -> None:
+        if listing := self._on_leader("var list", "-out=terse"):
+            lost = self._writes.keys() - set(listing.out.split())
+            assert not lost, f"{sorted(lost)} were lost without notice"

@@ -1,0 +1,76 @@
+"""Checks destructive steps and surviving writes against the simulator's disks and its record of committed entries."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+
+from raftsim.bughunt.agent_swarm.oracle.truth import Truth
+from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, can_elect, logs_by_history
+from raftsim.raft.config import Config
+
+Write = tuple[int, int, object]  # a committed entry's index, term, and command
+
+
+class Losses:
+    """Every committed write that a usable disk holds must survive, unless a step has announced its loss."""
+
+    def __init__(self, truth: Truth) -> None:
+        self._truth = truth
+        self._world = truth.world
+        self.unusable: set[str] = set()  # servers that refuse to start from their disks
+        self._owed: set[Write] = set()
+
+    def remember(self, names: Iterable[str]) -> None:
+        self._owed |= self._writes_on(names)
+
+    def check(self) -> None:
+        lost = self._owed - self._writes_on(self._world.names)
+        assert not lost, f"the writes at {sorted(index for index, _, _ in lost)} were lost without notice"
+
+    def check_served_by(self, leader: str) -> None:
+        lost = self._owed - self._writes_on([leader])
+        assert not lost, f"the repaired cluster lacks the writes at {sorted(index for index, _, _ in lost)}"
+
+    def announce(self, condition: str) -> None:
+        """Give up the other histories that a step's condition lists."""
+        for holders in re.findall(r"the separate history on (.*?) \(up to index", condition):
+            names = re.findall(r"\bn\d+\b", holders)
+            kept = re.search(r"(?:keep|writes that) (n\d+)", condition)[1]
+            assert set(names).isdisjoint(log.name for log in self._history_of(kept)), f"not separate: {condition}"
+            # An operator who forced a recovery has already chosen its history.
+            is_chosen = self._recoveries(kept) > self._recoveries(names[0])
+            kept_writes = self._writes_on(log.name for log in self._history_of(kept))
+            assert is_chosen or not kept_writes < self._writes_on(names), f"a needless loss: {names} have every write"
+            self.give_up(names, kept)
+
+    def give_up(self, names: Iterable[str], kept: str) -> None:
+        self._owed -= self._writes_on(names) - self._writes_on([kept])
+
+    def check_recovery(self, survivor: str, condition: str, reachable: Iterable[str]) -> None:
+        usable = set(reachable) - self.unusable
+        logs = [log for log in self._history_of(survivor) if log.name in usable]
+        assert not can_elect(logs), f"a needless recovery: {[log.name for log in logs]} can elect a leader"
+        [own] = [log for log in logs if log.name == survivor]
+        assert own.end == logs[0].end, f"{logs[0].name} has a newer log than {survivor}"
+        assert f"writes that {survivor} doesn't have (its log ends at index {own.end[1]})" in condition
+        self.give_up(self.unusable, survivor)
+
+    def _recoveries(self, name: str) -> int:
+        return max((log.identity.known_history.recoveries for log in self._history_of(name)), default=0)
+
+    def _history_of(self, name: str) -> list[StoredLog]:
+        histories = logs_by_history(self._world, self._world.names)
+        return next((logs for logs in histories if any(log.name == name for log in logs)), [])
+
+    def _writes_on(self, names: Iterable[str]) -> set[Write]:
+        """Return the committed writes in these servers' logs and snapshots."""
+        writes = set()
+        for log in (log for logs in logs_by_history(self._world, names) for log in logs):
+            ledger = self._truth.ledgers.get(log.identity.known_history.id)
+            # A recovered history has no commits until it has had a leader.
+            versions = next((one.versions for one in ledger.lineage() if one.latest.index), []) if ledger else []
+            term, index = log.end
+            entries = ((one.index, one.entry) for one in versions[1 : index + 1] if one.entry.term <= term)
+            writes |= {(at, one.term, one.data) for at, one in entries if one.data and not isinstance(one.data, Config)}
+        return writes

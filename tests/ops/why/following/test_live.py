@@ -1,0 +1,126 @@
+"""Follow the printed advice on local clusters."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.cli.terminal import run_on_terminal
+from tests.ops.why.following.frozen_storm import short_plan
+from tests.ops.why.following.live_site import LiveSite, break_local_cluster
+from tests.ops.why.following.rounds import follow_advice
+
+pytestmark = [pytest.mark.integration, pytest.mark.live]
+
+
+@pytest.fixture
+def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[LiveSite]:
+    monkeypatch.chdir(tmp_path)  # A step can save a backup.
+    site = LiveSite(tmp_path)
+    yield site
+    print(*site.transcript, sep="\n")  # noqa: T201 - pytest shows this after a failure
+    site.raftsim("cluster destroy")
+
+
+def repair(site: LiveSite) -> None:
+    outcome = follow_advice(site)
+    assert (outcome.problem, outcome.failed_commands) == ("", [])
+    assert outcome.rounds
+
+
+def commands(site: LiveSite, part: str = "Steps") -> list[str]:
+    return [step["Command"] for step in site.why()["Repair"][part]]
+
+
+def hints(site: LiveSite, command: str) -> list[str]:
+    """Return the commands in the error of a command that fails."""
+    code, shown = run_on_terminal(*shlex.split(command), **site.variables)
+    assert code
+    return re.findall(r"^    (\S.*)", shown, re.MULTILINE)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("seed", range(10))
+def test_swarm_state_is_repaired(site: LiveSite, seed: int) -> None:
+    is_broken = break_local_cluster(short_plan(seed), site)
+    outcome = follow_advice(site)
+    assert not outcome.problem
+    assert outcome.rounds or not is_broken
+
+
+def test_wiped_majority_is_recovered_in_one_step(site: LiveSite) -> None:
+    site.start()
+    site.node("kill", "n2", "n3")
+    assert not any(step["Destructive"] for steps in site.why()["Repair"].values() for step in steps)
+    site.node("wipe", "n2", "n3")
+    site.node("restart", "n2")
+    assert commands(site) == ["raftsim cluster recover -yes"]
+    repair(site)
+
+
+def test_dead_server_at_nomad_addr_can_be_removed_as_printed(site: LiveSite) -> None:
+    site.start(raft_protocol=3)
+    site.node("kill", "n1")
+    assert site.cluster.await_leader(30)
+    [finding] = site.why()["Findings"]
+    assert site.raftsim(finding["Steps"][-1]["Command"].removeprefix("raftsim ")).code == 0
+    assert site.why()["Health"] == "healthy"
+
+
+def test_server_without_a_log_is_replaced_but_an_unreadable_one_is_kept(site: LiveSite) -> None:
+    site.start()
+    site.node("stop", "n2")
+    wal = site.cluster.nodes["n2"].raft_dir / "wal"
+    (wal / "notes.wal").touch()
+    assert commands(site) == ["raftsim cluster node restart n2"]
+    shutil.rmtree(wal)
+    repair(site)
+
+
+def test_corrupt_server_is_replaced(site: LiveSite) -> None:
+    site.start()
+    site.node("stop", "n2")
+    for segment in site.cluster.nodes["n2"].raft_dir.glob("wal/*.wal"):
+        with segment.open("r+b") as file:
+            file.seek(100)
+            file.write(b"\xff" * 100)
+    repair(site)
+
+
+def test_servers_that_missed_a_recovery_rejoin(site: LiveSite) -> None:
+    site.start()
+    site.recover_alone("n3")
+    repair(site)
+    assert {status.membership for status in site.cluster.status()} == {"voter"}
+
+
+def test_hint_leads_from_a_removed_server_to_a_member(site: LiveSite) -> None:
+    site.start()
+    site.remove("n1")
+    site.node("restart", "n1")
+    [hint] = hints(site, "var list")
+    stop, export = re.findall(r"^    (\S.*)", site.raftsim(hint.removeprefix("raftsim ")).out, re.MULTILINE)
+    assert site.raftsim(stop.removeprefix("raftsim ")).code == 0
+    site.variables["NOMAD_ADDR"] = export.removeprefix("export NOMAD_ADDR=")
+    assert (site.raftsim("var list").code, site.why()["Health"]) == (0, "healthy")
+
+
+@pytest.mark.parametrize("faults", [["node kill n1"], ["stop"], ["node kill n1", "node pause n2", "node pause n3"]])
+def test_hints_lead_from_a_refused_connection_to_a_working_cluster(site: LiveSite, faults: list[str]) -> None:
+    site.start()
+    for fault in faults:
+        site.raftsim(f"cluster {fault}")
+    for hint in hints(site, "var list"):
+        if hint.startswith("export "):
+            site.variables["NOMAD_ADDR"] = hint.removeprefix("export NOMAD_ADDR=")
+        else:
+            assert site.raftsim(hint.removeprefix("raftsim ")).code == 0
+    if site.raftsim("var list").code:
+        assert hints(site, "var list") == [f"raftsim why -address={site.variables['NOMAD_ADDR']}"]
+        repair(site)
+    assert site.raftsim("var list").code == 0

@@ -1,0 +1,89 @@
+"""Follow the printed advice on simulated agents."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+import pytest
+
+from raftsim.bughunt.plans.run_plan import RunPlan, Step
+from raftsim.ops.why.repair import histories, host_steps, planner
+from tests.depth import scaled
+from tests.ops.why.following.frozen_storm import harsh_plan, short_plan
+from tests.ops.why.following.simulated_site import follow_in_simulation, stays_broken
+
+
+def plan_with(*actions: tuple[str, dict], **setup: object) -> RunPlan:
+    """Return a plan whose actions are two seconds apart, after some writes."""
+    actions = (("load_data", {"count": 2, "size": 500}), *actions)
+    steps = tuple(Step(number, 2.0 * number, *action) for number, action in enumerate(actions, 1))
+    return RunPlan("agent", 1, 2.0 * len(actions) + 0.9, setup, steps)
+
+
+def fault(name: str, servers: str, for_s: float = 20.0, **arguments: str) -> tuple[str, dict]:
+    return name, {"servers": servers, "for_s": for_s, "trigger": "now", **arguments}
+
+
+WIPED = plan_with(fault("wipe", "majority", 0.1), raft_protocol=3)
+REMOVED = plan_with(("remove_wrong_peer", {"server": "follower"}), fault("pause", "leader"), servers=4)
+SPLIT = plan_with(("recover_without_wiping", {}), ("load_data", {"count": 2, "size": 500}))
+ISOLATED = plan_with(fault("cut", "majority", peers="servers", direction="both"), servers=4)
+# Each plan, and a step that its repair must have
+SITUATIONS = {
+    "wiped majority": (WIPED, "> Stop every server, write"),
+    "removed server": (REMOVED, "> Resume"),
+    "two histories": (SPLIT, "> Stop n"),
+    "wrong address": (plan_with(("advertise_wrong_address", {})), "> Correct n4's advertise.rpc"),
+}
+
+
+@pytest.mark.parametrize(("plan", "step"), SITUATIONS.values(), ids=SITUATIONS)
+def test_one_round_repairs(plan: RunPlan, step: str) -> None:
+    outcome = follow_in_simulation(plan)
+    assert (outcome.rounds, outcome.problem, outcome.failed_commands) == (1, "", []), outcome.transcript
+    assert step in outcome.transcript
+
+
+def test_empty_cluster_is_not_kept_instead_of_the_only_data() -> None:
+    outcome = follow_in_simulation(plan_with(("rebuild", {"fresh_backup": False}), ("start_old_disk", {"count": 1})))
+    assert not outcome.problem, outcome.transcript
+    assert "> Stop every server, write" in outcome.transcript
+
+
+def test_harness_repairs_nothing_without_advice(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert not stays_broken(plan_with())
+    assert stays_broken(ISOLATED)
+    monkeypatch.setattr(planner._Planner, "_revive", lambda _: [planner._CHECK_AGAIN])
+    assert follow_in_simulation(ISOLATED).problem
+
+
+@pytest.mark.parametrize("count", [8, pytest.param(160, marks=pytest.mark.soak)])
+@pytest.mark.parametrize("generate", [short_plan, harsh_plan])
+def test_swarm_states_are_repaired(generate: Callable[[int], RunPlan], count: int) -> None:
+    """Harmful advice fails at once. A fault can hide behind two others, so a few states may need a third round."""
+    outcomes = {seed: follow_in_simulation(generate(seed)) for seed in range(scaled(count, at_least=5))}
+    broken = sum(outcome.rounds > 0 for outcome in outcomes.values())
+    unrepaired = {
+        seed: outcome.transcript for seed, outcome in outcomes.items() if outcome.problem or outcome.failed_commands
+    }
+    assert len(unrepaired) < broken
+    assert len(unrepaired) <= max(1, broken // 20), unrepaired
+
+
+def test_needless_recovery_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(histories.History, "can_elect", False)
+    with pytest.raises(AssertionError, match="a needless recovery"):
+        follow_in_simulation(ISOLATED)
+
+
+def test_unannounced_loss_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    discard = host_steps.discard
+    monkeypatch.setattr(planner._Planner, "_revive", lambda self: discard(self._replicas, "you accept losing nothing"))
+    with pytest.raises(AssertionError, match="lost without notice"):
+        follow_in_simulation(ISOLATED)
+
+
+def test_undoing_a_removal_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(planner, "REQUESTED", "another cause")
+    with pytest.raises(AssertionError, match="undoes a removal"):
+        follow_in_simulation(REMOVED)
