@@ -6,6 +6,7 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
+from functools import partial
 
 from raftsim.base.forking import close_in_children, transport_descriptor
 from raftsim.base.host_addresses import FIRST_ATTEMPT_S
@@ -54,8 +55,9 @@ class Dialer:
             ip, connect_s = attempts.popleft()
             deadline = loop.time() + timeout_s
             try:
-                async with asyncio.timeout(connect_s):
-                    transport, _ = await loop.create_connection(lambda: protocol, ip, port)
+                async with asyncio.timeout(connect_s) as timeout:
+                    factory = partial(_Attempt, protocol, timeout) if len(ips) > 1 else lambda: protocol
+                    transport, _ = await loop.create_connection(factory, ip, port)
                 close_in_children(transport, transport_descriptor)
                 return transport, deadline
             except OSError as error:
@@ -64,3 +66,20 @@ class Dialer:
                 else:
                     errors.append(error)
         raise next((error for error in errors if not isinstance(error, ConnectionRefusedError)), errors[0])
+
+
+class _Attempt(asyncio.Protocol):
+    """Passes a connection to `protocol` only if the attempt can no longer time out.
+
+    A protocol can't be connected twice, and a busy event loop may notice a connection and its timeout together.
+    """
+
+    def __init__(self, protocol: asyncio.Protocol, timeout: asyncio.Timeout) -> None:
+        self._protocol = protocol
+        self._timeout = timeout
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        if not (self._timeout.expired() or transport.is_closing()):
+            self._timeout.reschedule(None)
+            transport.set_protocol(self._protocol)
+            self._protocol.connection_made(transport)
