@@ -314,7 +314,9 @@ def loopback_only() -> tuple[str, ...]:
 
 def run_version_tests(session: nox.Session, version: str) -> None:
     live_tests = ("tests/network/test_live_server.py", "tests/acceptance/test_failover.py")
-    run_unprivileged(session, version, "-m", "not soak and not tlc", "tests/raft", *live_tests, *VIRTUAL_TIME_TESTS)
+    pickling = "tests/ops/plan/test_simulation.py"
+    tests = ("tests/raft", pickling, *live_tests, *VIRTUAL_TIME_TESTS)
+    run_unprivileged(session, version, "-m", "not soak and not tlc", *tests)
 
 
 def run_unprivileged(session: nox.Session, version: str, *arguments: str, depth: str = "ci") -> None:

@@ -16,7 +16,7 @@ import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-COMMAND_TIMEOUT_S = 60.0
+COMMAND_TIMEOUT_S = 180.0  # The README's property test can take over a minute on a busy machine.
 _MARK = "--end-of-command--"
 _END = re.compile(rf"\n?{_MARK} (\d+)\n")
 
