@@ -69,9 +69,11 @@ def _worth(history: History, histories: Sequence[History], replicas: Sequence[Re
     size = len(history.holders) + len(absent)
     is_leftover = not history.can_elect and any(len(other.holders) > size for other in histories)
     is_abandoned = any(other.supersedes(history) for other in histories)
+    # A recovery continues the data of the servers that it left behind.
+    size += sum(len(other.holders) for other in histories if history.supersedes(other))
     log = history.log
     may_have_data = history.has_had_leader, not log.has_no_writes
-    return *may_have_data, not is_leftover, not is_abandoned, size, len(log.members), log.last_index
+    return *may_have_data, not is_leftover, not is_abandoned, size, log.last_index, len(log.members)
 
 
 def can_elect(replicas: Sequence[Replica]) -> bool:

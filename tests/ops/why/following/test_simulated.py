@@ -50,6 +50,12 @@ def test_empty_cluster_is_not_kept_instead_of_the_only_data() -> None:
     assert "> Stop every server, write" in outcome.transcript
 
 
+def test_recovered_cluster_is_kept_instead_of_a_new_one_without_a_quorum() -> None:
+    outcome = follow_in_simulation(harsh_plan(7030))
+    assert not outcome.problem, outcome.transcript
+    assert "you want to keep n2's cluster" in outcome.transcript
+
+
 def test_harness_repairs_nothing_without_advice(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not stays_broken(plan_with())
     assert stays_broken(ISOLATED)
