@@ -130,7 +130,7 @@ def _load(method: str, load: Callable[[Iterable[bytes]], Slices[None]], state: I
             raise
 
     try:
-        yield from require_slices(method, load(read()))
+        yield from require_slices(method, load, read())
     except USER_ERRORS as error:
         if not read_errors:
             if isinstance(error, ValueError):

@@ -13,7 +13,7 @@ from raftsim.replicated.values import codec_of, hints_of, pack, to_plain, unpack
 def pack_rejection(error: Exception) -> bytes:
     """Encode an exception's class names, arguments, and attributes. A value that can't be stored becomes None."""
     names = [kind.__name__ for kind in type(error).__mro__ if issubclass(kind, Exception)]
-    attributes = {name: _storable(value) for name, value in vars(error).items()}
+    attributes = {name: _storable(value) for name, value in getattr(error, "__dict__", {}).items()}
     return pack((names, [_storable(argument) for argument in error.args], attributes))
 
 

@@ -290,7 +290,7 @@ class ComparedMachine:
         return self._reference.take_snapshot(self._name, self._machine)
 
     def restore(self, state: Iterable[bytes]) -> Slices[None]:
-        yield from require_slices("restore", self._machine.restore(state))
+        yield from require_slices("restore", self._machine.restore, state)
         self._index = 0
         self._restored = True
         self._needs_query = True
