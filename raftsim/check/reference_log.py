@@ -2,14 +2,16 @@
 
 `hashes[i]` is the hash of the entire prefix up to index i, so two logs can be compared in a single step. It's the XOR
 of the entries' hashes, so one entry can be replaced without knowing the others. Hashes are only tested for equality.
-They're never displayed, stored, or sorted.
+They don't depend on Python's hash seed, because a plan's simulation can continue in another process.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields, is_dataclass
+from functools import lru_cache
 from typing import Any
+from zlib import crc32
 
 Hard = tuple[int, str | None]  # (term, vote)
 
@@ -52,7 +54,7 @@ class ReferenceLog:
         copy = ReferenceLog(self.terms[: end + 1], self.hashes[: end + 1], configs, end)
         while len(copy.terms) <= end:
             copy.terms.append(copy.terms[-1])
-            copy.hashes.append(hash((copy.hashes[-1], "unknown")))
+            copy.hashes.append(hash((copy.hashes[-1], -1)))
         return copy
 
     def with_members(self, members: Any) -> ReferenceLog:
@@ -105,7 +107,7 @@ def changed(log: ReferenceLog, first_index: int, entries: Sequence[Any]) -> Chan
         term, data = entry.term, entry.data
         index = first_index + offset
         if type(data) is bytes:
-            previous ^= hash((index, term, entry.kind, data))
+            previous ^= hash((index, term, entry.kind, len(data), crc32(data)))
         else:
             previous ^= _config_hash(index, term, data)
             change.configs.append((index, data))
@@ -115,4 +117,13 @@ def changed(log: ReferenceLog, first_index: int, entries: Sequence[Any]) -> Chan
 
 
 def _config_hash(index: int, term: int, config: Any) -> int:
-    return hash((index, term, config))
+    return hash((index, term, _stable_hash(config)))
+
+
+@lru_cache(maxsize=1024)
+def _stable_hash(value: Any) -> int:
+    if value is None or isinstance(value, str):
+        return crc32(ascii(value).encode())
+    if is_dataclass(value):
+        value = tuple(getattr(value, part.name) for part in fields(value) if part.compare)
+    return hash(tuple(map(_stable_hash, value)) if isinstance(value, tuple) else value)

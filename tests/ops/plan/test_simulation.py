@@ -1,10 +1,13 @@
 """Checkpoints give the same results as replaying a plan from its start, but simulate each step only once."""
 
 from collections import Counter
+from concurrent.futures import ProcessPoolExecutor
+from multiprocessing import get_context
 
 import pytest
 
 from raftsim.ops.plan.plan import Plan
+from raftsim.ops.plan.rehearsal import simulate_stage, try_failures
 from raftsim.ops.plan.simulation import Checkpoint, Simulation
 from raftsim.scenario.steps import run_phases
 from tests.depth import scaled
@@ -52,6 +55,19 @@ def test_results_equal_those_of_a_full_replay(name: str, monkeypatch: pytest.Mon
     assert all(len(results) > 1 for results in from_checkpoints)
     disable_saving(monkeypatch)
     assert from_checkpoints == [rehearse(planned, seed) for seed in seeds]
+
+
+@pytest.mark.integration
+def test_checkpoints_continue_in_a_process_with_another_hash_seed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PYTHONHASHSEED", "random")
+    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
+        for name, case in CASES.items():
+            planned = plan(*case)
+            stage = simulate_stage(Checkpoint(planned.scenario(planned.steps), 0))
+            while stage.end is not None:
+                elsewhere = pool.submit(simulate_stage, stage.end).result()
+                stage = simulate_stage(stage.end)
+                assert try_failures(elsewhere) == try_failures(stage), name
 
 
 @pytest.mark.parametrize("name", CASES)
