@@ -91,10 +91,12 @@ class _Planner:
 
     def _belongs(self, replica: Replica) -> bool:
         """Return whether the server should be running in this cluster."""
-        log = self._kept.log
-        if self._kept.member(replica):
+        kept = self._kept
+        if kept.member(replica):
             return True
-        if log.removals.get(replica.id) == REQUESTED:
+        # A recovery forgets the removals, but the servers that it left behind don't.
+        lineage = (kept, *filter(kept.supersedes, self._other_histories))
+        if any(history.log.removals.get(replica.id) == REQUESTED for history in lineage):
             return False
         return replica.is_given or bool(replica.status) or bool(replica.process and replica.process.running)
 
@@ -214,7 +216,8 @@ class _Planner:
 
     def _discard_unusable_data(self) -> Iterator[Step]:
         for history in self._other_histories:
-            yield from self._discard(history, [holder for holder in history.holders if holder in self._wanted])
+            # Even a removed server would keep serving that history's data.
+            yield from self._discard(history, [one for one in history.holders if one in self._wanted or one.status])
         for replica in self._wanted:
             if replica.is_corrupt:
                 yield from host_steps.discard([replica], f"you don't need {replica.name}'s corrupt copy of the data")

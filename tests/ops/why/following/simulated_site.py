@@ -67,14 +67,15 @@ class SimulatedSite:
         self._problem = "not checked yet"
 
     def _inventory(self) -> list[str]:
-        """A retired server counts until it's shut down."""
-        return sorted({*self._deployment.members, *self._deployment.running})
+        """A retired or removed server counts until it's shut down."""
+        return sorted({*self._deployment.members} - self._removed | {*self._deployment.running})
 
     def why(self) -> Document:
-        diagnosis = simulated_cli.diagnose([self._world.url(name) for name in self._inventory()])
+        inventory = self._inventory()
+        diagnosis = simulated_cli.diagnose([self._world.url(name) for name in inventory])
         self.transcript.append(format_diagnosis(diagnosis))
         self._printed = [line.strip() for line in self.transcript[-1].splitlines()]
-        self._started, self._removed = set(), self._removed_on_request()
+        self._started, self._removed = set(), self._removed.difference(inventory) | self._removed_on_request()
         return diagnosis_json(diagnosis, "", "")
 
     # Reading a step
@@ -289,7 +290,7 @@ class SimulatedSite:
             return f"the member {missing[0]} isn't running"
         excused = {*config.members(), *(removal.id for removal in config.removed if removal.cause == REQUESTED)}
         for name in self._deployment.members:
-            if self._deployment.id_of(name) not in excused:
+            if self._deployment.id_of(name) not in excused and name not in self._removed:
                 return f"{name} isn't a member"
         if error := self._try(f"raftsim var put -address={world.url(leader)} -force -out=none probe at={world.now}"):
             return error

@@ -56,6 +56,13 @@ def test_recovered_cluster_is_kept_instead_of_a_new_one_without_a_quorum() -> No
     assert "you want to keep n2's cluster" in outcome.transcript
 
 
+def test_removal_from_before_a_recovery_is_respected() -> None:
+    outcome = follow_in_simulation(short_plan(40134))
+    assert not outcome.problem, outcome.transcript
+    assert "> Add n3" in outcome.transcript
+    assert "> Add n2" not in outcome.transcript
+
+
 def test_harness_repairs_nothing_without_advice(monkeypatch: pytest.MonkeyPatch) -> None:
     assert not stays_broken(plan_with())
     assert stays_broken(ISOLATED)
