@@ -34,6 +34,8 @@ from raftsim.server.storage.errors import StorageError, as_storage_error
 
 _LOCK_FILE: Final = "recovery.lock"
 
+_REREADS: Final = 10
+
 
 class Operator(Protocol):
     """The user of a recovery. A `confirm` method raises an exception to decline."""
@@ -266,6 +268,11 @@ class Recovery:
     def _inspect(self) -> tuple[RecoveryPlan, Disks]:
         require_cluster(self._cluster)
         disks = read_disks(self._nodes.values())
+        for _ in range(_REREADS):  # A running server can replace its files while they're being read.
+            if self._up().isdisjoint(disks.errors):
+                break
+            time.sleep(POLL_S)
+            disks = read_disks(self._nodes.values())
         if disks.errors and not disks.logs:
             raise ClusterError(f"no server has a readable log: {'; '.join(map(str, disks.errors.values()))}")
         return plan_recovery(disks.logs, self._ids), disks

@@ -4,7 +4,7 @@ import json
 import shutil
 import socket
 from dataclasses import replace
-from itertools import count
+from itertools import count, cycle
 from unittest.mock import Mock
 
 import pytest
@@ -19,9 +19,10 @@ from raftsim.local_cluster.recovery import Recovery
 from raftsim.local_cluster.recovery_journal import is_unfinished
 from raftsim.local_cluster.recovery_steps import MEMBERS, Action, Step, peers_path, perform, sole_peer
 from raftsim.local_cluster.state_dir import cluster_dir
-from raftsim.local_cluster.stored_logs import read_disks, read_stored_log
+from raftsim.local_cluster.stored_logs import Disks, read_disks, read_stored_log
 from raftsim.server.storage import quorum_recovery
 from raftsim.server.storage.directory_lock import Lock
+from raftsim.server.storage.errors import StorageError
 from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.inspection import inspect
 from tests.agent.processes import wait_until
@@ -352,3 +353,16 @@ def test_promotion_that_autopilot_has_already_made(start):
     cluster = start(nodes=2)
     perform(cluster, Step(Action.PROMOTE, "n2"))
     assert recover(cluster).steps == [(Action.HEAL, "")]
+
+
+@pytest.mark.integration
+def test_log_of_a_running_server_is_read_again_after_an_error(start, monkeypatch):
+    cluster = lose_two(start())
+    is_changing = cycle([True, False])
+
+    def read(nodes):
+        return Disks([], {"n1": StorageError("changed")}) if next(is_changing) else read_disks(nodes)
+
+    monkeypatch.setattr("raftsim.local_cluster.recovery.read_disks", read)
+    plan, _ = Recovery(cluster, Operator())._inspect()
+    assert plan.survivor.name == "n1"
