@@ -172,7 +172,7 @@ def test_group_run_skips_unsupported_scenarios(programs, capsys, monkeypatch, tm
         played.append(scenario.name)
         return Report(scenario.name, scenario.file, seed)
 
-    monkeypatch.setattr("raftsim.cli.commands.run.run_scenario", play)
+    monkeypatch.setattr("raftsim.cli.scenario_runs.run_scenario", play)
     flags = ["-live", f"-on={programs / 'etcd'}"]
     assert main(["run", "outages", *flags, f"-junit={tmp_path / 'x.xml'}"]) == 0
     assert "SKIP  outages/omni-quorum-loss: the scenario sets check_quorum" in capsys.readouterr().out
