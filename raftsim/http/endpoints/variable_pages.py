@@ -68,8 +68,6 @@ def _page(
     namespace, _, path = params.next_token.partition(".")
     remaining = params.per_page if params.per_page > 0 else sys.maxsize
     fragments = []
-    if not (options.access.management or options.access.accessor):
-        options.filter.limit_to_anonymous_budget()
     yield from options.filter.validate()
     for part in _parts(variables, (namespace, path)):
         encoded = part.result(options.cache_key)

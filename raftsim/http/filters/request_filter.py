@@ -6,7 +6,6 @@ from collections.abc import Generator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import compress
-from math import inf
 from typing import Final, TypeVar
 
 from raftsim.http.errors import ErrorAfterAuthorization
@@ -17,9 +16,6 @@ T = TypeVar("T")
 R = TypeVar("R", bound=Record)
 
 _BATCH_RECORDS: Final = 128  # A batch is encoded within one time slice.
-# The CPU time for the patterns of a request without a token. It grows with the list, so ordinary filters keep working.
-MAX_ANONYMOUS_CPU_S: Final = 0.25
-MAX_ANONYMOUS_RECORD_CPU_S: Final = 0.0002
 
 
 @dataclass(slots=True)
@@ -28,14 +24,11 @@ class Batch:
 
     A live server sets `results`, for at least the first record, before it resumes the generator that yielded the batch.
     A simulated server ignores the batch, and the generator then tests the records itself.
-
-    `budget_s` is the CPU time that the request has left. A live server subtracts what the batch used.
     """
 
     expression: str
     fields: Fields
     records: Sequence[Record]
-    budget_s: float
     results: list[bool] | None = None
 
 
@@ -52,19 +45,14 @@ class RequestFilter:
         self.text = text
         self._fields = fields
         self._has_patterns = False
-        self._budget_s = inf
         if text:
             try:
                 parse_filter(text, fields, self._note_pattern)
             except ValueError as error:
                 raise invalid_filter(str(error)) from None
 
-    def limit_to_anonymous_budget(self) -> None:
-        """Limit the total CPU time, because anyone who can reach the server could have sent this request."""
-        self._budget_s = MAX_ANONYMOUS_CPU_S
-
     def validate(self) -> FilterSlices[None]:
-        """Raise HttpError if a regular expression is invalid."""
+        """Raise HttpError if a regular expression is invalid. A live server leaves slow ones to `select`."""
         if self._has_patterns:
             yield from self._test([])
 
@@ -79,10 +67,9 @@ class RequestFilter:
 
     def _test(self, records: Sequence[Record]) -> FilterSlices[list[bool]]:
         if self._has_patterns:
-            batch = Batch(self.text, self._fields, records, self._budget_s)
+            batch = Batch(self.text, self._fields, records)
             yield batch
             if batch.results is not None:
-                self._budget_s = batch.budget_s + len(batch.results) * MAX_ANONYMOUS_RECORD_CPU_S
                 return batch.results
         results = []
         try:

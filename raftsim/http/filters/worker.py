@@ -1,7 +1,7 @@
 """Test records against filters in a child process of a server.
 
-Each line of standard input is a JSON array of an expression, its fields, records, and the request's remaining CPU time.
-Each line of standard output has the results for the first records or an error message, and the CPU time that was used.
+Each line of standard input is a JSON array of an expression, its fields, and records. Each line of standard output is
+either an array of results for the first records, or an error message.
 """
 
 from __future__ import annotations
@@ -12,22 +12,21 @@ import signal
 import sys
 import time
 from contextlib import suppress
-from functools import lru_cache
 from pathlib import Path
 from typing import Final
 
-from raftsim.http.filters.expressions import Fields, Record, parse_filter
+from raftsim.http.filters.expressions import Fields, Predicate, Record, parse_filter
 
 if sys.platform != "win32":
     import resource
 
 MAX_CPU_S: Final = 60.0  # for one record
+# For a batch without records. Even a client that may not list anything can cause one.
+MAX_VALIDATION_CPU_S: Final = 0.25
 MAX_MEMORY_BYTES: Final = 1 << 30
 _TURN_S: Final = 0.05  # After this much CPU time, the remaining records wait behind other requests.
 _CHECK_INTERVAL_S: Final = 0.1
 _NICENESS: Final = 5
-_CACHED_FILTERS: Final = 8  # Requests take turns, and shouldn't spend their budgets on compiling a filter again.
-_OVER_BUDGET: Final = "the filter is too slow for a request without a token: send a token, or simplify the filter"
 
 
 def main(server_pid: int, max_cpu_s: float) -> None:
@@ -41,11 +40,8 @@ def main(server_pid: int, max_cpu_s: float) -> None:
         signal.signal(signal.SIGPROF, worker.check_limits)  # `re` runs signal handlers during a search.
         signal.setitimer(signal.ITIMER_PROF, _CHECK_INTERVAL_S, _CHECK_INTERVAL_S)
     for line in sys.stdin:
-        expression, (texts, numbers, booleans, prefix), records, budget_s = json.loads(line)
-        fields = Fields(tuple(texts), tuple(numbers), tuple(booleans), prefix)
-        started_s = time.process_time()
-        response = worker.respond(expression, fields, records, budget_s)
-        sys.stdout.write(json.dumps([response, time.process_time() - started_s]) + "\n")
+        expression, fields, records = json.loads(line)
+        sys.stdout.write(json.dumps(worker.respond(expression, Fields(*fields), records)) + "\n")
         sys.stdout.flush()
 
 
@@ -63,19 +59,18 @@ class _Worker:
         self._server_pid = server_pid
         self._max_cpu_s = max_cpu_s
         self._deadline_s: float | None = None
-        self._parse = lru_cache(_CACHED_FILTERS)(parse_filter)
+        self._source: tuple[str, Fields] | None = None  # what `_matches` was compiled from
+        self._matches: Predicate = bool
 
-    def respond(self, expression: str, fields: Fields, records: list[Record], budget_s: float) -> list[bool] | str:
-        if budget_s <= 0:
-            return _OVER_BUDGET
-        self._deadline_s = time.process_time() + min(self._max_cpu_s, budget_s)
+    def respond(self, expression: str, fields: Fields, records: list[Record]) -> list[bool] | str:
+        self._deadline_s = time.process_time() + (self._max_cpu_s if records else MAX_VALIDATION_CPU_S)
         try:
             return self._test(expression, fields, records)
         except ValueError as error:
             return str(error)
         except TimeoutError:
-            if budget_s < self._max_cpu_s:
-                return _OVER_BUDGET
+            if not records:
+                return []  # The filter may be valid. It's compiled again if there's a record to test.
             return f"the filter needs more than {self._max_cpu_s:g} s of CPU time for one record"
         except MemoryError:
             return f"the filter needs more than {MAX_MEMORY_BYTES >> 20} MiB of memory"
@@ -94,11 +89,13 @@ class _Worker:
             raise MemoryError
 
     def _test(self, expression: str, fields: Fields, records: list[Record]) -> list[bool]:
-        matches = self._parse(expression, fields)
+        if self._source != (expression, fields):
+            self._matches = parse_filter(expression, fields)
+            self._source = (expression, fields)
         turn_end_s = time.process_time() + _TURN_S
         results = []
         for record in records:
-            results.append(matches(record))
+            results.append(self._matches(record))
             if time.process_time() > turn_end_s:
                 break
         return results

@@ -109,12 +109,11 @@ async def _exchange(worker: Process, batch: Batch) -> list[bool]:
     assert worker.stdout is not None
     names = [name for name in batch.fields.names if name in batch.expression]
     records = [{name: record[name] for name in names} for record in batch.records]
-    worker.stdin.write(json.dumps([batch.expression, batch.fields, records, batch.budget_s]).encode() + b"\n")
+    worker.stdin.write(json.dumps([batch.expression, batch.fields, records]).encode() + b"\n")
     line = await worker.stdout.readline()
     if not line.endswith(b"\n"):
         raise HttpError(500, f"the filter's process exited with code {await worker.wait()}")
-    response, cpu_s = cast("tuple[list[bool] | str, float]", json.loads(line))
-    batch.budget_s -= cpu_s
+    response: list[bool] | str = json.loads(line)
     if isinstance(response, str):
         raise invalid_filter(response)
     return response

@@ -154,30 +154,32 @@ async def list_variables(pool, access, pattern, paths):
     return b"".join(await pool.run(variable_page(variables, options, read_params(parse_query("")), {}).body))
 
 
-def listing_access(accessor=""):
-    rules = read_rules('namespace "default" { variables { path "*" { capabilities = ["list"] } } }')
-    return Access(accessor=accessor, policies={"list": rules})
+def anonymous_access(path):
+    rules = read_rules(f'namespace "default" {{ variables {{ path "{path}" {{ capabilities = ["list"] }} }} }}')
+    return Access(policies={"anonymous": rules})
+
+
+def slow_to_compile(classes):
+    return "(?i)" + "".join(f"[{chr(0x100 + number)}-\uffee]?" for number in range(classes))
+
+
+async def test_slow_pattern_is_not_compiled_unless_the_client_may_list_a_variable(pool):
+    pattern = slow_to_compile(300) + "(?=a)"  # Only a complete compilation finds that RE2 can't run this.
+    assert await list_variables(pool, anonymous_access("public"), pattern, ["secret"]) == b"[]"
+
+
+async def test_invalid_pattern_is_rejected_even_if_the_list_is_empty(pool):
+    with pytest.raises(HttpError, match=r"400 .* invalid regular expression"):
+        await list_variables(pool, anonymous_access("public"), "(", [])
 
 
 @pytest.mark.parametrize(
-    ("pattern", "paths"),
-    [
-        ("(?i)" + "".join(f"[{chr(0x100 + number)}-\uffee]" for number in range(380)), []),
-        (ENDLESS, [LONG]),
-        (ENDLESS, ["a" * 16] * 2000),
-    ],
-    ids=["slow to compile", "one slow record", "slow in total"],
+    ("pattern", "count"), [(slow_to_compile(40) + "b", 1), (ENDLESS, 200)], ids=["compile", "match"]
 )
-async def test_slow_filter_is_rejected_without_a_token(pool, pattern, paths):
-    with pytest.raises(HttpError, match=r"400 .* without a token"):
-        await list_variables(pool, listing_access(), pattern, paths)
+async def test_slow_filter_works_on_what_the_anonymous_policy_allows(pool, pattern, count):
+    assert await list_variables(pool, anonymous_access("*"), pattern, ["a" * 16] * count) == b"[]"
 
 
-async def test_ordinary_filter_works_without_a_token(pool):
-    assert await list_variables(pool, listing_access(), "b$", [LONG] * 5000) == b"[]"
-
-
-@pytest.mark.parametrize("access", [EVERYTHING, listing_access("accessor")], ids=["no ACLs", "token"])
-async def test_other_requests_have_no_budget(pool, access, monkeypatch):
-    monkeypatch.setattr("raftsim.http.filters.request_filter.MAX_ANONYMOUS_CPU_S", 0)
-    assert await list_variables(pool, access, "b$", [LONG]) == b"[]"
+async def test_slow_invalid_pattern_is_rejected_once_there_is_a_variable(pool):
+    with pytest.raises(HttpError, match=r"400 .* RE2 can't run it"):
+        await list_variables(pool, EVERYTHING, slow_to_compile(40) + "(?=a)", ["a"])
