@@ -1,9 +1,11 @@
 """A step takes the same work, however many steps came before it."""
 
 from cProfile import Profile
+from unittest.mock import Mock
 
 import pytest
 
+from raftsim.faults.kinds.links import ChangeLinks
 from raftsim.scenario import Cluster
 
 CLIENTS = {"clients": [{"name": "app", "rate": "500/s"}]}
@@ -34,3 +36,12 @@ def test_late_steps_make_no_more_calls_than_early_ones(name):
     early = count_calls(10, 40)
     run_rounds(40, 200)
     assert count_calls(200, 230) < 1.2 * early
+
+
+def test_fault_is_not_compared_with_faults_that_were_overridden(monkeypatch):
+    comparisons = Mock(wraps=ChangeLinks.overrides)
+    monkeypatch.setattr(ChangeLinks, "overrides", comparisons)
+    cluster = Cluster.simulated(1)
+    for number in range(1, 31):
+        cluster.link({"from": "n1", "to": "n2", "loss": f"{number}%"})
+    assert comparisons.call_count == 30

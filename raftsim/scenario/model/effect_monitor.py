@@ -39,6 +39,44 @@ class Watch:
         return int(self.effect.count()) if self.final_count is None else self.final_count
 
 
+class _Owners:
+    """Tracks which fault is responsible for the current value of each setting."""
+
+    def __init__(self, target: Target, watches: Iterable[Watch]) -> None:
+        self._target = target
+        self._owners: dict[_Setting, Watch] = {}
+        self._cuts: list[Watch] = []
+        for watch in watches:
+            self.add(watch)
+
+    def add(self, watch: Watch) -> None:
+        if isinstance(watch.fault, Cut):
+            self._cuts.append(watch)
+        for setting, value in watch.settings.items():
+            subject, name = setting
+            if setting in self._owners:
+                current = self._owners[setting].settings[setting]
+            elif isinstance(watch.fault, LinkFault):
+                current = getattr(self._target.faults.baseline_link(*subject), name)
+            else:
+                current = None
+            if watch.fault is not None and watch.fault.overrides(current, value):
+                self._owners[setting] = watch
+
+    def settings_by_owner(self) -> dict[Watch, list[_Setting]]:
+        """Return each fault's settings, except those of links that are cut."""
+        cut = _cut_links(self._cuts, self._target.names)
+        owned: dict[Watch, list[_Setting]] = {}
+        for (subject, name), owner in self._owners.items():
+            if subject not in cut:
+                owned.setdefault(owner, []).append((subject, name))
+        return owned
+
+
+def _cut_links(watches: Iterable[Watch], names: Sequence[str]) -> set[Link]:
+    return {link for watch in watches if isinstance(watch.fault, Cut) for link in watch.fault.links(names)}
+
+
 class EffectMonitor:
     """Injects faults, and calls `report` for each one when it ends.
 
@@ -52,6 +90,7 @@ class EffectMonitor:
         self._target = target
         self._report = report
         self._faults_expire = faults_expire
+        self._owners: _Owners | None = None  # None if they have to be worked out from `watches` again
 
     def of(self, kind: type[AnyFault], location: str = "") -> list[Watch]:
         """Return the watches for a class of faults, on one server or everywhere."""
@@ -67,14 +106,21 @@ class EffectMonitor:
     def inject(self, fault: AnyFault, text: str) -> ActiveFault:
         """Inject a fault and monitor it. See `FaultTable.inject`."""
         watch = Watch(text, _CERTAIN, fault, self._settings(fault))
-        before = self._owned_settings(self.watches)
-        after = self._owned_settings([*self.watches, watch])
+        owners = self._owners or _Owners(self._target, self.watches)
+        before = owners.settings_by_owner()
+        owners.add(watch)
+        after = owners.settings_by_owner()
         for overridden in before.keys() - after.keys():
             final_count = overridden.effect.count()
             overridden.effect = replace(overridden.effect, count=partial(int, final_count))
         if isinstance(fault, LinkFault):
             watch.effect = self._link_effect(fault, after.get(watch, ()))
-        row = self._target.fault_table.inject(fault)
+        self._owners = owners
+        try:
+            row = self._target.fault_table.inject(fault)
+        except BaseException:
+            self._owners = None
+            raise
         changes_nothing = bool(watch.settings) and watch not in after
         watch.effect = _NO_CHANGE if changes_nothing else row.effect or watch.effect
         self.watches.append(watch)
@@ -87,6 +133,7 @@ class EffectMonitor:
         for watch in list(watches):
             if watch in self.watches:
                 self.watches.remove(watch)
+                self._owners = None
                 watch.final_count = watch.count()
                 self._report(watch.text, watch.final_count, watch.effect.no_effect_reason)
 
@@ -100,7 +147,7 @@ class EffectMonitor:
         if isinstance(cut, Isolate):
             earlier = [watch for watch in earlier if not isinstance(watch.fault, Isolate) or watch.fault == cut]
         links = cut.links(self._target.names)
-        return bool(links) and self._cut_links(earlier).issuperset(links)
+        return bool(links) and _cut_links(earlier, self._target.names).issuperset(links)
 
     def _settings(self, fault: AnyFault) -> dict[_Setting, object]:
         if self._faults_expire and not isinstance(fault, LinkFault):
@@ -110,30 +157,6 @@ class EffectMonitor:
         )
         settings = fault.settings(self._target.now())
         return {(subject, name): settings[name] for subject, name in product(subjects, settings)}
-
-    def _owned_settings(self, watches: Sequence[Watch]) -> dict[Watch, list[_Setting]]:
-        """Return the faults that are responsible for the current value of any setting, with those settings."""
-        cut = self._cut_links(watches)
-        owners: dict[_Setting, Watch] = {}
-        for watch in watches:
-            for setting, value in watch.settings.items():
-                subject, name = setting
-                if setting in owners:
-                    current = owners[setting].settings[setting]
-                elif isinstance(watch.fault, LinkFault):
-                    current = getattr(self._target.faults.baseline_link(*subject), name)
-                else:
-                    current = None
-                if subject not in cut and watch.fault is not None and watch.fault.overrides(current, value):
-                    owners[setting] = watch
-        owned: dict[Watch, list[_Setting]] = {}
-        for setting, owner in owners.items():
-            owned.setdefault(owner, []).append(setting)
-        return owned
-
-    def _cut_links(self, watches: Iterable[Watch]) -> set[Link]:
-        cuts = [watch.fault for watch in watches if isinstance(watch.fault, Cut)]
-        return {link for cut in cuts for link in cut.links(self._target.names)}
 
     def _link_effect(self, fault: LinkFault[Any], owned: Sequence[_Setting]) -> Effect:
         links = fault.links(self._target.names)
