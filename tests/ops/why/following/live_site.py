@@ -9,6 +9,7 @@ import json
 import os
 import re
 import shlex
+from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 from random import Random
@@ -44,7 +45,9 @@ def break_local_cluster(plan: RunPlan, site: LiveSite) -> bool:
         site.apply(
             step, plan.random_for(step), ends=step.at_s + step.arguments.get("for_s", plan.storm_s) < plan.storm_s
         )
-    return bool(site.settle(_SELF_HEALING_S))
+    is_broken = bool(site.settle(_SELF_HEALING_S))
+    site.forget_wiped_writes()
+    return is_broken
 
 
 class LiveSite:
@@ -56,6 +59,7 @@ class LiveSite:
         self._directory = home / "clusters" / "default"
         self._writes: dict[str, int] = {}  # the index of each acknowledged write, by path
         self._removed: set[str] = set()
+        self._has_wiped = False
 
     @property
     def cluster(self) -> LocalCluster:
@@ -75,6 +79,7 @@ class LiveSite:
         assert not self.settle()
 
     def node(self, verb: str, *names: str) -> None:
+        self._has_wiped |= verb == "wipe" and bool(names)
         for name in names:
             self.raftsim(f"cluster node {verb} {name}")
 
@@ -113,6 +118,21 @@ class LiveSite:
             self.node("restart", *lost)
         elif step.action == "recover_without_wiping":
             self.recover_alone(rng.choice(list(self.cluster.nodes)))
+
+    def forget_wiped_writes(self) -> None:
+        """Stop requiring the writes that the faults have erased from every disk, because no advice can save them."""
+        stored = self._stored_writes(self.cluster.nodes)
+        assert self._has_wiped or stored == self._writes, "an acknowledged write isn't on any disk"
+        self._writes = stored
+
+    def _stored_writes(self, names: Iterable[str]) -> dict[str, int]:
+        disks = read_disks(self.cluster.nodes[name] for name in names)
+        assert not disks.errors
+        states = [
+            self.raftsim(f"operator raft state {self.cluster.nodes[log.name].plan.data_dir}") for log in disks.logs
+        ]
+        assert not [state.err for state in states if state.code]
+        return {path: index for path, index in self._writes.items() if any(f'"{path}"' in one.out for one in states)}
 
     def _select(self, step: Step, rng: Random) -> list[str]:
         group = step.arguments.get("servers") or step.arguments["server"]
@@ -168,9 +188,7 @@ class LiveSite:
             self._removed.clear()
         elif match := re.search(r"keep (\w+)'s cluster", condition):
             assert logs[command.rsplit(maxsplit=1)[-1]].history != logs[match[1]].history, "the history isn't separate"
-            stored = self.raftsim(f"operator raft state {self.cluster.nodes[match[1]].plan.data_dir}")
-            assert stored.code == 0, stored.err
-            self._writes = {path: index for path, index in self._writes.items() if f'"{path}"' in stored.out}
+            self._writes = self._stored_writes([match[1]])
             self._removed.clear()
 
     def _give_up_after(self, last_index: int) -> None:

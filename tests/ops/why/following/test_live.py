@@ -53,6 +53,20 @@ def test_swarm_state_is_repaired(site: LiveSite, seed: int) -> None:
     assert outcome.rounds or not is_broken
 
 
+def test_harness_requires_a_write_until_the_last_copy_is_wiped(site: LiveSite) -> None:
+    site.start()
+    site.node("wipe", "n1", "n2")
+    site.node("kill", "n3")
+    site.forget_wiped_writes()
+    site.node("wipe", "n3")
+    site.node("restart", "n1", "n2", "n3")
+    assert not site.settle()
+    with pytest.raises(AssertionError, match="lost without notice"):
+        site.check_writes()
+    site.forget_wiped_writes()
+    site.check_writes()
+
+
 def test_wiped_majority_is_recovered_in_one_step(site: LiveSite) -> None:
     site.start()
     site.node("kill", "n2", "n3")
