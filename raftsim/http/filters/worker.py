@@ -37,12 +37,24 @@ def main(server_pid: int, max_cpu_s: float) -> None:
         os.nice(_NICENESS)
         with suppress(ValueError, OSError):  # The limit may already be lower.
             resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
+        signal.signal(signal.SIGVTALRM, signal.SIG_DFL)
         signal.signal(signal.SIGPROF, worker.check_limits)  # `re` runs signal handlers during a search.
         signal.setitimer(signal.ITIMER_PROF, _CHECK_INTERVAL_S, _CHECK_INTERVAL_S)
     for line in sys.stdin:
         expression, fields, records = json.loads(line)
         sys.stdout.write(json.dumps(worker.respond(expression, Fields(*fields), records)) + "\n")
         sys.stdout.flush()
+
+
+def ran_out_of_time(exit_code: int) -> bool:
+    """Return whether a worker exited because it reached a limit on CPU time."""
+    return sys.platform != "win32" and exit_code == -signal.SIGVTALRM
+
+
+def _exit_after(cpu_s: float) -> None:
+    """Have the kernel end this process, because a signal handler can't interrupt RE2. Pass 0 to cancel."""
+    if sys.platform != "win32":
+        signal.setitimer(signal.ITIMER_VIRTUAL, cpu_s)
 
 
 def _close_inherited_files() -> None:
@@ -58,32 +70,28 @@ class _Worker:
     def __init__(self, server_pid: int, max_cpu_s: float) -> None:
         self._server_pid = server_pid
         self._max_cpu_s = max_cpu_s
-        self._deadline_s: float | None = None
+        self._is_busy = False
         self._source: tuple[str, Fields] | None = None  # what `_matches` was compiled from
         self._matches: Predicate = bool
 
     def respond(self, expression: str, fields: Fields, records: list[Record]) -> list[bool] | str:
-        self._deadline_s = time.process_time() + (self._max_cpu_s if records else MAX_VALIDATION_CPU_S)
+        self._is_busy = True
+        _exit_after(self._max_cpu_s if records else MAX_VALIDATION_CPU_S)
         try:
             return self._test(expression, fields, records)
         except ValueError as error:
             return str(error)
-        except TimeoutError:
-            if not records:
-                return []  # The filter may be valid. It's compiled again if there's a record to test.
-            return f"the filter needs more than {self._max_cpu_s:g} s of CPU time for one record"
         except MemoryError:
             return f"the filter needs more than {MAX_MEMORY_BYTES >> 20} MiB of memory"
         finally:
-            self._deadline_s = None
+            _exit_after(0)
+            self._is_busy = False
 
     def check_limits(self, *_: object) -> None:
         if os.getppid() != self._server_pid:
             sys.exit()
-        if self._deadline_s is None:
+        if not self._is_busy:
             return
-        if time.process_time() > self._deadline_s:
-            raise TimeoutError
         # macOS doesn't enforce RLIMIT_AS.
         if sys.platform == "darwin" and resource.getrusage(resource.RUSAGE_SELF).ru_maxrss > MAX_MEMORY_BYTES:
             raise MemoryError

@@ -13,7 +13,7 @@ from typing import Final, TypeVar, cast
 
 from raftsim.http.errors import HttpError
 from raftsim.http.filters.request_filter import Batch, FilterSlices, invalid_filter
-from raftsim.http.filters.worker import MAX_CPU_S
+from raftsim.http.filters.worker import MAX_CPU_S, ran_out_of_time
 from raftsim.machine.base import Slices
 from raftsim.network.time_slices import TimeSlices
 
@@ -112,7 +112,11 @@ async def _exchange(worker: Process, batch: Batch) -> list[bool]:
     worker.stdin.write(json.dumps([batch.expression, batch.fields, records]).encode() + b"\n")
     line = await worker.stdout.readline()
     if not line.endswith(b"\n"):
-        raise HttpError(500, f"the filter's process exited with code {await worker.wait()}")
+        if not ran_out_of_time(exit_code := await worker.wait()):
+            raise HttpError(500, f"the filter's process exited with code {exit_code}")
+        if records:
+            raise invalid_filter(f"the filter needs more than {MAX_CPU_S:g} s of CPU time for one record")
+        return []  # The filter may be valid. It's compiled again if there's a record to test.
     response: list[bool] | str = json.loads(line)
     if isinstance(response, str):
         raise invalid_filter(response)

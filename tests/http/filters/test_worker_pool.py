@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import signal
 import socket
 import sys
 
@@ -163,9 +164,11 @@ def slow_to_compile(classes):
     return "(?i)" + "".join(f"[{chr(0x100 + number)}-\uffee]?" for number in range(classes))
 
 
-async def test_slow_pattern_is_not_compiled_unless_the_client_may_list_a_variable(pool):
-    pattern = slow_to_compile(300) + "(?=a)"  # Only a complete compilation finds that RE2 can't run this.
+@pytest.mark.parametrize("pattern", [slow_to_compile(300), "a{0,1000}" * 50], ids=["re", "RE2"])
+async def test_slow_compilation_is_stopped_unless_the_client_may_list_a_variable(pool, started, pattern):
     assert await list_variables(pool, anonymous_access("public"), pattern, ["secret"]) == b"[]"
+    assert started.get_nowait().returncode == -signal.SIGVTALRM
+    assert await select(pool, "a", "a", "b") == ["a"]
 
 
 async def test_invalid_pattern_is_rejected_even_if_the_list_is_empty(pool):
