@@ -105,8 +105,15 @@ class EffectMonitor:
 
     def inject(self, fault: AnyFault, text: str) -> ActiveFault:
         """Inject a fault and monitor it. See `FaultTable.inject`."""
+        try:
+            return self._inject(fault, text)
+        except BaseException:
+            self._owners = None  # They may include this fault.
+            raise
+
+    def _inject(self, fault: AnyFault, text: str) -> ActiveFault:
         watch = Watch(text, _CERTAIN, fault, self._settings(fault))
-        owners = self._owners or _Owners(self._target, self.watches)
+        owners = self._owners = self._owners or _Owners(self._target, self.watches)
         before = owners.settings_by_owner()
         owners.add(watch)
         after = owners.settings_by_owner()
@@ -115,12 +122,7 @@ class EffectMonitor:
             overridden.effect = replace(overridden.effect, count=partial(int, final_count))
         if isinstance(fault, LinkFault):
             watch.effect = self._link_effect(fault, after.get(watch, ()))
-        self._owners = owners
-        try:
-            row = self._target.fault_table.inject(fault)
-        except BaseException:
-            self._owners = None
-            raise
+        row = self._target.fault_table.inject(fault)
         changes_nothing = bool(watch.settings) and watch not in after
         watch.effect = _NO_CHANGE if changes_nothing else row.effect or watch.effect
         self.watches.append(watch)
