@@ -45,9 +45,7 @@ def break_local_cluster(plan: RunPlan, site: LiveSite) -> bool:
         site.apply(
             step, plan.random_for(step), ends=step.at_s + step.arguments.get("for_s", plan.storm_s) < plan.storm_s
         )
-    is_broken = bool(site.settle(_SELF_HEALING_S))
-    site.forget_wiped_writes()
-    return is_broken
+    return bool(site.settle(_SELF_HEALING_S))
 
 
 class LiveSite:
@@ -59,7 +57,6 @@ class LiveSite:
         self._directory = home / "clusters" / "default"
         self._writes: dict[str, int] = {}  # the index of each acknowledged write, by path
         self._removed: set[str] = set()
-        self._has_wiped = False
 
     @property
     def cluster(self) -> LocalCluster:
@@ -79,9 +76,12 @@ class LiveSite:
         assert not self.settle()
 
     def node(self, verb: str, *names: str) -> None:
-        self._has_wiped |= verb == "wipe" and bool(names)
         for name in names:
+            erased = self._stored_writes([name]) if verb == "wipe" else {}
             self.raftsim(f"cluster node {verb} {name}")
+            if erased:  # No advice can save a write whose last copy was on this disk.
+                for path in erased.keys() - self._stored_writes(self.cluster.nodes).keys():
+                    del self._writes[path]
 
     def remove(self, name: str) -> None:
         ended = self._on_leader("operator raft remove-peer", f"-peer-id={self.cluster.nodes[name].plan.id}")
@@ -118,12 +118,6 @@ class LiveSite:
             self.node("restart", *lost)
         elif step.action == "recover_without_wiping":
             self.recover_alone(rng.choice(list(self.cluster.nodes)))
-
-    def forget_wiped_writes(self) -> None:
-        """Stop requiring the writes that the faults have erased from every disk, because no advice can save them."""
-        stored = self._stored_writes(self.cluster.nodes)
-        assert self._has_wiped or stored == self._writes, "an acknowledged write isn't on any disk"
-        self._writes = stored
 
     def _stored_writes(self, names: Iterable[str]) -> dict[str, int]:
         disks = read_disks(self.cluster.nodes[name] for name in names)

@@ -6,6 +6,7 @@ import re
 import shlex
 import shutil
 from collections.abc import Iterator
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -53,18 +54,18 @@ def test_swarm_state_is_repaired(site: LiveSite, seed: int) -> None:
     assert outcome.rounds or not is_broken
 
 
-def test_harness_requires_a_write_until_the_last_copy_is_wiped(site: LiveSite) -> None:
+@pytest.mark.parametrize("is_fault", [True, False], ids=["fault", "advice"])
+def test_harness_excuses_a_loss_only_if_a_fault_wiped_the_last_copy(site: LiveSite, is_fault: bool) -> None:
     site.start()
     site.node("wipe", "n1", "n2")
-    site.node("kill", "n3")
-    site.forget_wiped_writes()
-    site.node("wipe", "n3")
+    if is_fault:
+        site.node("wipe", "n3")
+    else:
+        site.follow({"Description": "", "Condition": "", "Command": "raftsim cluster node wipe n3"})
     site.node("restart", "n1", "n2", "n3")
     assert not site.settle()
-    with pytest.raises(AssertionError, match="lost without notice"):
+    with nullcontext() if is_fault else pytest.raises(AssertionError, match="lost without notice"):
         site.check_writes()
-    site.forget_wiped_writes()
-    site.check_writes()
 
 
 def test_wiped_majority_is_recovered_in_one_step(site: LiveSite) -> None:
