@@ -6,26 +6,21 @@ The commit's own code, from `git archive`, writes every file and describes its c
 from __future__ import annotations
 
 import json
-import os
 import shutil
 import subprocess
 import sys
-import tarfile
 import tempfile
 import time
-from collections.abc import Iterable
-from io import BytesIO
 from pathlib import Path
 from typing import Any
 from urllib.request import ProxyHandler, Request, build_opener
 
 from benchmarks.isolation import isolate
 from tests.agent.processes import wait_until
-from tests.compatibility.stored import COMMIT_INPUTS, HERE, PLAN_OPTIONS, STORED_HTTP_PORT, extract
+from tests.compatibility import record_since_0_5
+from tests.compatibility.commit_runner import PORT_OPTIONS, SWAP_STATE, CommitRunner
+from tests.compatibility.stored import COMMIT_INPUTS, PLAN_OPTIONS, SERVERS, STORED_HTTP_PORT
 
-REPOSITORY = HERE.parents[1]
-SERVERS = {"n1": STORED_HTTP_PORT, "n2": STORED_HTTP_PORT + 10, "n3": STORED_HTTP_PORT + 20}  # with their HTTP ports
-PORT_OPTIONS = (f"-http-port={STORED_HTTP_PORT}", f"-rpc-port={STORED_HTTP_PORT + 1}")
 POLICY = 'namespace "default" { variables { path "app/*" { capabilities = ["read", "list"] } } }'
 
 # A trace only gets a .parts file at 100,000 events. Lower thresholds give the same format in a few kilobytes.
@@ -76,16 +71,6 @@ async def main(address, count):
 asyncio.run(main(*sys.argv[1:]))
 """
 
-EXIT_DURING_RECOVERY = """
-import os
-import sys
-from raftsim.cli.main import main
-from raftsim.server.storage import quorum_recovery
-
-quorum_recovery._swap_state = lambda *_: os._exit(0)
-sys.exit(main(sys.argv[1:]))
-"""
-
 RAFT_WITH_OPT_IN_FAULTS = """
 import my_raft
 
@@ -95,147 +80,130 @@ class Raft(my_raft.Raft):
 
 
 class Recorder:
-    """Runs the code of `commit` in the scratch directory `work`, and writes its data to `output`."""
+    """Records each format that the runner's commit has."""
 
-    def __init__(self, commit: str, work: Path, output: Path) -> None:
-        self._commit = commit
-        self._work = work
-        self._output = output
-        self._source = work / "source"
-        self._home = work / "home"
-        self._environment = os.environ | {
-            "PYTHONPATH": str(self._source),
-            "RAFTSIM_HOME": str(self._home),
-            "NOMAD_ADDR": f"http://127.0.0.1:{STORED_HTTP_PORT}",
-        }
+    def __init__(self, runner: CommitRunner) -> None:
+        self._runner = runner
 
     def record(self) -> None:
-        archive = subprocess.check_output(["git", "-C", REPOSITORY, "archive", self._commit])
-        with tarfile.open(fileobj=BytesIO(archive)) as source:
-            extract(source, self._source)
-        for scenario in COMMIT_INPUTS.glob("*.yaml"):
-            shutil.copy(scenario, self._work)
         self._record_simulations()
         self._record_cluster()
-        self._save("messages.jsonl", self._python("-m", "tests.compatibility.messages"))
-        self._python("-m", "tests.compatibility.interface", self._output)
-        if self._includes("71616699"):
-            self._python("-c", SAVE_PRODUCT_PLAN)
-            (self._output / "product").mkdir()
-            shutil.move(self._work / "cluster.json", self._output / "product")
-        if self._includes("f5c8ae564"):
-            self._python("-c", SAVE_SWARM_PLANS, self._output)
-            self._raftsim("run", "failover.yaml", "-tier=agent", "-seed=1", f"-trace={self._output}/agents.jsonl.gz")
-            self._raftsim("run", "model.yaml", "-seed=1", f"-trace={self._output}/model.jsonl.gz")
+        self._runner.save("messages.jsonl", self._runner.python("-m", "tests.compatibility.messages"))
+        self._runner.python("-m", "tests.compatibility.interface", self._runner.output)
+        if self._runner.includes("71616699"):
+            self._runner.python("-c", SAVE_PRODUCT_PLAN)
+            (self._runner.output / "product").mkdir()
+            shutil.move(self._runner.work / "cluster.json", self._runner.output / "product")
+        if self._runner.includes("f5c8ae564"):
+            self._runner.python("-c", SAVE_SWARM_PLANS, self._runner.output)
+            self._runner.raftsim(
+                "run", "failover.yaml", "-tier=agent", "-seed=1", f"-trace={self._runner.output}/agents.jsonl.gz"
+            )
+            self._runner.raftsim("run", "model.yaml", "-seed=1", f"-trace={self._runner.output}/model.jsonl.gz")
             self._record_recovered_server()
             self._record_interrupted_recovery()
             self._record_grader()
-            self._save("runbook.json", self._raftsim("plan", "plan.yaml", *PLAN_OPTIONS, "-runbook"))
+            self._runner.save("runbook.json", self._runner.raftsim("plan", "plan.yaml", *PLAN_OPTIONS, "-runbook"))
+        if self._runner.includes("061261702"):
+            record_since_0_5.record(self._runner)
 
     def _record_simulations(self) -> None:
-        self._save("plan.json", self._raftsim("plan", "plan.yaml", *PLAN_OPTIONS))
-        trace = f"-trace={self._output}/failover.jsonl.gz"
-        self._python("-c", RUN_WITH_SMALL_PARTS, "run", "failover.yaml", "-seed=1", trace)
-        if self._includes("f72e7d9f"):
-            self._raftsim("run", "captions.yaml", "-seed=1", f"-trace={self._output}/captions.jsonl.gz")
-            (example,) = self._source.glob("tests/**/my_raft.py")  # Its directory differs between commits.
-            shutil.copy(example, self._work)
-            trace = f"-trace={self._output}/user-raft.jsonl.gz"
-            self._raftsim("test", "my_raft.py", "-seed=0", "-only=replication", trace)
+        self._runner.save("plan.json", self._runner.raftsim("plan", "plan.yaml", *PLAN_OPTIONS))
+        trace = f"-trace={self._runner.output}/failover.jsonl.gz"
+        self._runner.python("-c", RUN_WITH_SMALL_PARTS, "run", "failover.yaml", "-seed=1", trace)
+        if self._runner.includes("f72e7d9f"):
+            self._runner.raftsim("run", "captions.yaml", "-seed=1", f"-trace={self._runner.output}/captions.jsonl.gz")
+            (example,) = self._runner.source.glob("tests/**/my_raft.py")  # Its directory differs between commits.
+            shutil.copy(example, self._runner.work)
+            trace = f"-trace={self._runner.output}/user-raft.jsonl.gz"
+            self._runner.raftsim("test", "my_raft.py", "-seed=0", "-only=replication", trace)
 
     def _record_grader(self) -> None:
-        (self._work / "opt_in.py").write_text(RAFT_WITH_OPT_IN_FAULTS)
+        (self._runner.work / "opt_in.py").write_text(RAFT_WITH_OPT_IN_FAULTS)
         for fault, seed in (("paused-apply", 0), ("failed-writes", 4)):  # A test checks that each seed has its fault.
-            self._raftsim("test", "opt_in.py", f"-seed={seed}", f"-trace={self._output}/{fault}.jsonl.gz")
-        denies_votes = (self._work / "my_raft.py").read_text().replace(" and up_to_date", " and False")
-        (self._work / "denies_votes.py").write_text(denies_votes)
+            self._runner.raftsim("test", "opt_in.py", f"-seed={seed}", f"-trace={self._runner.output}/{fault}.jsonl.gz")
+        denies_votes = (self._runner.work / "my_raft.py").read_text().replace(" and up_to_date", " and False")
+        (self._runner.work / "denies_votes.py").write_text(denies_votes)
         try:
-            self._raftsim("test", "denies_votes.py", "-only=elections", "-seeds=1", "-keep-going", "-dir=.", "-json")
+            self._runner.raftsim(
+                "test", "denies_votes.py", "-only=elections", "-seeds=1", "-keep-going", "-dir=.", "-json"
+            )
         except subprocess.CalledProcessError as error:
-            self._save("baseline.json", error.output.replace(str(self._work), "."))
+            self._runner.save("baseline.json", error.output.replace(str(self._runner.work), "."))
 
     def _record_cluster(self) -> None:
-        self._raftsim("cluster", "start", "-name=stored", "-acl", "-raft-protocol=3", *PORT_OPTIONS)
+        self._runner.raftsim("cluster", "start", "-name=stored", "-acl", "-raft-protocol=3", *PORT_OPTIONS)
         try:
             self._fill_cluster()
         finally:
-            self._raftsim("cluster", "stop", "-name=stored")
-        self._save("backup.json", self._raftsim("operator", "snapshot", "state", self._output / "backup.snap"))
-        self._archive_home(self._output, SERVERS)
+            self._runner.raftsim("cluster", "stop", "-name=stored")
+        self._runner.save(
+            "backup.json", self._runner.raftsim("operator", "snapshot", "state", self._runner.output / "backup.snap")
+        )
+        self._runner.archive_home(self._runner.output, SERVERS)
 
     def _record_recovered_server(self) -> None:
         """Record a server after a peers.json recovery, with sessions and restores in both its snapshot and its log."""
-        shutil.rmtree(self._home)
-        del self._environment["NOMAD_TOKEN"]
+        shutil.rmtree(self._runner.home)
+        del self._runner.environment["NOMAD_TOKEN"]
         address = f"127.0.0.1:{STORED_HTTP_PORT + 1}"
-        raft_dir = self._data_of("n1") / "server/raft"
-        (self._output / "recovered").mkdir()
-        self._raftsim("cluster", "start", "-name=stored", "-nodes=1", *PORT_OPTIONS)
+        raft_dir = self._runner.data_of("n1") / "server/raft"
+        (self._runner.output / "recovered").mkdir()
+        self._runner.raftsim("cluster", "start", "-name=stored", "-nodes=1", *PORT_OPTIONS)
         try:
             (raft_dir / "peers.json").write_text(json.dumps([address]))
-            self._raftsim("cluster", "stop", "-name=stored")
-            self._raftsim("cluster", "start", "-name=stored")
-            self._raftsim("operator", "snapshot", "save", "early.snap")
+            self._runner.raftsim("cluster", "stop", "-name=stored")
+            self._runner.raftsim("cluster", "start", "-name=stored")
+            self._runner.raftsim("operator", "snapshot", "save", "early.snap")
             for threshold, min_index, writes in ((20, 1000, 25), (10_000, 2000, 3)):
-                self._raftsim("operator", "raft", "compaction", f"-threshold-entries={threshold}")
-                self._raftsim("operator", "snapshot", "restore", f"-min-index={min_index}", "early.snap")
-                self._python("-c", WRITE_IN_A_SESSION, address, writes)
+                self._runner.raftsim("operator", "raft", "compaction", f"-threshold-entries={threshold}")
+                self._runner.raftsim("operator", "snapshot", "restore", f"-min-index={min_index}", "early.snap")
+                self._runner.python("-c", WRITE_IN_A_SESSION, address, writes)
                 wait_until(lambda: any(raft_dir.glob("snapshots/*.snap")))
-            self._raftsim("operator", "snapshot", "save", self._output / "recovered/backup.snap")
+            self._runner.raftsim("operator", "snapshot", "save", self._runner.output / "recovered/backup.snap")
         finally:
-            self._raftsim("cluster", "stop", "-name=stored")
-        self._archive_home(self._output / "recovered", ["n1"])
+            self._runner.raftsim("cluster", "stop", "-name=stored")
+        self._runner.archive_home(self._runner.output / "recovered", ["n1"])
 
     def _record_interrupted_recovery(self) -> None:
         """Record the recovered server in a second recovery, with two voters, just before it replaces its log."""
         addresses = [f"127.0.0.1:{SERVERS[name] + 1}" for name in ("n2", "n1")]
-        data_dir = self._data_of("n1")
+        data_dir = self._runner.data_of("n1")
         (data_dir / "server/raft/peers.json").write_text(json.dumps(addresses))
-        config = data_dir.parent / "agent.json"
-        config.write_text(config.read_text().replace("HOME", str(self._home)))  # See _archive_home.
-        self._python("-c", EXIT_DURING_RECOVERY, "agent", f"-config={config}")
-        (self._output / "interrupted").mkdir()
-        self._archive_home(self._output / "interrupted", [])
-
-    def _archive_home(self, directory: Path, servers: Iterable[str]) -> None:
-        contents = {name: self._describe_server(name) for name in servers}
-        with tarfile.open(directory / "home.tar.xz", "w:xz") as archive:
-            for path in self._home.rglob("*.json"):
-                path.write_text(path.read_text().replace(str(self._home), "HOME"))
-            (self._work / "servers.json").write_text(json.dumps(contents))
-            archive.add(self._work / "servers.json", "servers.json")
-            archive.add(self._home, "home", filter=lambda file: None if file.name.endswith("agent.log") else file)
+        self._runner.restore_paths()
+        self._runner.interrupt_at(SWAP_STATE, "agent", f"-config={data_dir.parent / 'agent.json'}")
+        self._runner.archive_home(self._runner.output / "interrupted", [])
 
     def _fill_cluster(self) -> None:
-        token = self._raftsim("acl", "bootstrap", "-json")
-        self._save("token.json", token)
-        self._environment["NOMAD_TOKEN"] = json.loads(token)["SecretID"]
+        token = self._runner.raftsim("acl", "bootstrap", "-json")
+        self._runner.save("token.json", token)
+        self._runner.environment["NOMAD_TOKEN"] = json.loads(token)["SecretID"]
         self._check_that_the_servers_run_the_commit()
 
         self._compact_at(20)
         for number in range(25):
-            self._raftsim("var", "put", "-force", f"app/{number % 5}", f"number={number}")
+            self._runner.raftsim("var", "put", "-force", f"app/{number % 5}", f"number={number}")
         for name in SERVERS:
-            wait_until(lambda name=name: any((self._data_of(name) / "server/raft/snapshots").iterdir()))
+            wait_until(lambda name=name: any((self._runner.data_of(name) / "server/raft/snapshots").iterdir()))
         self._compact_at(10_000)  # everything below stays in the log
 
-        (self._work / "reader.hcl").write_text(POLICY)
-        self._raftsim("acl", "policy", "apply", "reader", "reader.hcl")
-        self._raftsim("acl", "token", "create", "-name=dashboard", "-policy=reader")
-        if self._includes("71616699"):
+        (self._runner.work / "reader.hcl").write_text(POLICY)
+        self._runner.raftsim("acl", "policy", "apply", "reader", "reader.hcl")
+        self._runner.raftsim("acl", "token", "create", "-name=dashboard", "-policy=reader")
+        if self._runner.includes("71616699"):
             # Roles and namespaces are stored as policies with reserved names.
-            self._raftsim("acl", "role", "create", "-name=readers", "-policy=reader")
-            self._raftsim("namespace", "apply", "-description=Stored as a policy", "team")
+            self._runner.raftsim("acl", "role", "create", "-name=readers", "-policy=reader")
+            self._runner.raftsim("namespace", "apply", "-description=Stored as a policy", "team")
             self._roll_back_a_configuration()
-        self._raftsim("var", "put", "app/last", "number=25")
-        self._raftsim("operator", "snapshot", "save", self._output / "backup.snap")
-        self._save("members.json", self._raftsim("operator", "api", "/v1/operator/raft/configuration"))
-        wait_until(lambda: len({self._log_of(name)[-1] for name in SERVERS}) == 1)
+        self._runner.raftsim("var", "put", "app/last", "number=25")
+        self._runner.raftsim("operator", "snapshot", "save", self._runner.output / "backup.snap")
+        self._runner.save("members.json", self._runner.raftsim("operator", "api", "/v1/operator/raft/configuration"))
+        wait_until(lambda: len({self._runner.log_of(name)[-1] for name in SERVERS}) == 1)
 
     def _check_that_the_servers_run_the_commit(self) -> None:
-        version = self._python("-c", "import raftsim; print(raftsim.__file__, raftsim.__version__)").split()
-        assert Path(version[0]).is_relative_to(self._source)
-        agent = json.loads(self._raftsim("operator", "api", "/v1/agent/self"))
+        version = self._runner.python("-c", "import raftsim; print(raftsim.__file__, raftsim.__version__)").split()
+        assert Path(version[0]).is_relative_to(self._runner.source)
+        agent = json.loads(self._runner.raftsim("operator", "api", "/v1/agent/self"))
         assert agent["member"]["Tags"]["build"].replace("-dev.", ".dev") == version[1]
 
     def _roll_back_a_configuration(self) -> None:
@@ -243,13 +211,15 @@ class Recorder:
 
         The stalled follower confirms the change, because it responds to heartbeats until it has an entry to write.
         """
-        servers = json.loads(self._raftsim("operator", "api", "/v1/operator/raft/configuration"))["Servers"]
+        servers = json.loads(self._runner.raftsim("operator", "api", "/v1/operator/raft/configuration"))["Servers"]
         stalled, demoted = (server for server in servers if not server["Leader"])
         (leader,) = (server for server in servers if server["Leader"])
-        wait_until(lambda: len({self._log_of(name)[-1] for name in SERVERS}) == 1)
+        wait_until(lambda: len({self._runner.log_of(name)[-1] for name in SERVERS}) == 1)
         self._stall_disk(stalled, until=time.monotonic() + 60)
         try:
-            self._raftsim("operator", "raft", "demote-peer", f"-address={_url(leader)}", f"-peer-id={demoted['ID']}")
+            self._runner.raftsim(
+                "operator", "raft", "demote-peer", f"-address={_url(leader)}", f"-peer-id={demoted['ID']}"
+            )
         except subprocess.CalledProcessError:
             pass  # the outcome is unknown; test_stored_commits.py checks that the log has the rollback
         finally:
@@ -257,39 +227,14 @@ class Recorder:
 
     def _stall_disk(self, server: dict[str, Any], *, until: float) -> None:
         body = json.dumps({"disk": {"stalled_until": until}}).encode()
-        headers = {"X-Nomad-Token": self._environment["NOMAD_TOKEN"]}
+        headers = {"X-Nomad-Token": self._runner.environment["NOMAD_TOKEN"]}
         request = Request(f"{_url(server)}/v1/raftsim/fault", body, headers, method="PUT")
         build_opener(ProxyHandler({})).open(request, timeout=10).close()
 
     def _compact_at(self, entries: int) -> None:
         for port in SERVERS.values():
             options = f"-address=http://127.0.0.1:{port}", f"-threshold-entries={entries}", "-trailing-entries=5"
-            self._raftsim("operator", "raft", "compaction", *options)
-
-    def _describe_server(self, name: str) -> dict[str, object]:
-        state = self._raftsim("operator", "raft", "state", self._data_of(name))
-        return {"state": json.loads(state), "log": [json.loads(line) for line in self._log_of(name)]}
-
-    def _log_of(self, name: str) -> list[str]:
-        return self._raftsim("operator", "raft", "logs", self._data_of(name)).splitlines()
-
-    def _data_of(self, name: str) -> Path:
-        return self._home / "clusters" / "stored" / name / "data"
-
-    def _includes(self, commit: str) -> bool:
-        """Return whether the recorded commit is `commit` or a later one, and so has the formats that `commit` has."""
-        command = ["git", "-C", str(REPOSITORY), "merge-base", "--is-ancestor", commit, self._commit]
-        return subprocess.run(command, check=False).returncode == 0
-
-    def _save(self, name: str, text: str) -> None:
-        (self._output / name).write_text(text)
-
-    def _raftsim(self, *words: object) -> str:
-        return self._python("-m", "raftsim", *words)
-
-    def _python(self, *words: object) -> str:
-        command = [sys.executable, *map(str, words)]
-        return subprocess.check_output(command, cwd=self._work, env=self._environment, text=True, timeout=120)
+            self._runner.raftsim("operator", "raft", "compaction", *options)
 
 
 def _url(server: dict[str, Any]) -> str:
@@ -301,7 +246,9 @@ def main(commit: str) -> None:
         work = Path(directory).resolve()
         output = work / "output"
         output.mkdir()
-        Recorder(commit, work, output).record()
+        runner = CommitRunner(commit, work, output)
+        runner.check_out()
+        Recorder(runner).record()
         shutil.rmtree(COMMIT_INPUTS / commit, ignore_errors=True)
         shutil.move(output, COMMIT_INPUTS / commit)
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from raftsim.cli.main import main
+from raftsim.trace.file import Record, TraceReader
 
 HERE = Path(__file__).parent
 RELEASES = sorted(path.parent for path in HERE.glob("*/home.tar.xz"))
@@ -19,6 +20,8 @@ RELEASES = sorted(path.parent for path in HERE.glob("*/home.tar.xz"))
 COMMIT_INPUTS = HERE / "commits"
 COMMITS = sorted(path.parent for path in COMMIT_INPUTS.glob("*/home.tar.xz"))
 STORED_HTTP_PORT = 14746  # the first of the stored clusters' ports, which end at 14767
+SERVERS = {"n1": STORED_HTTP_PORT, "n2": STORED_HTTP_PORT + 10, "n3": STORED_HTTP_PORT + 20}  # with their HTTP ports
+ADDRESSES = {name: f"127.0.0.1:{port + 1}" for name, port in SERVERS.items()}  # for RPC
 PLAN_OPTIONS = ("-do=stop n1; start n1", "-seeds=1", "-json")
 
 
@@ -35,6 +38,25 @@ def raftsim(*words: object, code: int = 0) -> str:
 
 def read(path: Path) -> Any:
     return json.loads(path.read_text())
+
+
+def has_all_of(found: Any, stored: Any) -> bool:
+    """Return whether two JSON values are equal, except that objects in `found` may have additional keys."""
+    if isinstance(found, dict) and isinstance(stored, dict):
+        return all(key in found and has_all_of(found[key], value) for key, value in stored.items())
+    if isinstance(found, list) and isinstance(stored, list):
+        return len(found) == len(stored) and all(map(has_all_of, found, stored))
+    return bool(found == stored)
+
+
+def log_of(data_dir: Path) -> list[dict[str, Any]]:
+    return [json.loads(line) for line in raftsim("operator", "raft", "logs", data_dir).splitlines()]
+
+
+def records_of(trace: Path) -> list[Record]:
+    """Read a whole trace. The reader checks that no event is missing."""
+    with TraceReader(str(trace)) as reader:
+        return list(reader)
 
 
 def extract(archive: tarfile.TarFile, directory: Path) -> None:

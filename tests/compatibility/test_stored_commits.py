@@ -18,24 +18,28 @@ from raftsim.grader.findings.baseline import parse_baseline
 from raftsim.grader.loading.client_commands import READ
 from raftsim.local_cluster.cluster_spec import load_plan
 from raftsim.local_cluster.credentials import GOSSIP_KEY
+from raftsim.local_cluster.recovery_journal import Journal, is_unfinished, load_journal
 from raftsim.scenario.language.load import load
 from raftsim.server.storage import durable_end
 from raftsim.server.storage.file_system import OS_FILES
 from raftsim.server.storage.files import OsDirectory
 from raftsim.server.storage.identity import read_identity
 from raftsim.server.storage.quorum_recovery import _read_entered
-from raftsim.trace.file import Record, TraceReader
 from raftsim.web.trace_parts import TraceParts
 from tests.agent import processes
 from tests.agent.processes import wait_until
 from tests.compatibility.stored import (
+    ADDRESSES,
     COMMIT_INPUTS,
     COMMITS,
     HERE,
     PLAN_OPTIONS,
     STORED_HTTP_PORT,
+    has_all_of,
+    log_of,
     raftsim,
     read,
+    records_of,
     unpack_home,
 )
 
@@ -52,31 +56,12 @@ def for_commits(commits: list[Path]) -> pytest.MarkDecorator:
     return pytest.mark.parametrize("commit", commits, ids=lambda path: path.name)
 
 
-def has_all_of(found: Any, stored: Any) -> bool:
-    """Return whether two JSON values are equal, except that objects in `found` may have additional keys."""
-    if isinstance(found, dict) and isinstance(stored, dict):
-        return all(key in found and has_all_of(found[key], value) for key, value in stored.items())
-    if isinstance(found, list) and isinstance(stored, list):
-        return len(found) == len(stored) and all(map(has_all_of, found, stored))
-    return bool(found == stored)
-
-
 @pytest.fixture
 def cluster_dir(commit: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Unpack the stopped cluster and its servers.json into `tmp_path`, and return the cluster's directory."""
     home = unpack_home(commit, tmp_path)
     monkeypatch.setenv("RAFTSIM_HOME", str(home))
     return home / "clusters" / "stored"
-
-
-def log_of(data_dir: Path) -> list[dict[str, Any]]:
-    return [json.loads(line) for line in raftsim("operator", "raft", "logs", data_dir).splitlines()]
-
-
-def records_of(trace: Path) -> list[Record]:
-    """Read a whole trace. The reader checks that no event is missing."""
-    with TraceReader(str(trace)) as reader:
-        return list(reader)
 
 
 # Data directories, cluster directories and snapshot archives
@@ -218,6 +203,22 @@ def test_interrupted_recovery_is_completed(cluster_dir: Path, is_file_changed: b
     assert _read_entered(raft_dir.parent, OS_FILES) == history_ids
     assert (raft_dir / "peers.json").exists() == is_file_changed
     assert "app/session" in raftsim("operator", "raft", "state", data_dir)
+
+
+@pytest.mark.live
+@for_commits(sorted(COMMIT_INPUTS.glob("*/unfinished")))
+def test_interrupted_cluster_recover_is_completed(cluster_dir: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    assert load_journal(cluster_dir, ADDRESSES) == Journal("n1", 0, {"n1": True, "n2": True})
+    monkeypatch.setenv("NOMAD_ADDR", f"http://127.0.0.1:{STORED_HTTP_PORT}")
+    try:
+        # Another test may be using the stored ports.
+        wait_until(lambda: processes.raftsim("cluster", "recover", "-name=stored").returncode == 0)
+        servers = json.loads(raftsim("operator", "api", "/v1/operator/raft/configuration"))["Servers"]
+        assert {server["ID"]: server["Voter"] for server in servers} == {ADDRESSES["n1"]: True, ADDRESSES["n2"]: True}
+        assert raftsim("var", "get", "-item=number", "app/last") == "1"
+        assert not is_unfinished(cluster_dir)
+    finally:
+        assert processes.raftsim("cluster", "destroy", "-name=stored").returncode == 0
 
 
 @for_commits(SWARM_PLANS)
