@@ -9,7 +9,7 @@ from tests.agent.processes import wait_until
 from tests.compatibility.commit_runner import PORT_OPTIONS, SWAP_STATE, CommitRunner
 from tests.compatibility.stored import ADDRESSES, HERE, SERVERS, read
 
-# The random messages of messages.py leave these fields at their defaults.
+# The random messages of messages.py may leave these fields at their defaults.
 PRINT_MESSAGES = """
 import json
 from raftsim.network.wire.message_codec import encode

@@ -6,7 +6,7 @@ from typing import Any
 
 from hypothesis import strategies as st
 
-from raftsim.raft.config import Change, Server, enter_joint, initial
+from raftsim.raft.config import Change, Server, enter_joint, initial, with_removals
 from raftsim.raft.log import COMMAND, CONFIG, NOOP, RESTORE_STEP, Entry, SnapshotMeta
 from raftsim.raft.messages import (
     Append,
@@ -19,7 +19,7 @@ from raftsim.raft.messages import (
     VoteReply,
 )
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
-from raftsim.server.peer_messages import Known, MemberInfo, PeerInfo, PeerMessage, Ping
+from raftsim.server.peer_messages import Known, MemberInfo, PeerInfo, PeerMessage, Ping, Probe
 from raftsim.server.requests import (
     ChangeMembership,
     Command,
@@ -53,7 +53,8 @@ plain: st.SearchStrategy[Any] = st.recursive(
 
 _three = initial(Server(id, f"127.0.0.1:{port}") for id, port in (("n1", 4647), ("n2", 4657), ("n3", 4667)))
 _replaced = [Change(VOTER, "n4", "127.0.0.1:4677", incarnation=7), Change(LEARNER, "n1", returning=True)]
-configs = st.sampled_from([_three, enter_joint(_three, _replaced)])
+_removed = with_removals(_three, [Change(REMOVE, "n5", cause="operator", join_id="process")], 9, 1 << 20)
+configs = st.sampled_from([_three, enter_joint(_three, _replaced), _removed, enter_joint(_removed, _replaced)])
 
 entries = st.one_of(
     st.builds(Entry, numbers, st.just(NOOP)),
@@ -77,9 +78,9 @@ requests: st.SearchStrategy[Request] = st.one_of(
     st.builds(ReadMembership, st.booleans()),
     st.builds(RenewLock, st.text(), st.text(), st.text()),
     st.builds(RemovePeer, id=texts),
-    st.builds(Join, ids, st.just("[::1]:4647")),
+    st.builds(Join, ids, st.just("[::1]:4647"), texts, st.none() | numbers),
     st.builds(RemovePeer, address=texts),
-    st.builds(ChangeMembership, st.lists(changes, max_size=3).map(tuple)),
+    st.builds(ChangeMembership, st.lists(changes, max_size=3).map(tuple), texts),
     st.builds(TransferLeadership, st.none() | texts, st.none() | texts),
 )
 outcomes = st.builds(
@@ -91,7 +92,9 @@ outcomes = st.builds(
     forwarded=st.booleans(),
 )
 
-infos = st.builds(PeerInfo, ids, texts, st.just("127.0.0.1:4647"), numbers, texts, texts)
+infos = st.builds(PeerInfo, ids, texts, st.just("127.0.0.1:4647"), numbers, texts, texts, join_id=texts)
+moves = st.none() | st.just("127.0.0.1:4657")
+probes = st.builds(Probe, ids, ids, numbers, numbers, st.floats(0, 1e9), texts, st.booleans(), texts, moves)
 known = st.builds(Known, infos, st.sampled_from(["", LEAVING, PRUNED]), numbers)
 
 messages_by_type: dict[type, st.SearchStrategy[PeerMessage]] = {
@@ -119,7 +122,7 @@ messages_by_type: dict[type, st.SearchStrategy[PeerMessage]] = {
     ),
     TimeoutNow: st.builds(TimeoutNow, numbers, ids, ids),
     IncarnationCheck: st.builds(IncarnationCheck, numbers, ids, ids, numbers, numbers, st.booleans(), st.booleans()),
-    Ping: st.builds(Ping, ids, ids),
+    Ping: st.builds(Ping, ids, ids, st.none() | probes, st.lists(ids, max_size=3).map(tuple)),
     MemberInfo: st.builds(MemberInfo, ids, ids, st.lists(known, max_size=3).map(tuple)),
     Relay: st.builds(Relay, ids, ids, numbers, requests),
     RelayReply: st.builds(RelayReply, ids, ids, numbers, outcomes),
