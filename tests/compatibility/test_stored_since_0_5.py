@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
+from ruamel.yaml import YAML
 
 from raftsim.agent.free_ports import free_ports
 from raftsim.agent.peers_json import complete_interrupted_recovery
@@ -235,5 +235,5 @@ def test_swarm_plan_keeps_every_action(commit: Path) -> None:
     assert "remote" in {step.arguments.get("kind") for step in plan.steps}
     assert plan.setup.keys() >= {"join_limit", "minority"}
     assert plan.setup["drill"]["action"] == "degraded"
-    assert has_all_of(yaml.safe_load(plan_text(plan, file.name)), yaml.safe_load(file.read_text()))
+    assert has_all_of(YAML(typ="safe").load(plan_text(plan, file.name)), YAML(typ="safe").load(file.read_text()))
     assert "PASS" in raftsim("run", file)
