@@ -34,6 +34,8 @@ def test_template_can_be_tested(name, program, arguments, constructor, tmp_path,
     monkeypatch.setenv("RAFTSIM_HOME", str(tmp_path))
     assert main(["test", "-new", name]) == 0
     assert f"Wrote {name}\nTest it: " in capsys.readouterr().out
+    if program == "go":  # With an empty cache, a slow machine can't build within the time that a program has to start.
+        subprocess.run(["go", "build", "-o", os.devnull, name], check=True)
     assert main(["test", *arguments, "-only=elections", "-seed=0"]) == 1
     output = capsys.readouterr().out
     assert f"Next: set an election timer in {constructor}:" in output

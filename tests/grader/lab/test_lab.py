@@ -179,7 +179,7 @@ def test_lab_without_part_d_does_not_ask_for_snapshots(tmp_path) -> None:
 @needs_go
 def test_leader_that_counts_its_unsaved_entries_is_blamed_for_the_commit(tmp_path) -> None:
     result = run_grader(solution(tmp_path, *SENDS_BEFORE_SAVING), "-seed=0")
-    assert "without a durable majority" in result.stdout
+    assert "acknowledgments that weren't durable" in result.stdout
     assert "Invariant (commit quorum)" in result.stdout
     assert "\n    rf.commitIndex = index\n" in result.stdout
 
