@@ -131,9 +131,7 @@ class Recovery:
             poll_until(lambda: self._quorum(plan) is not None, READY_TIMEOUT_S, POLL_S)
         plan, disks = self._inspect()
         if plan.is_forced and not self._has_quorum_elsewhere(plan):
-            _require_access(disks, self._nodes)
-            self._operator.confirm_loss(plan, disks)
-            journal = self._force(plan, journal)
+            journal = self._force(self._confirm_and_stop(plan, disks), journal)
         quorum = self._await_quorum()
         if journal:
             self._wipe_old_data()
@@ -189,10 +187,24 @@ class Recovery:
         timeout_s = READY_TIMEOUT_S if any(server.id in plan.lost for server in plan.external) else 0
         return poll_until(lambda: self._quorum(plan) is not None, timeout_s, POLL_S)
 
+    def _confirm_and_stop(self, plan: RecoveryPlan, disks: Disks) -> RecoveryPlan:
+        """Return a confirmed plan that matches the stopped servers' logs.
+
+        A leader keeps appending and replicating for a moment after it loses its quorum, so this may have to ask twice.
+        """
+        for _ in range(2):
+            _require_access(disks, self._nodes)
+            self._operator.confirm_loss(plan, disks)
+            self._do(self._stop_steps(plan, self._up()))
+            confirmed = plan
+            plan, disks = self._inspect()
+            if plan == confirmed:
+                return plan
+            if not plan.is_forced or plan.outdated != confirmed.outdated:
+                break
+        raise ClusterError("the logs changed after they were compared, so nothing was forced. Try again")
+
     def _force(self, plan: RecoveryPlan, earlier: Journal | None) -> Journal:
-        self._do(self._stop_steps(plan, self._up()))
-        if self._inspect()[0] != plan:
-            raise ClusterError("the logs changed after they were compared, so nothing was forced. Try again")
         self._back_up(self._others_with_data(plan))
         journal = Journal(plan.survivor.name, plan.survivor.history.recoveries, plan.members)
         if earlier:

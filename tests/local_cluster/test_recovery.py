@@ -237,6 +237,29 @@ def test_disks_that_return_are_never_discarded_silently(start, tmp_path, moment)
 
 
 @pytest.mark.integration
+def test_log_that_grows_during_the_confirmation_is_confirmed_again(start, tmp_path):
+    cluster = start()
+    raft_dir = cluster.nodes["n1"].raft_dir
+    cluster.kill_all()
+    shutil.copytree(raft_dir, tmp_path / "shorter")
+    cluster.start()
+    write(cluster, "later")
+    cluster.kill_all()
+    longer = raft_dir.rename(tmp_path / "longer")
+    (tmp_path / "shorter").rename(raft_dir)
+
+    def grow():
+        if longer.exists():
+            cluster.wipe("n1")
+            longer.rename(raft_dir)
+
+    operator = Operator(on_confirm=grow)
+    assert Recovery(lose_two(cluster), operator).run().was_forced
+    assert operator.questions == ["n1", "n1"]
+    assert recover(cluster, "later").questions == []
+
+
+@pytest.mark.integration
 def test_second_loss_during_an_interruption_still_restores_every_member(start):
     cluster = lose_two(start())
     interrupt(cluster, Action.ADD, "n3")
