@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { eventText } from "../../raftsim/web/static/run/event_text.js";
 import { Player } from "../../raftsim/web/static/run/player.js";
 import { Run } from "../../raftsim/web/static/run/run.js";
 
@@ -87,4 +88,13 @@ test("playing stops at the end of the run, also in a single frame", () => {
   assert.deepEqual([player.playing, player.ended, player.seq], [false, true, 2]);
   player.go(1);
   assert.equal(player.ended, false);
+});
+
+test("a paused position can be described after its event is discarded", () => {
+  const { player, ping } = following(null);
+  player.go(1);
+  for (let time = 2; time < 1500; time++) ping(time);
+  player.run.forget(1200);
+  player.extend();
+  assert.equal(eventText(player.run, player.seq), "Earlier events aren't available.");
 });

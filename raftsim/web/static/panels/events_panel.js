@@ -43,7 +43,7 @@ export class EventsPanel {
     if (key === this.#drawn) return;
     this.#drawn = key;
     this.#origin = origin;
-    setText(this.what, seq ? eventText(run, seq) : "Nothing has happened yet.");
+    setText(this.what, eventText(run, seq));
     setText(this.terms, this.#explain(run, seq));
     this.#drawCauses(run, seq, origin);
   }

@@ -6,6 +6,7 @@ import { sentence } from "../trace/sentences.js";
 
 /** Describe an event in one sentence. @param {Run} run @param {number} seq */
 export function eventText(run, seq) {
+  if (seq <= run.first) return run.first ? "Earlier events aren't available." : "Nothing has happened yet.";
   const milestone = run.changes.sentence(seq);
   if (milestone) return milestone;
   const event = run.event(seq);
