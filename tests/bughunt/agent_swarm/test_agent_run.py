@@ -28,7 +28,7 @@ for seed in {}:
 """
 
 
-@pytest.mark.timeout(300)
+@pytest.mark.timeout(scaled(300, at_least=300))
 def test_seeds_pass_with_the_same_digest_in_every_process():
     seeds = range(scaled(3))
     results = [passes(generate(seed, 4)) for seed in seeds]

@@ -45,7 +45,7 @@ CASES = [  # scenario, mutant, checker, maximum steps, maximum servers
 ]
 LONG_CASES = [
     ("disk-stall-leader", "leader-with-stuck-disk-stays", LIVENESS, 4, 3),
-    ("power-cut", "count-own-unsynced", "committed is durable", 4, 3),
+    ("power-cut", "count-own-unsynced", "commit quorum", 4, 3),
 ]
 
 

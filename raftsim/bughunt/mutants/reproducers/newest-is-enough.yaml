@@ -11,6 +11,8 @@ steps:
     as: new
   - start: new
     peer_protocol: 7
+  # Replicating a write shows that the server has reconnected. Until then, its vote requests would be lost.
+  - put: 1
   - until: {converged: true}
   - transfer: new
   - until: {leader: new}
