@@ -178,7 +178,7 @@ class LogSummary:
     last_term: int
     last_index: int
     members: tuple[Member, ...]
-    has_no_writes: bool  # False if it's unknown
+    last_write_index: int  # no later entry is a client's write
     removals: dict[str, str]  # the cause of each former member's removal, by ID
     quorums: tuple[dict[str, str], ...]
     incarnation: str | None  # "" if it's unknown, as in `quorums`, or None if the server reports that it has no vote

@@ -2,13 +2,25 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any
 
 from raftsim.machine.autopilot_config import AUTOPILOT, WithAutopilot
+from raftsim.machine.base import InvalidRequest
 from raftsim.machine.replicated_config import ConfigKind
 from raftsim.machine.scheduler_config import SCHEDULER
 from raftsim.server.node_settings import NodeSettings
 from raftsim.server.requests import Command, Submit
+
+
+def is_initial_config(command: bytes) -> bool:
+    """Return whether a command only applies to a cluster that still has the default configuration."""
+    kinds: tuple[ConfigKind[Any], ...] = (AUTOPILOT, SCHEDULER)
+    for kind in kinds:
+        if command.startswith(kind.prefix):
+            with suppress(InvalidRequest):
+                return bool(kind.decode(command)[0] == kind.default.modify_index)
+    return False
 
 
 class InitialConfig:

@@ -23,7 +23,7 @@ from raftsim.server.initial_config import InitialConfig
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
-from raftsim.server.raft_status import has_no_writes, reasons, removals, status, votes
+from raftsim.server.raft_status import last_write_index, reasons, removals, status, votes
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.status_types import (
     LookupProblem,
@@ -148,8 +148,8 @@ class NodeView:
             why["removed"] = removed
         if servers and node.raft.leader is None:
             why["votes"] = votes(node.raft)
-        if servers and has_no_writes(node.raft.log):
-            why["has_no_writes"] = True
+        if servers:
+            why["last_write_index"] = last_write_index(node.raft.log)
         if self.recoveries:
             why["recoveries"] = self.recoveries
         server_status: ServerStatus = {

@@ -5,10 +5,11 @@ from __future__ import annotations
 from math import isfinite
 
 from raftsim.raft.config import Config
-from raftsim.raft.log import CONFIG, NOOP, Log
+from raftsim.raft.log import NOOP, Log
 from raftsim.raft.progress import voting_followers
 from raftsim.raft.roles import LEADER
 from raftsim.raft.state import RaftState
+from raftsim.server.initial_config import is_initial_config
 from raftsim.server.status_types import (
     ConfigurationStatus,
     ElectionStatus,
@@ -72,11 +73,13 @@ def removals(config: Config) -> dict[str, str]:
     return {removal.id: removal.cause for removal in config.removed if config.address(removal.id) is None}
 
 
-def has_no_writes(log: Log) -> bool:
-    """Return whether the log proves that no client has written anything. A snapshot could hide a write."""
-    if log.base_index:
-        return False
-    return all(log.slice(index, index + 1)[0].kind in (NOOP, CONFIG) for index in range(log.last_index))
+def last_write_index(log: Log) -> int:
+    """Return the index of the last client write, or 0. If it may have been compacted, this is only an upper bound."""
+    for index in range(log.last_index, log.base_index, -1):
+        entry = log.slice(index - 1, index)[0]
+        if entry.kind != NOOP and isinstance(entry.data, bytes) and not is_initial_config(entry.data):
+            return index
+    return log.base_index
 
 
 def quorums(config: Config) -> list[dict[str, str]]:

@@ -126,7 +126,7 @@ class WhyStatus(RaftReasons):
     slow_disk: NotRequired[SlowDiskStatus]  # omitted unless the disk is slow
     removed: NotRequired[dict[str, str]]  # the cause of each former member's removal; omitted if there are none
     votes: NotRequired[VotesStatus]  # omitted if this server has a leader or no cluster
-    has_no_writes: NotRequired[bool]  # omitted once the log has a client's write, or has been compacted
+    last_write_index: NotRequired[int]  # no later entry is a client's write
     recoveries: NotRequired[int]  # the forced recoveries that led to this history; omitted if there were none
 
 

@@ -56,7 +56,7 @@ def _summarize(log: StoredLog, cluster_id: str) -> LogSummary:
         last_term=log.last_term,
         last_index=log.last_index,
         members=tuple(Member(id=one.id, address=one.address, voter=one.id in config.voters) for one in config.servers),
-        has_no_writes=False,
+        last_write_index=log.last_write_index,
         removals=removals(config),
         quorums=tuple(quorums(config)),
         incarnation=str(log.incarnation),

@@ -197,7 +197,7 @@ def _slow_disks(case: Case) -> Iterator[Finding]:
         else:
             summary = f"{name}'s disk is slow."
             evidence = f"Several syncs in a row took over {disk['limit_s']:g} s, most recently {disk['sync_s']:.2f} s."
-            step = Step("Use a faster disk, or increase server.raft_multiplier on every server")
+            step = Step(f"Use a faster disk for {name}, or increase server.raft_multiplier on every server")
         yield Finding(
             cause=Cause.DISK,
             servers=keys_of(_servers(case, [status["id"]])),

@@ -19,7 +19,7 @@ def summarize_status(status: ServerStatus) -> LogSummary:
         last_term=status["last_log_term"],
         last_index=status["last_log_index"],
         members=members,
-        has_no_writes=why.get("has_no_writes", False),
+        last_write_index=why.get("last_write_index", status["last_log_index"]),
         removals=why.get("removed", {}),
         quorums=tuple(votes["quorums"]) if votes else ({member.id: "" for member in members if member.voter},),
         incarnation=votes["incarnation"] if votes else assumed_incarnation,

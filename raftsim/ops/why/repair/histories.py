@@ -44,6 +44,15 @@ class History:
     def supersedes(self, other: History) -> bool:
         return self.log.cluster_id == other.log.cluster_id and self.log.recoveries > other.log.recoveries
 
+    def is_ahead_of(self, other: History) -> bool:
+        """Return whether a recovery split the two, and this one has the later write, so it may have every write."""
+        own, theirs = self.log, other.log
+        if own.cluster_id != theirs.cluster_id or not (own.recoveries or theirs.recoveries):
+            return False
+        if other.supersedes(self) and not self.can_elect:  # That recovery was needed, and has accepted the loss.
+            return False
+        return own.last_write_index > theirs.last_write_index
+
 
 def find_histories(replicas: Sequence[Replica], cases: Sequence[Case]) -> list[History]:
     """Return the histories, starting with the one to keep."""
@@ -67,13 +76,14 @@ def _worth(history: History, histories: Sequence[History], replicas: Sequence[Re
     # A member that's only down probably still has the data.
     absent = [one for one in replicas if one.is_unknown and (one.is_given or one.process) and history.member(one)]
     size = len(history.holders) + len(absent)
+    is_behind = any(other.is_ahead_of(history) for other in histories)
     is_leftover = not history.can_elect and any(len(other.holders) > size for other in histories)
     is_abandoned = any(other.supersedes(history) for other in histories)
     # A recovery continues the data of the servers that it left behind.
     size += sum(len(other.holders) for other in histories if history.supersedes(other))
     log = history.log
-    may_have_data = history.has_had_leader, not log.has_no_writes
-    return *may_have_data, not is_leftover, not is_abandoned, size, log.last_index, len(log.members)
+    may_have_data = history.has_had_leader, log.last_write_index > 0
+    return *may_have_data, not is_behind, not is_leftover, not is_abandoned, size, log.last_index, len(log.members)
 
 
 def can_elect(replicas: Sequence[Replica]) -> bool:

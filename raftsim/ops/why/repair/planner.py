@@ -68,6 +68,7 @@ def _plan_without_data(replicas: Sequence[Replica], findings: Sequence[Finding])
     steps += _inspections(findings)
     if len(replicas) < 2 or len(unknown) == len(replicas):
         return Repair(tuple(steps))
+    steps += host_steps.check_disks([replica for replica in replicas if not replica.is_unknown])
     steps.append(host_steps.restore_links(replicas))
     if any(replica.is_given or replica.presence in _RUNNING for replica in unknown):
         return Repair(tuple(steps))

@@ -38,8 +38,9 @@ class Losses:
             names = re.findall(r"\bn\d+\b", holders)
             kept = re.search(r"(?:keep|writes that) (n\d+)", condition)[1]
             assert set(names).isdisjoint(log.name for log in self._history_of(kept)), f"not separate: {condition}"
-            # An operator who forced a recovery has already chosen its history.
-            is_chosen = self._recoveries(kept) > self._recoveries(names[0])
+            # An operator who recovered from a lost quorum has already accepted the loss.
+            has_quorum = can_elect([log for log in self._history_of(names[0]) if log.name in names])
+            is_chosen = self._recoveries(kept) > self._recoveries(names[0]) and not has_quorum
             kept_writes = self._writes_on(log.name for log in self._history_of(kept))
             assert is_chosen or not kept_writes < self._writes_on(names), f"a needless loss: {names} have every write"
             self.give_up(names, kept)

@@ -44,8 +44,10 @@ def test_one_round_repairs(plan: RunPlan, step: str) -> None:
     assert step in outcome.transcript
 
 
-def test_empty_cluster_is_not_kept_instead_of_the_only_data() -> None:
-    outcome = follow_in_simulation(plan_with(("rebuild", {"fresh_backup": False}), ("start_old_disk", {"count": 1})))
+@pytest.mark.parametrize("setup", [{}, {"short_waits": True}], ids=["defaults", "initial autopilot entry"])
+def test_empty_cluster_is_not_kept_instead_of_the_only_data(setup: dict) -> None:
+    plan = plan_with(("rebuild", {"fresh_backup": False}), ("start_old_disk", {"count": 1}), **setup)
+    outcome = follow_in_simulation(plan)
     assert not outcome.problem, outcome.transcript
     assert "> Stop every server, write" in outcome.transcript
 
@@ -61,6 +63,13 @@ def test_removal_from_before_a_recovery_is_respected() -> None:
     assert not outcome.problem, outcome.transcript
     assert "> Add n3" in outcome.transcript
     assert "> Add n2" not in outcome.transcript
+
+
+@pytest.mark.parametrize(("seed", "step"), [(17, "faster disk for n2"), (26, "n1, n2, and n3 can write to disk")])
+def test_steps_name_the_disks_to_check(seed: int, step: str) -> None:
+    outcome = follow_in_simulation(harsh_plan(seed))
+    assert not outcome.problem, outcome.transcript
+    assert step in outcome.transcript
 
 
 def test_harness_repairs_nothing_without_advice(monkeypatch: pytest.MonkeyPatch) -> None:
