@@ -27,9 +27,12 @@ from raftsim.server.membership_requests import MembershipRequests
 
 def _queue_changes_only_if(condition: str) -> None:
     """Weaken the server's check that queues a membership request until the protocol can start a change."""
-    edit(MembershipRequests, "change", ("not self._raft.open_to_change", f"self._raft.transfer_target or {condition}"))
-    # The implementations that had these bugs don't wait for a heartbeat round either.
-    replace(membership, "_check_confirmed", lambda *_: None)
+    must_wait = f"(self._raft.transfer_target or {condition})"
+    edit(MembershipRequests, "change", ("not self._raft.open_to_change", must_wait))
+    edit(MembershipRequests, "due", ("is None and self._raft.open_to_change", f"is None and not {must_wait}"))
+    # The implementations that had these bugs don't wait for a heartbeat round either. Ordinary changes still do, or
+    # else a search would find `removal-unconfirmed` instead.
+    edit(membership, "_check_confirmed", ("if _depends_on(", "if raft.open_to_change and _depends_on("))
 
 
 @with_reproducer(only_learners_replicate)
