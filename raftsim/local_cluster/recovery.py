@@ -200,7 +200,7 @@ class Recovery:
             plan, disks = self._inspect()
             if plan == confirmed:
                 return plan
-            if not plan.is_forced or plan.outdated != confirmed.outdated:
+            if not _loses_no_more(plan, confirmed):
                 break
         raise ClusterError("the logs changed after they were compared, so nothing was forced. Try again")
 
@@ -308,6 +308,12 @@ def _require_access(disks: Disks, names: Iterable[str]) -> None:
                 f"can't read {name}'s log, which may be intact: {disks.errors[name]}. Fix this and try again. If the "
                 f"data is permanently lost, move {name}'s data directory aside instead"
             )
+
+
+def _loses_no_more(plan: RecoveryPlan, confirmed: RecoveryPlan) -> bool:
+    """Return whether a changed plan stays within the loss that was announced, which is all that -yes accepts."""
+    has_same_histories = (plan.survivor.history, plan.outdated) == (confirmed.survivor.history, confirmed.outdated)
+    return plan.is_forced and has_same_histories and plan.survivor.end >= confirmed.survivor.end
 
 
 def _old_history_has_quorum(plan: RecoveryPlan, disks: Disks) -> bool:

@@ -237,7 +237,8 @@ def test_disks_that_return_are_never_discarded_silently(start, tmp_path, moment)
 
 
 @pytest.mark.integration
-def test_log_that_grows_during_the_confirmation_is_confirmed_again(start, tmp_path):
+@pytest.mark.parametrize(("before", "after"), [("shorter", "longer"), ("longer", "shorter")])
+def test_changed_log_is_confirmed_again_only_if_it_grew(start, tmp_path, before, after):
     cluster = start()
     raft_dir = cluster.nodes["n1"].raft_dir
     cluster.kill_all()
@@ -245,18 +246,23 @@ def test_log_that_grows_during_the_confirmation_is_confirmed_again(start, tmp_pa
     cluster.start()
     write(cluster, "later")
     cluster.kill_all()
-    longer = raft_dir.rename(tmp_path / "longer")
-    (tmp_path / "shorter").rename(raft_dir)
+    raft_dir.rename(tmp_path / "longer")
+    (tmp_path / before).rename(raft_dir)
 
-    def grow():
-        if longer.exists():
+    def change_log():
+        if (tmp_path / after).exists():
             cluster.wipe("n1")
-            longer.rename(raft_dir)
+            (tmp_path / after).rename(raft_dir)
 
-    operator = Operator(on_confirm=grow)
-    assert Recovery(lose_two(cluster), operator).run().was_forced
-    assert operator.questions == ["n1", "n1"]
-    assert recover(cluster, "later").questions == []
+    operator = Operator(on_confirm=change_log)
+    recovery = Recovery(lose_two(cluster), operator)
+    if after == "shorter":
+        with pytest.raises(ClusterError, match="logs changed"):
+            recovery.run()
+    else:
+        assert recovery.run().was_forced
+        assert operator.questions == ["n1", "n1"]
+        assert recover(cluster, "later").questions == []
 
 
 @pytest.mark.integration

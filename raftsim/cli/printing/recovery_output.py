@@ -51,6 +51,7 @@ class RecoveryDialog:
     def __init__(self, cluster: LocalCluster, *, asks: bool) -> None:
         self._cluster = cluster
         self._asks = asks
+        self._has_shown_loss = False
 
     def show_step(self, step: Step) -> None:
         announce(_TITLES[step.action].format(step.server), *self._commands(step))
@@ -61,6 +62,9 @@ class RecoveryDialog:
 
     def confirm_loss(self, plan: RecoveryPlan, disks: Disks) -> None:
         survivor = plan.survivor
+        if self._has_shown_loss:
+            announce("A log changed before the servers stopped. If you cancel now, they stay stopped")
+        self._has_shown_loss = True
         announce(f"Restarts can't restore the quorum without the data of {listed(plan.lost)}. Compare the logs")
         rows = [_log_row(name, plan, disks) for name in self._cluster.nodes]
         print(fitted_table(rows, headings=[["Name", "Last term", "Last index", "Data"]], empty="-"))
