@@ -9,9 +9,9 @@ from pathlib import Path
 from raftsim.agent.stored_state import stored_identity
 from raftsim.local_cluster.local_node import ClusterNode
 from raftsim.raft.config import Config
-from raftsim.raft.log import Log
-from raftsim.server.history import History
-from raftsim.server.raft_status import last_write_index
+from raftsim.raft.log import EntryId, Log
+from raftsim.server.history import History, Recovery
+from raftsim.server.raft_status import last_write
 from raftsim.server.storage.errors import DataLost, StorageError, as_storage_error
 from raftsim.server.storage.file_system import OS_FILES, FileSystem
 from raftsim.server.storage.inspection import inspect
@@ -31,7 +31,8 @@ class StoredLog:
     last_term: int
     last_index: int
     config: Config  # the latest one, which may be uncommitted
-    last_write_index: int
+    last_write: EntryId
+    recovery: Recovery | None
 
     @property
     def end(self) -> tuple[int, int]:
@@ -82,8 +83,14 @@ def read_stored_log(
         raise StorageError(f"{wal.parent}: {IDENTITY_FILE} is missing")
     last = Position.after(data.restored)
     incarnation = 0 if data.restored.hard.founder else data.identity.incarnation
-    history = data.identity.known_history
-    last_write = last_write_index(Log(data.restored.entries, data.restored.base_index))
     return StoredLog(
-        name, data.identity.server_id, incarnation, history, last.term, last.index, data.latest_config, last_write
+        name=name,
+        id=data.identity.server_id,
+        incarnation=incarnation,
+        history=data.identity.known_history,
+        last_term=last.term,
+        last_index=last.index,
+        config=data.latest_config,
+        last_write=last_write(Log(data.restored.entries, data.restored.base_index, data.restored.base_term)),
+        recovery=data.identity.recovery,
     )

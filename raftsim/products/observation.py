@@ -168,6 +168,14 @@ class Observation:
         return self.report.members if self.report and self.report.members else self.members
 
 
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """See `OriginStatus`."""
+
+    history_id: str
+    term: int
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class LogSummary:
     """What a raftsim server's log says about elections and membership. See also `VotesStatus`."""
@@ -178,7 +186,8 @@ class LogSummary:
     last_term: int
     last_index: int
     members: tuple[Member, ...]
-    last_write_index: int  # no later entry is a client's write
+    last_write: tuple[int, int]  # its term and index, or an upper bound
+    origin: Origin | None  # only known to the survivors of a recovery
     removals: dict[str, str]  # the cause of each former member's removal, by ID
     quorums: tuple[dict[str, str], ...]
     incarnation: str | None  # "" if it's unknown, as in `quorums`, or None if the server reports that it has no vote

@@ -35,7 +35,7 @@ def cluster_conflict(peer_name: str, peer_cluster_id: str, own_cluster_id: str) 
     return (
         f"{printable(peer_name)} belongs to cluster {peer_cluster_id!r}, but this server belongs to "
         f"{own_cluster_id!r}. One of them may have data from an earlier cluster on the same addresses. Stop the server "
-        "whose cluster ID differs from the rest, move its data directory aside, and restart it"
+        "whose data you don't need, move its data directory aside, and restart it"
     )
 
 

@@ -106,12 +106,12 @@ def peer_conflict(
     if theirs.recoveries != ours.recoveries:
         stale = name if theirs.recoveries < ours.recoveries else "this server"
         return (
-            f"{mismatch}. The data on {stale} is from before a peers.json recovery. Stop {stale} and every other "
-            "server with its history. If that peers.json lists one of them, give it the same file. Otherwise, move its "
-            f"data directory aside. Then restart them. {_RECOVER_ALONE}"
+            f"{mismatch}. The data on {stale} is from before a peers.json recovery. If you keep the recovered data, "
+            f"stop {stale} and every other server with its history. If that peers.json lists one of them, give it the "
+            f"same file. Otherwise, move its data directory aside. Then restart them. {_RECOVER_ALONE}"
         )
     cause = "They were recovered separately" if ours.recoveries else "One of them has data from an earlier cluster"
     return (
-        f"{mismatch}. {cause}. Stop every server whose history_id differs from the leader's, move their data "
-        f"directories aside, and restart them. {_RECOVER_ALONE}"
+        f"{mismatch}. {cause}. If you keep the leader's data, stop every server with another history_id, move their "
+        f"data directories aside, and restart them. {_RECOVER_ALONE}"
     )

@@ -19,11 +19,12 @@ from raftsim.server.autopilot import Autopilot
 from raftsim.server.compaction import Compaction
 from raftsim.server.discovery import Discovery, describe_found_servers, describe_unresolved
 from raftsim.server.failure_detector import FailureDetector, KnownServer
+from raftsim.server.history import Recovery
 from raftsim.server.initial_config import InitialConfig
 from raftsim.server.latency_samples import LatencySamples
 from raftsim.server.peer_messages import PeerInfo
 from raftsim.server.ports import Clock
-from raftsim.server.raft_status import last_write_index, reasons, removals, status, votes
+from raftsim.server.raft_status import last_write, reasons, removals, status, votes
 from raftsim.server.request_router import RequestRouter
 from raftsim.server.status_types import (
     LookupProblem,
@@ -53,6 +54,7 @@ class NodeView:
         self.lookup_problems: Callable[[], list[LookupProblem]] | None = None  # also set by the agent
         self.disk_problem: Callable[[], SlowDiskStatus | None] | None = None  # also set by the agent
         self.recoveries = 0  # also set by the agent
+        self.recovery: Recovery | None = None  # also set by the agent
         self._transfers = TransferMeter()
 
     @property
@@ -149,7 +151,10 @@ class NodeView:
         if servers and node.raft.leader is None:
             why["votes"] = votes(node.raft)
         if servers:
-            why["last_write_index"] = last_write_index(node.raft.log)
+            term, index = last_write(node.raft.log)
+            why["last_write"] = {"term": term, "index": index}
+        if self.recovery:
+            why["recovered_from"] = {"history_id": self.recovery.previous.id, "term": self.recovery.term}
         if self.recoveries:
             why["recoveries"] = self.recoveries
         server_status: ServerStatus = {

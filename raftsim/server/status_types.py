@@ -105,6 +105,20 @@ class TransferStatus(TypedDict):
     stalled: bool  # the follower is running, but hasn't acknowledged data for several seconds
 
 
+class LastWriteStatus(TypedDict):
+    """The last log entry that may have changed the data."""
+
+    term: int
+    index: int
+
+
+class OriginStatus(TypedDict):
+    """The history that a recovery started from. Entries in terms after `term` were appended since then."""
+
+    history_id: str
+    term: int
+
+
 class VotesStatus(TypedDict):
     """Which disks hold the votes. Incarnations are strings, because JSON parsers may round large numbers."""
 
@@ -126,7 +140,8 @@ class WhyStatus(RaftReasons):
     slow_disk: NotRequired[SlowDiskStatus]  # omitted unless the disk is slow
     removed: NotRequired[dict[str, str]]  # the cause of each former member's removal; omitted if there are none
     votes: NotRequired[VotesStatus]  # omitted if this server has a leader or no cluster
-    last_write_index: NotRequired[int]  # no later entry is a client's write
+    last_write: NotRequired[LastWriteStatus]
+    recovered_from: NotRequired[OriginStatus]  # only on a server that applied the peers.json file
     recoveries: NotRequired[int]  # the forced recoveries that led to this history; omitted if there were none
 
 

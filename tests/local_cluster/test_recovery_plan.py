@@ -15,7 +15,7 @@ THREE, FIVE = of(*"abc"), of(*"abcde")
 
 
 def log(name, config=THREE, end=(2, 10), **fields):
-    return replace(StoredLog(name, name, 0, History("first"), *end, config, end[1]), **fields)
+    return replace(StoredLog(name, name, 0, History("first"), *end, config, end, None), **fields)
 
 
 def plan(*logs):

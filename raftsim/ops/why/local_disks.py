@@ -13,7 +13,7 @@ from raftsim.local_cluster.cluster_faults import link_faults
 from raftsim.local_cluster.errors import ClusterError
 from raftsim.local_cluster.recovery_journal import is_unfinished
 from raftsim.local_cluster.stored_logs import StoredLog, read_stored_log
-from raftsim.products.observation import LocalProcess, LogSummary, Member
+from raftsim.products.observation import LocalProcess, LogSummary, Member, Origin
 from raftsim.server.raft_status import quorums, removals
 from raftsim.server.storage.errors import DataLost, StorageError
 
@@ -56,7 +56,8 @@ def _summarize(log: StoredLog, cluster_id: str) -> LogSummary:
         last_term=log.last_term,
         last_index=log.last_index,
         members=tuple(Member(id=one.id, address=one.address, voter=one.id in config.voters) for one in config.servers),
-        last_write_index=log.last_write_index,
+        last_write=log.last_write,
+        origin=Origin(log.recovery.previous.id, log.recovery.term) if log.recovery else None,
         removals=removals(config),
         quorums=tuple(quorums(config)),
         incarnation=str(log.incarnation),

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from raftsim.products.observation import LogSummary
+from raftsim.products.observation import LogSummary, Origin
 from raftsim.products.raftsim.observe import members_in
 from raftsim.server.status_types import ServerStatus
 
 
 def summarize_status(status: ServerStatus) -> LogSummary:
     why, members = status["why"], members_in(status)
-    votes = why.get("votes")
+    votes, write, origin = why.get("votes"), why.get("last_write"), why.get("recovered_from")
     has_lost_vote = why["memory"] and why["memory"]["lost_since_met_by"]
     assumed_incarnation = None if has_lost_vote else ""
     return LogSummary(
@@ -19,7 +19,8 @@ def summarize_status(status: ServerStatus) -> LogSummary:
         last_term=status["last_log_term"],
         last_index=status["last_log_index"],
         members=members,
-        last_write_index=why.get("last_write_index", status["last_log_index"]),
+        last_write=(write["term"], write["index"]) if write else (status["last_log_term"], status["last_log_index"]),
+        origin=Origin(origin["history_id"], origin["term"]) if origin else None,
         removals=why.get("removed", {}),
         quorums=tuple(votes["quorums"]) if votes else ({member.id: "" for member in members if member.voter},),
         incarnation=votes["incarnation"] if votes else assumed_incarnation,

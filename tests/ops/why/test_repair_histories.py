@@ -8,7 +8,8 @@ import pytest
 
 from raftsim.ops.why.repair.histories import find_histories
 from raftsim.ops.why.repair.inventory import Presence, Replica
-from raftsim.products.observation import LogSummary, Member
+from raftsim.products.observation import LogSummary, Member, Origin
+from raftsim.server.membership_planner import REQUESTED
 
 
 def replica(name: str, voters: str = "", *, is_given: bool = True) -> Replica:
@@ -20,7 +21,8 @@ def replica(name: str, voters: str = "", *, is_given: bool = True) -> Replica:
         last_term=1,
         last_index=10,
         members=tuple(Member(id=id, address=id, voter=True) for id in voters),
-        last_write_index=10,
+        last_write=(1, 10),
+        origin=None,
         removals={},
         quorums=(dict.fromkeys(voters, ""),),
         incarnation="",
@@ -36,30 +38,27 @@ def test_members_that_are_down_count_if_the_operator_lists_them(*, is_given: boo
     assert find_histories(replicas, [])[0].log.history_id == kept
 
 
-def holders(names: str, voters: str, *, recoveries: int, last_write: int) -> list[Replica]:
-    """Return some servers of one history. All such histories have the same cluster ID."""
-    log = replace(replica("", voters).log, cluster_id="shared", recoveries=recoveries, last_write_index=last_write)
+def holders(names: str, voters: str, last_write: tuple[int, int], parent: str = "", **fields: object) -> list[Replica]:
+    """Return some servers of a history, which was recovered from `parent` in term 1. All have the same cluster ID."""
+    recovery = {"recoveries": 1, "origin": Origin(parent, 1)} if parent else {}
+    log = replace(replica("", voters).log, cluster_id="shared", last_write=last_write, **recovery, **fields)
     return [replace(replica(name, voters), log=log) for name in names]
 
 
-@pytest.mark.parametrize(
-    ("old_voters", "new_voters", "last_write", "kept"),
-    [
-        pytest.param("abc", "c", 5, "c", id="same writes"),
-        pytest.param("abc", "c", 4, "abc", id="needless recovery that lacks a write"),
-        pytest.param("abcde", "c", 4, "c", id="needed recovery that lacks a write"),
-        pytest.param("abc", "cd", 5, "abc", id="recovery without a quorum"),
-        pytest.param("abc", "cd", 6, "cd", id="recovery without a quorum, but with a later write"),
-    ],
-)
-def test_choice_after_a_recovery(old_voters: str, new_voters: str, last_write: int, kept: str) -> None:
-    old = holders("ab", old_voters, recoveries=0, last_write=5)
-    new = holders("c", new_voters, recoveries=1, last_write=last_write)
-    assert find_histories([*old, *new], [])[0].log.history_id == kept
+OLD = holders("ab", "abc", (1, 5))
+CHOICES = {
+    "same writes": (holders("c", "c", (1, 5), "abc"), OLD),
+    "unused recovery that lacks a write": (OLD, holders("c", "c", (1, 4), "abc")),
+    "later write without a quorum": (OLD[:1], holders("c", "c", (1, 4), "abc")),
+    "write since the recovery": (holders("c", "c", (2, 4), "abc"), OLD),
+    "removal since the recovery": (holders("c", "c", (1, 4), "abc", removals={"a": REQUESTED}), OLD),
+    "recovery without a quorum": (OLD, holders("c", "cd", (1, 5), "abc")),
+    "recovery without a quorum, but with a later write": (holders("c", "cd", (2, 6), "abc"), OLD),
+    "recovered disk from before a rebuild": (OLD, holders("c", "cd", (2, 6), "earlier")),
+    "two recoveries": (holders("c", "c", (1, 6), "abc"), holders("ab", "ab", (1, 5), "abc")),
+}
 
 
-@pytest.mark.parametrize(("recoveries", "kept"), [(0, "ab"), (1, "c")])
-def test_indexes_of_separate_bootstraps_are_not_compared(recoveries: int, kept: str) -> None:
-    larger = holders("ab", "ab", recoveries=recoveries, last_write=5)
-    longer = holders("c", "c", recoveries=recoveries, last_write=6)
-    assert find_histories([*larger, *longer], [])[0].log.history_id == kept
+@pytest.mark.parametrize(("kept", "discarded"), CHOICES.values(), ids=CHOICES)
+def test_choice_after_a_recovery(kept: list[Replica], discarded: list[Replica]) -> None:
+    assert list(find_histories([*discarded, *kept], [])[0].holders) == kept

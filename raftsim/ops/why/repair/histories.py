@@ -8,8 +8,9 @@ from dataclasses import dataclass, replace
 from raftsim.ops.why.case import Case
 from raftsim.ops.why.repair.inventory import Replica
 from raftsim.ops.why.status_rules import leader_status
-from raftsim.products.observation import LogSummary, Member
+from raftsim.products.observation import LogSummary, Member, Origin
 from raftsim.products.raftsim.log_summary import summarize_status
+from raftsim.server.membership_planner import REQUESTED
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -44,14 +45,26 @@ class History:
     def supersedes(self, other: History) -> bool:
         return self.log.cluster_id == other.log.cluster_id and self.log.recoveries > other.log.recoveries
 
-    def is_ahead_of(self, other: History) -> bool:
-        """Return whether a recovery split the two, and this one has the later write, so it may have every write."""
-        own, theirs = self.log, other.log
-        if own.cluster_id != theirs.cluster_id or not (own.recoveries or theirs.recoveries):
+    @property
+    def origin(self) -> Origin | None:
+        origins = (holder.log.origin for holder in self.holders if holder.log and holder.log.origin)
+        return min(origins, key=lambda origin: origin.term, default=None)
+
+    def extends(self, other: History) -> bool:
+        """Return whether this history seems to have all of the other's writes, and more.
+
+        Log positions are only comparable if one history was recovered from the other, or both from the same one.
+        """
+        (term, index), (other_term, other_index) = self.log.last_write, other.log.last_write
+        if term < other_term or index <= other_index:
             return False
-        if other.supersedes(self) and not self.can_elect:  # That recovery was needed, and has accepted the loss.
+        parent = self.origin.history_id if self.origin else None
+        if parent == other.log.history_id:
+            return True
+        if other.origin is None or other.origin.history_id not in (self.log.history_id, parent):
             return False
-        return own.last_write_index > theirs.last_write_index
+        # A recovery is only given up if nothing has been written or deliberately removed since.
+        return other_term <= other.origin.term and REQUESTED not in other.log.removals.values()
 
 
 def find_histories(replicas: Sequence[Replica], cases: Sequence[Case]) -> list[History]:
@@ -76,13 +89,13 @@ def _worth(history: History, histories: Sequence[History], replicas: Sequence[Re
     # A member that's only down probably still has the data.
     absent = [one for one in replicas if one.is_unknown and (one.is_given or one.process) and history.member(one)]
     size = len(history.holders) + len(absent)
-    is_behind = any(other.is_ahead_of(history) for other in histories)
+    is_behind = any(other.extends(history) for other in histories)
     is_leftover = not history.can_elect and any(len(other.holders) > size for other in histories)
     is_abandoned = any(other.supersedes(history) for other in histories)
     # A recovery continues the data of the servers that it left behind.
     size += sum(len(other.holders) for other in histories if history.supersedes(other))
     log = history.log
-    may_have_data = history.has_had_leader, log.last_write_index > 0
+    may_have_data = history.has_had_leader, log.last_write != (0, 0)
     return *may_have_data, not is_behind, not is_leftover, not is_abandoned, size, log.last_index, len(log.members)
 
 

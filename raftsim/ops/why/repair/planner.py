@@ -217,8 +217,10 @@ class _Planner:
 
     def _discard_unusable_data(self) -> Iterator[Step]:
         for history in self._other_histories:
-            # Even a removed server would keep serving that history's data.
-            yield from self._discard(history, [one for one in history.holders if one in self._wanted or one.status])
+            # Even a removed server would keep serving that history's data, and `cluster recover` would choose a newer
+            # history even if its servers are stopped.
+            active = [one for one in history.holders if one in self._wanted or one.status]
+            yield from self._discard(history, history.holders if history.supersedes(self._kept) else active)
         for replica in self._wanted:
             if replica.is_corrupt:
                 yield from host_steps.discard([replica], f"you don't need {replica.name}'s corrupt copy of the data")

@@ -38,11 +38,8 @@ class Losses:
             names = re.findall(r"\bn\d+\b", holders)
             kept = re.search(r"(?:keep|writes that) (n\d+)", condition)[1]
             assert set(names).isdisjoint(log.name for log in self._history_of(kept)), f"not separate: {condition}"
-            # An operator who recovered from a lost quorum has already accepted the loss.
-            has_quorum = can_elect([log for log in self._history_of(names[0]) if log.name in names])
-            is_chosen = self._recoveries(kept) > self._recoveries(names[0]) and not has_quorum
             kept_writes = self._writes_on(log.name for log in self._history_of(kept))
-            assert is_chosen or not kept_writes < self._writes_on(names), f"a needless loss: {names} have every write"
+            assert not kept_writes < self._writes_on(names), f"a needless loss: {names} have every write"
             self.give_up(names, kept)
 
     def give_up(self, names: Iterable[str], kept: str) -> None:
@@ -56,9 +53,6 @@ class Losses:
         assert own.end == logs[0].end, f"{logs[0].name} has a newer log than {survivor}"
         assert f"writes that {survivor} doesn't have (its log ends at index {own.end[1]})" in condition
         self.give_up(self.unusable, survivor)
-
-    def _recoveries(self, name: str) -> int:
-        return max((log.identity.known_history.recoveries for log in self._history_of(name)), default=0)
 
     def _history_of(self, name: str) -> list[StoredLog]:
         histories = logs_by_history(self._world, self._world.names)

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.agent.processes import wait_until
 from tests.cli.terminal import run_on_terminal
 from tests.ops.why.following.frozen_storm import short_plan
 from tests.ops.why.following.live_site import LiveSite, break_local_cluster
@@ -112,6 +113,18 @@ def test_servers_that_missed_a_recovery_rejoin(site: LiveSite) -> None:
     site.recover_alone("n3")
     repair(site)
     assert {status.membership for status in site.cluster.status()} == {"voter"}
+
+
+@pytest.mark.parametrize("verb", ["restart", "stop"])
+def test_unused_recovery_is_given_up_for_a_later_write(site: LiveSite, verb: str) -> None:
+    site.start()
+    site.recover_alone("n3")
+    site.node(verb, "n3")
+    address = f"-address=http://{site.cluster.nodes['n1'].plan.http_address}"
+    wait_until(lambda: site.raftsim(f"var put {address} -force later k=v").code == 0)
+    assert "raftsim cluster node wipe n3" in commands(site)
+    repair(site)
+    assert site.raftsim(f"var get {address} later").code == 0
 
 
 def test_hint_leads_from_a_removed_server_to_a_member(site: LiveSite) -> None:

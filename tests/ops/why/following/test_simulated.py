@@ -58,6 +58,12 @@ def test_recovered_cluster_is_kept_instead_of_a_new_one_without_a_quorum() -> No
     assert "you want to keep n2's cluster" in outcome.transcript
 
 
+def test_unused_recovery_is_not_kept_instead_of_later_writes() -> None:
+    outcome = follow_in_simulation(harsh_plan(150))
+    assert not outcome.problem, outcome.transcript
+    assert "the separate history on n3" in outcome.transcript
+
+
 def test_removal_from_before_a_recovery_is_respected() -> None:
     outcome = follow_in_simulation(short_plan(40134))
     assert not outcome.problem, outcome.transcript
