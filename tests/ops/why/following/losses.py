@@ -8,6 +8,7 @@ from collections.abc import Iterable
 from raftsim.bughunt.agent_swarm.oracle.truth import Truth
 from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, can_elect, logs_by_history
 from raftsim.raft.config import Config
+from raftsim.server.initial_config import is_initial_config
 
 Write = tuple[int, int, object]  # a committed entry's index, term, and command
 
@@ -67,5 +68,10 @@ class Losses:
             versions = next((one.versions for one in ledger.lineage() if one.latest.index), []) if ledger else []
             term, index = log.end
             entries = ((one.index, one.entry) for one in versions[1 : index + 1] if one.entry.term <= term)
-            writes |= {(at, one.term, one.data) for at, one in entries if one.data and not isinstance(one.data, Config)}
+            writes |= {(at, one.term, one.data) for at, one in entries if _is_write(one.data)}
         return writes
+
+
+def _is_write(data: bytes | Config) -> bool:
+    """No client requests the initial configuration. Any leader appends it from its own settings."""
+    return isinstance(data, bytes) and bool(data) and not is_initial_config(data)
