@@ -41,7 +41,7 @@ def test_members_that_are_down_count_if_the_operator_lists_them(*, is_given: boo
 def holders(names: str, voters: str, last_write: tuple[int, int], parent: str = "", **fields: object) -> list[Replica]:
     """Return some servers of a history, which was recovered from `parent` in term 1. All have the same cluster ID."""
     recovery = {"recoveries": 1, "origin": Origin(parent, 1)} if parent else {}
-    log = replace(replica("", voters).log, cluster_id="shared", last_write=last_write, **recovery, **fields)
+    log = replace(replica("", voters).log, cluster_id="shared", last_write=last_write, **(recovery | fields))
     return [replace(replica(name, voters), log=log) for name in names]
 
 
@@ -55,6 +55,9 @@ CHOICES = {
     "recovery without a quorum": (OLD, holders("c", "cd", (1, 5), "abc")),
     "recovery without a quorum, but with a later write": (holders("c", "cd", (2, 6), "abc"), OLD),
     "recovered disk from before a rebuild": (OLD, holders("c", "cd", (2, 6), "earlier")),
+    "unused repeated recovery": (OLD, holders("c", "c", (1, 4), "first", recoveries=2)),
+    "repeated recovery with a later write": (holders("c", "cd", (2, 6), "first", recoveries=2), OLD),
+    "one recovery against two": (holders("a", "a", (1, 5), "abc"), holders("c", "c", (1, 4), "first", recoveries=2)),
     "two recoveries": (holders("c", "c", (1, 6), "abc"), holders("ab", "ab", (1, 5), "abc")),
 }
 

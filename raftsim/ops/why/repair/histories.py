@@ -53,18 +53,24 @@ class History:
     def extends(self, other: History) -> bool:
         """Return whether this history seems to have all of the other's writes, and more.
 
-        Log positions are only comparable if one history was recovered from the other, or both from the same one.
+        Log positions are only comparable if one history was recovered from the other, or both from one cluster.
         """
         (term, index), (other_term, other_index) = self.log.last_write, other.log.last_write
         if term < other_term or index <= other_index:
             return False
-        parent = self.origin.history_id if self.origin else None
-        if parent == other.log.history_id:
+        if self._may_descend_from(other):
             return True
-        if other.origin is None or other.origin.history_id not in (self.log.history_id, parent):
+        both_recovered = self.log.cluster_id == other.log.cluster_id and self.log.recoveries > 0
+        if other.origin is None or not (both_recovered or other._may_descend_from(self)):
             return False
         # A recovery is only given up if nothing has been written or deliberately removed since.
         return other_term <= other.origin.term and REQUESTED not in other.log.removals.values()
+
+    def _may_descend_from(self, other: History) -> bool:
+        """A server only records its last recovery, so it can't rule out any history from before the previous one."""
+        if self.origin is None or not self.supersedes(other):
+            return False
+        return self.origin.history_id == other.log.history_id or self.log.recoveries > other.log.recoveries + 1
 
 
 def find_histories(replicas: Sequence[Replica], cases: Sequence[Case]) -> list[History]:
