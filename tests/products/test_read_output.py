@@ -492,6 +492,14 @@ def test_follower_that_a_new_vault_leader_has_not_heard_from(last_contact: str, 
     assert [server.up for server in read(json.dumps({"servers": servers})).servers] == [True, up]
 
 
+@pytest.mark.parametrize(("last_contact", "up"), [("6.5ms", None), ("0s", False), ("-1ns", False), ("12s", False)])
+def test_nomad_follower_with_an_empty_log(last_contact: str, *, up: bool | None) -> None:
+    report = json.loads(samples.NOMAD_HEALTH)
+    follower = next(server for server in report["Servers"] if not server["Leader"])
+    follower.update(SerfStatus="alive", Healthy=False, LastContact=last_contact, LastTerm=0, LastIndex=0)
+    assert [server.up for server in read(json.dumps(report)).servers if server.name == follower["Name"]] == [up]
+
+
 def test_summary_identifies_servers_without_names() -> None:
     [first, *_] = read(samples.ETCD_STATUS_SIMPLE).servers
     assert f"numbers them:\n    n1 is at {first.endpoints[0]}." in summary_of(samples.ETCD_STATUS_SIMPLE)

@@ -129,11 +129,15 @@ def _is_up(record: Record, reader: OutputReader) -> bool | None:
 
 def _is_silent(record: Record, reader: OutputReader) -> bool:
     contact = str(record.get("lastcontact") or "0")
-    never_responded = contact.startswith("-") or (_has_no_log(record) and not reader.reports_empty_logs)
+    if contact.startswith("-"):
+        return True
     try:
-        return never_responded or parse_duration(contact) > reader.silence_s
+        silence_s = parse_duration(contact)
     except ValueError:
-        return False
+        silence_s = 0
+    # A server that has just joined also has no log, but it reports when it last heard from the leader.
+    never_responded = not silence_s and _has_no_log(record) and not reader.reports_empty_logs
+    return never_responded or silence_s > reader.silence_s
 
 
 def _has_no_log(record: Record) -> bool:
