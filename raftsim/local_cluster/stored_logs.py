@@ -31,6 +31,7 @@ class StoredLog:
     last_term: int
     last_index: int
     config: Config  # the latest one, which may be uncommitted
+    base_index: int
     last_write: EntryId
     recovery: Recovery | None
 
@@ -91,6 +92,7 @@ def read_stored_log(
         last_term=last.term,
         last_index=last.index,
         config=data.latest_config,
+        base_index=data.restored.base_index,
         last_write=last_write(Log(data.restored.entries, data.restored.base_index, data.restored.base_term)),
         recovery=data.identity.recovery,
     )

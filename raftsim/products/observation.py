@@ -187,6 +187,7 @@ class LogSummary:
     last_index: int
     members: tuple[Member, ...]
     last_write: tuple[int, int]  # its term and index, or an upper bound
+    is_write_compacted: bool
     origin: Origin | None  # only known to the survivors of a recovery
     removals: dict[str, str]  # the cause of each former member's removal, by ID
     quorums: tuple[dict[str, str], ...]

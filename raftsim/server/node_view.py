@@ -152,7 +152,7 @@ class NodeView:
             why["votes"] = votes(node.raft)
         if servers:
             term, index = last_write(node.raft.log)
-            why["last_write"] = {"term": term, "index": index}
+            why["last_write"] = {"term": term, "index": index, "compacted": 0 < index == node.raft.log.base_index}
         if self.recovery:
             why["recovered_from"] = {"history_id": self.recovery.previous.id, "term": self.recovery.term}
         if self.recoveries:

@@ -110,6 +110,7 @@ class LastWriteStatus(TypedDict):
 
     term: int
     index: int
+    compacted: bool  # if so, it's unknown whether the entry was a write
 
 
 class OriginStatus(TypedDict):

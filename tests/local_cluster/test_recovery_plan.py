@@ -15,7 +15,7 @@ THREE, FIVE = of(*"abc"), of(*"abcde")
 
 
 def log(name, config=THREE, end=(2, 10), **fields):
-    return replace(StoredLog(name, name, 0, History("first"), *end, config, end, None), **fields)
+    return replace(StoredLog(name, name, 0, History("first"), *end, config, 0, end, None), **fields)
 
 
 def plan(*logs):

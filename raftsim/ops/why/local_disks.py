@@ -57,6 +57,7 @@ def _summarize(log: StoredLog, cluster_id: str) -> LogSummary:
         last_index=log.last_index,
         members=tuple(Member(id=one.id, address=one.address, voter=one.id in config.voters) for one in config.servers),
         last_write=log.last_write,
+        is_write_compacted=0 < log.last_write[1] == log.base_index,
         origin=Origin(log.recovery.previous.id, log.recovery.term) if log.recovery else None,
         removals=removals(config),
         quorums=tuple(quorums(config)),

@@ -20,6 +20,7 @@ def summarize_status(status: ServerStatus) -> LogSummary:
         last_index=status["last_log_index"],
         members=members,
         last_write=(write["term"], write["index"]) if write else (status["last_log_term"], status["last_log_index"]),
+        is_write_compacted=bool(write and write["compacted"]),
         origin=Origin(origin["history_id"], origin["term"]) if origin else None,
         removals=why.get("removed", {}),
         quorums=tuple(votes["quorums"]) if votes else ({member.id: "" for member in members if member.voter},),

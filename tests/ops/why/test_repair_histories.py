@@ -22,6 +22,7 @@ def replica(name: str, voters: str = "", *, is_given: bool = True) -> Replica:
         last_index=10,
         members=tuple(Member(id=id, address=id, voter=True) for id in voters),
         last_write=(1, 10),
+        is_write_compacted=False,
         origin=None,
         removals={},
         quorums=(dict.fromkeys(voters, ""),),
@@ -46,11 +47,14 @@ def holders(names: str, voters: str, last_write: tuple[int, int], parent: str = 
 
 
 OLD = holders("ab", "abc", (1, 5))
+COMPACTED = holders("c", "c", (2, 4), "abc", is_write_compacted=True)
 CHOICES = {
     "same writes": (holders("c", "c", (1, 5), "abc"), OLD),
     "unused recovery that lacks a write": (OLD, holders("c", "c", (1, 4), "abc")),
     "later write without a quorum": (OLD[:1], holders("c", "c", (1, 4), "abc")),
-    "write since the recovery": (holders("c", "c", (2, 4), "abc"), OLD),
+    "write since the recovery": (holders("c", "c", (2, 4), "abc"), holders("ab", "abc", (2, 5))),
+    "compaction since the recovery": (holders("ab", "abc", (2, 5)), COMPACTED),
+    "compaction on both sides": (COMPACTED, holders("ab", "abc", (2, 5), is_write_compacted=True)),
     "removal since the recovery": (holders("c", "c", (1, 4), "abc", removals={"a": REQUESTED}), OLD),
     "recovery without a quorum": (OLD, holders("c", "cd", (1, 5), "abc")),
     "recovery without a quorum, but with a later write": (holders("c", "cd", (2, 6), "abc"), OLD),

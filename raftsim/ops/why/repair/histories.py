@@ -63,8 +63,10 @@ class History:
         both_recovered = self.log.cluster_id == other.log.cluster_id and self.log.recoveries > 0
         if other.origin is None or not (both_recovered or other._may_descend_from(self)):
             return False
-        # A recovery is only given up if nothing has been written or deliberately removed since.
-        return other_term <= other.origin.term and REQUESTED not in other.log.removals.values()
+        # A recovery is only given up if it shows no write or deliberate removal since. Compaction can hide a write, but
+        # a possible loss is better than a certain one.
+        is_less_certain = other.log.is_write_compacted and not self.log.is_write_compacted
+        return (other_term <= other.origin.term or is_less_certain) and REQUESTED not in other.log.removals.values()
 
     def _may_descend_from(self, other: History) -> bool:
         """A server only records its last recovery, so it can't rule out any history from before the previous one."""
