@@ -73,5 +73,5 @@ class Losses:
 
 
 def _is_write(data: bytes | Config) -> bool:
-    """No client requests the initial configuration. Any leader appends it from its own settings."""
+    """Leaders append the initial configuration on their own, and can repeat it without any effect."""
     return isinstance(data, bytes) and bool(data) and not is_initial_config(data)
