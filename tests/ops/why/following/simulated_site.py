@@ -243,7 +243,10 @@ class SimulatedSite:
         self._losses.check_recovery(survivor, condition, self._known)
         for name in self._deployment.running:
             self._world.servers[name].kill()
-        self._world.disk(survivor).files.write(SERVER_DIR / "raft" / "peers.json", content.encode())
+        try:
+            self._world.disk(survivor).files.write(SERVER_DIR / "raft" / "peers.json", content.encode())
+        except OSError as error:
+            raise StepFailed(f"can't write peers.json on {survivor}: {error}") from error
         self._start(survivor)
 
     def _follow_guide(self, survivor: str, condition: str) -> None:

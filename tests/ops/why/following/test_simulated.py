@@ -87,9 +87,12 @@ def test_harness_repairs_nothing_without_advice(monkeypatch: pytest.MonkeyPatch)
 
 @pytest.mark.parametrize("count", [8, pytest.param(160, marks=pytest.mark.soak)])
 @pytest.mark.parametrize("generate", [short_plan, harsh_plan])
-def test_swarm_states_are_repaired(generate: Callable[[int], RunPlan], count: int) -> None:
-    """Harmful advice fails at once. A fault can hide behind two others, so a few states may need a third round."""
-    outcomes = {seed: follow_in_simulation(generate(seed)) for seed in range(scaled(count, at_least=5))}
+def test_swarm_states_are_repaired(generate: Callable[[int], RunPlan], count: int, subtests: pytest.Subtests) -> None:
+    """Harmful advice always fails. A fault can hide behind two others, so a few states may need a third round."""
+    outcomes = {}
+    for seed in range(scaled(count, at_least=5)):
+        with subtests.test(seed=seed):
+            outcomes[seed] = follow_in_simulation(generate(seed))
     broken = sum(outcome.rounds > 0 for outcome in outcomes.values())
     unrepaired = {
         seed: outcome.transcript for seed, outcome in outcomes.items() if outcome.problem or outcome.failed_commands
