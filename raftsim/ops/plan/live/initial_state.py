@@ -14,7 +14,8 @@ from raftsim.raft.roles import LEARNER
 from raftsim.scenario.model.operator_calls import change_members, transfer_leadership
 from raftsim.scenario.model.scenario_model import ScenarioCluster
 
-_ELECTIONS_PER_VOTER: Final = 5  # limits the attempts to elect the model's leader
+# Limits the attempts to elect the model's leader. In fair elections, it loses them all less than once in a million.
+_ELECTIONS_PER_VOTER: Final = 15
 _TRANSFER_S: Final = 5.0
 
 
