@@ -190,13 +190,14 @@ class Product:
         """Return the minimum and maximum downtime after a leader crash, given the election timeout range.
 
         With `own_timeout`, a follower's timer may expire just too early to notice the silence, so it has to run a
-        second time. Without pre-vote, a second candidate can split the vote, which costs another timeout. Each further
-        split vote costs one more, so the maximum isn't a hard limit.
+        second time. The first round also fails if the last follower to time out has a shorter log, because it has
+        already rejected the others. Without pre-vote, a split vote can fail it too. The maximum includes a timeout for
+        one failed round, so it isn't a hard limit.
         """
         longest_s = max_timeout_s
         if self.own_timeout:
             longest_s += min_timeout_s
-        if not self.pre_vote:
+        if self.own_timeout or not self.pre_vote:
             longest_s += max_timeout_s
         shortest_s = 0.8 * min_timeout_s  # the timeout minus two heartbeats
         return shortest_s, longest_s + self.takeover_s

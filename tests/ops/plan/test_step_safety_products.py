@@ -54,8 +54,8 @@ def planned(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Planned:
 @pytest.mark.parametrize(
     ("cluster", "do", "measured_s", "most_s"),
     [
-        (NOMAD, "stop n1; wait 5s; start n1", (3.2, 3.8), 5),
-        (NOMAD, "leave n1", (2.4,), 5),
+        (NOMAD, "stop n1; wait 5s; start n1", (3.2, 3.8, 5.7), 7),
+        (NOMAD, "leave n1", (2.4,), 7),
         (NOMAD, "transfer n2", (0.3, 0.4), 1.5),
         (NOMAD, "stop n2", (), 0.1),
         (CONSUL, "stop n1", (6.7, 14, 24.4), 27),
