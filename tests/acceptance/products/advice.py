@@ -145,7 +145,9 @@ def readdress_without_a_majority(folder: Path, product: str) -> Iterator[Row]:
         servers.signal(signal.SIGTERM, down, moved)
         servers.hosts[moved] = "127.0.0.2"
         servers.start(moved)
-        real = "writes continue" if servers.writes(120) else "writes stop at step 2"
+        # Consul's gossip can end the outage, by accepting a new address for a member that has been dead for 30 s.
+        outage_s = 30 if product == "consul" else 120
+        real = "writes continue" if servers.writes(outage_s) else "writes stop at step 2"
     said = foretold(forecast(folder, f"stop {down}; readdress {moved}"))
     yield Row("stop a follower, readdress the other", real, said, said == real)
 
