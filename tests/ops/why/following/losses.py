@@ -9,6 +9,7 @@ from raftsim.bughunt.agent_swarm.oracle.truth import Truth
 from raftsim.bughunt.agent_swarm.stored_logs import StoredLog, can_elect, logs_by_history
 from raftsim.raft.config import Config
 from raftsim.server.initial_config import is_initial_config
+from raftsim.server.membership_planner import REQUESTED
 
 Write = tuple[int, int, object]  # a committed entry's index, term, and command
 
@@ -39,8 +40,11 @@ class Losses:
             names = re.findall(r"\bn\d+\b", holders)
             kept = re.search(r"(?:keep|writes that) (n\d+)", condition)[1]
             assert set(names).isdisjoint(log.name for log in self._history_of(kept)), f"not separate: {condition}"
-            kept_writes = self._writes_on(log.name for log in self._history_of(kept))
-            assert not kept_writes < self._writes_on(names), f"a needless loss: {names} have every write"
+            kept_names = [log.name for log in self._history_of(kept)]
+            has_more_writes = self._writes_on(names) > self._writes_on(kept_names)
+            # Undoing a removal is harmful too, so a history that lacks one is no substitute.
+            has_every_removal = self._removals_on(names) >= self._removals_on(kept_names)
+            assert not (has_more_writes and has_every_removal), f"a needless loss: {names} have every write"
             self.give_up(names, kept)
 
     def give_up(self, names: Iterable[str], kept: str) -> None:
@@ -60,16 +64,20 @@ class Losses:
         return next((logs for logs in histories if any(log.name == name for log in logs)), [])
 
     def _writes_on(self, names: Iterable[str]) -> set[Write]:
-        """Return the committed writes in these servers' logs and snapshots."""
-        writes = set()
+        return {(at, entry.term, entry.data) for at, entry in self._entries_on(names) if _is_write(entry.data)}
+
+    def _removals_on(self, names: Iterable[str]) -> set[str]:
+        configs = (entry.data for _, entry in self._entries_on(names) if isinstance(entry.data, Config))
+        return {removal.id for config in configs for removal in config.removed if removal.cause == REQUESTED}
+
+    def _entries_on(self, names: Iterable[str]):
+        """Yield the committed entries in these servers' logs and snapshots, with their indexes."""
         for log in (log for logs in logs_by_history(self._world, names) for log in logs):
             ledger = self._truth.ledgers.get(log.identity.known_history.id)
             # A recovered history has no commits until it has had a leader.
             versions = next((one.versions for one in ledger.lineage() if one.latest.index), []) if ledger else []
             term, index = log.end
-            entries = ((one.index, one.entry) for one in versions[1 : index + 1] if one.entry.term <= term)
-            writes |= {(at, one.term, one.data) for at, one in entries if _is_write(one.data)}
-        return writes
+            yield from ((one.index, one.entry) for one in versions[1 : index + 1] if one.entry.term <= term)
 
 
 def _is_write(data: bytes | Config) -> bool:

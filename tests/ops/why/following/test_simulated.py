@@ -64,6 +64,13 @@ def test_unused_recovery_is_not_kept_instead_of_later_writes() -> None:
     assert "the separate history on n3" in outcome.transcript
 
 
+def test_recovery_with_a_removal_is_kept_instead_of_later_writes() -> None:
+    outcome = follow_in_simulation(harsh_plan(88))
+    assert not outcome.problem, outcome.transcript
+    assert "accept losing the separate history on n5" in outcome.transcript
+    assert "> Add n6" not in outcome.transcript
+
+
 def test_removal_from_before_a_recovery_is_respected() -> None:
     outcome = follow_in_simulation(short_plan(40134))
     assert not outcome.problem, outcome.transcript
@@ -105,6 +112,12 @@ def test_needless_recovery_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(histories.History, "can_elect", False)
     with pytest.raises(AssertionError, match="a needless recovery"):
         follow_in_simulation(ISOLATED)
+
+
+def test_needless_loss_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(histories.History, "extends", lambda *_: False)
+    with pytest.raises(AssertionError, match="a needless loss"):
+        follow_in_simulation(harsh_plan(150))
 
 
 def test_unannounced_loss_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
