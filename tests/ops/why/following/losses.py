@@ -67,8 +67,10 @@ class Losses:
         return {(at, entry.term, entry.data) for at, entry in self._entries_on(names) if _is_write(entry.data)}
 
     def _removals_on(self, names: Iterable[str]) -> set[str]:
-        configs = (entry.data for _, entry in self._entries_on(names) if isinstance(entry.data, Config))
-        return {removal.id for config in configs for removal in config.removed if removal.cause == REQUESTED}
+        """Return the servers that one history has removed on request, and hasn't added back."""
+        configs = {at: entry.data for at, entry in self._entries_on(names) if isinstance(entry.data, Config)}
+        config = configs[max(configs)] if configs else Config()
+        return {removal.id for removal in config.removed if removal.cause == REQUESTED}.difference(config.members())
 
     def _entries_on(self, names: Iterable[str]):
         """Yield the committed entries in these servers' logs and snapshots, with their indexes."""

@@ -66,7 +66,8 @@ def test_unused_recovery_is_not_kept_instead_of_later_writes() -> None:
 
 def test_recovery_with_a_removal_is_kept_instead_of_later_writes() -> None:
     outcome = follow_in_simulation(harsh_plan(88))
-    assert not outcome.problem, outcome.transcript
+    assert (outcome.problem, outcome.failed_commands) == ("", []), outcome.transcript
+    assert "n6 was removed on request" in outcome.transcript
     assert "accept losing the separate history on n5" in outcome.transcript
     assert "> Add n6" not in outcome.transcript
 
@@ -94,12 +95,16 @@ def test_harness_repairs_nothing_without_advice(monkeypatch: pytest.MonkeyPatch)
 
 @pytest.mark.parametrize("count", [8, pytest.param(160, marks=pytest.mark.soak)])
 @pytest.mark.parametrize("generate", [short_plan, harsh_plan])
-def test_swarm_states_are_repaired(generate: Callable[[int], RunPlan], count: int, subtests: pytest.Subtests) -> None:
+def test_swarm_states_are_repaired(generate: Callable[[int], RunPlan], count: int) -> None:
     """Harmful advice always fails. A fault can hide behind two others, so a few states may need a third round."""
-    outcomes = {}
+    outcomes, errors = {}, {}
     for seed in range(scaled(count, at_least=5)):
-        with subtests.test(seed=seed):
+        try:
             outcomes[seed] = follow_in_simulation(generate(seed))
+        except AssertionError as error:
+            errors[seed] = error
+    if errors:
+        raise ExceptionGroup(f"harmful advice for seeds {list(errors)}", list(errors.values()))
     broken = sum(outcome.rounds > 0 for outcome in outcomes.values())
     unrepaired = {
         seed: outcome.transcript for seed, outcome in outcomes.items() if outcome.problem or outcome.failed_commands
