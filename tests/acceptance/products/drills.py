@@ -18,7 +18,8 @@ from tests.cli.terminal import COMMAND
 
 OUTAGES = {  # the arguments of each run, and words that its output must have
     "etcd": {
-        "outages/cloudflare-2020": r"(?s)(LEADER.*){3}PASS",
+        # The elections end as soon as the server that reaches both of the others wins one.
+        "outages/cloudflare-2020": r"(?s)(LEADER.*){2}PASS",
         "outages/cloudflare-2020 -set=cluster.prevote=true": r"PASS .* 1 election,",
         "outages/etcd-deaf-follower": r"(?s)(LEADER.*){3}PASS",
         "outages/etcd-deaf-follower -set=cluster.prevote=true": r"PASS .* 1 election,",
