@@ -1,7 +1,7 @@
 """Run every benchmark for docs/benchmarks.md: python -m benchmarks.all -out=DIR
 
 Each benchmark writes its measurements to DIR/NAME.json and its tables to DIR/NAME.md. DIR/results.md collects all the
-tables under their headings. A full run takes about 35 minutes. If a benchmark fails, it's reported and skipped.
+tables under their headings. A full run takes about 40 minutes. If a benchmark fails, it's reported and skipped.
 
 With -page=benchmarks/results.md, the new tables replace the matching sections of that page. The page has a separate
 section that describes the machine. If you later rerun some benchmarks on a different machine, their sections get their
