@@ -145,8 +145,8 @@ def readdress_without_a_majority(folder: Path, product: str) -> Iterator[Row]:
         servers.signal(signal.SIGTERM, down, moved)
         servers.hosts[moved] = "127.0.0.2"
         servers.start(moved)
-        # Consul's gossip can end the outage, by accepting a new address for a member that has been dead for 30 s.
-        # Detecting that death takes at least 5 s. An ordinary failover takes up to 27 s.
+        # Consul's gossip can end the outage after about a minute, by accepting the new address. The limit has to
+        # stay below that, and above the 27 s that plan allows for an ordinary failover.
         outage_s = 35 if product == "consul" else 120
         real = "writes continue" if servers.writes(outage_s) else "writes stop at step 2"
     said = foretold(forecast(folder, f"stop {down}; readdress {moved}"))
