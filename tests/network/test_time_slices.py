@@ -13,15 +13,13 @@ from raftsim.network import time_slices
 from raftsim.network.time_slices import TimeSlices
 
 
-def busy(ms: float, name: str = "", ended: list[str] | None = None) -> Slices[str]:
+def busy(ms: float, name: str = "") -> Slices[str]:
     """Uses this much CPU time, in steps of a tenth of a millisecond."""
     for _ in range(round(10 * ms)):
         until = thread_time() + 0.0001
         while thread_time() < until:
             pass
         yield
-    if ended is not None:
-        ended.append(name)
     return name
 
 
@@ -39,14 +37,6 @@ async def test_long_jobs_do_not_starve_other_tasks() -> None:
     assert await asyncio.gather(*(slices.run(busy(50, str(number))) for number in range(4))) == ["0", "1", "2", "3"]
     counting.cancel()
     assert turns >= 50  # 200 ms of work in slices of 2 ms, and twice as much in one iteration at most
-
-
-async def test_short_jobs_finish_before_long_jobs() -> None:
-    ended: list[str] = []
-    slices = TimeSlices()
-    works = [busy(40, "long", ended), busy(40, "long", ended), *(busy(0.3, "short", ended) for _ in range(20))]
-    await asyncio.gather(*map(slices.run, works))
-    assert ended == ["short"] * 20 + ["long"] * 2
 
 
 async def test_canceled_and_failed_jobs_do_not_affect_other_jobs() -> None:
@@ -106,6 +96,15 @@ class FakeCpu:
 @pytest.mark.parametrize("load", [1, 3])
 async def test_new_jobs_share_one_slice_of_cpu_time(monkeypatch: pytest.MonkeyPatch, load: int) -> None:
     assert await FakeCpu(monkeypatch, load).run(a=3, b=3, c=5, d=6, e=2) == ["aaabbbcc", "cccddddd", "dee"]
+
+
+@pytest.mark.parametrize("load", [1, 3])
+async def test_short_jobs_finish_before_long_jobs(monkeypatch: pytest.MonkeyPatch, load: int) -> None:
+    cpu = FakeCpu(monkeypatch, load)
+    # Each long job fits in one turn, so it would finish first if the short jobs had to wait for a turn.
+    monkeypatch.setattr(time_slices, "TURN_S", 400 * STEP_S)
+    steps = "".join(await cpu.run(a=160, b=160, **dict.fromkeys("cdefghijkl", 3)))
+    assert sorted(set(steps), key=steps.rindex)[-2:] == ["a", "b"]
 
 
 @pytest.mark.parametrize("load", [1, 3])
