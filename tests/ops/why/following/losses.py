@@ -42,9 +42,12 @@ class Losses:
             assert set(names).isdisjoint(log.name for log in self._history_of(kept)), f"not separate: {condition}"
             kept_names = [log.name for log in self._history_of(kept)]
             has_more_writes = self._writes_on(names) > self._writes_on(kept_names)
-            # Undoing a removal is harmful too, so a history that lacks one is no substitute.
-            has_every_removal = self._removals_on(names) >= self._removals_on(kept_names)
-            assert not (has_more_writes and has_every_removal), f"a needless loss: {names} have every write"
+            # A recovery's removals are worth keeping too. A later recovery of that history gave them up on purpose.
+            kept_ledger = self._ledger_of(kept)
+            descends = any(kept_ledger in ledger.lineage() for name in names if (ledger := self._ledger_of(name)))
+            is_protected = kept_ledger and kept_ledger.parent and not descends
+            undoes_removal = is_protected and self._removals_on(kept_names) - self._removals_on(names)
+            assert undoes_removal or not has_more_writes, f"a needless loss: {names} have every write"
             self.give_up(names, kept)
 
     def give_up(self, names: Iterable[str], kept: str) -> None:
@@ -62,6 +65,10 @@ class Losses:
     def _history_of(self, name: str) -> list[StoredLog]:
         histories = logs_by_history(self._world, self._world.names)
         return next((logs for logs in histories if any(log.name == name for log in logs)), [])
+
+    def _ledger_of(self, name: str):
+        logs = self._history_of(name)
+        return self._truth.ledgers.get(logs[0].identity.known_history.id) if logs else None
 
     def _writes_on(self, names: Iterable[str]) -> set[Write]:
         return {(at, entry.term, entry.data) for at, entry in self._entries_on(names) if _is_write(entry.data)}

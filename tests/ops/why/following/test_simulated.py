@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 
 import pytest
 
@@ -123,6 +124,15 @@ def test_needless_loss_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(histories.History, "extends", lambda *_: False)
     with pytest.raises(AssertionError, match="a needless loss"):
         follow_in_simulation(harsh_plan(150))
+
+
+def test_removal_before_a_recovery_does_not_excuse_a_needless_loss(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(histories, "_worth", lambda history, *_: -history.log.recoveries)
+    removal, recovery = ("remove_wrong_peer", {"server": "follower"}), ("recover_without_wiping", {})
+    writes = ("load_data", {"count": 2, "size": 500})
+    plan = replace(plan_with(removal, recovery, writes, writes, servers=4), seed=2)  # The recovery gets the writes.
+    with pytest.raises(AssertionError, match="a needless loss"):
+        follow_in_simulation(plan)
 
 
 def test_unannounced_loss_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
