@@ -128,9 +128,10 @@ def test_needless_loss_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_removal_before_a_recovery_does_not_excuse_a_needless_loss(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(histories, "_worth", lambda history, *_: -history.log.recoveries)
-    removal, recovery = ("remove_wrong_peer", {"server": "follower"}), ("recover_without_wiping", {})
+    removal = ("remove", {"server": "follower", "how": "running", "times": 1})
+    recovery = ("recover_without_wiping", {})
     writes = ("load_data", {"count": 2, "size": 500})
-    plan = replace(plan_with(removal, recovery, writes, writes, servers=4), seed=2)  # The recovery gets the writes.
+    plan = replace(plan_with(removal, recovery, writes, writes, servers=4), seed=6)  # The recovery gets the writes.
     with pytest.raises(AssertionError, match="a needless loss"):
         follow_in_simulation(plan)
 
