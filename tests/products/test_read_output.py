@@ -12,7 +12,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from raftsim.products.merge_outputs import merge
-from raftsim.products.observed_cluster import Assumption, Observed, Unreadable
+from raftsim.products.observed_cluster import Assumption, Observed, Server, Unreadable
 from raftsim.products.read_output import UNKNOWN_FORMAT, decode, read_document, read_outputs
 from raftsim.scenario.language.load import parse
 from tests.depth import scaled
@@ -498,6 +498,30 @@ def test_nomad_follower_with_an_empty_log(last_contact: str, *, up: bool | None)
     follower = next(server for server in report["Servers"] if not server["Leader"])
     follower.update(SerfStatus="alive", Healthy=False, LastContact=last_contact, LastTerm=0, LastIndex=0)
     assert [server.up for server in read(json.dumps(report)).servers if server.name == follower["Name"]] == [up]
+
+
+@pytest.mark.parametrize("has_gossip", [False, True])
+@pytest.mark.parametrize(
+    ("changes", "up"),
+    [
+        ({}, None),
+        ({"LastTerm": 7}, False),
+        ({"LastContact": "12s"}, False),
+        ({"SerfStatus": "failed"}, False),
+        ({"LastIndex": 1}, False),
+    ],
+    ids=["just after an election", "current term", "silent", "failed", "far behind"],
+)
+def test_unhealthy_follower_from_an_earlier_term(changes: dict, *, up: bool | None, has_gossip: bool) -> None:
+    report = json.loads(samples.NOMAD_HEALTH)
+    for server in report["Servers"]:
+        server.update(SerfStatus="alive", Healthy=True, LastContact="2ms", LastTerm=7, LastIndex=900)
+    alive = tuple(Server(server["ID"], up=True) for server in report["Servers"])
+    outputs = [Observed(NOMAD, alive, lists_members=False)] if has_gossip else []
+    follower = next(server for server in report["Servers"] if not server["Leader"])
+    follower.update({"Healthy": False, "LastTerm": 6, "LastIndex": 899} | changes)
+    servers = merge([read(json.dumps(report)), *outputs]).servers
+    assert [server.up for server in servers if server.name == follower["Name"]] == [up]
 
 
 def test_summary_identifies_servers_without_names() -> None:

@@ -39,7 +39,8 @@ def read_servers(document: Any) -> Observed | None:
     records = [_record(item, number) for number, item in enumerate(items, 1)]
     writer = _writer_of(records)
     reader: OutputReader = writer or load(FALLBACK.key, "output").READER
-    servers = tuple(_server(record, reader) for record in records)
+    newest_term = max(map(_last_term, records))
+    servers = tuple(_server(record, reader, newest_term) for record in records)
     _require_listed_members(parts, servers)
     return Observed(reader.facts.title, servers, product_assumed=writer is None)
 
@@ -84,7 +85,7 @@ def _writer_of(records: Sequence[Record]) -> OutputReader | None:
     return next((reader for reader in readers() if any(map(reader.wrote_server, records))), None)
 
 
-def _server(record: Record, reader: OutputReader) -> Server:
+def _server(record: Record, reader: OutputReader, newest_term: int) -> Server:
     role = str(record.get("status", ""))
     name = str(record.get("node") or record.get("name") or record.get("nodeid") or "")
     leader = _flag(record, "leader", role == "leader" if role else None)
@@ -101,9 +102,15 @@ def _server(record: Record, reader: OutputReader) -> Server:
         healthy=_flag(record, "healthy", None),
         log_index=parse_index(record.get("lastindex")) or None,  # 0 means that autopilot hasn't queried it yet
     )
+    if leader or not server.up or server.healthy is not False:
+        return server
     # A new leader calls every follower unhealthy until its first heartbeat, whether or not it's running.
-    awaits_first_heartbeat = server.up and server.healthy is False and _has_no_log(record) and not leader
-    return replace(server, up=None, healthy=None) if awaits_first_heartbeat else server
+    if _has_no_log(record):
+        return replace(server, up=None, healthy=None)
+    # It's also unhealthy until it has an entry from the new term. One report can't tell that from a stalled disk.
+    if 0 < _last_term(record) < newest_term:
+        return replace(server, healthy=None, may_be_slow=True)
+    return server
 
 
 def _is_voter(record: Record, role: str) -> bool | None:
@@ -138,6 +145,10 @@ def _is_silent(record: Record, reader: OutputReader) -> bool:
     # A server that has just joined also has no log, but it reports when it last heard from the leader.
     never_responded = not silence_s and _has_no_log(record) and not reader.reports_empty_logs
     return never_responded or silence_s > reader.silence_s
+
+
+def _last_term(record: Record) -> int:
+    return parse_index(record.get("lastterm")) or 0
 
 
 def _has_no_log(record: Record) -> bool:
