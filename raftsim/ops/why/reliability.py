@@ -41,8 +41,8 @@ def find_risks(
         return {server.key: risk for server in working if (risk := _disk_risk(server, claim))}
     history = [seen for past in survey.rounds for seen in past.observations]
     needs_metrics = observer.gossip_fails_late and len(members) > 1
-    expects_failures = any(states[server.key] not in _MAY_GOSSIP for server in members)
-    is_pool_verified = _is_pool_verified(history, expects_failures=expects_failures)
+    sender_count = sum(states[server.key] in _MAY_GOSSIP for server in members)
+    is_pool_verified = _is_pool_verified(history, expects_failures=sender_count < len(members))
 
     def risk_of(server: Server) -> Risk | None:
         report = follower_report(server, claim)
@@ -50,7 +50,8 @@ def find_risks(
         latency = latency_of(server, claim) if claim and observer.reports_timings and len(members) > 1 else None
         if observer.uses_gossip and (server.lost_by_cluster or (report and report.connected is False)):
             return Risk.FAILED_IN_GOSSIP
-        if needs_metrics and gossip and not gossip.received:
+        # Silence only points to this server if another member could have sent it something.
+        if needs_metrics and gossip and not gossip.received and sender_count > 1:
             return Risk.RECEIVES_NO_GOSSIP
         if latency and latency.problems:
             return Risk.SLOW
