@@ -36,6 +36,12 @@ def merge(outputs: Sequence[Observed]) -> Observed:
         warnings += (
             f"{server.name or server.id} may be too slow for a quorum." for server in servers if server.may_be_slow
         )
+    warnings += (
+        f"{server.name or server.id} has no entry from the leader's term, which is normal right after an election. "
+        "Replace the autopilot report with a new one."
+        for server in servers
+        if server.lacks_new_term and server.up and not server.sealed
+    )
     return Observed(
         product,
         _without_doubtful_states(servers),
@@ -54,11 +60,11 @@ def merge(outputs: Sequence[Observed]) -> Observed:
 
 
 def _without_doubtful_states(servers: Sequence[Server]) -> tuple[Server, ...]:
-    """Mark slow followers as unknown. A model's leader is always up, so the followers also stand in for a slow one."""
+    """Mark doubtful followers as unknown. A model's leader is always up, so they also stand in for a slow one."""
     has_slow_leader = any(server.leader and server.may_be_slow for server in servers)
 
     def is_doubtful(server: Server) -> bool:
-        return not server.leader and (server.may_be_slow or has_slow_leader)
+        return not server.leader and (server.may_be_slow or server.lacks_new_term or has_slow_leader)
 
     return tuple(replace(server, up=None) if server.up and is_doubtful(server) else server for server in servers)
 
@@ -156,9 +162,9 @@ class _Roster:
             extra = [server for server in self._unidentified if server.sealed or not server.up or not servers]
             return servers + [replace(server, id=f"#{number}") for number, server in enumerate(extra)]
         sealed_count = sum(bool(server.sealed) for server in self._unidentified)
-        down_ids = {server.id for server in servers if server.up is False and not server.sealed}
+        suspect_ids = {one.id for one in servers if (one.up is False or one.lacks_new_term) and not one.sealed}
         has_unknown_states = any(server.up is None for server in servers)
-        if sealed_count and (has_unknown_states or sealed_count > len(down_ids)):
+        if sealed_count and (has_unknown_states or sealed_count > len(suspect_ids)):
             raise Unreadable(
                 "shows a sealed server without identifying it. Include the command line with its -address, "
                 "or add the output of 'operator raft autopilot state' once that shows the server as unhealthy"
@@ -169,8 +175,8 @@ class _Roster:
                 f"shows a failed server whose address ({address}) matches no member. "
                 "Query the members at the addresses that the member list shows"
             )
-        if sealed_count == len(down_ids):
-            return [replace(server, sealed=True) if server.id in down_ids else server for server in servers]
+        if sealed_count == len(suspect_ids):
+            return [replace(server, sealed=True) if server.id in suspect_ids else server for server in servers]
         return servers
 
 
@@ -207,6 +213,7 @@ def _combine(server: Server, detail: Server) -> Server:
         log_index=max((index for index in (server.log_index, detail.log_index) if index is not None), default=None),
         unapplied=max(server.unapplied, detail.unapplied),
         may_be_slow=server.may_be_slow or detail.may_be_slow,
+        lacks_new_term=server.lacks_new_term or detail.lacks_new_term,
         sealed=detail.sealed or combined.sealed,
         endpoints=tuple(dict.fromkeys(server.endpoints + detail.endpoints))[:_MAX_ENDPOINTS],
     )

@@ -50,6 +50,7 @@ class Server:
     log_index: int | None = None  # its last or committed index, whichever the saved output has
     unapplied: int = 0  # the number of committed entries that it hasn't applied
     may_be_slow: bool = False  # it's running, but a quorum may not be able to depend on it
+    lacks_new_term: bool = False  # it has recent contact, but no entry from the leader's term, as after an election
 
 
 @dataclass(frozen=True, slots=True)

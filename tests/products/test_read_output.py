@@ -524,6 +524,33 @@ def test_unhealthy_follower_from_an_earlier_term(changes: dict, *, up: bool | No
     assert [server.up for server in servers if server.name == follower["Name"]] == [up]
 
 
+def vault_state_after_an_election(**changes: dict) -> str:
+    """Return the report of five voters, where v0 leads and v1 has no entry from its term yet."""
+    healthy = {"node_status": "alive", "healthy": True, "last_contact": "2ms", "last_term": 7, "last_index": 900}
+    servers = {
+        name: {"id": name, "name": name, "address": f"10.3.0.{name[1]}:8201", "status": "voter", **healthy}
+        for name in ("v0", "v1", "v2", "v3", "v4")
+    }
+    servers["v0"]["status"] = "leader"
+    servers["v1"].update(healthy=False, last_contact="2s", last_term=6, last_index=899)
+    for name, fields in changes.items():
+        servers[name].update(fields)
+    return json.dumps({"healthy": False, "leader": "v0", "servers": servers})
+
+
+def test_follower_from_an_earlier_term_is_unknown_but_not_slow() -> None:
+    report = vault_state_after_an_election()
+    cluster = model_of(report)
+    assert (cluster.assumed_up, cluster.slow, cluster.down) == (("v1",), (), ())
+    assert "v1 has no entry from the leader's term" in summary_of(report)
+
+
+def test_follower_from_an_earlier_term_may_be_the_sealed_one() -> None:
+    assert model_of(vault_state_after_an_election(), VAULT_SEALED).sealed == ("v1",)
+    one_dead = vault_state_after_an_election(v2={"healthy": False, "last_contact": "5m"})
+    assert model_of(one_dead, VAULT_SEALED).sealed == ()
+
+
 def test_summary_identifies_servers_without_names() -> None:
     [first, *_] = read(samples.ETCD_STATUS_SIMPLE).servers
     assert f"numbers them:\n    n1 is at {first.endpoints[0]}." in summary_of(samples.ETCD_STATUS_SIMPLE)

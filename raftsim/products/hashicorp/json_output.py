@@ -109,7 +109,7 @@ def _server(record: Record, reader: OutputReader, newest_term: int) -> Server:
         return replace(server, up=None, healthy=None)
     # It's also unhealthy until it has an entry from the new term. One report can't tell that from a stalled disk.
     if 0 < _last_term(record) < newest_term:
-        return replace(server, healthy=None, may_be_slow=True)
+        return replace(server, healthy=None, lacks_new_term=True)
     return server
 
 
