@@ -37,8 +37,7 @@ def missing_facts(plan: Plan, baseline: Forecast) -> Iterator[Unknown]:
     cluster = plan.cluster
     product = cluster.product
     if not cluster.membership_known:
-        advice = f"{_RESOLVE} Then list the members, and pass the output to 'raftsim twin' along with your other files:"
-        yield Unknown("the model's membership is unknown", advice, product.members)
+        yield unknown_membership(product)
     if "vary" in plan.head and any(USE.search(str(word)) for step in plan.steps for word in scalars(step)):
         yield Unknown("the steps use values from 'vary'", "Write the values in the steps, and check each combination.")
     if baseline.outcome == SAFE and not (product.verified_on or product.is_simulated):
@@ -65,6 +64,12 @@ def missing_facts(plan: Plan, baseline: Forecast) -> Iterator[Unknown]:
     if baseline.outcome != UNKNOWN and _changes_outcome(releases, plan, baseline):
         advice = f"Set 'version' in the model's 'cluster' section to the oldest server's release, or {_MODEL_AGAIN}"
         yield Unknown(f"the outcome depends on the {product.title} version", advice, product.states_command)
+
+
+def unknown_membership(product: Product) -> Unknown:
+    """Describe a model whose input didn't list the members."""
+    advice = f"{_RESOLVE} Then list the members, and pass the output to 'raftsim twin' along with your other files:"
+    return Unknown("the model's membership is unknown", advice, product.members)
 
 
 def unverified_step(plan: Plan, number: int, reason: str) -> Unknown:

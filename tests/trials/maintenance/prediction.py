@@ -20,6 +20,7 @@ _INVALID_INPUT = 2
 _IDENTITY_KEYS = frozenset({"address", "product_id", "product_name"})
 _NOMAD_REGION_SUFFIX = ".global"
 _TWIN_ADVICE = re.compile(r"To confirm that, add the output of (.*)")
+_ERROR_ADVICE = re.compile(r"pass the output to 'raftsim twin'.*:\n +(.*)")
 
 
 @dataclass(frozen=True)
@@ -112,7 +113,7 @@ def requested_commands(twin: Json, plan: Json, succeeds: Callable[[str], bool]) 
 
     The user never edits the model, so the outcome stays unknown if that's the only advice. `succeeds` tries a command.
     """
-    commands = []
+    commands = _ERROR_ADVICE.findall(plan["errors"]) if plan["outcome"] == "rejected" else []
     for unknown in plan["report"].get("unknowns", []) if plan["outcome"] == "unknown" else []:
         if "'raftsim twin' again as it advised" in unknown["advice"]:
             commands.append(_advised_command(twin, succeeds))

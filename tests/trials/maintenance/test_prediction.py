@@ -47,6 +47,13 @@ def test_advice_for_a_peer_list_leads_to_a_verdict(user: User) -> None:
     assert user.plan(twin, [], steps, ["-seeds=1"])["outcome"] == "safe"
 
 
+def test_error_for_a_missing_server_leads_to_the_member_list(user: User) -> None:
+    twin = user.twin([VAULT_STATUS.format(mode="standby", leader="10.0.0.1")])
+    plan = user.plan(twin, [], [Step("restart", (label(1),))])
+    assert plan["outcome"] == "rejected"
+    assert requested_commands(twin, plan, succeeds=lambda _: True) == ["vault operator raft list-peers"]
+
+
 def test_output_for_editing_the_model_is_not_passed_to_twin() -> None:
     unknown = {"advice": "Replace 'autopilot: unknown' in the model with the settings from:", "command": "get-config"}
     plan = {"outcome": "unknown", "report": {"unknowns": [unknown]}}

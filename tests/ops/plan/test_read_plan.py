@@ -1,0 +1,52 @@
+"""An error in a plan names its cause."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from raftsim.base.errors import BAD_INPUT, Failure
+from raftsim.ops.plan.read_plan import read_plan
+
+MODEL = "name: mine\ncluster:\n  product: vault\n  nodes: 3\n"
+INCOMPLETE_MODEL = MODEL + "  membership: unknown\n"
+
+
+def error_for(directory: Path, text: str, do: str) -> str:
+    path = directory / "model.yaml"
+    path.write_text(text)
+    with pytest.raises(Failure) as caught:
+        read_plan(str(path), do)
+    assert caught.value.code == BAD_INPUT
+    return caught.value.message
+
+
+@pytest.mark.parametrize(("steps", "do"), [("", "restart oslo"), ("steps:\n  - stop: oslo\n", "")], ids=["do", "file"])
+def test_server_that_an_incomplete_model_lacks(tmp_path: Path, steps: str, do: str) -> None:
+    error = error_for(tmp_path, INCOMPLETE_MODEL + steps, do)
+    assert "unknown server 'oslo'" in error
+    assert "the model's membership is unknown" in error
+    assert error.endswith("\n    vault operator raft list-peers")
+
+
+@pytest.mark.parametrize("text", [MODEL, INCOMPLETE_MODEL + "  nodez: 3\n", "cluster: [", "- 1\n", ""])
+def test_other_errors_do_not_ask_for_the_members(tmp_path: Path, text: str) -> None:
+    assert error_for(tmp_path, text, "restart oslo").endswith("nothing ran")
+
+
+def test_mistake_in_typed_steps_is_reported_if_the_file_has_no_steps(tmp_path: Path) -> None:
+    assert error_for(tmp_path, MODEL, "restart oslo").startswith("-do:1:1: error: unknown server 'oslo'")
+
+
+@pytest.mark.parametrize("do", ["restart n2", "restart oslo"])
+@pytest.mark.parametrize(("line", "key"), [("clustr: {nodes: 2}", "clustr"), ("nodes: 2", "nodes")])
+def test_unknown_key_in_the_model_is_not_ignored(tmp_path: Path, line: str, key: str, do: str) -> None:
+    assert f"model.yaml:2:1: error: unknown key '{key}'" in error_for(tmp_path, f"name: mine\n{line}\n", do)
+
+
+@pytest.mark.parametrize("steps", ["", "steps:\n  - stop: oslo\n"], ids=["no steps", "invalid steps"])
+def test_typed_steps_replace_those_in_the_file(tmp_path: Path, steps: str) -> None:
+    path = tmp_path / "model.yaml"
+    path.write_text(MODEL + steps)
+    assert read_plan(str(path), "stop n2").steps == ({"stop": "n2"},)
