@@ -162,9 +162,9 @@ class _Roster:
             extra = [server for server in self._unidentified if server.sealed or not server.up or not servers]
             return servers + [replace(server, id=f"#{number}") for number, server in enumerate(extra)]
         sealed_count = sum(bool(server.sealed) for server in self._unidentified)
-        suspect_ids = {one.id for one in servers if (one.up is False or one.lacks_new_term) and not one.sealed}
+        down_ids = {server.id for server in servers if server.up is False and not server.sealed}
         has_unknown_states = any(server.up is None for server in servers)
-        if sealed_count and (has_unknown_states or sealed_count > len(suspect_ids)):
+        if sealed_count and (has_unknown_states or sealed_count > len(down_ids)):
             raise Unreadable(
                 "shows a sealed server without identifying it. Include the command line with its -address, "
                 "or add the output of 'operator raft autopilot state' once that shows the server as unhealthy"
@@ -175,8 +175,9 @@ class _Roster:
                 f"shows a failed server whose address ({address}) matches no member. "
                 "Query the members at the addresses that the member list shows"
             )
-        if sealed_count == len(suspect_ids):
-            return [replace(server, sealed=True) if server.id in suspect_ids else server for server in servers]
+        has_other_candidate = any(server.up and server.lacks_new_term and not server.sealed for server in servers)
+        if sealed_count == len(down_ids) and not has_other_candidate:
+            return [replace(server, sealed=True) if server.id in down_ids else server for server in servers]
         return servers
 
 

@@ -545,8 +545,9 @@ def test_follower_from_an_earlier_term_is_unknown_but_not_slow() -> None:
     assert "v1 has no entry from the leader's term" in summary_of(report)
 
 
-def test_follower_from_an_earlier_term_may_be_the_sealed_one() -> None:
-    assert model_of(vault_state_after_an_election(), VAULT_SEALED).sealed == ("v1",)
+def test_sealed_server_is_not_guessed_after_an_election() -> None:
+    with pytest.raises(Unreadable, match="shows a sealed server without identifying it"):
+        read(vault_state_after_an_election(), VAULT_SEALED)
     one_dead = vault_state_after_an_election(v2={"healthy": False, "last_contact": "5m"})
     assert model_of(one_dead, VAULT_SEALED).sealed == ()
 
