@@ -6,23 +6,20 @@ import shlex
 
 from raftsim.base.errors import BAD_INPUT, Failure
 from raftsim.ops.plan.expand_steps import expand_steps
-from raftsim.ops.plan.plan import Plan, head_of, plan_of
+from raftsim.ops.plan.plan import HEAD, Plan, head_of, plan_of
 from raftsim.ops.plan.unknowns import unknown_membership
 from raftsim.products.registry import keys_of_twin
 from raftsim.scenario.language.inline_steps import scenario_of
 from raftsim.scenario.language.load import PROGRAM, parse, text_of
 from raftsim.scenario.language.problems import BadScenario, FieldError
-from raftsim.scenario.language.read_scenario import KEYS
 from raftsim.scenario.language.read_steps import ATTEMPT_VERBS
 from raftsim.scenario.language.yaml_output import Document, read
 from raftsim.scenario.library import find
 from raftsim.scenario.load_by_name import bad_input
-from raftsim.scenario.model.scenario_model import ScenarioCluster
 
 
 def read_plan(file: str, do: str) -> Plan:
     """Return the expanded plan for a file and the value of -do. Raises Failure with all errors."""
-    text = ""
     try:
         path, name = find(file)
         if name.endswith(PROGRAM):
@@ -36,8 +33,7 @@ def read_plan(file: str, do: str) -> Plan:
         plan = expand_steps(plan)
         parse(plan.scenario(plan.steps), name)
     except BadScenario as bad:
-        errors = bad_input(bad.lines(), "nothing ran")
-        raise Failure(errors.message + _missing_members_note(text), code=errors.code) from None
+        raise _rejection(bad) from None
     if not plan.change_positions:
         help = f"Specify the steps with -do:\n    raftsim plan {shlex.quote(file)} -do='stop n2; start n2'"
         raise Failure(f"{file} has no step that changes the cluster", help, code=BAD_INPUT)
@@ -45,30 +41,24 @@ def read_plan(file: str, do: str) -> Plan:
 
 
 def _typed_plan(text: str, name: str, do: str) -> Plan:
-    """Return the plan with the steps from -do. Raises BadScenario, reporting errors in the file first."""
-    if _described_cluster(text) is None:
-        parse(text, name)  # This reports the errors at their positions in the file.
-    head = Plan(head_of(_document(text)), ())
-    return plan_of(read(scenario_of(do, head.scenario(()), planned=True).text))
-
-
-def _described_cluster(text: str) -> ScenarioCluster | None:
-    """Return the file's cluster, or None if its description has errors. The file doesn't need valid steps."""
+    """Return the plan with the steps from -do. Raises BadScenario or Failure, reporting errors in the file first."""
+    cluster = parse(text, name, only=HEAD).cluster
     try:
-        document = _document(text)
-        # An unknown key may be a misspelled part of the description.
-        return Plan(head_of(document), ()).cluster if set(document) <= set(KEYS) else None
-    except (BadScenario, FieldError):
-        return None
+        head = Plan(head_of(_document(text)), ())
+        return plan_of(read(scenario_of(do, head.scenario(()), planned=True).text))
+    except FieldError as mistake:
+        raise BadScenario(name, [mistake.problem]) from None
+    except BadScenario as bad:
+        if cluster.membership_known:
+            raise
+        # The steps may be right, and name a server that the model lacks.
+        gap = unknown_membership(cluster.product)
+        note = f"Servers may be missing, because {gap.reason}.\n{gap.advice}\n    {gap.command}"
+        raise Failure(f"{_rejection(bad).message}\n{note}", code=BAD_INPUT) from None
 
 
-def _missing_members_note(text: str) -> str:
-    """Explain why a real server's name can be rejected. Returns "" unless the model is valid and may be incomplete."""
-    cluster = _described_cluster(text)
-    if cluster is None or cluster.membership_known:
-        return ""
-    gap = unknown_membership(cluster.product)
-    return f"\nServers may be missing, because {gap.reason}.\n{gap.advice}\n    {gap.command}"
+def _rejection(bad: BadScenario) -> Failure:
+    return bad_input(bad.lines(), "nothing ran")
 
 
 def _document(text: str) -> Document:

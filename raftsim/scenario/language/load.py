@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
 from raftsim.agent import ConfigError
@@ -14,7 +14,7 @@ from raftsim.base.input.size import read_file
 from raftsim.base.text_files import decode_text, normalize_newlines
 from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.python_scenario import program
-from raftsim.scenario.language.read_scenario import read_scenario
+from raftsim.scenario.language.read_scenario import KEYS, read_scenario
 from raftsim.scenario.language.read_steps import ATTEMPT_VERBS
 from raftsim.scenario.language.standard_verbs import standardize_verbs
 from raftsim.scenario.language.swarm_plans import is_swarm_plan
@@ -30,6 +30,7 @@ from raftsim.server.requests import Command, Query
 PROGRAM = ".py"
 MACHINE = "machine"
 MAX_BYTES = 256 << 10
+_PLACEHOLDER_STEPS = "steps: [{run: 1s}]"
 
 
 def load(file: str) -> Scenario:
@@ -90,11 +91,12 @@ def _encoding_problem(error: UnicodeDecodeError) -> Problem:
     example="name: a\ncluster: {nodes: 3}\nvary: {t: {uniform: [1s, 2s]}}\nsteps: [{crash: n1, as: b}, {run: $t}]",
     file="a.yaml",
 )
-def parse(text: str, file: str, seed: int | None = None) -> Scenario:
+def parse(text: str, file: str, seed: int | None = None, *, only: Collection[str] | None = None) -> Scenario:
     """Parse `text` as a scenario. Raises BadScenario if it contains errors.
 
     `file` is used in error messages, and a `.py` suffix marks a Python scenario. `seed` determines the `vary` values.
-    Without a seed, the scenario is validated against every extreme value.
+    Without a seed, the scenario is validated against every extreme value. With `only`, the other sections are skipped,
+    and a placeholder replaces the steps. An unknown section is still an error.
     """
     if file.endswith(PROGRAM):
         return program(text, file)
@@ -104,7 +106,7 @@ def parse(text: str, file: str, seed: int | None = None) -> Scenario:
     problems = Notes()
     root = None
     try:
-        root = _document(text, problems)
+        root = _document(text, problems, only)
         choices = _choices(root)
         scenario = (
             read_scenario(root, file, text) if choices is None else _read_with_vary(root, choices, file, text, seed)
@@ -142,12 +144,16 @@ def _first_per_position(problems: Iterable[Problem]) -> list[Problem]:
     return [*first.values()]
 
 
-def _document(text: str, problems: Notes) -> Field:
+def _document(text: str, problems: Notes, only: Collection[str] | None) -> Field:
     """Return the root of the single YAML document in `text`. Raises FieldError if it's empty or malformed."""
     root = compose(text)
     if root is None:
         raise FieldError(Problem(1, 1, "the file is empty"))
     document = Field(root, problems)
+    if only is not None and document.is_mapping:
+        skipped = set(KEYS).difference(only)
+        kept = [(key, value) for key, value in root.value if Field(key, problems).word not in skipped]
+        root.value = [*kept, *compose(_PLACEHOLDER_STEPS).value]
     standardize_verbs(document)
     return document
 

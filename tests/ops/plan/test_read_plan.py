@@ -22,9 +22,8 @@ def error_for(directory: Path, text: str, do: str) -> str:
     return caught.value.message
 
 
-@pytest.mark.parametrize(("steps", "do"), [("", "restart oslo"), ("steps:\n  - stop: oslo\n", "")], ids=["do", "file"])
-def test_server_that_an_incomplete_model_lacks(tmp_path: Path, steps: str, do: str) -> None:
-    error = error_for(tmp_path, INCOMPLETE_MODEL + steps, do)
+def test_server_that_an_incomplete_model_lacks(tmp_path: Path) -> None:
+    error = error_for(tmp_path, INCOMPLETE_MODEL, "restart oslo")
     assert "unknown server 'oslo'" in error
     assert "the model's membership is unknown" in error
     assert error.endswith("\n    vault operator raft list-peers")
@@ -40,9 +39,21 @@ def test_mistake_in_typed_steps_is_reported_if_the_file_has_no_steps(tmp_path: P
 
 
 @pytest.mark.parametrize("do", ["restart n2", "restart oslo"])
-@pytest.mark.parametrize(("line", "key"), [("clustr: {nodes: 2}", "clustr"), ("nodes: 2", "nodes")])
-def test_unknown_key_in_the_model_is_not_ignored(tmp_path: Path, line: str, key: str, do: str) -> None:
-    assert f"model.yaml:2:1: error: unknown key '{key}'" in error_for(tmp_path, f"name: mine\n{line}\n", do)
+@pytest.mark.parametrize(
+    ("line", "problem"),
+    [
+        ("clustr: {nodes: 2}", "5:1: error: unknown key 'clustr'"),
+        ("nodes: 2", "5:1: error: unknown key 'nodes'"),
+        ("[1]: 2", "5:1: error: unknown key '[1]'"),
+        ("cluster: {nodes: 5}", "5:1: error: duplicate key 'cluster'"),
+        ("  nodes: 5", "5:3: error: duplicate key 'nodes'"),
+        ("steps: [{run: .inf}]", "5:15: error: JSON can't represent"),
+    ],
+)
+def test_mistake_in_the_model_is_not_ignored(tmp_path: Path, line: str, problem: str, do: str) -> None:
+    error, summary = error_for(tmp_path, f"{MODEL}{line}\n", do).splitlines()
+    assert f"model.yaml:{problem}" in error
+    assert summary == "1 error, nothing ran"
 
 
 @pytest.mark.parametrize("steps", ["", "steps:\n  - stop: oslo\n"], ids=["no steps", "invalid steps"])
