@@ -14,7 +14,7 @@ from raftsim.base.input.size import read_file
 from raftsim.base.text_files import decode_text, normalize_newlines
 from raftsim.scenario.language.problems import BadScenario, FieldError, Problem
 from raftsim.scenario.language.python_scenario import program
-from raftsim.scenario.language.read_scenario import KEYS, read_scenario
+from raftsim.scenario.language.read_scenario import may_affect, read_scenario
 from raftsim.scenario.language.read_steps import ATTEMPT_VERBS
 from raftsim.scenario.language.standard_verbs import standardize_verbs
 from raftsim.scenario.language.swarm_plans import is_swarm_plan
@@ -96,7 +96,7 @@ def parse(text: str, file: str, seed: int | None = None, *, only: Collection[str
 
     `file` is used in error messages, and a `.py` suffix marks a Python scenario. `seed` determines the `vary` values.
     Without a seed, the scenario is validated against every extreme value. With `only`, the other sections are skipped,
-    and a placeholder replaces the steps. An unknown section is still an error.
+    and a placeholder replaces the steps. A key that looks misspelled or misplaced is still an error.
     """
     if file.endswith(PROGRAM):
         return program(text, file)
@@ -151,8 +151,7 @@ def _document(text: str, problems: Notes, only: Collection[str] | None) -> Field
         raise FieldError(Problem(1, 1, "the file is empty"))
     document = Field(root, problems)
     if only is not None and document.is_mapping:
-        skipped = set(KEYS).difference(only)
-        kept = [(key, value) for key, value in root.value if Field(key, problems).word not in skipped]
+        kept = [(key, value) for key, value in root.value if may_affect(Field(key, problems).word, only)]
         root.value = [*kept, *compose(_PLACEHOLDER_STEPS).value]
     standardize_verbs(document)
     return document

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from pathlib import Path
 from typing import Any, Final, cast
 
@@ -30,6 +30,7 @@ from raftsim.scenario.language.read_conditions import condition_schema, conditio
 from raftsim.scenario.language.read_operator_steps import REQUEST
 from raftsim.scenario.language.read_steps import MAX_STEPS, VERBS, steps
 from raftsim.scenario.language.schema import Schema, object_with, one_of, one_or_list
+from raftsim.scenario.language.suggestions import intended
 from raftsim.scenario.language.synonyms import SYNONYMS
 from raftsim.scenario.language.yaml_fields import Field, Notes
 from raftsim.scenario.model.scenario_model import Disks, Network, Scenario, ScenarioCluster
@@ -74,6 +75,12 @@ _PLACES: Final = {  # where the keys that configure a cluster belong, except for
     **dict.fromkeys(read_cluster.KEYS.keys() - {"version"}, "under 'cluster'"),
     **dict.fromkeys(KEYS.keys() - {"name"}, "at the top level"),
 }
+
+
+def may_affect(key: str, sections: Collection[str]) -> bool:
+    """Return whether a top-level key is one of `sections`, a misspelling of one, or a misplaced cluster setting."""
+    meant = key if key in KEYS else intended(key, _PLACES)
+    return meant is not None and (meant in sections or meant not in KEYS)
 
 
 def read_scenario(root: Field, file: str, text: str, program: Callable[[Any], None] | None = None) -> Scenario:

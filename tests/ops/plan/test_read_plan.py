@@ -44,7 +44,7 @@ def test_mistake_in_typed_steps_is_reported_if_the_file_has_no_steps(tmp_path: P
     [
         ("clustr: {nodes: 2}", "5:1: error: unknown key 'clustr'"),
         ("nodes: 2", "5:1: error: unknown key 'nodes'"),
-        ("[1]: 2", "5:1: error: unknown key '[1]'"),
+        ("netwrk: {}", "5:1: error: unknown key 'netwrk'"),
         ("cluster: {nodes: 5}", "5:1: error: duplicate key 'cluster'"),
         ("  nodes: 5", "5:3: error: duplicate key 'nodes'"),
         ("steps: [{run: .inf}]", "5:15: error: JSON can't represent"),
@@ -60,4 +60,11 @@ def test_mistake_in_the_model_is_not_ignored(tmp_path: Path, line: str, problem:
 def test_typed_steps_replace_those_in_the_file(tmp_path: Path, steps: str) -> None:
     path = tmp_path / "model.yaml"
     path.write_text(MODEL + steps)
+    assert read_plan(str(path), "stop n2").steps == ({"stop": "n2"},)
+
+
+@pytest.mark.parametrize("line", ["$schema: scenario.json", "description: Oslo", "owner: ops", "[1]: 2"])
+def test_unrelated_key_is_ignored_with_typed_steps(tmp_path: Path, line: str) -> None:
+    path = tmp_path / "model.yaml"
+    path.write_text(f"{MODEL}{line}\n")
     assert read_plan(str(path), "stop n2").steps == ({"stop": "n2"},)
