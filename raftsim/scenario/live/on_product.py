@@ -52,12 +52,12 @@ def product_of(program: str) -> Product:
 def on_product(scenario: Scenario, program: str) -> Scenario:
     """Return the scenario adapted to run on `program`, or unchanged if `program` is "" (raftsim's own servers).
 
-    The adapted scenario's steps don't emulate a product.
+    The adapted scenario's steps don't emulate a product, but they allow for the real one's `differences`.
     """
     if not program:
         return scenario
     real, emulated = product_of(program), scenario.cluster.product
-    plain = replace(PRODUCTS[RAFTSIM], title=real.title, version=real.version)
+    plain = replace(PRODUCTS[RAFTSIM], title=real.title, version=real.version, differences=real.differences)
     product = replace(plain, adds_before_start=emulated.adds_before_start, has_one_learner=real.has_one_learner)
     return replace(scenario, on=program, cluster=replace(scenario.cluster, product=product))
 

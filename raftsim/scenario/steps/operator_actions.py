@@ -11,6 +11,7 @@ from urllib.parse import quote
 
 from raftsim.faults.kinds.processes import Stop, Wipe
 from raftsim.products.facts import Membership
+from raftsim.products.needs import Need
 from raftsim.raft.roles import LEARNER, REMOVE, VOTER
 from raftsim.scenario.model.direct_reads import read_in_call
 from raftsim.scenario.model.direct_writes import is_new, write_in_call
@@ -69,7 +70,28 @@ class Remove:
                 context.say(f"autopilot has already removed {name}")
                 continue
             _check_product(context, ((REMOVE, name),))
-            await _remove(context, name, self.retry_policy)
+            if context.real_servers_lack(Need.REMOVED_SERVER_STAYS_REMOVED):
+                await self._remove_gossip_member(context, name)
+            else:
+                await _remove(context, name, self.retry_policy)
+
+    async def _remove_gossip_member(self, context: RunContext, name: str) -> None:
+        """The leader can re-add the server between two polls, so only its response is sure to show the removal."""
+        id, within_s = context.target.ids[name], self.retry_policy.within_s
+
+        def is_re_added(view: ObservedState) -> bool:
+            return view.membership(id) == LEARNER
+
+        def is_settled(view: ObservedState) -> bool:
+            return is_re_added(view) or view.server_groups.configurations.excludes(id)
+
+        await _remove(context, name, self.retry_policy, trusts_reply=True)
+        context.target.discard_statuses()
+        if not await context.wait(is_settled, within_s):
+            problem = f"no server confirmed the removal of {name} within {context.limit(within_s)}"
+            raise context.timed_out(problem, within_s, context.advisor().on_servers(()))
+        if is_re_added(context.last_view):
+            context.say(f"{context.product.title} re-added {name} as a non-voter, because gossip reports it as alive")
 
 
 async def _remove(context: RunContext, name: str, retry_policy: RetryPolicy, *, trusts_reply: bool = False) -> None:

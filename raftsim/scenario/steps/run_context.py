@@ -107,6 +107,10 @@ class RunContext:
         """Whether the servers are a real product's."""
         return self.is_live and self.product.title != PRODUCTS[RAFTSIM].title
 
+    def real_servers_lack(self, need: Need) -> bool:
+        """Return whether the servers are a real product's, and behave differently from raftsim's in this respect."""
+        return self.runs_product and need in self.product.differences
+
     def random_for(self, purpose: str) -> Random:
         """Create a random generator dedicated to one purpose."""
         rng = self._rngs[purpose] = Random(f"{self.report.seed}/{purpose}")
@@ -333,7 +337,7 @@ class RunContext:
     def _ends_guarantees(self, fault: AnyFault) -> bool:
         """Return whether correct servers may lose writes or return old values after this fault."""
         if isinstance(fault, Pause):
-            return self.runs_product and Need.READS_CONFIRM_LEADERSHIP in self.product.differences
+            return self.real_servers_lack(Need.READS_CONFIRM_LEADERSHIP)
         if isinstance(fault, Wipe):
             newest = self.server_groups.configurations.newest()
             voters = {server["id"] for server in newest["servers"] if server["voter"]} if newest else set()
