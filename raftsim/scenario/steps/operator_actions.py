@@ -85,13 +85,15 @@ class Remove:
         def is_settled(view: ObservedState) -> bool:
             return is_re_added(view) or view.server_groups.configurations.excludes(id)
 
+        earlier_removals = context.removal_count
         await _remove(context, name, self.retry_policy, trusts_reply=True)
         context.target.discard_statuses()
         if not await context.wait(is_settled, within_s):
             problem = f"no server confirmed the removal of {name} within {context.limit(within_s)}"
             raise context.timed_out(problem, within_s, context.advisor().on_servers(()))
-        if is_re_added(context.last_view):
-            context.say(f"{context.product.title} re-added {name} as a non-voter, because gossip reports it as alive")
+        # If a poll showed the removal, the context reports the addition itself.
+        if is_re_added(context.last_view) and context.removal_count == earlier_removals:
+            context.report_re_added(name)
 
 
 async def _remove(context: RunContext, name: str, retry_policy: RetryPolicy, *, trusts_reply: bool = False) -> None:

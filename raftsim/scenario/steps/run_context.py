@@ -258,6 +258,10 @@ class RunContext:
         else:
             self.vacuous.append(f"{fault}: {no_effect_reason}")
 
+    def report_re_added(self, name: str) -> None:
+        """Report that a real product's leader has undone a removal."""
+        self.say(f"{self.product.title} re-added {name}, as it does while gossip reports a server as alive")
+
     def find(
         self,
         selector: Selector,
@@ -358,6 +362,9 @@ class RunContext:
             self._names_by_id[server["id"]] for server in configuration["servers"] if server["id"] in self._names_by_id
         )
         self._configured = configuration["index"], members
+        if self.real_servers_lack(Need.REMOVED_SERVER_STAYS_REMOVED):
+            for peer in sorted((members - old_members) & self.server_groups.removed):
+                self.report_re_added(peer)
         self.server_groups.removed -= members - old_members
         self.server_groups.removed |= old_members - members
         self.removal_count += len(old_members - members)

@@ -3,19 +3,20 @@
 from __future__ import annotations
 
 from math import inf
+from types import SimpleNamespace
 
 import pytest
 
 from raftsim.raft.roles import LEARNER
 from raftsim.scenario import Cluster, Ended
-from raftsim.scenario.model.operator_calls import change_members
+from raftsim.scenario.model.operator_calls import Reply, change_members
 from raftsim.scenario.steps.run_context import RunContext
 from tests.scenario.live.stub_programs import programs, scenario_on
 
 __all__ = ["programs"]
 pytestmark = pytest.mark.linux
 
-RE_ADDED = "re-added n3 as a non-voter, because gossip reports it as alive"
+RE_ADDED = "re-added n3, as it does while gossip reports a server as alive"
 
 
 @pytest.fixture
@@ -65,6 +66,25 @@ def test_remove_reports_that_the_leader_added_the_server_back(cluster_on, monkey
     cluster.remove("n3")
     assert output[-2:] == ["removed n3 via n1 (outcome: ok)", f"{product.title()} {RE_ADDED}"]
     assert cluster.configuration().non_voters == ("n3",)
+    cluster.until({"leader": "one", "voters": 2})
+    cluster.put(1)
+    cluster.verify()
+
+
+def test_addition_after_the_remove_step_is_reported_once(cluster_on, output):
+    cluster = cluster_on("consul")
+    cluster.crash("n3")
+    cluster.remove("n3")
+    cluster.change({"n3": "non-voter"})
+    cluster.put(1)
+    assert output.count(f"Consul {RE_ADDED}") == 1
+
+
+def test_remove_fails_if_the_server_keeps_its_vote_after_an_ok_response(cluster_on, monkeypatch):
+    cluster = cluster_on("consul")
+    monkeypatch.setattr(cluster._context.target, "call", lambda *_: SimpleNamespace(reply=Reply(200, b"", "ok")))
+    with pytest.raises(Ended, match="no server confirmed the removal of n3"):
+        cluster.remove("n3")
 
 
 @pytest.mark.parametrize("product", ["vault", "etcd"])
