@@ -15,7 +15,7 @@ from raftsim.scenario.model.direct_writes import write_in_request, write_outcome
 from raftsim.scenario.model.explicit_outcome import ExplicitOutcome
 from raftsim.scenario.model.membership import PeerChange
 from raftsim.scenario.model.observed_state import ObservedState
-from raftsim.scenario.model.operator_calls import Reply, change_members, remove_peer, transfer_leadership
+from raftsim.scenario.model.operator_calls import Reply, remove_peer, transfer_leadership
 from raftsim.scenario.model.selectors import ALL, Selector
 from raftsim.scenario.model.variable_requests import ClientRequest, ReadVariable, WriteVariable
 from raftsim.scenario.steps.operator_actions import current_membership
@@ -153,7 +153,7 @@ class AttemptChange:
         elif op == REMOVE and len(ids) == 1:
             call = remove_peer(ids[0])
         else:
-            call = change_members((op, target.ids[name], target.address(name)) for name in servers)
+            call = context.prepare_change(tuple((op, name) for name in servers))
         ticket = target.call(via, call)
         context.attempted_changes = [other for other in (*context.attempted_changes, ticket) if other.reply is None]
         if not self.wait:

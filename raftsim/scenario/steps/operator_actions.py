@@ -17,7 +17,7 @@ from raftsim.scenario.model.direct_reads import read_in_call
 from raftsim.scenario.model.direct_writes import is_new, write_in_call
 from raftsim.scenario.model.history_periods import Restore
 from raftsim.scenario.model.observed_state import ObservedState
-from raftsim.scenario.model.operator_calls import Call, Reply, change_members, remove_peer, transfer_leadership
+from raftsim.scenario.model.operator_calls import Call, Reply, remove_peer, transfer_leadership
 from raftsim.scenario.model.selectors import Selector
 from raftsim.scenario.model.target import ProductFaults
 from raftsim.scenario.steps.fault_actions import stop_server, transfer_if_leader
@@ -85,15 +85,15 @@ class Remove:
         def is_settled(view: ObservedState) -> bool:
             return is_re_added(view) or view.server_groups.configurations.excludes(id)
 
-        earlier_removals = context.removal_count
         await _remove(context, name, self.retry_policy, trusts_reply=True)
         context.target.discard_statuses()
         if not await context.wait(is_settled, within_s):
             problem = f"no server confirmed the removal of {name} within {context.limit(within_s)}"
             raise context.timed_out(problem, within_s, context.advisor().on_servers(()))
-        # If a poll showed the removal, the context reports the addition itself.
-        if is_re_added(context.last_view) and context.removal_count == earlier_removals:
+        if is_re_added(context.last_view):
             context.report_re_added(name)
+        else:
+            context.unwanted.add(name)
 
 
 async def _remove(context: RunContext, name: str, retry_policy: RetryPolicy, *, trusts_reply: bool = False) -> None:
@@ -172,7 +172,7 @@ class Change:
             context.say("done")
         else:
             via = context.find(self.retry_policy.via)[0]
-            context.target.call(via, _members(context, changes))
+            context.target.call(via, context.prepare_change(changes))
             context.say(f"{label} via {via}", verb="change")
 
 
@@ -487,12 +487,7 @@ async def _change(
         return reply.outcome == OK or all(view.membership(context.target.ids[name]) == op for op, name in changes)
 
     voters = tuple(name for op, name in changes if op == VOTER)
-    await _retry_until_done(context, label, retry_policy, _members(context, changes), is_done, needed=voters)
-
-
-def _members(context: RunContext, changes: tuple[tuple[str, str], ...]) -> Call:
-    target = context.target
-    return change_members((op, target.ids[name], target.address(name)) for op, name in changes)
+    await _retry_until_done(context, label, retry_policy, context.prepare_change(changes), is_done, needed=voters)
 
 
 async def _retry_until_done(

@@ -18,13 +18,14 @@ from raftsim.faults.kinds.processes import Outage, Pause, Wipe
 from raftsim.products.facts import RAFTSIM
 from raftsim.products.needs import Need
 from raftsim.products.registry import PRODUCTS
-from raftsim.raft.roles import FOLLOWER, LEADER
+from raftsim.raft.roles import FOLLOWER, LEADER, REMOVE
 from raftsim.scenario.model.client_group import ClientGroup
 from raftsim.scenario.model.client_results import ClientGroupResults
 from raftsim.scenario.model.conditions import Condition
 from raftsim.scenario.model.direct_writes import DirectWrite
 from raftsim.scenario.model.effect_monitor import EffectMonitor, Watch
 from raftsim.scenario.model.observed_state import ObservedState, ServerGroups
+from raftsim.scenario.model.operator_calls import Call, change_members
 from raftsim.scenario.model.request_history import RequestHistory
 from raftsim.scenario.model.scenario_model import DEFAULT_WITHIN_S
 from raftsim.scenario.model.selectors import Selector
@@ -76,6 +77,7 @@ class RunContext:
         self.on_unawaited: Callable[[str, Ticket], None] = lambda *_: None  # for an attempt with `wait: false`
         self.announced: tuple[str, ...] = ()  # the servers in the last call to `announce`
         self.removal_count = 0
+        self.unwanted: set[str] = set()  # removed servers that a real product may add back without being asked
         self.vacuous: list[str] = []  # messages about faults that had no effect
         self.holds: dict[str, Held] = {}
         self.kept: dict[str, str] = {}  # response values saved with `keep`, by name
@@ -258,8 +260,14 @@ class RunContext:
         else:
             self.vacuous.append(f"{fault}: {no_effect_reason}")
 
+    def prepare_change(self, changes: tuple[tuple[str, str], ...]) -> Call:
+        """Return the request for these (operation, server) pairs, and expect the additions among them."""
+        self.unwanted -= {name for op, name in changes if op != REMOVE}
+        return change_members((op, self.target.ids[name], self.target.address(name)) for op, name in changes)
+
     def report_re_added(self, name: str) -> None:
         """Report that a real product's leader has undone a removal."""
+        self.unwanted.discard(name)
         self.say(f"{self.product.title} re-added {name}, as it does while gossip reports a server as alive")
 
     def find(
@@ -362,9 +370,8 @@ class RunContext:
             self._names_by_id[server["id"]] for server in configuration["servers"] if server["id"] in self._names_by_id
         )
         self._configured = configuration["index"], members
-        if self.real_servers_lack(Need.REMOVED_SERVER_STAYS_REMOVED):
-            for peer in sorted((members - old_members) & self.server_groups.removed):
-                self.report_re_added(peer)
+        for peer in sorted((members - old_members) & self.unwanted):
+            self.report_re_added(peer)
         self.server_groups.removed -= members - old_members
         self.server_groups.removed |= old_members - members
         self.removal_count += len(old_members - members)

@@ -9,7 +9,7 @@ import pytest
 
 from raftsim.raft.roles import LEARNER
 from raftsim.scenario import Cluster, Ended
-from raftsim.scenario.model.operator_calls import Reply, change_members
+from raftsim.scenario.model.operator_calls import Reply, change_members, remove_peer
 from raftsim.scenario.steps.run_context import RunContext
 from tests.scenario.live.stub_programs import programs, scenario_on
 
@@ -36,20 +36,27 @@ def cluster_on(programs, monkeypatch, output):
     return create
 
 
-def undo_removals_between_polls(cluster, monkeypatch):
+def complete_unobserved(target, request):
+    """Send a request to the leader and wait for it, without the knowledge of the steps."""
+    ticket = type(target).call(target, "n1", request)
+    assert target.wait(lambda: ticket.reply is not None, 10.0)
+    assert ticket.reply.outcome == "ok"
+    return ticket
+
+
+def re_add(target):
+    complete_unobserved(target, change_members([(LEARNER, target.ids["n3"], target.address("n3"))]))
+
+
+def undo_removals_between_polls(cluster, monkeypatch, also_remove=None):
     """Make the leader add n3 back before a step can observe a configuration without it."""
     target = cluster._context.target
-    call = target.call
 
-    def complete(name, request):
-        ticket = call(name, request)
-        assert target.wait(lambda: ticket.reply is not None, 10.0)
-        assert ticket.reply.outcome == "ok"
-        return ticket
-
-    def remove_and_add(name, request):
-        ticket = complete(name, request)
-        complete(name, change_members([(LEARNER, target.ids["n3"], target.address("n3"))]))
+    def remove_and_add(_, request):
+        if also_remove:
+            complete_unobserved(target, remove_peer(target.ids[also_remove]))
+        ticket = complete_unobserved(target, request)
+        re_add(target)
         return ticket
 
     monkeypatch.setattr(target, "call", remove_and_add)
@@ -75,9 +82,29 @@ def test_addition_after_the_remove_step_is_reported_once(cluster_on, output):
     cluster = cluster_on("consul")
     cluster.crash("n3")
     cluster.remove("n3")
-    cluster.change({"n3": "non-voter"})
+    re_add(cluster._context.target)
     cluster.put(1)
     assert output.count(f"Consul {RE_ADDED}") == 1
+
+
+def test_addition_is_reported_if_another_server_is_removed_during_the_step(cluster_on, monkeypatch, output):
+    cluster = cluster_on("consul")
+    cluster.join(1)
+    cluster.crash("n3")
+    undo_removals_between_polls(cluster, monkeypatch, also_remove="n4")
+    cluster.remove("n3")
+    assert output.count(f"Consul {RE_ADDED}") == 1
+
+
+@pytest.mark.parametrize(("verb", "argument"), [("join", {"ids": ["n3"]}), ("change", {"n3": "non-voter"})])
+def test_requested_addition_is_not_attributed_to_the_product(cluster_on, output, verb, argument):
+    cluster = cluster_on("consul")
+    cluster.crash("n3")
+    cluster.remove("n3")
+    getattr(cluster, verb)(argument)
+    cluster.put(1)
+    assert "n3" in cluster.configuration().members
+    assert not any("re-added" in line for line in output)
 
 
 def test_remove_fails_if_the_server_keeps_its_vote_after_an_ok_response(cluster_on, monkeypatch):
